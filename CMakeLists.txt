@@ -41,8 +41,8 @@ include(cmake/ram.cmake)
 include(cmake/testing.cmake)
 
 # Lower layers come first.
-set(ram_library_layers base tree store value machine changes channels owners lease consensus tls net
-                       node options runtime api)
+set(ram_library_layers base tree store value machine changes channels owners lease consensus disk
+                       tls net node options runtime api)
 foreach(layer IN LISTS ram_library_layers)
   add_subdirectory(src/${layer})
 endforeach()

@@ -21,11 +21,12 @@ RUN /source/packaging/source --output . && \
 
 FROM debian:${DEBIAN}-slim
 COPY --from=build /build/ram_*.deb /tmp/
-# The user has a fixed id, to which mounted files can be given. A new volume at /run/ram takes over
-# the folder's owner. The slim base would drop /usr/share/doc, which has the third-party notices.
+# The user has a fixed id, to which mounted files can be given. A new volume at /run/ram or /data
+# takes over the folder's owner. The slim base would drop the third-party notices in /usr/share/doc.
 RUN groupadd --system --gid 999 ram && \
     useradd --system --uid 999 --gid 999 --home-dir / --shell /usr/sbin/nologin ram && \
     install -d -o ram -g ram -m 0750 /run/ram && \
+    install -d -o ram -g ram -m 0700 /data && \
     apt-get update && \
     apt-get install -y --no-install-recommends \
       -o 'Dpkg::Options::=--path-include=/usr/share/doc/ram/*' \

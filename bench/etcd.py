@@ -22,7 +22,8 @@ class Etcd(System):
     CALLS = {READ: "Range", WRITE: "Put"}
 
     def __init__(self, programs: debian.Programs, directory: pathlib.Path,
-                 peer_ports: Sequence[int] = (), dialled_ports: Sequence[int] = ()) -> None:
+                 peer_ports: Sequence[int] = (), dialled_ports: Sequence[int] = (),
+                 on_disk: bool = False) -> None:
         """The members listen for each other at `peer_ports`, and connect to `dialled_ports`."""
         super().__init__()
         self.title = f"etcd {programs.version('etcd')}"
@@ -34,7 +35,7 @@ class Etcd(System):
         dialled = [_url(port) for port in dialled_ports or peer_ports]
         for number, port in enumerate(ports):
             self._start(programs.path("etcd"), "--name", f"e{number}", "--log-level", "error",
-                        "--data-dir", f"{self._memory.name}/{number}",
+                        "--data-dir", f"{directory if on_disk else self._memory.name}/e{number}",
                         "--listen-client-urls", _url(port), "--advertise-client-urls", _url(port),
                         "--listen-peer-urls", _url(peer_ports[number]),
                         "--initial-advertise-peer-urls", dialled[number], "--initial-cluster",
@@ -46,6 +47,7 @@ class Etcd(System):
 
         nodes.wait_until(lambda: sum(map(leads, ports)) == 1, "the members of etcd have a leader")
         self.ports = sorted(ports, key=leads)  # the leader's is the last
+        self.processes = [self.processes[ports.index(port)] for port in self.ports]
         self._urls = [_url(port) for port in self.ports]
 
     def can(self, load: Load) -> bool:

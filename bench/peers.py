@@ -61,8 +61,11 @@ class Ram(RedisProtocol):
                  flags: Sequence[str] = ()) -> None:
         super().__init__()
         self.title = ram_title(binary)
-        self._cluster = all_nodes.cluster(size, flags, program=binary)
+        self._cluster = self._start_cluster(binary, all_nodes, size, flags)
         self._find_leader()
+
+    def _start_cluster(self, binary: str, all_nodes: Any, size: int, flags: Sequence[str]) -> Any:
+        return all_nodes.cluster(size, flags, program=binary)
 
     def _find_leader(self) -> None:
         cluster = servers.followers_first(self._cluster)

@@ -22,13 +22,14 @@ set(ram_may_link_channels base)
 set(ram_may_link_owners base)
 set(ram_may_link_lease base)
 set(ram_may_link_consensus base)
+set(ram_may_link_disk base)
 set(ram_may_link_tls base)
 set(ram_may_link_net tls base)
 # `node` is what the simulator runs; `runtime` puts it on real sockets.
-set(ram_may_link_node base tree store value machine changes channels owners lease consensus)
+set(ram_may_link_node base tree store value machine changes channels owners lease consensus disk)
 set(ram_may_link_options base)
 set(ram_may_link_runtime
-  options node net tls base tree store value machine changes channels owners lease consensus)
+  options node net tls base tree store value machine changes channels owners lease consensus disk)
 set(ram_may_link_api runtime node machine value store tree changes channels owners base)
 set(ram_may_link_access api base)
 set(ram_may_link_script base)
@@ -38,7 +39,8 @@ set(ram_may_link_resp_fake machine value store tree changes channels owners base
 set(ram_may_link_http access resp api value net base)
 set(ram_may_link_server options resp access http api tls base)
 set(ram_may_link_cli server options resp access http api tls base)
-set(ram_may_link_sim node base tree store value machine changes channels owners lease consensus)
+set(ram_may_link_sim
+  node base tree store value machine changes channels owners lease consensus disk)
 
 # ---- what all targets share ----
 
@@ -193,9 +195,6 @@ endfunction()
 # Compiles each header alone, twice included, with the flags of the layer. ram_layer calls it for
 # the headers of its directory. A header with a source of its name beside it stands alone already:
 # it is what that source includes first, and scripts/tidy.py sees to it.
-if(RAM_HEADER_CHECK)
-  add_custom_target(header_checks)
-endif()
 function(ram_header_check layer)
   if(NOT RAM_HEADER_CHECK OR NOT ARGN)
     return()
@@ -224,7 +223,6 @@ function(ram_header_check layer)
   endif()
   add_library(ram_${layer}_headers OBJECT ${sources})
   target_compile_options(ram_${layer}_headers PRIVATE -O0 -g0)
-  add_dependencies(header_checks ram_${layer}_headers)
   ram_target_basics(ram_${layer}_headers)
   if(TARGET ram_${layer})
     # The layer's flags, without waiting for its library.

@@ -49,7 +49,7 @@ endfunction()
 
 # These layers start no threads. A test of theirs that does includes <thread> or <future>;
 # scripts/tidy.py lets no other file of theirs do so.
-set(ram_layers_without_threads value machine lease consensus node options sim)
+set(ram_layers_without_threads tree script value machine lease consensus node options sim)
 
 # Removes from the list named `sources_name` what cannot have threads.
 function(ram_keep_tests_with_threads sources_name depends)

@@ -20,6 +20,7 @@ foreach(target IN ITEMS
     peer_message:node
     place:changes
     rdb:resp:api
+    replication:cli
     resp_parser:resp:api
     script:script
     secrets:tls
@@ -28,6 +29,9 @@ foreach(target IN ITEMS
   list(POP_FRONT layers name)
   ram_fuzz(NAME fuzz_${name} SOURCES ${name}_fuzz.cc DEPENDS ${layers} CORPUS corpus/${name})
 endforeach()
+ram_fuzz(NAME fuzz_data_directory
+  SOURCES data_directory_fuzz.cc ${PROJECT_SOURCE_DIR}/src/disk/testing/simulated_file_system.cc
+  DEPENDS disk CORPUS corpus/data_directory)
 
 if(TARGET fuzz_frame AND NOT RAM_FUZZ)
   add_test(NAME fuzz_frame_long_inputs

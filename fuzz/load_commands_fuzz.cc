@@ -66,7 +66,7 @@ void check_survey(const Read& all) {
     const std::vector<std::string_view> words(command.begin(), command.end());
     if (!surveyor.add(words).ok()) return;
     (void)users.add({.words = words});
-    (void)ram::cli::translate_logged(words, /*final_ms=*/1'000);
+    (void)ram::cli::translate_logged(words, /*is_snapshot=*/true);
   }
   const ram::cli::Survey found = surveyor.finish({.is_cut = all.end != Next::kEnd});
   if (found.commands != all.commands.size()) std::abort();

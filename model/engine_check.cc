@@ -1765,6 +1765,33 @@ static void E9() {
     elect(1, {2});
     settle({1, 2, 3});
     beat(1, {1, 2, 3});
+    const raft_term t = raft_current_term(&N(2).r);
+    auto force = [](raft_id i) {
+      now_ms += 2;
+      raft_set_election_timeout(&N(i).r, 1);
+      N(i).timeout();
+      raft_set_election_timeout(&N(i).r, 1000);
+    };
+    force(2);
+    Wire w;
+    const bool asks = take(2, 1, RAFT_REQUEST_VOTE, w) && N(2).r.candidate_state.in_pre_vote;
+    pass(asks && raft_current_term(&N(2).r) == t && raft_timeout(&N(2).r) >= now_ms + 1000, "E9",
+         "a TIMEOUT under an election timeout of 1 ms makes a follower ask for pre-votes; it "
+         "keeps its term, and the usual timer runs again");
+    force(3);
+    deliver(2, 3, RAFT_REQUEST_VOTE);
+    deliver(3, 2, RAFT_REQUEST_VOTE_RESULT);
+    const bool real = raft_current_term(&N(2).r) == t + 1;
+    force(2);
+    pass(real && raft_current_term(&N(2).r) == t + 2, "E9",
+         "forcing a candidate that has passed its pre-vote starts a new term");
+  }
+  {
+    cluster(3);
+    for (raft_id i : {1, 2, 3}) raft_set_pre_vote(&N(i).r, true);
+    elect(1, {2});
+    settle({1, 2, 3});
+    beat(1, {1, 2, 3});
     raft_term t = raft_current_term(&N(1).r), t3 = raft_current_term(&N(3).r);
     for (int k = 0; k < 30; k++) {
       fire(3);
@@ -2814,6 +2841,76 @@ static void schedule(unsigned seed, bool guarded, Tally& y) {
   y.votes2 += !oneVote();
   for (auto& [i, n] : nodes) y.regress += n->regressed, y.ghosts += n->phantom || n->badIndex;
 }
+
+// ---- E13: restarts, and syncs that complete late ----
+
+// Restarts a node in its term, with the first `synced` entries of its log.
+static void restart(raft_id id, size_t synced) {
+  auto fresh = std::make_unique<Node>(id, 1);
+  fresh->log = N(id).log;
+  fresh->log.resize(synced);
+  fresh->applied = synced;  // so no saved change is passed back
+  std::vector<raft_entry> entries;
+  for (Ent& saved : fresh->log) {
+    entries.push_back({saved.term,
+                       static_cast<raft_entry_type>(saved.type),
+                       {saved.data.data(), saved.data.size()},
+                       nullptr});
+  }
+  raft_event event{};
+  event.type = RAFT_START;
+  event.start.term = raft_current_term(&N(id).r);
+  event.start.start_index = 1;
+  event.start.entries = entries.data();
+  event.start.n_entries = entries.size();
+  nodes[id] = std::move(fresh);
+  N(id).step(event);
+}
+
+static void E13() {
+  const Conf sole{{1, V}, {2, B}};
+  reset();
+  boot(1, sole);
+  boot(2, sole);
+  beat(1, {1, 2});
+  N(1).autoPersist = false;
+  N(1).cmd("lost");
+  beat(1, {1, 2});
+  restart(1, 1);
+  N(1).cmd("other");
+  beat(1, {1, 2}, 3);
+  defect(match(1, 2) == 2 && N(1).at(2)->data != N(2).at(2)->data, "E13",
+         "a restarted sole voter leads its old term, and its standby keeps another entry (F16)");
+
+  const Conf grown{{1, V}, {2, B}, {3, B}};
+  N(1).change(grown);
+  restart(1, 3);
+  defect(raft_commit_index(&N(1).r) == 3 && N(1).r.configuration_uncommitted_index == 3, "E13",
+         "after a restart, the last configuration stays pending although it is committed (F19)");
+
+  cluster(3);
+  N(3).autoPersist = false;
+  give(ae(1, 3, 2, 1, 1, 1, {C(2, "old")}));
+  give(ae(2, 3, 3, 1, 1, 1, {C(3, "new")}));
+  N(3).toPersist.pop_back();
+  drop();
+  N(3).persist();
+  Wire answer;
+  defect(take(3, 2, RAFT_APPEND_ENTRIES_RESULT, answer) &&
+             answer.m.append_entries_result.last_log_index == 2,
+         "E13", "the sync of a truncated entry acknowledges its unsynced replacement (F17)");
+
+  cluster(3);
+  N(3).autoPersist = false;
+  give(ae(1, 3, 2, 1, 1, 3, {C(2, "a"), C(2, "b")}));
+  N(3).snapshot(0);
+  // A library without assertions survives it.
+  note("E13", "the sync of a compacted entry (F18): " + child([] {
+                N(3).persist();
+                return 0;
+              }));
+}
+
 static void ALL() {
   for (bool guarded : {false, true}) {
     Tally y;
@@ -2859,9 +2956,9 @@ int main(int argc, char** argv) {
   struct {
     const char* n;
     void (*f)();
-  } all[] = {{"E1", E1},   {"E2", E2},   {"E3", E3},  {"E4", E4}, {"E5", E5},
-             {"E6", E6},   {"E7", E7},   {"E8", E8},  {"E9", E9}, {"E10", E10},
-             {"E11", E11}, {"E12", E12}, {"ALL", ALL}};
+  } all[] = {{"E1", E1},   {"E2", E2},   {"E3", E3},   {"E4", E4},  {"E5", E5},
+             {"E6", E6},   {"E7", E7},   {"E8", E8},   {"E9", E9},  {"E10", E10},
+             {"E11", E11}, {"E12", E12}, {"E13", E13}, {"ALL", ALL}};
   for (auto& s : all)
     if (only.empty() || only == s.n) {
       s.f();

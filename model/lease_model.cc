@@ -68,18 +68,23 @@ static struct Par {
   int strict = 1;  // 1: a lease holder must have every visible entry (recovery); 0: only reads of
                    // writes are checked
   int early = 0;   // R6.4: a follower makes min(stable, verified) visible without waiting for its
-                  // engine's commit index; stable indexes also travel in messages of their own
-                  // (taken only if their term is not above ours)
-  int hb = 1;   // AppendEntries without entries allowed
-  int enl = 0;  // R5.1 Enlist: lend may be raised to E without a grant, whatever match is
-  int vj = 0;   // R4.2: the result of a real vote counts as a message of term T (with det=1 a
-                // refusal, too)
+                   // engine's commit index; stable indexes also travel in messages of their own
+                   // (taken only if their term is not above ours)
+  int hb = 1;      // AppendEntries without entries allowed
+  int enl = 0;     // R5.1 Enlist: lend may be raised to E without a grant, whatever match is
+  int vj = 0;      // R4.2: the result of a real vote counts as a message of term T (with det=1 a
+                   // refusal, too)
   int snap =
       0;  // R2/R10: budget of snapshot tokens accepted; data follows in a later step (implies sgf)
   int snapc = 1;  // a token's index may be the leader's commit index, not only its visible one
   int rec = 0;  // R11: what was visible while a node's lease was valid stays in its hands (G2 after
                 // the lease)
   int two = 0;  // R6.2/R8.2: entries touch two keys and become visible key by key; a is explicit
+  int mark = 0;   // R4.4, R5.7: budget of silence marks, all for one node
+  int clear = 0;  // budget of that node's records, which clear a mark
+  int raise = 0;  // A4: start below level 3; an entry raises the level and halves D
+  int note = 0;   // R5.8, R8.6: budget of nodes that are revoked, and keep running
+  int back = 0;   // R12: one node may restart under its id, with its log. 1: a revoked one; 2: any
   std::string v;  // broken variant
 } P;
 static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_barrieracked,
@@ -88,6 +93,9 @@ static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_ba
     V_uncommittedcfg, V_sinel, V_leaderfree, V_regrant, V_grantold, V_selfinf, V_prevote,
     V_installv, V_snaplease, V_halfentry, V_tellearly, V_recsnap, V_instgrant, V_instlead,
     V_snapcut;
+static bool V_markkeep, V_markleader, V_marklevel, V_markfirst, V_markpending, V_markcleared,
+    V_shortwait, V_resetdead, V_noteearly, V_noteready, V_noteall, V_notename, V_noterecover;
+static bool V_forgetquiet, V_oldgrant, V_resumedready, V_twin, V_twinnews, V_twinleader;
 static int W0, EPSN;  // EPSN = 1+eps
 static void setVariant(const std::string& s) {
   P.v = s;
@@ -96,15 +104,34 @@ static void setVariant(const std::string& s) {
     V_##name = true; \
     return;          \
   }
+  X(markkeep);
+  X(markleader);
+  X(marklevel);
+  X(markfirst);
+  X(markpending);
+  X(markcleared);
+  X(shortwait);
+  X(resetdead);
+  X(noteearly);
+  X(noteready);
+  X(noteall);
+  X(notename);
+  X(noterecover);
+  X(forgetquiet);
+  X(oldgrant);
+  X(resumedready);
+  X(twin);
+  X(twinnews);
+  X(twinleader);
   X(nowait)
-  X(unbounded) X(applycommit) X(nopending) X(nobarrier) X(barrieracked) X(rmnowait) X(recvtime)
-      X(nodrop) X(dropslow) X(norel) X(fallback) X(drift) X(wdrift) X(optself) X(fig8) X(suffix)
-          X(earlycfg) X(origleader) X(cutfallback) X(futuresigma) X(cover) X(uncommittedcfg)
-              X(sinel) X(leaderfree) X(regrant) X(grantold) X(selfinf) X(prevote) X(installv)
-                  X(snaplease) X(halfentry) X(tellearly) X(recsnap) X(instgrant) X(instlead)
-                      X(snapcut)
+  X(unbounded)
+  X(applycommit) X(nopending) X(nobarrier) X(barrieracked) X(rmnowait) X(recvtime) X(nodrop)
+      X(dropslow) X(norel) X(fallback) X(drift) X(wdrift) X(optself) X(fig8) X(suffix) X(earlycfg)
+          X(origleader) X(cutfallback) X(futuresigma) X(cover) X(uncommittedcfg) X(sinel)
+              X(leaderfree) X(regrant) X(grantold) X(selfinf) X(prevote) X(installv) X(snaplease)
+                  X(halfentry) X(tellearly) X(recsnap) X(instgrant) X(instlead) X(snapcut)
 #undef X
-                          if (!s.empty() && s != "none") {
+                      if (!s.empty() && s != "none") {
     fprintf(stderr, "unknown variant %s\n", s.c_str());
     exit(2);
   }
@@ -115,6 +142,10 @@ enum { FOL, CAND, LEAD };
 enum {
   KW = 0,
   KB = 1,
+  KMARK = 2,   // a silence mark for State::who
+  KREC = 3,    // a record of that node
+  KRAISE = 4,  // to level 3
+  KDESC = 5,   // the new description of State::back
   KRM = 8,
   KADDV = 16,
   KADDS = 24
@@ -143,8 +174,15 @@ struct Node {
                 // installing, and always with two=1
   u8 hz;        // rec=1, ghost: what was visible anywhere while its lease was last valid
   u8 psg;       // two=1, leader: stable index published to its own readers
+  u8 sb;        // mark>0: a of its latest snapshot, which has no marks
+  u8 u;     // raise=1: 0 below level 3, else 1 + the time for which it still waits by the long D
+  u8 rev;   // its flag `revoked` is set
+  u8 sent;  // its first token has left the watchdog
+  u8 left;  // leader: the members that R5.8 leaves out
   // leader state (W also used by candidates under R4b)
   u8 b, joined, W, match[NN], age[NN], lend[NN], ple[NN];
+  u8 lm[NN];  // match, as far as the described incarnation has reported it (R12.2)
+  u8 pred;    // leader: its own predecessor is in S until W ends (R12.3)
 };
 enum {
   AE = 1,
@@ -157,16 +195,20 @@ enum {
 struct Msg {
   u8 type, src, dst, term, len, log[LM], c, sg, x, le,
       fresh;  // x: AE/ACK: age of the leader's send time; GRANT: remaining lease
+  u8 old;     // an ACK or REL from, or a GRANT for, the predecessor of State::back
 };
 struct State {
   Node n[NN];
   Msg m[KM];
   u8 nm, CM, lt, G, GL[LM], nW, nCrash, nRm, nAdd, nRel, nSnap, ticks;
+  u8 nMark, nClear, nRaise, nNote, nDesc;
+  u8 who, back;  // 1 + the node that marks are for, and the node that has restarted; 0: none
+  u8 tl, tv;     // lease and v of back's predecessor, which is cut off and goes on reading
   u8 rph, rnode, rneed, rtgt, rlead,
       rfresh;  // explicit read: 0 none, 1 local, waiting for pending entries up to
                // rtgt, 2 fallback, quorum round under way, 3 fallback, waiting for index rtgt
 };
-static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 17 + LM, "no padding");
+static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 26 + LM, "no padding");
 
 static inline int vis(const Node& a) {
   if (V_applycommit) return a.c;
@@ -201,6 +243,39 @@ static int lastCfg(const Node& a) {
   return 0;
 }
 
+// Whether an entry in (from, to] is of that kind.
+static bool has(const u8* log, int from, int to, int kind) {
+  for (int i = from; i < to; i++)
+    if (ekind(log[i]) == kind) return true;
+  return false;
+}
+static bool levelThree(const State& s, const Node& a) {
+  return !P.raise || has(s.GL, 0, vis(a), KRAISE);
+}
+// KMARK or KREC, whichever the node applied last since its snapshot; 0: neither.
+static int lastApplied(const State& s, const Node& a) {
+  for (int i = vis(a); i > a.sb; i--)
+    if (int k = ekind(s.GL[i - 1]); k == KMARK || k == KREC) return k;
+  return 0;
+}
+// Whether the log of `a` still describes the predecessor of node f.
+static bool describesOld(const State& s, const Node& a, int f) {
+  return s.back == f + 1 && !has(a.log, 0, a.len, KDESC);
+}
+static bool marked(const State& s, int n) {  // R5.7
+  const Node& a = s.n[n];
+  if (s.back == n + 1) return !has(s.GL, 0, vis(a), KDESC) && !(V_resumedready && a.role == LEAD);
+  if (s.who != n + 1 || (V_marklevel && !levelThree(s, a))) return false;
+  int last = lastApplied(s, a);
+  if (V_markfirst && last == KREC) return false;
+  return has(a.log, vis(a), a.len, KMARK) || last == KMARK || (!last && a.sb);
+}
+static bool trustsMark(const State& s, const Node& a) {  // R4.4
+  if (s.who == s.back && has(a.log, 0, a.len, KDESC)) return false;  // it names the predecessor
+  if (!levelThree(s, a) || (has(a.log, vis(a), a.len, KREC) && !V_markcleared)) return false;
+  return lastApplied(s, a) == KMARK || (V_markpending && has(a.log, vis(a), a.len, KMARK));
+}
+
 // remaining quorum lease E_L of a leader on its own clock (R3)
 static int leaseL(const Node& a, int self) {
   int vo, me;
@@ -213,10 +288,17 @@ static int leaseL(const Node& a, int self) {
   if (V_selfinf && k == 1) return INF;
   std::sort(ages, ages + k);
   int q = k / 2;  // quorum = k/2+1 smallest ages
-  return P.D - std::min<int>(P.D, ages[q]);
+  int d = P.raise && has(a.log, 0, a.len, KRAISE) ? P.D / 2 : P.D;
+  return d - std::min<int>(d, ages[q]);
+}
+// The same for its own reads (R5.7, R8.6). Grants use leaseL, which is more than the rules allow.
+static int readyFor(const State& s, int n) {
+  if ((marked(s, n) && !V_markleader) || (s.n[n].rev && !V_noteready)) return 0;
+  return leaseL(s.n[n], n);
 }
 static bool inS(const Node& a, int self, int f, int members) {
   if (f == self) return true;
+  if (a.left >> f & 1) return false;
   if (a.lend[f] > 0) return true;
   return a.W > 0 && (members >> f & 1) && !(a.joined >> f & 1);
 }
@@ -242,9 +324,9 @@ static void updCommit(Node& a, int self) {
 static int stableTarget(const Node& a, int self) {
   int vo, me;
   cfgOf(a.log, a.len, vo, me);
-  int i = a.c;
+  int i = a.pred && a.W ? 0 : a.c;
   for (int f = 0; f < NN; f++)
-    if (inS(a, self, f, me)) i = std::min<int>(i, f == self ? a.len : a.match[f]);
+    if (inS(a, self, f, me)) i = std::min<int>(i, f == self ? a.len : a.lm[f]);
   return std::max<int>(i, a.sg);
 }
 static int told(const Node& a) {
@@ -307,7 +389,8 @@ static void stepDown(State& s, int n) {  // to follower in whatever term
   if (a.role == LEAD) a.la = 0;
   a.role = FOL;
   a.votes = 0;
-  a.b = a.joined = a.W = 0;
+  a.b = a.joined = a.W = a.left = a.pred = 0;
+  memset(a.lm, 0, NN);
   memset(a.match, 0, NN);
   memset(a.age, 0, NN);
   memset(a.lend, 0, NN);
@@ -362,8 +445,9 @@ static bool useless(const State& s, const Msg& m) {
            (a.role == LEAD && a.term == m.term && (a.joined >> m.src & 1));
   if (m.type == ACK)
     return a.role != LEAD || a.term != m.term ||
-           (m.c <= a.match[m.src] && m.x >= a.age[m.src] && (a.joined >> m.src & 1) &&
+           (m.c <= a.lm[m.src] && m.x >= a.age[m.src] && (a.joined >> m.src & 1) &&
             m.le <= a.ple[m.src] && !m.fresh);
+  if (m.type == GRANT && m.old && !V_oldgrant) return true;  // R12.2
   if (m.type == GRANT)
     return V_grantold ? m.x <= a.lease
                       : (m.term < a.term || (m.term == a.term && (a.role != FOL || m.x <= a.lease ||
@@ -401,6 +485,10 @@ static void check(const State& s, Viol& vi) {
     }
   }
   int need = lastW(s.GL, s.G);
+  if (s.tl && (P.strict ? s.G : need) > s.tv) {
+    vi = {"STALE READ: a replaced incarnation still runs, and its lease is valid", s.back - 1};
+    return;
+  }
   for (int n = 0; n < NN; n++) {
     const Node& a = s.n[n];
     if (!a.alive) continue;
@@ -431,7 +519,7 @@ static void check(const State& s, Viol& vi) {
       }
     }
     if (a.role == LEAD) {
-      int e = V_leaderfree ? 1 : leaseL(a, n);
+      int e = V_leaderfree ? 1 : readyFor(s, n);
       bool ready = a.c >= a.b;
       if (e > 0 && (ready || V_origleader)) {
         bool ok = (P.two ? a.psg : a.sg) >= a.b
@@ -505,15 +593,26 @@ enum {
   A_INST,
   A_PUB,
   A_TOUCH,
-  A_SHOW
+  A_SHOW,
+  A_APPEND,
+  A_NOTE,
+  A_HEAR,
+  A_BACK
 };
 
 template <class CB>
 static void emit(State& t, Lab l, Viol vi, CB& cb) {
+  if (P.mark || P.note || P.raise || P.back)
+    for (int n = 0; n < NN; n++) {
+      Node& a = t.n[n];
+      if (a.lease && (a.rev || (marked(t, n) && !V_markkeep))) a.lease = 0;
+      if (P.raise && !a.u && levelThree(t, a)) a.u = V_shortwait ? 1 : 1 + W0;
+    }
   if (P.rec)
     for (int n = 0; n < NN; n++) {
       Node& a = t.n[n];
-      if (a.alive && (a.lease > 0 || (a.role == LEAD && a.c >= a.b && leaseL(a, n) > 0)))
+      if (a.alive && (a.lease > 0 || (a.role == LEAD && a.c >= a.b &&
+                                      (V_noterecover ? leaseL(a, n) : readyFor(t, n)) > 0)))
         a.hz = t.G;
     }
   if (!vi.what) check(t, vi);
@@ -543,6 +642,9 @@ static void tick(const State& s, int fast, CB& cb) {
     };
     dec(a.lease);
     dec(a.W);
+    if (t.back == n + 1) dec(t.tl);
+    if (!t.tl) t.tv = 0;
+    if (a.u) a.u = std::max(1, a.u - d);
     if (P.opt) a.la = a.role == LEAD ? 0 : std::min<int>(W0, a.la + d);
     for (int j = 0; j < NN; j++) {
       dec(a.lend[j]);
@@ -558,7 +660,7 @@ static void tick(const State& s, int fast, CB& cb) {
       m.x = std::min<int>(P.D, m.x + d);
       changed = true;
       i++;
-    } else if (m.type == GRANT && !V_recvtime && !(V_selfinf && m.x >= INF)) {
+    } else if (m.type == GRANT && !V_recvtime && !m.old && !(V_selfinf && m.x >= INF)) {
       m.x = m.x > d ? m.x - d : 0;
       changed = true;
       if (!m.x)
@@ -704,8 +806,10 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
     }
     a.match[m.src] = std::max<int>(a.match[m.src], std::min<int>(m.c, a.len));
     a.age[m.src] = std::min(a.age[m.src], m.x);
-    a.joined |= 1 << m.src;
-    if (m.le > a.ple[m.src]) {
+    bool described = m.old == describesOld(t, a, m.src) || V_twinnews;  // R12.2
+    if (described) a.lm[m.src] = std::max<int>(a.lm[m.src], std::min<int>(m.c, a.len));
+    if (described) a.joined |= 1 << m.src;
+    if (described && m.le > a.ple[m.src]) {
       a.ple[m.src] = m.le;
       a.lend[m.src] = 0;
     }  // R5.4: any message with a newer epoch releases
@@ -722,7 +826,8 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
     a.lease = m.x;
     emit(t, l, vi, cb);
   } else {  // REL
-    if (a.role != LEAD || a.term != m.term || m.le <= a.ple[m.src]) {
+    if (a.role != LEAD || a.term != m.term || m.le <= a.ple[m.src] ||
+        m.old != describesOld(t, a, m.src)) {
       if (!keep) emit(t, l, vi, cb);
       return;
     }
@@ -751,8 +856,11 @@ static void newLeader(State& t, int n, int wait, int joined, Viol& vi) {
   x.v = 0;
   x.lease = 0;
   for (int j = 0; j < NN; j++) x.age[j] = j == n ? 0 : P.D;
-  x.W = wait;
+  x.W = x.u == 1 ? std::max(0, wait - W0 / 2) : wait;
   if (P.vj) x.joined = joined;
+  if (t.back && describesOld(t, x, t.back - 1)) x.joined &= ~(1 << (t.back - 1));
+  x.pred = describesOld(t, x, n) && !V_twinleader;
+  if (t.who && t.who != n + 1 && trustsMark(t, x)) x.joined |= 1 << (t.who - 1);
   if (!P.sgf) x.c = late ? 0 : std::min<int>(t.CM, x.len - 1);
   if (!vi.what) leaderWork(t, n, vi);
 }
@@ -769,6 +877,74 @@ static void notice(const State& s, int i, CB& cb) {
   a.c = std::max<int>(a.c, std::min(a.sg, a.v));
   seen(t, m.dst, vi);
   emit(t, {A_NOTICE, (u8)i, 0, 0}, vi, cb);
+}
+
+// Marks, the raise and crash notices at node n. A token that has left may arrive at any time.
+template <class CB>
+static void failover(const State& s, int n, CB& cb) {
+  const Node& a = s.n[n];
+  if (s.back != n + 1 && (a.sent ? !a.rev : s.nNote < P.note)) {
+    State t = s;
+    t.nNote += !a.sent;
+    t.n[n].rev = a.sent || !V_noteearly;
+    t.n[n].sent = 1;
+    emit(t, {A_NOTE, (u8)n, t.n[n].rev, 0}, {}, cb);
+  }
+  if (P.back && (a.rev || P.back == 2) && !s.back) {
+    State t = s;
+    Node& x = t.n[n];
+    t.tl = a.role != LEAD ? a.lease : a.c >= a.b ? readyFor(s, n) : 0;
+    t.tv = !t.tl ? 0 : a.role == LEAD ? a.len : std::max<int>(a.v, vis(a));
+    stepDown(t, n);
+    x.rev = x.u = x.lease = x.le = x.v = x.hz = 0;
+    x.la = V_forgetquiet ? W0 : 0;  // R12.1
+    if (t.rph && t.rnode == n) endRead(t);
+    for (int i = 0; i < t.nm; i++) {
+      Msg& m = t.m[i];
+      m.old = m.type == GRANT ? m.dst == n : (m.type == ACK || m.type == REL) && m.src == n;
+    }
+    resort(t);
+    t.back = n + 1;
+    emit(t, {A_BACK, (u8)n, 0, 0}, {}, cb);
+  }
+  if (a.role != LEAD) return;
+  auto append = [&](int kind, int f, u8 State::*used, int budget) {
+    if (s.*used >= budget || a.len >= P.lmax) return;
+    State t = s;
+    Viol vi;
+    Node& x = t.n[n];
+    x.log[x.len++] = ent(x.term, kind);
+    ++(t.*used);
+    if (kind == KMARK || kind == KREC) t.who = f + 1;
+    if (kind == KDESC && f != n) {
+      x.left &= ~(1 << f);
+      x.joined |= 1 << f;
+      x.lm[f] = x.lend[f] = x.ple[f] = 0;
+    }
+    leaderWork(t, n, vi);
+    emit(t, {A_APPEND, (u8)n, (u8)kind, (u8)f}, vi, cb);
+  };
+  append(KRAISE, n, &State::nRaise, P.raise);
+  for (int f = 0; f < NN; f++) {
+    if (!s.who || s.who == f + 1) {
+      if (f != n) append(KMARK, f, &State::nMark, P.mark);
+      append(KREC, f, &State::nClear, P.clear);
+    }
+    if (describesOld(s, a, f) && a.c >= a.b) {  // R12.4
+      int vo, me;
+      cfgOf(a.log, a.len, vo, me);
+      bool leased = f == n ? a.pred && a.W : inS(a, n, f, me);
+      if (!leased || V_twin) append(KDESC, f, &State::nDesc, 2);
+    }
+    bool renamed = s.back == f + 1 && has(a.log, 0, a.len, KDESC) && !V_notename;
+    if (f == n || (a.left >> f & 1) || renamed || !(s.n[f].sent || V_resetdead)) continue;
+    State t = s;
+    Viol vi;
+    t.n[n].left |= 1 << f;
+    if (V_noteall) t.n[n].W = 0;
+    leaderWork(t, n, vi);
+    emit(t, {A_HEAR, (u8)n, (u8)f, 0}, vi, cb);
+  }
 }
 
 template <class CB>
@@ -803,6 +979,7 @@ static void succ(const State& s, CB cb) {
   for (int n = 0; n < NN; n++) {
     const Node& a = s.n[n];
     if (!a.alive) continue;
+    if (P.mark || P.note || P.raise || P.back) failover(s, n, cb);
     int vo, me;
     cfgOf(a.log, a.len, vo, me);
     if (a.role == LEAD) {
@@ -829,7 +1006,7 @@ static void succ(const State& s, CB cb) {
             t.nRm++;
             if (V_rmnowait) x.lend[f] = 0;
             x.age[f] = P.D;
-            x.match[f] = 0;
+            x.match[f] = x.lm[f] = 0;
             x.ple[f] = 0;
             x.joined &= ~(1 << f);
             leaderWork(t, n, vi);
@@ -907,10 +1084,10 @@ static void succ(const State& s, CB cb) {
             }
           // grant (R5.1): at most until the leader's own quorum lease ends
           bool bar = V_nobarrier      ? true
-                     : V_barrieracked ? a.match[f] >= a.b
-                                      : (a.c >= a.b && a.match[f] >= a.b);
+                     : V_barrieracked ? a.lm[f] >= a.b
+                                      : (a.c >= a.b && a.lm[f] >= a.b);
           int e = V_unbounded ? P.D : E;
-          if (bar && (a.joined >> f & 1) && (a.match[f] >= a.sg || V_regrant) &&
+          if (bar && (a.joined >> f & 1) && (a.lm[f] >= a.sg || V_regrant) &&
               ((cme >> f & 1) || V_uncommittedcfg) && e > 0) {
             int d = V_drift || e >= INF ? e : e / EPSN;
             if (d > 0 && (V_grantold || V_nodrop ||
@@ -924,6 +1101,7 @@ static void succ(const State& s, CB cb) {
               m.term = a.term;
               m.x = d;
               m.le = a.ple[f];
+              m.old = describesOld(s, a, f);
               int k = t.nm;
               addMsg(t, m);
               if (t.nm != k) {
@@ -1002,6 +1180,7 @@ static void succ(const State& s, CB cb) {
         Viol vi;
         Node& x = t.n[n];
         x.ab = std::max<int>(x.ab, vis(o));
+        if (P.mark) x.sb = x.ab;
         x.sg = std::max(x.sg, x.ab);
         x.c = std::max(x.c, a.inst);
         if (a.it == a.term) x.v = std::max(x.v, a.inst);
@@ -1132,7 +1311,7 @@ static void succ(const State& s, CB cb) {
           emit(t, {A_READ, (u8)n, 0, 0}, {}, cb);
         }
       }
-      if (a.role == LEAD && leaseL(a, n) > 0 && a.c >= a.b) {
+      if (a.role == LEAD && readyFor(s, n) > 0 && a.c >= a.b) {
         int tg = 0;
         int sp = P.two ? a.psg : a.sg;
         if (P.two && sp >= a.b && !V_halfentry) {
@@ -1215,8 +1394,10 @@ static void permute(const State& s, const u8* p, State& t) {
     if (x.voted) x.voted = p[x.voted - 1] + 1;
     x.votes = pmask(x.votes, p);
     x.joined = pmask(x.joined, p);
+    if (x.left) x.left = pmask(x.left, p);
     for (int j = 0; j < NN; j++) {
       x.match[p[j]] = s.n[i].match[j];
+      x.lm[p[j]] = s.n[i].lm[j];
       x.age[p[j]] = s.n[i].age[j];
       x.lend[p[j]] = s.n[i].lend[j];
       x.ple[p[j]] = s.n[i].ple[j];
@@ -1241,6 +1422,8 @@ static void permute(const State& s, const u8* p, State& t) {
     }
     t.m[k] = m;
   }
+  if (s.who) t.who = p[s.who - 1] + 1;
+  if (s.back) t.back = p[s.back - 1] + 1;
   if (s.rph) {
     t.rnode = p[s.rnode];
     if (s.rph == 2) {
@@ -1339,15 +1522,14 @@ static u64 fingerprint(const State& s) {
 }
 
 // ---- print ----
+static const char* const kindNames[] = {"w", "B", "MARK", "REC", "RAISE", "DESC"};
 static std::string logStr(const u8* l, int n) {
   std::string r;
   for (int i = 0; i < n; i++) {
     int k = ekind(l[i]);
     char b[16];
-    if (k == KW)
-      snprintf(b, 16, "w%d", eterm(l[i]));
-    else if (k == KB)
-      snprintf(b, 16, "B%d", eterm(l[i]));
+    if (k < KRM)
+      snprintf(b, 16, "%s%d", kindNames[k], eterm(l[i]));
     else
       snprintf(b, 16, "%s%d/%d",
                k >= KADDS   ? "ADDs"
@@ -1462,6 +1644,18 @@ static std::string labStr(const State& s, Lab l) {
     case A_SHOW:
       snprintf(b, 256, "n%d stores the rest, publishes a=%d", l.b, l.c);
       break;
+    case A_APPEND:
+      snprintf(b, 256, "leader n%d appends %s of n%d", l.b, kindNames[l.c], l.d);
+      break;
+    case A_NOTE:
+      snprintf(b, 256, "n%d's token has left, revoked=%d", l.b, l.c);
+      break;
+    case A_HEAR:
+      snprintf(b, 256, "leader n%d takes a crash notice for n%d", l.b, l.c);
+      break;
+    case A_BACK:
+      snprintf(b, 256, "n%d restarts under its id", l.b);
+      break;
     default:
       snprintf(b, 256, "?");
   }
@@ -1480,6 +1674,8 @@ static void dump(const State& s) {
                             : "fol",
            a.term, logStr(a.log, a.len).c_str(), a.c, a.sg, vis(a), a.v);
     if (a.lease) printf(" LEASE=%d", a.lease);
+    if (marked(s, n)) printf(" MARKED");
+    if (a.rev) printf(" REVOKED");
     if (a.inst) printf(" INSTALLING 1..%d of t%d", a.inst, a.it);
     if (P.two && a.role == LEAD) printf(" published=%d", a.psg);
     if (a.role == LEAD) {
@@ -1527,7 +1723,7 @@ static State init() {
       a.v = 0;
       a.joined = me & ~1;
       for (int j = 0; j < NN; j++) {
-        a.match[j] = j && (me >> j & 1);
+        a.match[j] = a.lm[j] = j && (me >> j & 1);
         a.age[j] = j ? P.D : 0;
       }
     }
@@ -1708,6 +1904,16 @@ int main(int argc, char** argv) {
       P.rec = x;
     else if (k == "snapc")
       P.snapc = x;
+    else if (k == "mark")
+      P.mark = x;
+    else if (k == "clear")
+      P.clear = x;
+    else if (k == "raise")
+      P.raise = x;
+    else if (k == "note")
+      P.note = x;
+    else if (k == "back")
+      P.back = x;
     else if (k == "v")
       setVariant(v);
     else if (k == "sec")
@@ -1734,7 +1940,8 @@ int main(int argc, char** argv) {
     fprintf(stderr, "bounds: K<=%d lmax<=%d T<=7\n", KM, LM);
     return 2;
   }
-  if (P.reads || V_nopending || V_cutfallback || P.early || P.snap || V_tellearly || P.rec)
+  if (P.reads || V_nopending || V_cutfallback || P.early || P.snap || V_tellearly || P.rec ||
+      P.mark || P.raise || P.back)
     P.sgf = 1;
   EPSN = P.skew ? 2 : 1;
   W0 = V_wdrift ? P.D : P.D * EPSN;
@@ -1791,8 +1998,8 @@ int main(int argc, char** argv) {
             }
             if (nx.empty()) break;
             // bias: sub-sample by class so that ticks and elections do not starve the rest
-            static const int wt[] = {6, 8, 6, 6, 10, 24, 2, 2, 6, 1,  12, 1,  10,
-                                     8, 4, 4, 4, 12, 6,  4, 4, 6, 10, 10, 12, 12};
+            static const int wt[] = {6, 8, 6,  6, 10, 24, 2, 2,  6,  1,  12, 1, 10, 8, 4,
+                                     4, 4, 12, 6, 4,  4,  6, 10, 10, 12, 12, 6, 2,  6, 4};
             double tot = 0;
             static thread_local double cw[4096];
             int cls[32] = {0};

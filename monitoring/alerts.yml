@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} answers"
           description: >-
-            If all nodes have stopped, the data is lost: start them from a backup
+            Start the nodes. Without --data-dir their data is lost: start them from a backup
             (docs/operating/backup.md). Do not restart a node that still runs.
 
       - alert: RamClusterReplaced
@@ -71,7 +71,7 @@ groups:
           summary: "If {{ $labels.job }} loses one more voter, it loses its quorum"
           description: "Bring the unreachable voter back, or start a node in its place."
 
-      # The two reasons for the health `degraded` that last.
+      # Reasons for the health `degraded` that last.
       - alert: RamVoterUnreachable
         expr: >-
           max by (job) (ram_unreachable_voters
@@ -82,6 +82,14 @@ groups:
           summary: "{{ $labels.job }} is degraded: {{ $value }} of its voters are unreachable"
           description: "`ram status` at any node names them. Restart them, or repair the network."
 
+      - alert: RamMemberImpaired
+        expr: max by (job) (ram_impairments) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is degraded: a node, link or disk works only in part"
+          description: "`ram status` names it. See also docs/concepts/failover.md."
+
       - alert: RamMemoryFull
         expr: max by (job) (ram_memory_full) == 1
         for: 1m
@@ -89,6 +97,26 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is degraded: memory is full, and writes are refused"
           description: "Delete keys, or raise the memory limit (docs/operating/memory.md)."
+
+      - alert: RamDiskFull
+        expr: (ram_disk_state{state="full"} or ram_disk_state{exported_state="full"}) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "Free some space; no restart is needed. Writes fail if most disks are full."
+
+      - alert: RamNotDurable
+        expr: >-
+          min by (job) (ram_disk_state{state="off"} or ram_disk_state{exported_state="off"})
+          + max by (job) (ram_durable) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has --data-dir, but the cluster is not durable"
+          description: >-
+            A power loss would lose data. `ram status` shows each member's disk
+            (docs/operating/persistence.md).
 
       - alert: RamNodeNotServing
         expr: (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 0

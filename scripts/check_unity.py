@@ -2,6 +2,7 @@
 """Checks that a unity build means the same as a plain one.
 
     scripts/check_unity.py [TARGET]...   all targets of the preset `plain`, or those named
+    scripts/check_unity.py --no-tests    all but the test programs
     scripts/check_unity.py --self-test   a planted finding of each kind
 
 In a unity build a source sees the anonymous namespaces of the sources before it. A name in there
@@ -107,6 +108,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("targets", nargs="*")
+    parser.add_argument("--no-tests", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.self_test:
@@ -116,6 +118,8 @@ def main() -> int:
         return 1
     targets = [each for each in read_targets(PLAIN, ROOT)
                if len(each.sources) > 1 and (not args.targets or each.name in args.targets)]
+    if args.no_tests:
+        targets = [each for each in targets if "_test" not in each.name]
     targets.sort(key=lambda each: len(each.sources), reverse=True)
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
         findings = [line for lines in pool.map(lambda each: check(each, ROOT), targets)

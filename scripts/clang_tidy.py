@@ -17,9 +17,14 @@ from compile_commands import Target
 # Each batch is one job, and is checked again as a whole when one of its files changes.
 BATCH_FILES = 32
 
-# To follow each expectation of a test into GoogleTest takes the analyzer four times as long as all
-# the rest; and tests are run under sanitizers anyway.
-SHALLOW = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]
+FLAGS_BY_ANALYZER = {
+    # Skips the templates that the batch does not use, which are most of the standard library.
+    "off": ["-fdelayed-template-parsing"],
+    # To follow each expectation of a test into GoogleTest takes the analyzer four times as long as
+    # all the rest; and tests are run under sanitizers anyway.
+    "shallow": ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"],
+    "deep": [],
+}
 
 
 @dataclasses.dataclass
@@ -86,7 +91,7 @@ def check(batch: Batch, headers: list[str], analyzer: str, root: str, scratch: s
     command = ["clang-tidy", "--quiet", f"--config-file={config}",
                f"--header-filter=(^|/)({'|'.join(map(re.escape, included)) or '/'})$",
                *(["--checks=-clang-analyzer-*"] if analyzer == "off" else []), unit, "--",
-               *batch.target.flags, *(SHALLOW if analyzer == "shallow" else [])]
+               *batch.target.flags, *FLAGS_BY_ANALYZER[analyzer]]
     program = shutil.which("clang-tidy")
     if program is None:
         return "clang-tidy is not installed; scripts/install_packages test\n"

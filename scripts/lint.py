@@ -26,11 +26,12 @@ import tempfile
 from typing import Callable, Iterable
 
 import clang_tidy
+import user_cache
 from compile_commands import PLAIN, PROCESSORS, ROOT, read_targets
 
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
 
-CLEAN = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "ram-lint")
+CLEAN = str(user_cache.FOLDER / "ram-lint")
 
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
@@ -209,6 +210,9 @@ def self_test() -> int:
          {"a.cc": good, "b.cc": "\nint* none() { return 0; }\n"}, "b.cc:2:22: error: use nullptr"),
         ("a finding of a check that sees the main file only",
          {"a.cc": good, "b.cc": "namespace n { struct S; }\nusing n::S;\n"}, "unused-using-decls"),
+        ("a finding in a template",
+         {"a.cc": "template <class T> int* none() { return 0; }\nint* p = none<int>();\n"},
+         "use-nullptr"),
         ("a finding of the analyzer", {"a.cc": "int f() { int* p = nullptr; return *p; }\n"},
          "NullDereference"),
         ("a header with a finding",

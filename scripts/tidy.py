@@ -36,13 +36,14 @@ LAYERS = {
     "owners": {"owners", "base", "public"},
     "lease": {"lease", "base"},
     "consensus": {"consensus", "base", "status"},
+    "disk": {"disk", "base", "status"},
     "tls": {"tls", "base", "status"},
     "net": {"net", "tls", "base", "status"},
     "node": {"node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-             "consensus", "tree", "base", "public"},
+             "consensus", "disk", "tree", "base", "public"},
     "options": {"options", "base", "public"},
     "runtime": {"runtime", "options", "net", "tls", "node", "machine", "value", "store", "changes",
-                "channels", "owners", "lease", "consensus", "tree", "base", "public"},
+                "channels", "owners", "lease", "consensus", "disk", "tree", "base", "public"},
     # Transactions are built, and the store is read, on the caller's own thread.
     "api": {"api", "runtime", "node", "machine", "value", "store", "changes", "channels", "owners",
             "tree", "base", "public"},
@@ -56,7 +57,7 @@ LAYERS = {
     "server": {"server", "options", "resp", "access", "http", "tls", "base", "public"},
     "cli": {"cli", "server", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-            "consensus", "tree", "base", "public"},
+            "consensus", "disk", "tree", "base", "public"},
     "examples": {"examples", "public"},
 }
 
@@ -74,6 +75,7 @@ FOLDERS = {
     "cli/common": set(),
     "cli/client": {"common"},
     "cli/backup": {"client", "common"},
+    "cli/follow": {"backup", "client", "common"},
     "cli/serve": {"backup", "client", "common"},
     "cli/admin": {"client", "common"},
     "cli/bench": {"client", "common"},
@@ -83,7 +85,7 @@ FOLDERS = {
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
     (r"boost/", {"store", "machine", "resp"}, False),
-    (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "net", "script"}, True),
+    (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "disk", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
     (r"openssl/", {"access", "script", "tls"}, True),
@@ -107,7 +109,7 @@ PROGRAMS = {"sim/runner.cc", "sim/main.cc"}
 # Layers that start no thread are left out under the thread sanitizer (cmake/ram.cmake), but for
 # the tests that include one of these.
 THREADS = re.compile(r"(thread|future|pthread\.h)$")
-THREAD_FREE = {"value", "machine", "lease", "consensus", "node", "options", "sim"}
+THREAD_FREE = {"tree", "script", "value", "machine", "lease", "consensus", "node", "options", "sim"}
 
 STANDARD = re.compile(r"[a-z_]+$")
 
@@ -203,7 +205,7 @@ def check_folders(path, number, included):
     """The rules within a layer: FOLDERS, and that test doubles stay out of the product."""
     if is_test(path):
         return
-    if "/testing/" in included:
+    if "/testing/" in included and not path.startswith("sim/"):
         yield Finding(path, number, f"{included} is for tests", "only tests may include it")
         return
     folder, other = (os.path.dirname(each).removeprefix("src/") for each in (path, included))

@@ -2,23 +2,34 @@ ram_layer(NAME sim
   SOURCES ambush.cc ambush_snapshots.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc
           place.cc receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc
           swarm.cc world.cc
+          disk_faults.cc sim_disk.cc checkers/durability.cc
+          ../src/disk/testing/simulated_file_system.cc
           checkers/agreement.cc checkers/claims.cc checkers/collection_history.cc
           checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
           checkers/linearizable.cc checkers/model.cc
           checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
+          workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
+          workloads/imports.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/patches.cc
           workloads/ranges.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
-  DEPENDS node consensus machine store changes channels owners base)
+  DEPENDS node disk consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)
 ram_test(NAME sim
   SOURCES run_test.cc sim_clock_test.cc sim_transport_test.cc
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
+          plays/crash_notices_test.cc
+          plays/outage_steps_test.cc
+          plays/large_writes_test.cc plays/disk_log_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
-          plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc
+          plays/catching_up_test.cc plays/deadlines_test.cc plays/failover_test.cc
+          plays/half_alive_test.cc plays/downtime_test.cc plays/durable_voters_test.cc
+          plays/resumed_node_test.cc
+          plays/life_cycle_test.cc
+          plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc
   DEPENDS sim)

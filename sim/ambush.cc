@@ -221,7 +221,7 @@ void Ambush::plan_change() {
         // The newest is the last of the list.
         const NodeId newest = old_->core().replica()->latest().servers.back().id;
         for (const auto& place : places_) {
-          if (place->lives() && place->id() == newest) other_ = place.get();
+          if (place->lives() && place->member() == newest) other_ = place.get();
         }
         isolate(*old_, Way::kBoth, random_.one_in(4) ? nullptr : other_);
       });
@@ -347,7 +347,7 @@ Ambush::Group Ambush::minority_with(const Place& first) {
   spare -= spare > 0;
   for (const auto& place : places_) {
     if (place->number() == first.number() || !place->lives() || random_.one_in(3)) continue;
-    const consensus::Server* server = members.find(place->id());
+    const consensus::Server* server = members.find(place->member());
     const bool votes = server != nullptr && server->role == consensus::Role::kVoter;
     if (votes && spare == 0) continue;
     spare -= votes;

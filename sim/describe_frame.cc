@@ -148,9 +148,17 @@ class Describe {
   void operator()(const ReservationGrant& m) {
     out_ << "reservation grant " << m.id.value << " index " << m.index.value;
   }
+  void operator()(const ProgressQuery&) { out_ << "progress?"; }
+  void operator()(const ProgressAnswer& m) { out_ << "progress! bytes " << m.bytes; }
   void operator()(const ReservationRenewal& m) { out_ << "reservation renewal " << m.id.value; }
+  void operator()(const SlowLink& m) { out_ << "slow link to " << m.member.value; }
   void operator()(const ReservationRelease& m) {
     out_ << "reservation release " << m.id.value << " last " << m.last.value;
+  }
+  void operator()(const node::DescriptionRequest&) { out_ << "description request"; }
+  void operator()(const node::CrashNotice&) { out_ << "crash notice"; }
+  void operator()(const node::IncarnationRefused& m) {
+    out_ << "incarnation refused " << static_cast<int>(m.reason);
   }
 
   // Of a kind that came later.
@@ -195,6 +203,7 @@ Level level_of_frame(const SharedBytes& bytes) {
   constexpr uint8_t kLastOfLevelTwo = 39;
   const std::string_view frame = bytes.view();
   if (frame.size() <= kKindAt) return kLevelZero;
+  if (static_cast<uint8_t>(frame[0]) >= 0x80) return kLevelThree;  // it names incarnations
   const auto kind = static_cast<uint8_t>(frame[kKindAt]);
   if (kind <= kLastOfLevelZero) return kLevelZero;
   if (kind > kLastOfLevelTwo) return kLevelThree;
@@ -202,8 +211,8 @@ Level level_of_frame(const SharedBytes& bytes) {
 }
 
 size_t frame_kind(const SharedBytes& bytes) {
-  // The four kinds for reservations count as records, so that kept seeds replay the same frames.
-  constexpr size_t kPeerKinds = std::variant_size_v<PeerMessage> - 4;
+  // Later kinds count as records, so that kept seeds replay the same frames.
+  constexpr size_t kPeerKinds = 36;
   static_assert(kPeerKinds + std::variant_size_v<consensus::Message> <= kFrameKinds);
   const auto frame = decode_frame(bytes);
   if (!frame) return 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "node/peer/member_description.h"
+
 namespace ram::sim {
 
 using consensus::Configuration;
@@ -18,7 +20,8 @@ Faults::Faults(World& world, const Swarm& swarm, SimNetwork& network, const Hist
       places_(places),
       random_(world.stream("faults")),
       mutes_(world.stream("mute")),
-      operations_(world.stream("operators")) {
+      operations_(world.stream("operators")),
+      power_(world.stream("power")) {
   network_.set_weather(swarm_.calm);
 }
 
@@ -46,6 +49,7 @@ void Faults::stop() {
   network_.set_weather(fine);
   network_.mend_all();
   for (const auto& place : places_) {
+    place->disk().heal();
     if (place->lives()) place->wake();
     if (!place->lives()) place->start();
     place->clock().set_drift_ppm(0);
@@ -62,6 +66,7 @@ void Faults::calm() {
   if (stopped_) return;
   calm_links();
   for (const auto& place : places_) {
+    place->disk().heal();
     if (place->lives()) place->wake();
   }
 }
@@ -85,7 +90,7 @@ void Faults::strike() {
       if (swarm_.partitions) isolate_leader();
       break;
     case 2:
-      if (swarm_.one_way_cuts) cut_one_way();
+      if (swarm_.one_way_cuts) random_.one_in(3) ? narrow_links() : cut_one_way();
       break;
     case 3:
       if (swarm_.flaky) weather();
@@ -121,7 +126,7 @@ void Faults::strike() {
 bool Faults::is_quiet() const {
   if (stormy_) return false;
   for (const auto& a : places_) {
-    if (!a->lives() || a->paused()) return false;
+    if (!a->lives() || a->paused() || !a->disk().is_healthy()) return false;
     for (const auto& b : places_) {
       if (network_.is_cut(a->number(), b->number())) return false;
     }
@@ -156,7 +161,10 @@ bool Faults::relieve() {
     size_t living = 0;
     for (const consensus::Server& server : members.servers) {
       if (server.role != consensus::Role::kVoter) continue;
-      for (const auto& other : places_) living += other->lives() && other->id() == server.id;
+      living += node::has_disk(server.description) ||
+                std::ranges::any_of(places_, [&](const auto& other) {
+                  return (other->lives() ? other->member() : other->disk().member()) == server.id;
+                });
     }
     if (living < members.majority()) hopeless = true;
   }
@@ -165,6 +173,7 @@ bool Faults::relieve() {
   ++counters_.reliefs;
   for (const auto& place : places_) {
     if (place->lives()) crash(*place);
+    if (place->has_disk()) place->disk().wipe();
   }
   return true;
 }
@@ -229,6 +238,20 @@ void Faults::cut_one_way() {
   if (random_.one_in(2)) network_.break_streams(from, to);
 }
 
+// Large frames to or from one node block their lanes.
+void Faults::narrow_links() {
+  const Place* place = random_.one_in(2) ? leader() : &any_place();
+  if (place == nullptr) return;
+  ++counters_.one_way_cuts;
+  const bool is_outbound = random_.one_in(2);
+  const size_t bytes = random_.between(150, 600);
+  world_.line("only ", bytes, " bytes pass ", is_outbound ? "from " : "to ", place->name());
+  for (size_t other = 0; other < places_.size(); ++other) {
+    network_.narrow(is_outbound ? place->number() : other, is_outbound ? other : place->number(),
+                    bytes);
+  }
+}
+
 // One follower at a time hears the leader and is not heard by it. The leader falls back to what it
 // knows that follower to have, which the follower may have forgotten when it is heard again (F2).
 void Faults::mute_followers() {
@@ -279,7 +302,7 @@ void Faults::leave(Place& place) {
   const bool other_goes =
       std::any_of(places_.begin(), places_.end(), [&](const auto& other) { return goes(*other); });
   if (other_goes || place.core().replica()->committed().voters() < 3) return;
-  if (!spares_a_founder(place)) return;
+  if (!spares_a_founder({&place})) return;
   ++counters_.leaves;
   world_.line("LEAVE ", place.name());
   going_[place.number()] = world_.now() + seconds(20);
@@ -294,7 +317,7 @@ void Faults::evict() {
 
 void Faults::evict(Place& at, const Place& target) {
   if (!at.lives() || &at == &target || !history_.anything_known) return;
-  if (!spares_a_founder(target)) return;
+  if (!spares_a_founder({&target})) return;
   ++counters_.evictions;
   world_.line("evict ", target.name());
   going_[target.number()] = world_.now() + seconds(10);
@@ -305,12 +328,13 @@ void Faults::evict(Place& at, const Place& target) {
 
 // Who founded, and comes back to find all of its list fresh, founds again: those who joined later
 // are in no list. So one founder, at least, stays.
-bool Faults::spares_a_founder(const Place& gone) const {
+bool Faults::spares_a_founder(const Victims& gone) const {
   if (swarm_.founders == 1) return true;
   return std::any_of(places_.begin(), places_.end(), [&](const auto& place) {
-    return place.get() != &gone && !goes(*place) && place->number() < swarm_.founders &&
-           place->lives() && place->core().replica() != nullptr &&
-           place->core().replica()->committed().find(place->id()) != nullptr;
+    return std::ranges::count(gone, place.get()) == 0 && !goes(*place) &&
+           place->number() < swarm_.founders && place->lives() &&
+           place->core().replica() != nullptr &&
+           place->core().replica()->committed().find(place->member()) != nullptr;
   });
 }
 
@@ -330,6 +354,10 @@ void Faults::pause() {
   ++counters_.pauses;
   const Duration span = random_.one_in(2) ? draw(milliseconds(10), milliseconds(300))
                                           : draw(milliseconds(300), seconds(3));
+  if (span < milliseconds(120)) {
+    world_.line("throttle ", place->name());
+    return place->throttle(span, milliseconds(10), 40);
+  }
   // Not drawn, so that older seeds play what they did.
   const bool machine_sleeps = span.count() % 2 == 0;
   world_.line(machine_sleeps ? "sleep " : "pause ", place->name(), " for ",
@@ -387,8 +415,17 @@ bool Faults::restart(Place& place) {
 }
 
 bool Faults::may_crash(const Place& victim, bool strict) const {
+  return victim.disk().member() || may_lose({&victim}, strict);
+}
+
+bool Faults::may_lose(const Victims& victims, bool strict) const {
   if (!history_.anything_known) return swarm_.founding_crashes;
-  return (swarm_.founders == 1 || spares_a_founder(victim)) && goes_on_without(victim, strict);
+  // A directory that is not loaded may hold a configuration that no running node knows.
+  for (const auto& place : places_) {
+    if (place->disk().member() && (!place->lives() || place->core().replica() == nullptr))
+      return false;
+  }
+  return spares_a_founder(victims) && goes_on_without(victims, strict);
 }
 
 bool Faults::goes(const Place& place) const {
@@ -400,7 +437,7 @@ bool Faults::goes(const Place& place) const {
   return going != going_.end() && going->second > world_.now();
 }
 
-bool Faults::goes_on_without(const Place& victim, bool strict) const {
+bool Faults::goes_on_without(const Victims& victims, bool strict) const {
   std::vector<const Configuration*> asked;
   std::set<NodeId> going;
   for (const auto& [id, until] : doomed_) {
@@ -434,8 +471,8 @@ bool Faults::goes_on_without(const Place& victim, bool strict) const {
       voters += votes;
       bool lives = false;
       for (const auto& place : places_) {
-        if (!place->lives() || place->id() != server.id) continue;
-        if (place.get() == &victim) continue;
+        if (!place->lives() || place->member() != server.id) continue;
+        if (std::ranges::count(victims, place.get()) != 0) continue;
         const consensus::Replica* replica = place->core().replica();
         // One that accepted a founding and has not begun it has all that there is.
         const bool current = replica == nullptr || !replica->installing();
@@ -461,6 +498,7 @@ void Faults::crash(Place& place) {
 
 void Faults::kill(Place& place, std::optional<Duration> away) {
   end(place);
+  if (place.has_disk()) place.disk().wipe();
   if (away) come_back(place, *away);
 }
 
@@ -475,7 +513,10 @@ void Faults::end(Place& place) {
       }
     }
   }
-  place.crash();
+  if (swarm_.disks.empty()) return place.crash();
+  note_disturbance();
+  if (power_.one_in(3)) return place.crash();
+  place.lose_power(power_.one_in(2) ? Unsynced::kTorn : Unsynced::kLost);
 }
 
 void Faults::come_back(Place& place, Duration delay) {

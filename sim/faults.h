@@ -15,6 +15,8 @@
 // had accepted it are gone: then the started one has no majority, for ever, and this is as it
 // should be, since it cannot know that nobody else started. Operators would stop it; relieve()
 // does.
+//
+// A node that can resume from its disk is not lost by a crash, so it may crash at any time.
 #pragma once
 
 #include <cstdint>
@@ -62,6 +64,18 @@ class Faults {
   // Somebody at `at` gives `target` up, unless no founder would be left.
   void evict(Place& at, const Place& target);
 
+  using Victims = std::vector<const Place*>;
+  // `strict`: a voter without its state does not count as one that lives.
+  bool may_crash(const Place& victim, bool strict) const;
+  // Whether the cluster continues if these never return under their member ids.
+  bool may_lose(const Victims& victims, bool strict) const;
+  // It restarts after a while.
+  void crash(Place& place);
+  bool is_active() const { return !stopped_ && !held_; }
+  bool has_data() const { return history_.anything_known; }
+  // The time since the last strike does not count as quiet.
+  void note_disturbance() { was_quiet_ = false; }
+
   struct Counters {
     uint64_t crashes = 0, founding_crashes = 0, leader_crashes = 0, reliefs = 0;
     uint64_t partitions = 0, one_way_cuts = 0, storms = 0, pauses = 0, drifts = 0;
@@ -77,20 +91,18 @@ class Faults {
   void look_for_the_hopeless();
   void isolate_leader();
   void cut_one_way();
+  void narrow_links();
   void mute_followers();
   void operate();
   void evict();
-  bool spares_a_founder(const Place& going) const;
+  bool spares_a_founder(const Victims& gone) const;
   void weather();
   void pause();
   void crash_some();
   void drift();
   int64_t edge_rate();  // one that leases just allow for
-  // `strict`: a voter without its state does not count as one that lives.
-  bool may_crash(const Place& victim, bool strict) const;
-  // `victim` dead, a majority of voters lives, also if all are taken out who may be.
-  bool goes_on_without(const Place& victim, bool strict) const;
-  void crash(Place& place);
+  // `victims` dead, a majority of voters lives, also if all are taken out who may be.
+  bool goes_on_without(const Victims& victims, bool strict) const;
   void end(Place& place);
   void calm_links();
   void come_back(Place& place, Duration delay);
@@ -107,6 +119,7 @@ class Faults {
   Random random_;
   Random mutes_;
   Random operations_;
+  Random power_;
   std::map<size_t, WorldTime> going_;   // places whose process may soon be no member, until when
   std::map<NodeId, WorldTime> doomed_;  // whom one took out that crashed since, until when
   bool stopped_ = false;

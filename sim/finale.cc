@@ -4,6 +4,8 @@
 #include <optional>
 #include <set>
 
+#include "node/peer/member_description.h"
+#include "sim/checkers/votes.h"
 #include "store/reading.h"
 #include "value/transaction_codec.h"
 
@@ -34,17 +36,38 @@ constexpr const char* kRoles[] = {"joining", "standby", "follower", "leader"};
 
 }  // namespace
 
+// Whether some nodes have a disk and others have none.
+bool Finale::is_mixed() const {
+  return std::ranges::any_of(
+      places_, [this](const auto& place) { return place->has_disk() != places_[0]->has_disk(); });
+}
+
+// A durable cluster promotes a node without a disk only from two voters to three.
+bool Finale::has_enough_voters(const consensus::Configuration& members, size_t wanted) const {
+  if (members.voters() == wanted) return true;
+  if (members.voters() == 2 || members.voters() > wanted) return false;
+  size_t with_disk = 0;
+  for (const consensus::Server& server : members.servers) {
+    if (!node::has_disk(server.description) || !node::may_vote(server.description)) continue;
+    if (server.role != consensus::Role::kVoter) return false;
+    ++with_disk;
+  }
+  return with_disk >= members.majority();
+}
+
 // Nothing if all nodes are members and well; else what is amiss.
 std::string Finale::amiss() {
   std::set<NodeId> living;
   for (const auto& place : places_) {
     if (!place->lives()) return place->name() + " is away";
-    living.insert(place->id());
+    living.insert(place->member());
   }
   size_t voters =
       std::min<size_t>(places_.size() - swarm_.non_voting.size(), swarm_.parameters.voters_max);
   // One who joins a cluster of one gets no vote: the loss of either would stop both.
-  if (places_.size() == 2 && swarm_.founders == 1) voters = 1;
+  const bool was_recovered = swarm_.losses && places_[0]->core().replica() != nullptr &&
+                             places_[0]->core().digest().revision >= kRevisionsLostMax;
+  if (places_.size() == 2 && (swarm_.founders == 1 || was_recovered)) voters = 1;
   for (const auto& place : places_) {
     const node::NodeCore& core = place->core();
     const NodeStatus status = core.status(place->clock().now());
@@ -60,7 +83,12 @@ std::string Finale::amiss() {
       members.insert(server.id);
     }
     if (members != living) return place->name() + " has other members";
-    if (replica.committed().voters() != voters) {
+    if (place->has_disk() && core.level() >= kLevelThree &&
+        (place->disk_status().state != node::DiskStatus::State::kOk ||
+         !node::has_disk(replica.committed().find(place->member())->description))) {
+      return place->name() + " does not use its disk";
+    }
+    if (!has_enough_voters(replica.committed(), voters)) {
       return place->name() + " has " + std::to_string(replica.committed().voters()) + " voters";
     }
   }
@@ -199,7 +227,10 @@ void Finale::last_detour() {
 }
 
 void Finale::end_calls() {
-  const WorldTime give_up = world_.now() + 2 * swarm_.request_timeout + seconds(2);
+  // Writes wait beyond their timeouts for a long reservation whose client has frozen. Such a client
+  // waits for up to six election timeouts, and then holds it for as long.
+  const Duration held = swarm_.reservations ? 12 * swarm_.parameters.failover_after : Duration();
+  const WorldTime give_up = world_.now() + held + 2 * swarm_.request_timeout + seconds(2);
   while (calls_.open() > 0 && !world_.failed()) {
     advance(milliseconds(50));
     if (world_.now() > give_up) world_.fail("calls never ended:" + calls_.describe_open());
@@ -282,11 +313,13 @@ void Finale::last_upgrades() {
     if (world_.now() > give_up) world_.fail("all are new, and the cluster is not");
     advance(milliseconds(5));
   }
+  if (!swarm_.disks.empty()) get_well();
 }
 
 // A voter dies and stays away. Its vote moves, so the cluster survives the death of another one.
 void Finale::last_takeover() {
-  if (world_.failed() || swarm_.founders < 3) return;
+  // In a mixed cluster a dead voter keeps its vote if durability needs it.
+  if (world_.failed() || swarm_.founders < 3 || is_mixed()) return;
   const auto voters = [this] {
     std::vector<Place*> found;
     for (const auto& place : places_) {
@@ -301,7 +334,7 @@ void Finale::last_takeover() {
   if (!has_standby && before.size() != 4) return;
   Random random = world_.stream("last takeover");
   Place& first = *before[random.below(before.size())];
-  const NodeId dead = first.id();
+  const NodeId dead = first.member();
   world_.line("CRASH ", first.name(), ", a voter that stays away");
   first.crash();
   const auto has_moved = [&](const auto& place) {
@@ -322,6 +355,78 @@ void Finale::last_takeover() {
   Place& second = *after[random.below(after.size())];
   world_.line("CRASH ", second.name(), ", another voter");
   second.crash();
+  get_well();
+}
+
+// Two of five voters die and stay away. Soon no subset of the voters tolerates more failures.
+void Finale::last_demotions() {
+  Random random = world_.stream("last demotions");
+  if (world_.failed() || swarm_.founders < 3 || is_mixed() || !random.one_in(3)) return;
+  const auto living_voters = [this](const consensus::Configuration& members) {
+    std::vector<Place*> found;
+    for (const auto& place : places_) {
+      const consensus::Server* server = place->lives() ? members.find(place->member()) : nullptr;
+      if (server != nullptr && server->role == consensus::Role::kVoter)
+        found.push_back(place.get());
+    }
+    return found;
+  };
+  const consensus::Configuration before = places_[0]->core().replica()->committed();
+  if (living_voters(before).size() < 5) return;
+  for (int i = 0; i < 2; ++i) {
+    const std::vector<Place*> voters = living_voters(before);
+    Place& victim = *voters[random.below(voters.size())];
+    world_.line("CRASH ", victim.name(), ", one of two voters that stay away");
+    victim.crash();
+  }
+  const auto is_unsettled = [&](const auto& place) {
+    if (!place->lives() || place->core().replica() == nullptr) return false;
+    const consensus::Configuration& members = place->core().replica()->committed();
+    return has_useless_votes(members.voters(), living_voters(members).size());
+  };
+  // An election that needs every survivor may take several rounds.
+  const WorldTime give_up = world_.now() + 2 * kTakeoverMax;
+  while (!world_.failed() && std::ranges::any_of(places_, is_unsettled)) {
+    if (world_.now() > give_up) {
+      world_.fail("fewer voters would tolerate more failures" + describe_nodes());
+    }
+    advance(milliseconds(20));
+  }
+  get_well();
+}
+
+// A cluster that calls itself durable comes back from a power loss of all nodes, as soon as a
+// majority of its voters runs.
+void Finale::last_outage() {
+  if (world_.failed() || swarm_.disks.empty()) return;
+  if (!places_[0]->disk_status().is_durable) {
+    if (!is_mixed() && places_[0]->core().level() >= kLevelThree) {
+      world_.fail("all nodes have a disk, and the cluster is not durable" + describe_nodes());
+    }
+    return;
+  }
+  const consensus::Configuration members = places_[0]->core().replica()->committed();
+  std::vector<Place*> first;
+  for (const auto& place : places_) {
+    const consensus::Server* const server = members.find(place->member());
+    if (place->has_disk() && server->role == consensus::Role::kVoter) first.push_back(place.get());
+    place->lose_power(Unsynced::kTorn);
+  }
+  Random random = world_.stream("last outage");
+  if (random.one_in(3)) {
+    while (first.size() > members.majority()) {
+      first.erase(first.begin() + static_cast<ptrdiff_t>(random.below(first.size())));
+    }
+    for (Place* place : first) place->start();
+    const auto serves = [](const Place* place) {
+      return place->lives() && place->core().status(place->clock().now()).state == NodeState::kOk;
+    };
+    const WorldTime give_up = world_.now() + kHealMax;
+    while (!world_.failed() && !std::ranges::all_of(first, serves)) {
+      if (world_.now() > give_up) world_.fail("a bare majority does not resume" + describe_nodes());
+      advance(milliseconds(100));
+    }
+  }
   get_well();
 }
 
@@ -388,6 +493,8 @@ void Finale::last_ends() {
     if (const size_t left = place->slot().current().ending(); left != 0) {
       world_.fail(std::to_string(left) + " keys are still at " + place->name() +
                   ", though their time is over");
+    } else if (place->slot().current().has_deadlines()) {
+      world_.fail("hash fields are still at " + place->name() + ", though their time is over");
     }
   }
 }

@@ -45,6 +45,8 @@ class Finale {
   void last_acts();
   void last_upgrades();
   void last_takeover();
+  void last_demotions();
+  void last_outage();
   void last_owner();
   void last_ends();
   void last_looks();
@@ -58,6 +60,8 @@ class Finale {
   // Nothing if all nodes are members and well; else what is amiss.
   std::string amiss();
   std::string describe_nodes() const;
+  bool is_mixed() const;
+  bool has_enough_voters(const consensus::Configuration& members, size_t wanted) const;
   void get_well();
   void wait_for_calls();
   void come_to_rest();

@@ -23,7 +23,7 @@ size_t voters_among(const std::vector<Place*>& places, const Configuration& memb
   for (const consensus::Server& server : members.servers) {
     if (server.role != consensus::Role::kVoter) continue;
     voters += std::any_of(places.begin(), places.end(),
-                          [&](const Place* place) { return place->id() == server.id; });
+                          [&](const Place* place) { return place->member() == server.id; });
   }
   return voters;
 }
@@ -33,8 +33,8 @@ bool has_data(const Place& place) {
 }
 
 bool is_admitted(const Place& place) {
-  return has_data(place) && place.core().replica()->committed().find(place.id()) != nullptr &&
-         place.core().replica()->latest().find(place.id()) != nullptr;
+  return has_data(place) && place.core().replica()->committed().find(place.member()) != nullptr &&
+         place.core().replica()->latest().find(place.member()) != nullptr;
 }
 
 bool knows_address_of(const Place& place, const Place& other) {
@@ -131,7 +131,7 @@ bool Loss::strike_around_a_joiner() {
   const size_t first = joiners_.below(followers.size());
   Place* behind = followers[first];
   Place* joiner = followers[(first + 1) % followers.size()];
-  const NodeId former = joiner->id();
+  const NodeId former = joiner->member();
   const bool needs_behind = leader->core().replica()->latest().voters() <= 3;
   faults_.calm();
   if (!faults_.restart(*joiner)) return false;
@@ -173,6 +173,7 @@ void Loss::kill(const std::vector<Place*>& chosen) {
   ++counters_.losses;
   counters_.to_receivers += survivors.size() == 1 && receives(*survivors[0]);
   lost_ = true;
+  for (const auto& place : places_) place->disk().heal();
   world_.line("LOSS of all but ", survivors.size());
   for (const auto& place : places_) {
     if (!place->lives() ||
@@ -220,6 +221,8 @@ std::vector<Place*> Loss::draw_survivors(const std::vector<Place*>& chosen) {
   std::vector<Place*> survivors;
   for (const auto& place : places_) {
     if (faults_.goes(*place)) return {};
+    // It may be about to load data that the survivors lack.
+    if (place->disk().cluster() && !has_data(*place)) return {};
     if (!place->lives() || place->core().replica() == nullptr) continue;
     survivors.push_back(place.get());
     if (place->core().cluster() != survivors.front()->core().cluster()) return {};

@@ -16,10 +16,11 @@ namespace {
 
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--delay-stable] [--twice] [--no-trace | --frames]
+               [--collections] [--delay-stable] [--disks] [--twice]
+               [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--delay-stable] [--twice] [--jobs J]
+               [--collections] [--delay-stable] [--disks] [--twice] [--jobs J]
                [--budget SECONDS] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
@@ -30,6 +31,8 @@ constexpr const char* kHelp =
   --collections   adds clients that use collections, ranges and blocking calls
   --delay-stable  lets the stable index wait 100 times as long for the next write;
                   simulated writes are otherwise too far apart for it to wait
+  --disks         gives nodes data directories, and adds power losses of all nodes
+                  and slow, full and damaged disks
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -96,6 +99,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
     if (flag == "--delay-stable") {
       options.delay_stable = true;
+      continue;
+    }
+    if (flag == "--disks") {
+      options.disks = true;
       continue;
     }
     if (flag == "--twice") {

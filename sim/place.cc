@@ -2,6 +2,10 @@
 
 #include <utility>
 
+#include "base/hex.h"
+#include "node/peer/member_description.h"
+#include "node/peer/peer_message.h"
+
 namespace ram::sim {
 
 namespace {
@@ -12,23 +16,30 @@ Duration random_delay(Random& random, Duration most) {
   return Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(most.count()) + 1)));
 }
 
+// Stands in for SHA-256: no simulated node tries to invert it.
+std::string plain_hash(std::string_view token) {
+  return hex_of(token);
+}
+
 }  // namespace
 
 class Place::Lines final : public Log {
  public:
-  Lines(World& world, std::string name) : world_(world), name_(std::move(name)) {}
+  Lines(World& world, const Place& place) : world_(world), place_(place) {}
   void write(Severity severity, std::string_view line) override {
-    world_.line(name_, " ", kLevels[static_cast<size_t>(severity)], ": ", line);
+    world_.line(place_.name(), " ", kLevels[static_cast<size_t>(severity)], ": ", line);
   }
   bool enabled(Severity) const override { return world_.trace().has_text(); }
 
  private:
   World& world_;
-  const std::string name_;
+  const Place& place_;
 };
 
 Place::Process::Process(NodeId own, uint64_t hash_seed)
-    : id(own), slot(std::make_unique<store::Store>(hash_seed)) {}
+    : id(own), slot(std::make_unique<store::Store>(hash_seed)) {
+  gate.set_revoked_flag(revoked);
+}
 
 Place::Place(World& world, SimNetwork& network, const Swarm& swarm, const node::Mistakes& mistakes,
              Setup setup, Listener turned, Listener dying)
@@ -44,7 +55,9 @@ Place::Place(World& world, SimNetwork& network, const Swarm& swarm, const node::
       // Machines that have been up for a second, or for years.
       clock_(world, Instant(Duration(static_cast<int64_t>(
                         1 + random_.below(uint64_t{1} << random_.between(30, 57)))))),
-      lines_(std::make_unique<Lines>(world, setup_.name)),
+      lines_(std::make_unique<Lines>(world, *this)),
+      disk_(world, swarm.disk, setup_.number, setup_.name, [this] { finish_disk_jobs(); }),
+      uses_disk_(swarm.disks.contains(setup_.number)),
       next_level_(swarm.levels.empty() ? kLevelOfThis : swarm.levels[setup_.number]),
       level_(next_level_) {}
 
@@ -54,6 +67,7 @@ void Place::start() {
   join_ = life_ == 0 ? setup_.join : setup_.rejoin;
   former_ = {};
   level_ = next_level_;
+  disk_.close();
   live();
 }
 
@@ -73,7 +87,7 @@ void Place::live() {
   process_->owners =
       std::make_shared<owners::Owners>([this] { return clock_.now(); }, [this] { end_owners(); });
   node::CoreOptions options{.id = process_->id,
-                            .name = setup_.name,
+                            .name = name(),
                             .address = setup_.address,
                             .client = {},
                             .join = join_,
@@ -93,14 +107,22 @@ void Place::live() {
                             .mistakes = mistakes_,
                             .legacy_recovery = level_ < kLevelTwo,
                             .lease_times = swarm_.lease_times};
+  exit_status_ = {};
+  has_disk_ = uses_disk_ && level_ == kLevelOfThis;
+  if (has_disk_) options.disk = &disk_.open();
+  options.count_downtime = swarm_.count_downtime;
+  options.hash_token = plain_hash;
+  process_->has_watchdog = swarm_.watchdogs.contains(number());
+  if (process_->has_watchdog) options.token_hash = plain_hash(token());
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
-  world_.line(setup_.name, " starts as ", process_->id.value, ", of level ",
+  world_.line(name(), " starts as ", process_->id.value, ", of level ",
               static_cast<unsigned>(level_));
   world_.trace().note(process_->id.value);
   process_->core = std::make_unique<node::NodeCore>(
       std::move(options), process_->slot, process_->gate, *process_->audience, *process_->watches,
       clock_, *process_->transport, *lines_);
   deliver([](node::NodeCore& core, Instant now) { core.start(now); });
+  if (has_disk_) finish_disk_jobs();  // of the incarnation before
   if (!setup_.name_of_all.empty()) resolve(world_.now());
 }
 
@@ -127,13 +149,109 @@ void Place::end_owners() {
   });
 }
 
+void Place::finish_disk_jobs() {
+  deliver([this](node::NodeCore&, Instant) { disk_.run_completions(); });
+}
+
+NodeId Place::member() const {
+  if (core().replica() != nullptr) return core().replica()->id();
+  return has_disk_ && disk_.member() ? disk_.member() : id();
+}
+
+// Takes the node at its word: from here on it must be able to resume.
+void Place::note_saved_id() {
+  if (core().spent()) return disk_.forget_member();
+  if (core().left() && disk_.files().empty()) return disk_.note_member({}, {});
+  const consensus::Replica* const replica = core().replica();
+  if (replica == nullptr) return;
+  if (process_->is_stopping) return;
+  // A node that leaves deletes its files before it is done.
+  if (replica->latest().find(replica->id()) == nullptr) return disk_.forget_member();
+  if (disk_.member() == replica->id() && disk_.cluster() == core().cluster()) return;
+  disk_.forget_member();
+  if (disk_status().state == node::DiskStatus::State::kOk) {
+    disk_.note_member(core().cluster(), replica->id());
+  }
+}
+
+std::string Place::token() const {
+  return "watchdog's token" + hex_of(id().value);
+}
+
+// The notices travel as frames, so they too are lost, late and repeated.
+void Place::revoke() {
+  if (!process_->has_watchdog || core().level() < kLevelThree) return;
+  if (core().replica() == nullptr) return;
+  if (mistakes_.lease.noteearly) {
+    world_.after(std::chrono::milliseconds(100), [this, life = life_] {
+      if (life == life_ && lives()) process_->revoked = true;
+    });
+  } else {
+    process_->revoked = true;
+  }
+  const Duration handshake = 2 * network_.weather().delay_max;
+  for (const consensus::Server& server : core().replica()->latest().servers) {
+    const auto peer = node::decode_description(server.description);
+    if (!peer || server.id == member()) continue;
+    const node::Heading heading{.cluster = core().cluster(),
+                                .source = id(),
+                                .destination = server.id,
+                                .destination_incarnation = peer->incarnation};
+    world_.after(handshake,
+                 [this, heading, to = peer->address, notice = node::CrashNotice{token()}] {
+                   network_.send(number(), heading.source, to, Lane::kControl,
+                                 node::encode_frame(heading, notice));
+                 });
+  }
+}
+
 void Place::crash() {
+  end_incarnation();
+  disk_.close();
+}
+
+void Place::lose_power(Unsynced unsynced) {
+  world_.line("POWER LOSS at ", name());
+  if (lives()) {
+    process_->has_watchdog = false;
+    crash();
+  }
+  disk_.lose_power(unsynced);
+  clock_.reboot(std::chrono::seconds(1));
+}
+
+void Place::stop() {
+  world_.line("STOP ", name());
+  process_->is_stopping = true;
+  deliver([](node::NodeCore& core, Instant) { core.stop(); });
+}
+
+void Place::exit() {
+  if (std::exchange(process_->is_exiting, true)) return;
+  exit_status_ = core().failure();
+  world_.line(name(), " exits ", exit_status_.message());
+  if (swarm_.disk.is_unattended && !exit_status_.ok() && !disk_.was_told_to_fail()) {
+    world_.fail(name() + " exits without an I/O error: " + exit_status_.message());
+  }
+  world_.after(Duration(0), [this, life = life_] {
+    if (life != life_ || !lives()) return;
+    crash();
+    if (!swarm_.disk.is_unattended) return;
+    world_.after(random_delay(random_, swarm_.outage_max), [this, life] {
+      if (life == life_ && !lives()) start();
+    });
+  });
+}
+
+void Place::end_incarnation() {
   dying_(*this);
+  revoke();
   process_->owners->close();
   network_.on_crash(setup_.number);
   process_.reset();
   backlog_.clear();
   loop_backlog_.clear();
+  pauses_left_ = 0;
   paused_until_ = stalled_until_ = resumed_at_ = world_.now();
   asleep_since_.reset();
   turn_waits_ = false;
@@ -147,6 +265,13 @@ void Place::pause(Duration span) {
   world_.at(paused_until_, [this, life = life_, until = paused_until_] {
     if (life == life_ && until == paused_until_) end_pause();
   });
+}
+
+void Place::throttle(Duration stopped, Duration running, int times) {
+  pauses_left_ = times;
+  if (times <= 0) return;
+  pause(stopped);
+  world_.after(stopped + running, [=, this] { throttle(stopped, running, pauses_left_ - 1); });
 }
 
 void Place::suspend(Duration span) {
@@ -171,6 +296,7 @@ void Place::end_stall() {
 }
 
 void Place::wake() {
+  pauses_left_ = 0;
   stalled_until_ = world_.now();
   end_pause();
 }
@@ -246,15 +372,18 @@ void Place::turn() {
   inside_ = true;
   core().turn(clock_.now());
   inside_ = false;
+  if (has_disk_ && !core().failure().ok()) return exit();
   turned_(*this);
+  if (has_disk_) note_saved_id();
+  if (process_->is_stopping && (core().left() || core().spent())) return exit();
   if (core().spent() || core().left()) {
-    world_.line(setup_.name, core().left() ? " has left" : " is spent");
+    world_.line(name(), core().left() ? " has left" : " is spent");
     const bool left = core().left();
     const Duration away = left ? random_delay(random_, swarm_.outage_max) : Duration(0);
     former_ = core().former();
     world_.after(Duration(0), [this, life = life_, left, away] {
       if (life != life_ || !lives()) return;
-      crash();
+      left ? crash() : end_incarnation();
       world_.after(away, [this, life, left] {
         if (life != life_ || lives()) return;
         if (left) {

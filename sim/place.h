@@ -1,11 +1,13 @@
 // A machine at one address: its clock, and the process that lives there, if one does.
 //
 // A process is one incarnation: a NodeCore and the store that readers of that process look into. It
-// dies without a word; the next one at the same address is a stranger with the same name. A paused
+// dies without a word; the next one at the same address is a stranger with the same name, unless
+// it resumes from the disk. A paused
 // process runs nothing; what comes meanwhile waits. What it is told of the name that stands for all
 // lacks some addresses at first.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -18,6 +20,7 @@
 #include "node/node_core.h"
 #include "owners/owners.h"
 #include "sim/sim_clock.h"
+#include "sim/sim_disk.h"
 #include "sim/sim_transport.h"
 #include "sim/swarm.h"
 #include "sim/world.h"
@@ -47,7 +50,19 @@ class Place {
 
   // A process, as it is started by its flags.
   void start();
+  // The page cache survives.
   void crash();
+  // Ends the process, if there is one, and restarts the clock.
+  void lose_power(Unsynced unsynced = Unsynced::kLost);
+  // As SIGTERM does.
+  void stop();
+  // These apply from the next start on.
+  void use_disk(bool uses) { uses_disk_ = uses; }
+  void set_join(const std::vector<std::string>& join) { setup_.join = setup_.rejoin = join; }
+  // Its watchdog, if it has one, reports a crash, but the process keeps running.
+  void revoke();
+  // Requires: lives().
+  std::string token() const;
   void pause(Duration span);
   // So does its machine, whose elapsed time stands still.
   void suspend(Duration span);
@@ -55,6 +70,8 @@ class Place {
   void stall(Duration span);
   // Ends both.
   void wake();
+  // A CPU quota: `times` pauses of `stopped`, with `running` between them.
+  void throttle(Duration stopped, Duration running, int times);
   // The next process that is started understands all that we do.
   void upgrade() { next_level_ = kLevelOfThis; }
   // At once, and the new one is told of all members that this one knew, as operators would.
@@ -72,14 +89,22 @@ class Place {
   // What the process understands that was started last.
   Level level() const { return level_; }
   size_t number() const { return setup_.number; }
-  const std::string& name() const { return setup_.name; }
+  const std::string& name() const { return disk_.node_name(); }
   const std::string& address() const { return setup_.address; }
   SimClock& clock() { return clock_; }
   const SimClock& clock() const { return clock_; }
+  SimDisk& disk() { return disk_; }
+  const SimDisk& disk() const { return disk_; }
+  // Whether the process that was started last has a data directory.
+  bool has_disk() const { return has_disk_; }
+  // Not OK if the last process exited because its core had failed.
+  const Status& exit_status() const { return exit_status_; }
   // Require: lives().
   node::NodeCore& core() { return *process_->core; }
   const node::NodeCore& core() const { return *process_->core; }
-  NodeId id() const { return process_->id; }
+  NodeId id() const { return process_->id; }  // the incarnation
+  NodeId member() const;
+  node::DiskStatus disk_status() const { return core().disk_status(clock_.now()); }
   const node::Mistakes& mistakes() const { return mistakes_; }
   const store::StoreSlot& slot() const { return process_->slot; }
   const node::ReadGate& gate() const { return process_->gate; }
@@ -100,6 +125,10 @@ class Place {
     Process(NodeId own, uint64_t hash_seed);
     NodeId id;
     store::StoreSlot slot;
+    bool has_watchdog = false;
+    bool is_stopping = false;
+    bool is_exiting = false;
+    std::atomic<bool> revoked = false;
     node::ReadGate gate;
     std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     // So small that some who were away come too late.
@@ -112,6 +141,10 @@ class Place {
 
   // A new incarnation, of the process that was started last.
   void live();
+  void end_incarnation();
+  void finish_disk_jobs();
+  void note_saved_id();
+  void exit();
   void execute(const std::function<void()>& step);
   void execute_on_loop(const std::function<void()>& step);
   bool stalled() const { return world_.now() < stalled_until_; }
@@ -127,19 +160,24 @@ class Place {
   SimNetwork& network_;
   const Swarm& swarm_;
   const node::Mistakes mistakes_;
-  const Setup setup_;
+  Setup setup_;
   const Listener turned_;
   const Listener dying_;
   Random random_;
   Random resolver_;
   SimClock clock_;
   std::unique_ptr<Lines> lines_;
+  SimDisk disk_;
+  bool uses_disk_;
+  bool has_disk_ = false;
+  Status exit_status_;
 
   std::unique_ptr<Process> process_;
   std::vector<std::string> join_;  // as that process has it
   node::Former former_;            // the same
   uint64_t life_ = 0;
   Level next_level_, level_;
+  int pauses_left_ = 0;  // of a CPU quota
   WorldTime paused_until_{};
   std::optional<WorldTime> asleep_since_;
   WorldTime resumed_at_{};

@@ -20,6 +20,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (length != 30) line += " --seconds " + std::to_string(length);
   if (options.collections) line += " --collections";
   if (options.delay_stable) line += " --delay-stable";
+  if (options.disks) line += " --disks";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -58,7 +59,7 @@ std::string describe(const RunCounters& c) {
        << "keys searched " << c.keys_searched << " (" << c.keys_undecided << " undecided, "
        << c.states_searched << " states), well after healing within "
        << (c.runs == 0 ? 0 : c.heal_ms / c.runs) << " ms on average\nsafeguards acted:";
-  for (size_t i = 1; i < 16; ++i) {
+  for (size_t i = 1; i < std::size(c.guarded); ++i) {
     if (c.guarded[i] != 0) text << " F" << i << " " << c.guarded[i];
   }
   text << "\n";
@@ -66,6 +67,12 @@ std::string describe(const RunCounters& c) {
     text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
          << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served
          << " served, " << c.repairs << " pushed back)\n";
+  }
+  if (c.file_operations != 0) {
+    text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages
+         << ", nodes resumed " << c.resumes << ", failed syncs " << c.failed_syncs
+         << "; disks: stalled " << c.disk_stalls << ", full " << c.full_disks << ", damaged "
+         << c.damaged_disks << ", swapped " << c.moved_disks << "\n";
   }
   return text.str();
 }
@@ -95,15 +102,21 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"message-early", &mistakes.tells_early, true},
       {"message-gap", &mistakes.tells_no_gaps, true},
       {"change-early", &mistakes.changes_early, true},
-      {"paged-no-undo", &mistakes.forgets_old_bytes, true},  // needs --collections
+      {"paged-no-undo", &mistakes.forgets_old_bytes, true},                   // needs --collections
+      {"import-expires", &mistakes.machine.imports.removes_keys, true},       // needs --collections
+      {"import-writable", &mistakes.machine.imports.takes_all_writes, true},  // likewise
       {"change-gap", &mistakes.changes_no_gaps, true},
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},
       {"memory-in-flight", &mistakes.memory.ignores_writes_in_flight, true},
+      {"ignore-remote-reads", &mistakes.memory.ignores_remote_reads, true},
       {"evict-ephemeral", &mistakes.memory.evicts_ephemeral_keys, true},
+      {"evict-for-staged", &mistakes.memory.evicts_for_staged_values, true},
+      {"memory-no-dry-run", &mistakes.memory.skips_dry_runs, true},
       {"owner-marked", &mistakes.ignores_silence_mark, true},
       {"owner-robbed", &mistakes.ignores_lost_keys, true},
       {"overdue-seen", &mistakes.writes_see_overdue, true},
+      {"field-deleted", &mistakes.deletes_overdue_fields, true},
       {"ttl-drift", &mistakes.attempt.ttl_drifts, true},
       {"ttl-old-time", &mistakes.attempt.trusts_old_time, true},
       {"attempt-unguarded", &mistakes.attempt.drops_a_guard, true},
@@ -118,7 +131,11 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"reserved-reordered", &mistakes.reorders_held_records, true},
       {"writes-withdrawn-whole", &mistakes.withdraws_whole_groups, true},
       {"writes-replies-swapped", &mistakes.swaps_group_replies, true},
+      {"writes-fixed-timeout", &mistakes.ignores_progress, true},
       {"blocking-taken-back", &mistakes.overtakes_waiters, true},
+      {"stepdown", &mistakes.stuck_leader_steps_down, true},
+      {"ownerprogress", &mistakes.stall_ends_owners, true},
+      {"ownpause-delay", &mistakes.pause_counts_as_delay, true},
       {"recover-worse", &mistakes.recovers_worse, true},
       {"recover-less", &mistakes.recovers_less, true},
       {"recover-twice", &mistakes.recovers_twice, true},
@@ -126,6 +143,13 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"heed-heirs", &mistakes.heeds_heirs, true},
       {"promote-non-voting", &mistakes.promotes_non_voting, true},
       {"keep-dead-voters", &mistakes.keeps_dead_voters, true},
+      {"resetdead", &lease.resetdead, true},
+      {"noteearly", &lease.noteearly, true},
+      {"noteready", &lease.noteready, true},
+      {"noterecover", &lease.noterecover, true},
+      {"noteall", &lease.noteall, true},
+      {"notename", &lease.notename, true},
+      {"noteowner", &lease.noteowner, true},
       {"no-f1", &safeguards.f1, false},
       {"no-f2", &safeguards.f2, false},
       {"no-f3", &safeguards.f3, false},
@@ -140,6 +164,16 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"no-f12", &safeguards.f12, false},
       {"no-f13", &safeguards.f13, false},
       {"no-f15", &safeguards.f15, false},
+      {"markkeep", &lease.markkeep, true},
+      {"markleader", &lease.markleader, true},
+      {"marklevel", &lease.marklevel, true},
+      {"markfirst", &lease.markfirst, true},
+      {"marktruncated", &lease.marktruncated, true},
+      {"markpending", &lease.markpending, true},
+      {"markcleared", &lease.markcleared, true},
+      {"shortwait", &lease.shortwait, true},
+      {"rerank", &safeguards.one_turn, false},
+      {"ownpause", &safeguards.own_pause, false},
       {"nowait", &lease.nowait, true},
       {"unbounded", &lease.unbounded, true},
       {"applycommit", &lease.applycommit, true},
@@ -184,6 +218,29 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"pendingfirst", &lease.pendingfirst, true},
       {"splitread", &lease.splitread, true},
       {"noclear", &lease.noclear, true},
+      // These need --disks.
+      {"no-f16", &safeguards.f16, false},
+      {"no-f17", &safeguards.f17, false},
+      {"no-f18", &safeguards.f18, false},
+      {"no-f19", &safeguards.f19, false},
+      {"ackearly", &safeguards.ack_waits, false},
+      {"leaderearly", &safeguards.leader_waits, false},
+      {"voteearly", &safeguards.vote_waits, false},
+      {"forgetquiet", &lease.forgetquiet, true},
+      {"oldgrant", &lease.oldgrant, true},
+      {"oldsession", &lease.oldsession, true},
+      {"resumedready", &lease.resumedready, true},
+      {"laterollback", &lease.laterollback, true},
+      {"twin", &lease.twin, true},
+      {"keepid", &mistakes.persistence.keepid, true},
+      {"demotedisk", &mistakes.persistence.demotedisk, true},
+      {"keeptail", &mistakes.persistence.keeptail, true},
+      {"freshwithdata", &mistakes.persistence.freshwithdata, true},
+      {"founderreplaced", &mistakes.persistence.founderreplaced, true},
+      {"recoverearly", &mistakes.persistence.recoverearly, true},
+      {"forgetheir", &mistakes.persistence.forgetheir, true},
+      {"raisegap", &mistakes.persistence.raisegap, true},
+      {"fullvote", &mistakes.persistence.fullvote, true},
       // These need --collections.
       {"range-phantom", &mistakes.attempt.allows_phantoms, true},
       {"range-ungated", &lease.notable, true},
@@ -200,6 +257,14 @@ constexpr std::pair<const char*, bool CollectionFaults::*> kCollectionMistakes[]
     {"blocking-no-repair", &CollectionFaults::skips_repair},
     {"blocking-stale-nil", &CollectionFaults::times_out_locally},
     {"blocking-overtakes", &CollectionFaults::ignores_queue},
+};
+
+// These are in the data directory, and imply --disks.
+constexpr std::pair<const char*, bool disk::Faults::*> kDiskMistakes[] = {
+    {"dropdamaged", &disk::Faults::dropdamaged}, {"nostartsync", &disk::Faults::nostartsync},
+    {"nodirsync", &disk::Faults::nodirsync},     {"retrysync", &disk::Faults::retrysync},
+    {"earlydelete", &disk::Faults::earlydelete}, {"forgetvote", &disk::Faults::forgetvote},
+    {"trimfirst", &disk::Faults::trimfirst},
 };
 
 }  // namespace
@@ -221,6 +286,12 @@ bool set_mistake(const std::string& name, RunOptions& options) {
     options.collections = true;
     return true;
   }
+  for (const auto& [known, flag] : kDiskMistakes) {
+    if (name != known) continue;
+    options.disk_bugs.*flag = true;
+    options.disks = true;
+    return true;
+  }
   if (name != kOwnerLate) return set_mistake(name, options.mistakes);
   options.owners_late = true;
   return true;
@@ -234,6 +305,7 @@ std::vector<std::string> mistake_names() {
   }
   names.emplace_back(kOwnerLate);
   for (const auto& [name, flag] : kCollectionMistakes) names.emplace_back(name);
+  for (const auto& [name, flag] : kDiskMistakes) names.emplace_back(name);
   return names;
 }
 

@@ -8,8 +8,10 @@
 #include "sim/ambush.h"
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
+#include "sim/checkers/durability.h"
 #include "sim/checkers/held_records.h"
 #include "sim/checkers/votes.h"
+#include "sim/disk_faults.h"
 #include "sim/faults.h"
 #include "sim/finale.h"
 #include "sim/levels.h"
@@ -19,6 +21,7 @@
 #include "sim/stage.h"
 #include "sim/swarm.h"
 #include "sim/workloads/calls.h"
+#include "sim/workloads/imports.h"
 #include "sim/workloads/workload.h"
 #include "sim/world.h"
 
@@ -34,6 +37,8 @@ Swarm swarm_for(World& world, const RunOptions& options) {
   if (options.delay_stable) {
     for (node::CoreLimits& limits : swarm.limits) limits.stable_delay_scale = 100;
   }
+  if (options.disks) draw_disks(world, swarm);
+  swarm.disk.bugs = options.disk_bugs;
   return swarm;
 }
 
@@ -93,6 +98,8 @@ class Run {
     finale_.last_detour();
     finale_.last_upgrades();
     finale_.last_takeover();
+    finale_.last_demotions();
+    finale_.last_outage();
     finale_.last_acts();
     finale_.last_owner();
     finale_.last_ends();
@@ -128,6 +135,8 @@ class Run {
     dedicated_.push_back(make_queues(scene_));
     dedicated_.push_back(make_patches(scene_));
     dedicated_.push_back(make_ranges(scene_));
+    dedicated_.push_back(make_field_ttls(scene_));
+    dedicated_.push_back(make_imports(scene_));
   }
 
   Duration draw(Duration low, Duration high) {
@@ -161,6 +170,7 @@ class Run {
       think(*clients_.back());
     }
     faults_.start();
+    disk_faults_.start();
     ambush_.start();
     loss_.start();
     levels_.start();
@@ -222,6 +232,7 @@ class Run {
     if (std::string wrong = votes_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
     if (std::string wrong = held_records_.look(place); !wrong.empty())
       world_.fail(std::move(wrong));
+    if (std::string wrong = durability_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
@@ -229,7 +240,8 @@ class Run {
 
   void count_safeguards(const Place& place) {
     if (const consensus::Replica* replica = place.core().replica()) {
-      for (size_t i = 0; i < 16; ++i) guarded_[i] += replica->counters().guarded[i];
+      for (size_t i = 0; i < std::size(guarded_); ++i)
+        guarded_[i] += replica->counters().guarded[i];
     }
   }
 
@@ -292,6 +304,8 @@ class Run {
     counters.losses = loss_.counters().losses;
     counters.recoveries = loss_.counters().asked;
     counters.writes_lost = calls.writes_lost;
+    counters.resumes = durability_.resumes();
+    disk_faults_.count(counters);
     counters.heal_ms = ms(finale_.heal_time());
     counters.quiet_ms = ms(faults_.quiet());
     std::copy(std::begin(guarded_), std::end(guarded_), counters.guarded);
@@ -310,6 +324,8 @@ class Run {
   Places& places_;
   Calls calls_;
   Faults faults_;
+  DiskFaults disk_faults_{world_, swarm_, faults_, places_};
+  Durability durability_{swarm_, places_};
   Levels levels_;
   Ambush ambush_;
   Loss loss_;
@@ -321,7 +337,7 @@ class Run {
   std::vector<std::unique_ptr<Client>> clients_;
   Finale finale_;
   bool clients_stopped_ = false;
-  uint64_t guarded_[16] = {};
+  uint64_t guarded_[20] = {};
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "disk/faults.h"
 #include "node/node_core.h"
 #include "sim/collection_faults.h"
 
@@ -18,7 +19,9 @@ struct RunOptions {
   Duration length = std::chrono::seconds(30);
   bool collections = false;   // adds clients of collections, ranges, blocking calls, paged strings
   bool delay_stable = false;  // scales the durations of node/outbox.h to the simulated network
+  bool disks = false;         // nodes have data directories, and all of them may crash at once
   node::Mistakes mistakes;
+  disk::Faults disk_bugs;
   CollectionFaults collection_faults;
   bool owners_late = false;  // one more, of the loop around a core: it is slow to see who has gone
   std::ostream* trace = nullptr;  // null: none
@@ -43,8 +46,10 @@ struct RunCounters {
   uint64_t joiners_best = 0, joiners_best_targeted = 0;
   uint64_t collection_writes = 0, collection_writes_unchecked = 0;
   uint64_t blocking_calls = 0, blocking_calls_served = 0, repairs = 0;
+  uint64_t file_operations = 0, outages = 0, resumes = 0, failed_syncs = 0;
+  uint64_t disk_stalls = 0, full_disks = 0, damaged_disks = 0, moved_disks = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
-  uint64_t guarded[16] = {};
+  uint64_t guarded[20] = {};
 
   void add(const RunCounters& other);
 };

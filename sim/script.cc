@@ -1,11 +1,17 @@
 #include "sim/script.h"
 
 #include <algorithm>
+#include <cstdlib>
+#include <iostream>
+#include <limits>
 #include <utility>
 
 #include "base/check.h"
+#include "node/peer/member_description.h"
 #include "sim/checkers/model.h"
 #include "sim/run.h"
+#include "sim/workloads/calls.h"
+#include "store/reading.h"
 #include "value/answer.h"
 #include "value/operation.h"
 
@@ -15,10 +21,30 @@ using std::chrono::milliseconds;
 
 namespace {
 
-node::Mistakes mistakes_of(const std::string& name) {
-  node::Mistakes mistakes;
-  RAM_CHECK(name.empty() || set_mistake(name, mistakes));
-  return mistakes;
+RunOptions options_with(const std::string& mistake) {
+  RunOptions options;
+  RAM_CHECK(mistake.empty() || set_mistake(mistake, options));
+  return options;
+}
+
+Swarm with_disk_bugs(Swarm swarm, const std::string& mistake) {
+  swarm.disk.bugs = options_with(mistake).disk_bugs;
+  return swarm;
+}
+
+std::string_view trace_setting() {
+  const char* const setting = std::getenv("RAM_SIM_TRACE");
+  return setting == nullptr ? "" : setting;
+}
+
+bool is_settled(const Place& place) {
+  const node::NodeCore& core = place.core();
+  if (core.replica() == nullptr || !core.is_described() || core.replica()->changing()) return false;
+  const consensus::Server* const self = core.replica()->committed().find(place.member());
+  if (self == nullptr || core.replica()->installing()) return false;
+  if (place.has_disk() && core.level() >= kLevelThree && !node::has_disk(self->description))
+    return false;
+  return core.status(place.clock().now()).state == NodeState::kOk;
 }
 
 bool holds(const std::vector<const Place*>& places, const Place& place) {
@@ -28,14 +54,14 @@ bool holds(const std::vector<const Place*>& places, const Place& place) {
 }  // namespace
 
 Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
-    : world_(seed, nullptr),
-      swarm_(swarm),
+    : world_(seed, trace_setting().empty() ? nullptr : &std::cout, trace_setting() == "2"),
+      swarm_(with_disk_bugs(swarm, mistake)),
       stage_(
-          world_, swarm_, mistakes_of(mistake),
+          world_, swarm_, options_with(mistake).mistakes,
           [this](Place& place) {
-            const ClusterId cluster = place.core().cluster();
-            const ClusterId before = std::exchange(clusters_[place.id()], cluster);
-            if (recovery_asked_ && before && before != cluster) agreement_.goes_on(before, cluster);
+            const std::string wrong = durability_.look(place);
+            expect(wrong.empty(), wrong);
+            if (!follow_recovery(place)) return;
             agreement_.look(place.id(), place.core());
             claims_.look(world_.now(), world_.tick(), place);
           },
@@ -46,6 +72,24 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
   stage_.network().set_tap([this](size_t from, NodeId source, size_t to, const SharedBytes& frame) {
     return passes(from, source, to, frame);
   });
+}
+
+// False while `place` saves a recovery: it is silent, and a crash may undo the recovery.
+bool Script::follow_recovery(const Place& place) {
+  const ClusterId cluster = place.core().cluster();
+  ClusterId& before = clusters_[place.id()];
+  if (recovery_asked_ && before && before != cluster) {
+    unsaved_recoveries_[cluster] = before;
+    if (place.core().level() >= kLevelThree &&
+        place.disk_status().state == node::DiskStatus::State::kPending) {
+      return false;
+    }
+  }
+  before = cluster;
+  if (const auto saved = unsaved_recoveries_.extract(cluster)) {
+    agreement_.goes_on(saved.mapped(), cluster);
+  }
+  return true;
 }
 
 Script::~Script() {
@@ -62,9 +106,16 @@ Swarm Script::swarm(size_t founders, size_t joiners) {
   swarm.timer_late = Duration(1);
   swarm.limits.resize(swarm.places());
   lease::Times times = swarm.times();
-  times.lease = 6 * times.election;
+  times.lease = times.short_lease = 6 * times.election;
   swarm.lease_times = times;
   return swarm;
+}
+
+Swarm Script::durable(size_t founders, size_t joiners) {
+  Swarm with_disks = swarm(founders, joiners);
+  with_disks.lease_times.reset();
+  for (size_t i = 0; i < with_disks.places(); ++i) with_disks.disks.insert(i);
+  return with_disks;
 }
 
 // ---- time ----
@@ -143,7 +194,7 @@ bool Script::members_are(const Place& by, const std::vector<const Place*>& membe
   const consensus::Configuration& latest = by.core().replica()->latest();
   return latest.servers.size() == members.size() &&
          std::all_of(members.begin(), members.end(),
-                     [&](const Place* place) { return latest.find(place->id()) != nullptr; });
+                     [&](const Place* place) { return latest.find(place->member()) != nullptr; });
 }
 
 node::LocalRead Script::local_read(const Place& place, const std::string& key) const {
@@ -241,6 +292,57 @@ std::shared_ptr<std::optional<Status>> Script::recover(Place& place, bool others
 bool Script::written(Place& place, const std::string& key, const std::string& value) {
   const auto ended = write(place, key, value);
   return pass_until([&] { return ended->has_value(); }) && (*ended)->ok();
+}
+
+std::optional<std::string> Script::value(const Place& place, const std::string& key) {
+  const ElapsedMs before_any_ttl{std::numeric_limits<int64_t>::min()};
+  return look_up(store::Reading(place.slot()), {"script", key}, before_any_ttl).value;
+}
+
+void Script::expect_value(const std::string& key, const std::string& expected) {
+  expect(settle(), "the cluster does not come back");
+  const std::string lacks = " lacks the value " + expected + " of " + key;
+  for (const auto& place : stage_.places()) {
+    if (!place->lives()) continue;
+    expect(pass_until([&] { return place->lives() && value(*place, key) == expected; }),
+           place->name() + lacks);
+  }
+}
+
+// ---- disks ----
+
+void Script::lose_power(Unsynced unsynced) {
+  for (const auto& place : stage_.places()) place->lose_power(unsynced);
+}
+
+void Script::start_all() {
+  for (const auto& place : stage_.places()) {
+    if (!place->lives() && place->life() > 0) place->start();
+  }
+}
+
+bool Script::settle() {
+  const Places& places = stage_.places();
+  const auto is_done = [&] {
+    if (std::ranges::none_of(places, [](const auto& place) { return leads(*place); })) return false;
+    const consensus::Configuration& members = leader().core().replica()->committed();
+    return std::ranges::all_of(places, [&](const auto& place) {
+      return !place->lives() ||
+             (is_settled(*place) && place->core().replica()->committed() == members);
+    });
+  };
+  for (const WorldTime end = now() + kLong; !is_done(); pass(milliseconds(5))) {
+    if (world_.failed() || now() >= end) return false;
+  }
+  return true;
+}
+
+bool Script::saved(Place& place) {
+  const auto ended = std::make_shared<std::optional<bool>>();
+  place.deliver([ended](node::NodeCore& core, Instant) {
+    core.save([ended](const Status& status) { *ended = status.ok(); });
+  });
+  return pass_until([&] { return ended->has_value(); }) && *ended == true;
 }
 
 }  // namespace ram::sim

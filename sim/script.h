@@ -2,7 +2,7 @@
 //
 // The nodes, their clocks and their timers are those of any run; who hears whom, which frame is
 // kept back and given later, whose loop stands still, is the script's. What nodes claim is checked
-// all the time (checkers/claims.h).
+// all the time (checkers/claims.h). RAM_SIM_TRACE=1 prints the trace, and 2 adds the frames.
 #pragma once
 
 #include <functional>
@@ -16,6 +16,7 @@
 #include "node/reads/read_path.h"
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
+#include "sim/checkers/durability.h"
 #include "sim/stage.h"
 #include "sim/swarm.h"
 #include "sim/world.h"
@@ -31,6 +32,8 @@ class Script {
 
   // Three founders, a network that takes a millisecond, leases of six times the failover time.
   static Swarm swarm(size_t founders = 3, size_t joiners = 0);
+  // The same with ordinary leases, and a disk at every place.
+  static Swarm durable(size_t founders = 3, size_t joiners = 0);
 
   // ---- time ----
 
@@ -62,8 +65,12 @@ class Script {
     if (!condition) world_.fail(otherwise);
   }
 
+  // The play starts a clone of `place`, or rolls its disk back.
+  void allow_copy_of(const Place& place) { claims_.allow_copy_of(place.member()); }
+
   // ---- links ----
 
+  SimNetwork& network() { return stage_.network(); }
   void cut(const Place& a, const Place& b);
   void cut_one_way(const Place& from, const Place& to);
   void mend(const Place& a, const Place& b);
@@ -88,6 +95,22 @@ class Script {
   std::shared_ptr<std::optional<Status>> recover(Place& place, bool others_are_dead);
   bool written(Place& place, const std::string& key, const std::string& value);
 
+  // What write() has put into the store at `place`.
+  static std::optional<std::string> value(const Place& place, const std::string& key);
+  // Fails the play unless the running nodes settle, and all get that value.
+  void expect_value(const std::string& key, const std::string& expected);
+
+  // ---- disks ----
+
+  // Of all places.
+  void lose_power(Unsynced unsynced = Unsynced::kLost);
+  // Restarts the nodes that have run before.
+  void start_all();
+  // Waits until all running nodes are ready, have saved their ids, and agree on the members.
+  bool settle();
+  // Takes a snapshot, and waits for it.
+  bool saved(Place& place);
+
   const std::string& failure() const { return world_.failure(); }
 
  private:
@@ -99,6 +122,7 @@ class Script {
     SharedBytes frame;
   };
 
+  bool follow_recovery(const Place& place);
   bool passes(size_t from, NodeId source, size_t to, const SharedBytes& bytes);
 
   World world_;
@@ -106,8 +130,10 @@ class Script {
   Stage stage_;
   Agreement agreement_;
   std::map<NodeId, ClusterId> clusters_;  // of each incarnation; only a recovery changes it
+  std::map<ClusterId, ClusterId> unsaved_recoveries_;  // the old cluster, by the new one
   bool recovery_asked_ = false;
   Claims claims_;
+  Durability durability_{swarm_, stage_.places()};
   Lost lost_, wanted_;
   std::optional<Kept> kept_;
 };

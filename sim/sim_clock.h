@@ -57,6 +57,16 @@ class SimClock final : public Clock {
     world_then_ = world_.now();
     drift_ppm_ = ppm;
   }
+  // The machine has restarted, `uptime` ago. Only the wall clock continues.
+  void reboot(Duration uptime) {
+    const WallMs before = wall();
+    legs_.clear();
+    then_ = Instant(uptime);
+    world_then_ = world_.now();
+    up_before_ = uptime - world_.now().time_since_epoch();
+    slept_ = {};
+    wall_offset_ms_ += static_cast<int64_t>(before) - static_cast<int64_t>(wall());
+  }
   void shift_wall(int64_t ms) { wall_offset_ms_ += ms; }
 
  private:
@@ -78,7 +88,7 @@ class SimClock final : public Clock {
   }
 
   const World& world_;
-  const Duration up_before_;
+  Duration up_before_;
   Duration slept_{};
   Instant then_;  // what this clock showed at world_then_
   WorldTime world_then_{};

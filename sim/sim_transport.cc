@@ -1,6 +1,7 @@
 #include "sim/sim_transport.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "sim/describe_frame.h"
 
@@ -68,11 +69,44 @@ void SimNetwork::send(size_t from, NodeId source, const std::string& address, La
   }
   if (from == to) {
     world_.after(microseconds(20), [=, this] { deliver_(to, {source, addresses_[from]}, frame); });
-  } else if (ordered_) {
-    send_ordered(from, to, static_cast<size_t>(lane), source, frame);
   } else {
-    send_loose(from, to, static_cast<size_t>(lane), source, frame);
+    transmit(from, to, static_cast<size_t>(lane), source, frame);
   }
+}
+
+void SimNetwork::transmit(size_t from, size_t to, size_t lane, NodeId source,
+                          const SharedBytes& frame) {
+  Pair& between = pair(from, to);
+  Stream& stream = between.streams[lane];
+  stream.is_blocked |= frame.size() > between.frame_bytes_max;
+  if (stream.is_blocked) {
+    ++counters_.cut_off;
+    return;
+  }
+  stream.source = source;
+  if (!between.cut && !stream.down) stream.bytes += frame.size();
+  const auto carry = [=, this] {
+    ordered_ ? send_ordered(from, to, lane, source, frame)
+             : send_loose(from, to, lane, source, frame);
+  };
+  if (between.bytes_per_ms == 0) return carry();
+  stream.busy_until = std::max(stream.busy_until, world_.now()) +
+                      microseconds(frame.size() * 1000 / between.bytes_per_ms);
+  world_.at(stream.busy_until, carry);
+}
+
+std::optional<uint64_t> SimNetwork::bytes_received(size_t place, NodeId source, Lane lane) const {
+  if (weather_.bytes_per_ms != 0) return std::nullopt;
+  uint64_t bytes = 0;
+  for (size_t from = 0; from < places_; ++from) {
+    const Pair& between = pairs_[from * places_ + place];
+    const Stream& stream = between.streams[static_cast<size_t>(lane)];
+    if (source && stream.source != source) continue;
+    const Duration left = std::max<Duration>(stream.busy_until - world_.now(), {});
+    const uint64_t queued = static_cast<uint64_t>(left / milliseconds(1)) * between.bytes_per_ms;
+    bytes += stream.bytes - std::min(stream.bytes, queued);
+  }
+  return bytes;
 }
 
 Duration SimNetwork::delay(size_t bytes) {
@@ -180,6 +214,11 @@ void SimNetwork::dial_later(size_t from, size_t to, size_t lane) {
 
 void SimNetwork::mend(size_t from, size_t to) {
   Pair& between = pair(from, to);
+  between.frame_bytes_max = SIZE_MAX;
+  for (size_t lane = 0; lane < kLaneCount; ++lane) {
+    if (std::exchange(between.streams[lane].is_blocked, false) && ordered_)
+      break_stream(from, to, lane);
+  }
   if (!between.cut) return;
   between.cut = false;
   for (size_t lane = 0; lane < kLaneCount; ++lane) {

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,6 +66,14 @@ class SimNetwork {
   void set_weather(const NetworkWeather& weather) { weather_ = weather; }
   const NetworkWeather& weather() const { return weather_; }
   void cut(size_t from, size_t to) { pair(from, to).cut = true; }
+  // An MTU mismatch: a larger frame blocks its lane until the pair is mended.
+  void narrow(size_t from, size_t to, size_t bytes) { pair(from, to).frame_bytes_max = bytes; }
+  // A slow link: each lane carries one frame after the other.
+  void limit(size_t from, size_t to, uint64_t bytes_per_ms) {
+    pair(from, to).bytes_per_ms = bytes_per_ms;
+  }
+  // See node::Network.
+  std::optional<uint64_t> bytes_received(size_t place, NodeId source, Lane lane) const;
   void mend(size_t from, size_t to);
   void mend_all();
   bool is_cut(size_t from, size_t to) const { return pairs_[from * places_ + to].cut; }
@@ -88,16 +97,23 @@ class SimNetwork {
     uint64_t epoch = 0;  // what is under way from an older one is lost
     bool down = false;
     bool used = false;
+    bool is_blocked = false;
+    NodeId source;
+    uint64_t bytes = 0;  // that have arrived, or will have by busy_until
+    WorldTime busy_until{};
     WorldTime last_arrival{};
     std::vector<Waiting> waiting;  // for the cut to end
   };
   struct Pair {
     bool cut = false;
+    size_t frame_bytes_max = SIZE_MAX;
+    uint64_t bytes_per_ms = 0;   // 0: no limit
     Stream streams[kLaneCount];  // by lane
   };
 
   Pair& pair(size_t from, size_t to) { return pairs_[from * places_ + to]; }
   Duration delay(size_t bytes);
+  void transmit(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_loose(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_ordered(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void break_stream(size_t from, size_t to, size_t lane);
@@ -129,6 +145,9 @@ class SimTransport final : public node::Network {
     network_.send(place_, self_, address, lane, std::move(frame));
   }
   void forget(const std::string&) override {}
+  std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
+    return network_.bytes_received(place_, source, lane);
+  }
 
  private:
   SimNetwork& network_;

@@ -43,6 +43,7 @@ std::optional<lease::Times> draw_lease_times(Random random, const machine::Param
       lease::times_of(cluster.leases, cluster.failover_after, cluster.clock_drift_permille);
   times.lease = random.one_in(2) ? draw(random, cluster.failover_after, 2 * cluster.failover_after)
                                  : draw(random, cluster.failover_after, 6 * cluster.failover_after);
+  times.short_lease = times.lease;
   // Who lagged gets its lease back soon, often.
   if (!random.one_in(3)) {
     times.backoff_min = draw(random, times.heartbeat, times.election);
@@ -213,6 +214,12 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : release;
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
+    if (swarm.lease_times) swarm.lease_times->short_lease = swarm.lease_times->lease / 2;
+  }
+  Random watchdogs = world.stream("watchdogs");
+  const bool has_watchdogs = watchdogs.one_in(2);
+  for (size_t i = 0; has_watchdogs && i < swarm.places(); ++i) {
+    if (!watchdogs.one_in(4)) swarm.watchdogs.insert(i);
   }
   Random votes = world.stream("votes");
   for (size_t i = swarm.founders; i < swarm.places(); ++i) {
@@ -230,6 +237,31 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
     }
   }
   return swarm;
+}
+
+void draw_disks(const World& world, Swarm& swarm) {
+  Random random = world.stream("disks");
+  const bool is_mixed = random.one_in(4);
+  DiskSwarm& disk = swarm.disk;
+  const uint64_t scale = random.between(1, 2);
+  disk.sizes.page_bytes *= scale;
+  disk.sizes.segment_bytes *= scale;
+  disk.sizes.reserve_bytes *= scale;
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    if (i == 0 || !is_mixed || !random.one_in(3)) swarm.disks.insert(i);
+    swarm.limits[i].snapshot_log_bytes = disk.sizes.segment_bytes * random.between(2, 8);
+  }
+  // Faster than the network, or slower.
+  disk.job_min = draw(random, microseconds(20), milliseconds(1));
+  disk.job_max = disk.job_min + draw(random, Duration(0), milliseconds(random.one_in(2) ? 2 : 20));
+  disk.is_unattended = true;
+  disk.fault_every = draw(random, milliseconds(400), seconds(2));
+  disk.stalls = random.one_in(2);
+  disk.fills = random.one_in(2);
+  disk.damage = random.one_in(2);
+  disk.moves = random.one_in(4);
+  // As with other crashes, the rule for losing a member does not foresee evictions for silence.
+  if (is_mixed || disk.damage || !swarm.levels.empty()) swarm.evict_after = Swarm().evict_after;
 }
 
 std::string describe(const Swarm& swarm) {
@@ -254,14 +286,20 @@ std::string describe(const Swarm& swarm) {
        << (swarm.wall_jumps ? " wall-jumps" : "") << (swarm.ambushes ? " ambushes" : "")
        << (swarm.operations ? " operations" : "") << (swarm.reservations ? " reservations" : "")
        << (swarm.losses ? " losses" : "") << (swarm.orphans ? " orphans" : "")
-       << (swarm.levels.empty() ? "" : " upgrades") << "; failover "
-       << ms(swarm.parameters.failover_after) << ", leases "
+       << (swarm.watchdogs.empty() ? "" : " watchdogs") << (swarm.levels.empty() ? "" : " upgrades")
+       << "; failover " << ms(swarm.parameters.failover_after) << ", leases "
        << (swarm.parameters.leases ? ms(swarm.times().lease) : "off") << " at drift "
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "
        << ms(swarm.think_max);
   if (swarm.calm.replay > 0 && !swarm.ordered) {
     text << ", replays " << swarm.calm.replay << " of kind " << swarm.calm.replay_kind;
+  }
+  if (!swarm.disks.empty()) {
+    text << "\n  disks at";
+    for (const size_t place : swarm.disks) text << " node" << place + 1;
+    text << ", segments of " << swarm.disk.sizes.segment_bytes << ", jobs of up to "
+         << ms(swarm.disk.job_max);
   }
   for (const node::CoreLimits& limits : swarm.limits) {
     text << "\n  mailbox " << limits.mailbox_calls << "/" << limits.mailbox_bytes

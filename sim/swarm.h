@@ -11,12 +11,29 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "disk/faults.h"
+#include "disk/values.h"
 #include "machine/parameters.h"
 #include "node/node_core.h"
 #include "sim/sim_transport.h"
 #include "sim/world.h"
 
 namespace ram::sim {
+
+struct DiskSwarm {
+  disk::Sizes sizes = disk::Sizes::tiny();
+  Duration job_min = std::chrono::milliseconds(1);
+  Duration job_max = std::chrono::milliseconds(1);
+  // For random runs: a crash interrupts the running jobs at any file operation, and a process that
+  // exits is restarted.
+  bool is_unattended = false;
+  Duration fault_every{};  // on average
+  bool stalls = false;
+  bool fills = false;
+  bool damage = false;
+  bool moves = false;
+  disk::Faults bugs;
+};
 
 struct Swarm {
   // Places: the first `founders` found the cluster, the others join it later.
@@ -37,6 +54,7 @@ struct Swarm {
   bool flaky = false;  // loss, repeats, delays
   bool crashes = false;
   bool founding_crashes = false;
+  std::set<size_t> watchdogs;  // the places whose crashes are reported
   bool pauses = false;
   bool drift = false;
   bool wall_jumps = false;
@@ -61,11 +79,15 @@ struct Swarm {
   std::optional<lease::Times> lease_times;
   Duration request_timeout = std::chrono::seconds(5);
   Duration evict_after = std::chrono::minutes(5);
+  bool count_downtime = false;
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;
   std::vector<node::CoreLimits> limits;  // by place
   Duration pass_max{};    // how long inputs gather for one pass; 0: each input is a pass
   Duration timer_late{};  // how late timers are, at most
+
+  std::set<size_t> disks;  // the places with a data directory, once they run this version
+  DiskSwarm disk;
 
   // Load.
   size_t clients = 3;  // on each node
@@ -89,6 +111,9 @@ struct Swarm {
 
 // `nodes`: how many found; 0: the seed says.
 Swarm draw_swarm(const World& world, size_t nodes, Duration length);
+
+// Gives a disk to all places or to some.
+void draw_disks(const World& world, Swarm& swarm);
 
 std::string describe(const Swarm& swarm);
 

@@ -1,7 +1,7 @@
-%% Benchmarks on three VMs that run both ram and mnesia; see beam/bench/run.
+%% Benchmarks on three VMs; see beam/bench/run.
 -module(ram_bench).
 
--export([reads/1, writes/1, schedulers/1]).
+-export([peers/1, singletons/1, schedulers/1]).
 
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2]).
 
@@ -10,47 +10,66 @@
 
 with_cluster(Measure) ->
     Vms = ram_test_vm:start_all([a, b, c], #{}),
+    %% mnesia warns of overload, and ram of nodes that stop.
+    on_all(Vms, fun() -> logger:set_primary_config(level, error) end),
     ram_test_vm:connect(Vms),
     ok = call(hd(Vms), ram, start_cluster, [name(Vms)]),
+    ram_test_vm:await_members(Vms),
+    try Measure(ram_test_vm:leader_first(Vms)) after ram_test_vm:stop(Vms) end.
+
+peers(Milliseconds) ->
+    with_cluster(fun(Vms) ->
+        start_mnesia(Vms),
+        start_khepri(Vms),
+        [begin Table(Vms, Milliseconds), io:nl() end
+         || Table <- [fun reads/2, fun writes/2, fun locks/2]]
+    end).
+
+start_mnesia(Vms) ->
     on_all(Vms, fun() ->
         ok = application:set_env(mnesia, schema_location, ram),
-        ok = mnesia:start(),
-        logger:set_primary_config(level, error)  % mnesia warns of overload
+        ok = mnesia:start()
     end),
     call(hd(Vms), fun() ->
         {ok, _} = mnesia:change_config(extra_db_nodes, nodes()),
         {atomic, ok} = mnesia:create_table(bench, [{ram_copies, [node() | nodes()]}])
-    end),
-    try Measure(ram_test_vm:leader_first(Vms)) after ram_test_vm:stop(Vms) end.
+    end).
+
+start_khepri([First | Others] = Vms) ->
+    on_all(Vms, fun() -> {ok, _} = khepri:start() end),
+    [ok = call(Other, khepri_cluster, join, [name(First)]) || Other <- Others].
 
 %% Reads
 
-reads(Milliseconds) ->
-    Cases = [{"binary key, 100 bytes", <<"user:123456">>, binary:copy(<<"x">>, 100)},
+reads([_, Follower, _], Milliseconds) ->
+    Cases = [{"atom key, integer", limit, 123456},
+             {"binary key, 100 bytes", <<"user:123456">>, binary:copy(<<"x">>, 100)},
              {"tuple key, integer", {user, 123456}, 123456},
              {"tuple key, map of 5", {profile, 123456},
               #{id => 123456, name => <<"Ada">>, role => admin, active => true, score => 1.5}}],
     io:format("| read, us (p10 of rounds) | ram:get | ets:lookup | ratio | mnesia dirty_read "
-              "| mnesia transaction |~n|---|---|---|---|---|---|~n"),
-    with_cluster(fun([_, Follower, _]) ->
-        [io:format("| ~s | ~.3f | ~.3f | ~.2f | ~.3f | ~.2f |~n",
-                   [Title, Ram, Ets, Ram / Ets | Mnesia])
-         || {Title, Key, Value} <- Cases,
-            [Ram, Ets | Mnesia] <- [call(Follower,
-                                         fun() -> read_times(Key, Value, Milliseconds) end)]]
-    end).
+              "| mnesia transaction | Khepri, local | Khepri, consistent |~n"
+              "|---|---|---|---|---|---|---|---|~n"),
+    [io:format("| ~s | ~.3f | ~.3f | ~.2f | ~.3f | ~.1f | ~.1f | ~.1f |~n",
+               [Title, Ram, Ets, Ram / Ets | Others])
+     || {Title, Key, Value} <- Cases,
+        [Ram, Ets | Others] <- [call(Follower, fun() -> read_times(Key, Value, Milliseconds) end)]].
 
 read_times(Key, Value, Milliseconds) ->
     Ets = ets:new(bench, [{read_concurrency, true}, public]),
     true = ets:insert(Ets, {Key, Value}),
     ok = ram:put(Key, Value),
     ok = mnesia:dirty_write({bench, Key, Value}),
+    Path = [term_to_binary(Key)],
+    ok = khepri:put(Path, Value),
     Readers = [fun() -> Value = ram:get(Key) end,
                fun() -> [{_, Value}] = ets:lookup(Ets, Key) end,
                fun() -> [{_, _, Value}] = mnesia:dirty_read(bench, Key) end,
                fun() ->
                    {atomic, [{_, _, Value}]} = mnesia:transaction(fun mnesia:read/2, [bench, Key])
-               end],
+               end,
+               fun() -> {ok, Value} = khepri:get(Path, #{favor => low_latency}) end,
+               fun() -> {ok, Value} = khepri:get(Path, #{favor => consistency}) end],
     %% The readers take turns, so a change in the machine's speed affects all alike.
     Turns = until(ram_deadline:in(Milliseconds), fun() -> lists:map(fun round_time/1, Readers) end),
     [percentile(10, [lists:nth(N, Turn) || Turn <- Turns]) / ?CALLS_PER_ROUND
@@ -75,7 +94,7 @@ percentile(Percent, Samples) ->
 
 %% Writes
 
-writes(Milliseconds) ->
+writes(Vms, Milliseconds) ->
     Value = binary:copy(<<"x">>, 100),
     Put = fun() -> ok = ram:put(rand:uniform(?KEYS), Value) end,
     Write = fun() ->
@@ -89,16 +108,21 @@ writes(Milliseconds) ->
             mnesia:write({bench, hot, Old + 1})
         end)
     end,
-    Cases = [{"put, 3 callers", 1, Put, Write},
-             {"put, 60 callers", 20, Put, Write},
-             {"update of one key, 60 callers", 20, Update, Increment}],
-    io:format("| calls a second (us of CPU each) | ram | mnesia transaction |~n|---|---|---|~n"),
-    with_cluster(fun(Vms) ->
-        [io:format("| ~s | ~b (~b) | ~b (~b) |~n",
-                   [Title | load(Vms, Callers, Ram, Milliseconds) ++
-                            load(Vms, Callers, Mnesia, Milliseconds)])
-         || {Title, Callers, Ram, Mnesia} <- Cases]
-    end).
+    KhepriPut = fun() -> ok = khepri:put([integer_to_binary(rand:uniform(?KEYS))], Value) end,
+    KhepriIncrement = fun() -> {ok, ok} = khepri:transaction(fun khepri_increment/0, rw) end,
+    on_all(Vms, KhepriIncrement),  % the first call compiles the fun
+    Cases = [{"put, 3 callers", 1, [Put, Write, KhepriPut]},
+             {"put, 60 callers", 20, [Put, Write, KhepriPut]},
+             {"update of one key, 60 callers", 20, [Update, Increment, KhepriIncrement]}],
+    io:format("| calls a second (us of CPU each) | ram | mnesia transaction | Khepri |~n"
+              "|---|---|---|---|~n"),
+    [io:format("| ~s | ~b (~b) | ~b (~b) | ~b (~b) |~n",
+               [Title | lists:append([load(Vms, Callers, Fun, Milliseconds) || Fun <- Funs])])
+     || {Title, Callers, Funs} <- Cases].
+
+khepri_increment() ->
+    {ok, Old} = khepri_tx:get_or([hot], 0),
+    khepri_tx:put([hot], Old + 1).
 
 %% Returns the rate, and the CPU time of all VMs, with all their threads, for one call.
 load(Vms, CallersPerVm, Fun, Milliseconds) ->
@@ -113,6 +137,57 @@ cpu_microseconds() ->
     {ok, Stat} = file:read_file("/proc/self/stat"),
     [User, System] = lists:sublist(string:lexemes(Stat, " "), 14, 2),
     (binary_to_integer(User) + binary_to_integer(System)) * 10000.
+
+%% Locks. Khepri has none.
+
+locks(Vms, Milliseconds) ->
+    Ram = fun() -> ram:with_lock(lock, fun(_) -> ok end, #{timeout => infinity}) end,
+    Item = {global, lock, name(Vms)},
+    Mnesia = fun() -> {atomic, _} = mnesia:transaction(fun mnesia:lock/2, [Item, write]) end,
+    io:format("| us for each hand-over of a lock | ram | mnesia |~n|---|---|---|~n"),
+    [io:format("| ~b waiting | ~b | ~b |~n",
+               [Waiters | [hand_over_time(Vms, Waiters, Fun, Milliseconds)
+                           || Fun <- [Ram, Mnesia]]])
+     || Waiters <- [1, 100, 1000]].
+
+%% One more caller than `Waiters' takes the lock again and again. They are spread over the VMs.
+hand_over_time(Vms, Waiters, Lock, Milliseconds) ->
+    Nodes = name(Vms),
+    Callers = fun() ->
+        Deadline = ram_deadline:in(Milliseconds),
+        Here = [N || N <- lists:seq(0, Waiters), lists:nth(1 + N rem 3, Nodes) =:= node()],
+        lists:sum(ram_test:parallel([fun() -> length(until(Deadline, Lock)) end || _ <- Here]))
+    end,
+    {Microseconds, Counts} = timer:tc(fun() -> on_all(Vms, Callers) end),
+    Microseconds div lists:sum(Counts).
+
+%% Singletons
+
+singletons(_) ->
+    io:format("| ms until another node runs the singleton | median of 5 | worst |~n"
+              "|---|---|---|~n"),
+    [begin
+         Times = [with_cluster(fun(Vms) -> takeover_time(Vms, End) end) || _ <- lists:seq(1, 5)],
+         io:format("| ~s | ~b | ~b |~n", [Title, lists:nth(3, lists:sort(Times)), lists:max(Times)])
+     end || {Title, End} <- [{"ram stops", fun(Vm) -> call(Vm, application, stop, [ram]) end},
+                             {"kill -9", fun ram_test_vm:kill/1}]].
+
+%% The singleton starts on the leader, which is the worst case.
+takeover_time([Leader | [Watcher | _] = Others], End) ->
+    Manage = fun() ->
+        Child = #{id => child, start => {gen_event, start_link, []}},
+        #{start := {Module, Function, Arguments}} = ram_singleton:child_spec(bench, Child),
+        spawn(fun() -> {ok, _} = apply(Module, Function, Arguments), timer:sleep(infinity) end)
+    end,
+    Await = fun(Vms) ->
+        ram_test:eventually(fun() ->
+            lists:member(node(call(Watcher, ram_singleton, whereis, [bench])), name(Vms))
+        end)
+    end,
+    call(Leader, Manage),
+    Await([Leader]),
+    on_all(Others, Manage),
+    element(1, timer:tc(fun() -> End(Leader), Await(Others) end)) div 1000.
 
 %% Schedulers
 

@@ -83,23 +83,30 @@ Term make_status(ErlNifEnv* env, const NodeStatus& node, const std::string& addr
   std::string state(state_name(node.state));
   std::ranges::replace(state, '-', '_');
   const auto number = [env](uint64_t value) { return enif_make_uint64(env, value); };
-  return make_map(env, {{"state", make_atom(env, state)},
-                        {"address", make_binary(env, address)},
-                        {"cluster", make_binary(env, node.cluster)},
-                        {"leader", make_binary(env, node.leader)},
-                        {"waiting_for", make_binary(env, node.waiting_for)},
-                        {"version", make_binary(env, node.version)},
-                        {"lease", make_boolean(env, node.lease)},
-                        {"revision", number(node.revision)},
-                        {"memory", number(node.memory_bytes)},
-                        {"max_memory", number(node.memory_bytes_max)},
-                        {"reads_local", number(node.reads_local)},
-                        {"reads_waited", number(node.reads_waited)},
-                        {"reads_asked", number(node.reads_asked)},
-                        {"reads_refused", number(node.reads_refused)},
-                        {"writes", number(node.writes)},
-                        {"expired_keys", number(node.expired_keys)},
-                        {"evicted_keys", number(node.evicted_keys)}});
+  return make_map(
+      env, {{"state", make_atom(env, state)},
+            {"address", make_binary(env, address)},
+            {"name", make_binary(env, node.name)},
+            {"durable", make_boolean(env, node.durable)},
+            {"disk", make_atom(env, disk_state_name(node.disk.state))},
+            {"disk_start",
+             make_atom(env, node.disk.loading ? "loading" : disk_start_name(node.disk.start))},
+            {"disk_bytes", number(node.disk.bytes)},
+            {"cluster", make_binary(env, node.cluster)},
+            {"leader", make_binary(env, node.leader)},
+            {"waiting_for", make_binary(env, node.waiting_for)},
+            {"version", make_binary(env, node.version)},
+            {"lease", make_boolean(env, node.lease)},
+            {"revision", number(node.revision)},
+            {"memory", number(node.memory_bytes)},
+            {"max_memory", number(node.memory_bytes_max)},
+            {"reads_local", number(node.reads_local)},
+            {"reads_waited", number(node.reads_waited)},
+            {"reads_asked", number(node.reads_asked)},
+            {"reads_refused", number(node.reads_refused)},
+            {"writes", number(node.writes)},
+            {"expired_keys", number(node.expired_keys)},
+            {"evicted_keys", number(node.evicted_keys)}});
 }
 
 Term make_members(ErlNifEnv* env, const std::vector<Member>& all) {
@@ -123,6 +130,8 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("advertise", options.advertise);
   map.read("secret", options.cluster_secret);
   map.read("secret_file", options.cluster_secret_file);
+  map.read("data_dir", options.data_dir);
+  map.read("count_downtime", options.count_downtime, {"false", "true"});
   map.read("failover_after", options.failover_after);
   map.read("owner_timeout", options.owner_timeout);
   map.read("leave_timeout", options.leave_timeout);
@@ -137,7 +146,9 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("leases", options.leases, {"false", "true"});
   map.read("non_voting", options.non_voting, {"false", "true"});
   map.read("reads", options.reads, {"local", "leader", "quorum"});
-  map.read("when_full", options.when_full, {"refuse", "expire_first", "evict_oldest"});
+  map.read("when_full", options.when_full,
+           {"refuse", "expire_first", "evict_oldest", "allkeys_lru", "allkeys_lfu", "volatile_lru",
+            "volatile_lfu"});
   map.read("log_level", options.log_from, {"debug", "info", "warning", "error"});
   options.wait_for_join = true;
   options.log = send_log_line;
@@ -145,7 +156,11 @@ Term start(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term stop(ErlNifEnv* env, const Term* /*arguments*/) {
-  return make_result(env, stop_node());
+  return make_result(env, stop_node(/*leaves=*/false));
+}
+
+Term leave(ErlNifEnv* env, const Term* /*arguments*/) {
+  return make_result(env, stop_node(/*leaves=*/true));
 }
 
 Term available_memory(ErlNifEnv* env, const Term* /*arguments*/) {

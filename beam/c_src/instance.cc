@@ -70,12 +70,12 @@ Status start_node(NodeOptions options) {
   return {};
 }
 
-Status stop_node() {
+Status stop_node(bool leaves) {
   const std::lock_guard lock(life_mutex);
   const std::unique_ptr<Node> node(current_node.load());
   if (node == nullptr) return {};
   // First, because the node answers reads while it leaves.
-  Status left = node->stop();
+  Status left = leaves ? node->leave() : node->stop();
   current_node.store(nullptr);
   wait_until_unpinned();
   return left;

@@ -37,7 +37,7 @@ uint64_t epoch_of(const Node& node);
 
 // Both block: dirty schedulers only.
 Status start_node(NodeOptions options);
-Status stop_node();
+Status stop_node(bool leaves);  // by Node::leave(), or else by Node::stop()
 
 // Calls start(node, reply), or replies `stopped` if there is no node.
 template <class Start>

@@ -58,6 +58,7 @@ ErlNifFunc functions[] = {
     {"watch", 2, enter<nif::watch>, kDirtyIo},
     {"start", 1, enter<nif::start>, kDirtyIo},
     {"stop", 0, enter<nif::stop>, kDirtyIo},
+    {"leave", 0, enter<nif::leave>, kDirtyIo},
     {"available_memory", 0, enter<nif::available_memory>, kDirtyIo},
     {"set_join", 1, enter<nif::set_join>, kDirtyIo},
     {"status", 1, enter<nif::status>, 0},

@@ -40,6 +40,7 @@ Term watch(ErlNifEnv* env, const Term* arguments);
 // cluster.cc
 Term start(ErlNifEnv* env, const Term* arguments);
 Term stop(ErlNifEnv* env, const Term* arguments);
+Term leave(ErlNifEnv* env, const Term* arguments);
 Term available_memory(ErlNifEnv* env, const Term* arguments);
 Term set_join(ErlNifEnv* env, const Term* arguments);
 Term status(ErlNifEnv* env, const Term* arguments);

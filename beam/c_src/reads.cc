@@ -105,7 +105,7 @@ Term time_to_live(ErlNifEnv* env, const Term* arguments) {
   Term left = atoms.none;
   if (const std::optional<Ending> ending = moment.ending(table, key)) {
     left = enif_make_int64(env, std::max<int64_t>(0, ending->left.count()));
-  } else if (moment.find(table, key).exists()) {
+  } else if (moment.peek(table, key).exists()) {
     left = make_atom(env, "infinity");
   }
   return make_tuple(env, left, enif_make_uint64(env, moment.last_change(table, key)));

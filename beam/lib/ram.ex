@@ -3,7 +3,8 @@ defmodule Ram do
   A consistent, replicated in-memory key-value store.
 
   Every node holds all the data. Reads and writes are linearizable: a call sees every write that
-  returned before it began, on whichever node. Nothing is on disk.
+  returned before it began, on whichever node. With the setting `:data_dir`, the data also
+  survives a restart of all nodes.
 
       :ok = Ram.put({:user, 42}, %{name: "Ada"}, ttl: 60_000)
       %{name: "Ada"} = Ram.get({:user, 42})
@@ -253,7 +254,9 @@ defmodule Ram do
   @spec start_cluster([node()]) :: :ok | {:error, term()}
   defdelegate start_cluster(nodes), to: :ram
 
-  @doc "Takes `nodes` out of their cluster and discards their data."
+  @doc """
+  Takes `nodes` out of their cluster and discards their data. The last voter keeps its `:data_dir`.
+  """
   @spec stop_cluster([node()]) :: :ok | {:error, term()}
   defdelegate stop_cluster(nodes), to: :ram
 

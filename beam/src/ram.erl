@@ -2,7 +2,8 @@
 %%
 %% Every node holds all the data. Reads and writes are linearizable: a call sees every write that
 %% returned before it began, on whichever node. A read normally comes from local memory, and a
-%% write waits for a majority. Nothing is on disk. docs/beam.md is the guide.
+%% write waits for a majority. With the setting `data_dir', the data also survives a restart of
+%% all nodes. docs/beam.md is the guide.
 %%
 %% ```
 %% ok = ram:start_cluster([node() | nodes()]),
@@ -78,12 +79,16 @@
                     voters := [node()],
                     other_clusters := [node()],
                     waiting_for := binary(),
+                    name => binary(),
                     address => binary(),
                     cluster => binary(),
                     version => binary(),
                     lease => boolean(),
+                    durable => boolean(),
+                    disk => off | pending | ok | full,
+                    disk_start => none | loading | empty | resumed | damaged | stale,
                     revision | memory | max_memory | reads_local | reads_waited | reads_asked
-                        | reads_refused | writes | expired_keys | evicted_keys
+                        | reads_refused | writes | expired_keys | evicted_keys | disk_bytes
                         => non_neg_integer()}.
 %% The optional fields are missing while the state is `stopped'.
 
@@ -107,7 +112,7 @@ start() ->
     {ok, _} = application:ensure_all_started(ram),
     ok.
 
-%% @doc Leaves the cluster and stops the application.
+%% @doc Leaves the cluster and stops the application. A node with a `data_dir' stays a member.
 -spec stop() -> ok | {error, term()}.
 stop() ->
     application:stop(ram).
@@ -120,7 +125,8 @@ start_cluster(Nodes) ->
     ram_admin:start_cluster(Nodes).
 
 %% @doc Takes `Nodes' out of their cluster and discards their data. They stay out until
-%% {@link start_cluster/1}, {@link add_node/1} or {@link restart_server/0}.
+%% {@link start_cluster/1}, {@link add_node/1} or {@link restart_server/0}. The last voter keeps
+%% its `data_dir'.
 -spec stop_cluster([node()]) -> ok | {error, term()}.
 stop_cluster(Nodes) ->
     ram_admin:stop_cluster(Nodes).

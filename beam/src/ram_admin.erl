@@ -11,6 +11,7 @@
 
 -define(JOIN_TIMEOUT_MS, 60000).
 -define(CALL_TIMEOUT_MS, 5000).
+-define(LOADING_TICK_MS, 10).
 
 -type result() :: ok | {error, term()}.
 
@@ -66,7 +67,8 @@ add_node(Node) ->
 
 admit(Node, Cluster, Addresses) ->
     case ram_discovery:survey([Node]) of
-        #{Node := {member, _, Other, _}} when Other =/= Cluster -> {error, other_cluster};
+        #{Node := {member, _, Other, _}} when Other =/= Cluster, Other =/= <<>> ->
+            {error, other_cluster};
         %% Without its own address, which a restarted member may have again: it must not bootstrap.
         #{Node := {fresh, Address, _}} -> direct([Node], Addresses -- [Address]);
         _ -> on_all([Node], ?MODULE, await, [?JOIN_TIMEOUT_MS])
@@ -95,9 +97,19 @@ restart_server() ->
 -spec enter() -> result().
 enter() ->
     case application:ensure_all_started(ram) of
-        {ok, _} -> ram_cluster:enter();
+        {ok, _} -> when_loaded(ram_cluster:enter());
         {error, {ram, {{cannot_start, _} = Reason, _}}} -> {error, Reason};
         Error -> Error
+    end.
+
+%% Until then, the node cannot say whether it has a cluster.
+when_loaded(Result) ->
+    case ram_node:status() of
+        #{disk_start := loading} ->
+            timer:sleep(?LOADING_TICK_MS),
+            when_loaded(Result);
+        _ ->
+            Result
     end.
 
 -spec await(non_neg_integer()) -> result().
@@ -191,7 +203,7 @@ names(Members) ->
 
 name(Name) when node() =:= nonode@nohost ->
     case ram_node:status() of
-        #{address := Name} -> node();  % without distribution, the node is named by its address
+        #{name := Name} -> node();  % without distribution, the node is named by its first address
         _ -> to_atom(Name)
     end;
 name(Name) ->

@@ -125,7 +125,7 @@ handle_call({direct, List, Milliseconds}, _From, State) ->
 handle_call(leave, _From, State) ->
     true = ets:insert(?TABLE, {out}),
     ok = ram_owner:give_up(),
-    _ = ram_nif:stop(),
+    _ = ram_nif:leave(),
     report_other_clusters([]),
     {reply, ok, tick(State#state{directed_until = ram_deadline:in(0)})}.
 
@@ -225,8 +225,18 @@ follow_identity(_, State) ->
 %% Ticks
 
 tick(State) ->
-    Status = ram_node:status(),
+    Status = stay_out_if_failed(ram_node:status()),
     rearm(start_survey(Status, answer_waiters(Status, follow_identity(Status, State)))).
+
+%% The node has stopped by itself, and has logged the error in its data directory.
+stay_out_if_failed({error, unavailable, _}) ->
+    true = ets:insert(?TABLE, {out}),
+    ok = ram_owner:give_up(),
+    _ = ram_nif:stop(),
+    ram_log:log(error, "the node has failed; remove the cause, then call ram:restart_server()"),
+    stopped;
+stay_out_if_failed(Status) ->
+    Status.
 
 answer_waiters(Status, #state{waiters = Waiters} = State) ->
     case {is_out(), Status} of
@@ -269,9 +279,12 @@ on_survey(Survey, #state{directed_until = DirectedUntil} = State) ->
         {fresh, _, Expect} ->
             follow(ram_discovery:choose(Survey, Expect), State);
         {member, _, Cluster, _} ->
-            %% For the day when it is evicted and has to join again.
-            Fellows = maps:filter(fun(_, {member, _, Its, _}) -> Its =:= Cluster;
-                                     (_, _) -> false
+            %% For the day when it is evicted and has to join again, or to find its cluster
+            %% after a restart from its data directory.
+            Fellows = maps:filter(fun(_, {member, _, Its, _}) ->
+                                          Its =:= Cluster orelse lists:member(<<>>, [Its, Cluster]);
+                                     (_, _) ->
+                                          false
                                   end, maps:remove(node(), Survey)),
             set_list(ram_discovery:member_addresses(Fellows), State#state{founders = none});
         _ ->

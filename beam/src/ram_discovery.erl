@@ -8,7 +8,8 @@
 -export([describe/0, survey/1, choose/2, member_addresses/1, other_clusters/1]).
 -export_type([description/0, survey/0]).
 
-%% `absent': ram does not run there, or was told to stay out. `silent': no answer.
+%% `absent': ram does not run there, or was told to stay out. `silent': no answer yet.
+%% A member's cluster is empty while it has data on disk, but has not resumed or joined.
 -type description() ::
     {fresh, Address :: binary(), Expect :: pos_integer() | undefined}
     | {member, Address :: binary(), Cluster :: binary(), Serves :: boolean()}
@@ -23,7 +24,10 @@
 -spec describe() -> description().
 describe() ->
     case is_pid(whereis(ram_sup)) andalso ram_node:status() of
-        #{cluster := <<>>, address := Address} ->
+        #{disk_start := loading} ->
+            silent;
+        #{cluster := <<>>, address := Address, disk_start := Found}
+          when Found =:= none; Found =:= empty ->
             {fresh, Address, ram_config:expect()};
         #{cluster := Cluster, address := Address, state := State} ->
             {member, Address, Cluster, State =:= ok};

@@ -12,7 +12,8 @@
 -export([encode_term_dirty/1, decode_term/1, send_dirty/2]).
 -export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, await_key/4, fence/2, table_size/3]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
--export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
+-export([start/1, stop/0, leave/0, available_memory/0]).
+-export([set_join/1, status/1, members/1, evict/3, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
 
 -on_load(load/0).
@@ -151,6 +152,9 @@ start(_Options) -> ?NIF.
 
 -spec stop() -> ok | failure().
 stop() -> ?NIF.
+
+-spec leave() -> ok | failure().
+leave() -> ?NIF.
 
 %% @doc The memory of the machine or of the container, in bytes.
 -spec available_memory() -> non_neg_integer().

@@ -23,6 +23,7 @@ phrases() ->
       <<"; start all with the same --join">> => <<"; connect all nodes to each other">>,
       <<"--cluster-secret-file">> => <<"the cookie, or the setting secret">>,
       <<"--cluster-listen">> => <<"the settings ip and port">>,
+      <<"data-dir: ">> => <<"data_dir: ">>,
       <<"--name">> => <<"node name">>}.
 
 -spec translate(binary()) -> binary().

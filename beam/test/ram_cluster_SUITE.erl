@@ -17,6 +17,8 @@ all() ->
      a_bootstrap_logs_no_warning, distribution_may_start_after_the_application,
      names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
+     data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
+     a_node_stays_out_after_an_io_error,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
 end_per_testcase(_, _) ->
@@ -94,6 +96,64 @@ a_rolling_deploy_under_new_names_keeps_the_data(_) ->
     end,
     New = lists:foldl(Replace, Old, New),
     ?assertEqual([3, 3, 3], on_all(New, fun() -> ram:get(deploys) end)).
+
+data_dir(Name, Config) ->
+    filename:join(proplists:get_value(priv_dir, Config), Name).
+
+%% Each start picks another port, so the nodes find each other only through discovery.
+data_dirs_survive_a_kill_of_all_nodes(Config) ->
+    Start = fun() ->
+        Vms = ram_test:parallel(
+                [fun() -> start(Name, #{expect => 3, data_dir => data_dir(Name, Config),
+                                        leave_timeout => 30000})
+                 end || Name <- [a, b, c]]),
+        connect(Vms),
+        on_all(Vms, fun ram:start/0),
+        await_members(Vms),
+        Vms
+    end,
+    Before = Start(),
+    ok = call(hd(Before), ram, put, [{user, 1}, #{name => ada}, #{timeout => 30000}]),
+    #{durable := true, disk := ok, disk_start := empty, cluster := Cluster} = status(hd(Before)),
+    lists:foreach(fun ram_test_vm:kill/1, Before),
+    [A, B, C] = After = Start(),
+    ?assertEqual(#{name => ada}, call(C, ram, get, [{user, 1}, none, #{timeout => 30000}])),
+    ?assertMatch(#{disk_start := resumed, cluster := Cluster}, status(C)),
+
+    ok = call(C, fun ram:stop/0),
+    ?assertEqual(name(After), map_get(members, status(A))),
+    ok = call(A, ram, add_node, [name(C)]),
+    ?assertMatch(#{disk_start := resumed}, status(C)),
+    ok = call(A, ram, remove_node, [name(C)]),
+    await_members([A, B]),
+    ?assertEqual([], filelib:wildcard("{log,snapshot}-*", data_dir(c, Config))).
+
+a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
+    Vm = ram_test_vm:start_undistributed(#{data_dir => list_to_binary(data_dir(alone, Config)),
+                                           count_downtime => true}),
+    Run = fun() ->
+        ok = ram:start(),
+        Result = {ram:incr(runs, 1, #{timeout => 30000}), ram:nodes()},
+        ok = ram:stop(),
+        Result
+    end,
+    ?assertEqual({1, [nonode@nohost]}, call(Vm, Run)),
+    ?assertEqual({2, [nonode@nohost]}, call(Vm, Run)).
+
+%% The next log segment cannot be created.
+a_node_stays_out_after_an_io_error(Config) ->
+    Directory = data_dir(deleted, Config),
+    Vm = ram_test_vm:start_undistributed(#{data_dir => Directory}),
+    ok = call(Vm, logger, set_primary_config, [level, none]),
+    ok = call(Vm, ram, start_cluster, [[nonode@nohost]]),
+    eventually(fun() -> file:del_dir_r(Directory) =:= ok end),
+    eventually(fun() ->
+        call(Vm, fun() -> catch ram:put(key, <<0:1000000/unit:8>>), ram_cluster:is_out() end)
+    end),
+    eventually(fun() -> call(Vm, fun ram_node:status/0) =:= stopped end),
+    ?assertError(noproc, call(Vm, ram, get, [key])),
+    ok = call(Vm, fun ram:restart_server/0),
+    ?assertMatch(#{disk_start := empty}, status(Vm)).
 
 two_clusters_are_reported_and_never_merged(_) ->
     [A, B, C] = start_all([a, b, c], #{}),

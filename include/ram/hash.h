@@ -5,10 +5,12 @@
 //   ram::Result<bool> is_new = bob.set("name", "Bob");
 //   ram::Result<int64_t> visits = bob.add("visits", 1);
 //   ram::Result<std::optional<std::string>> name = bob.get("name");
+//   bob.set_expiring("code", "1234", ram::Ttl(5min));
 //
 // ram/collection.h has the rules for errors, TTLs and threads. A call on one field is O(log n).
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,6 +22,7 @@
 #include "ram/batch.h"
 #include "ram/collection.h"
 #include "ram/export.h"
+#include "ram/until.h"
 
 namespace ram {
 
@@ -69,6 +72,27 @@ class RAM_EXPORT Hash : public Collection {
   void take(std::string_view field, WriteOptions options,
             Callback<Result<std::optional<std::string>>> callback);
 
+  // A field can have its own TTL. set() removes it, and add() keeps it. A TTL in WriteOptions is
+  // always that of the whole key.
+  //
+  // Sets the field and its TTL. Returns whether the field is new.
+  Result<bool> set_expiring(std::string_view field, std::string_view value, Until end,
+                            WriteOptions options = {});
+  void set_expiring(std::string_view field, std::string_view value, Until end, WriteOptions options,
+                    Callback<Result<bool>> callback);
+  // These set or remove the TTL of a field, and return whether it exists. A time in the past erases
+  // the field.
+  Result<bool> expire(std::string_view field, Until end, WriteOptions options = {});
+  void expire(std::string_view field, Until end, WriteOptions options,
+              Callback<Result<bool>> callback);
+  Result<bool> persist(std::string_view field, WriteOptions options = {});
+  void persist(std::string_view field, WriteOptions options, Callback<Result<bool>> callback);
+  // kForever if the field has no TTL; nothing if it is absent.
+  Result<std::optional<std::chrono::nanoseconds>> time_to_live(std::string_view field,
+                                                               ReadOptions options = {}) const;
+  void time_to_live(std::string_view field, ReadOptions options,
+                    Callback<Result<std::optional<std::chrono::nanoseconds>>> callback) const;
+
  private:
   friend class Table;
   Hash(Table table, std::string_view key) : Collection(std::move(table), key, Kind::kHash) {}
@@ -91,6 +115,13 @@ class RAM_EXPORT HashEdits {
   Batch& erase_all(std::span<const std::string_view> fields);
   // Erases. Answer: a list (elements_of) with the value of each field, if it had one.
   Batch& take(std::span<const std::string_view> fields);
+  // Sets the field and its TTL. Answer: number, 1 if the field is new.
+  Batch& set_expiring(std::string_view field, std::string_view value, Until end);
+  // These set or remove the TTL of a field. Answer: a list with one number, as in HEXPIRE and
+  // HPERSIST: 1 if it did, 2 if the time is past and the field was erased, 0 if `rule` prevented
+  // it, -1 if there was no TTL to remove, and -2 if the field is absent.
+  Batch& expire(std::string_view field, Until end, EndRule rule = EndRule::kAlways);
+  Batch& persist(std::string_view field);
 
  private:
   friend class Batch;

@@ -47,6 +47,13 @@ class RAM_EXPORT Moment {
   // Sees keys of every kind. Cost: a lookup.
   View find(std::string_view table, std::string_view key) const;
 
+  // For LRU and LFU eviction (WhenFull), get() and find() count as a use of the key. peek() is a
+  // find() that does not, and touch() only counts a use. Scans and ranges count nothing.
+  View peek(std::string_view table, std::string_view key) const;
+  void touch(std::string_view table, std::string_view key) const;
+  // This node's LFU counter of the key, as in OBJECT FREQ. Nothing: the policy is not LFU.
+  std::optional<uint8_t> frequency(std::string_view table, std::string_view key) const;
+
   // These keys are about to be looked up: has their memory fetched, for all of them at once, where
   // each lookup would wait for its own. Of use for 2 to some hundred keys of a table that is larger
   // than the processor's cache. Cost: less than their lookups.
@@ -55,6 +62,9 @@ class RAM_EXPORT Moment {
   // When `key` ends; nothing: it has no end, or does not exist. `left` is by this node's
   // estimate of cluster time, which stands still during an Attempt. Cost: a lookup.
   std::optional<Ending> ending(std::string_view table, std::string_view key) const;
+  // The same for a field of the hash in `key`.
+  std::optional<Ending> field_ending(std::string_view table, std::string_view key,
+                                     std::string_view field) const;
 
   // The revision that last changed `key`, or anything in `table`, for Batch::if_unchanged(). While
   // it is the same nothing has happened to them. When it is another, that may be another absent

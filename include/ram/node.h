@@ -8,7 +8,7 @@
 //   ram::Status set = colors.put("sky", "blue").status();
 //
 // Every node holds all the data, in memory. A write survives while a majority of the voters keeps
-// running; nothing is on disk. docs/concepts has the whole contract.
+// running, or has it on disk (NodeOptions::data_dir). docs/concepts has the whole contract.
 //
 // Thread-safe. The destructor stops the member as stop() does; no call may be under way, and no
 // Moment alive, when it runs. Not from a callback.
@@ -78,9 +78,55 @@ enum class NoLease : uint8_t {
 // "silent" "not-asked" "leader-has-none" "lags" "readmission" "behind"
 RAM_EXPORT std::string_view no_lease_name(NoLease why);
 
+enum class DiskState : uint8_t {
+  kOff,      // no NodeOptions::data_dir
+  kPending,  // the directory has nothing to resume from yet
+  kOk,
+  kFull,
+};
+RAM_EXPORT std::string_view disk_state_name(DiskState state);  // "off" "pending" "ok" "full"
+
+// What a node found in its data directory when it started.
+enum class DiskStart : uint8_t {
+  kNone,  // it has none, or is still loading
+  kEmpty,
+  kResumed,
+  kDamaged,
+  kStale,  // the data of a member that was removed
+};
+// "none" "empty" "resumed" "damaged" "stale"
+RAM_EXPORT std::string_view disk_start_name(DiskStart start);
+
+// A node's data directory.
+struct DiskInfo {
+  DiskState state = DiskState::kOff;
+  DiskStart start = DiskStart::kNone;
+  bool loading = false;
+  uint64_t bytes = 0;  // of its files
+  // Syncs of the log since the start: their number, total time and cumulative histogram.
+  struct SyncBucket {
+    uint64_t at_most_us = 0;
+    uint64_t syncs = 0;
+  };
+  uint64_t syncs = 0;
+  uint64_t sync_us = 0;
+  std::vector<SyncBucket> sync_times;
+  // Snapshots.
+  bool saving = false;
+  bool last_save_failed = false;
+  int64_t last_save_ms = 0;  // wall clock; the node's start until it has saved one
+  uint64_t changes_since_save = 0;
+};
+
+// Which nodes have synced a write to disk.
+struct SyncedNodes {
+  bool local = false;
+  size_t others = 0;
+};
+
 struct NodeStatus {
   std::string name;
-  uint64_t id = 0;       // this incarnation
+  uint64_t id = 0;       // new at each start, unless the node resumes from its data directory
   std::string cluster;   // 32 hexadecimal digits; empty: none yet
   std::string ancestor;  // that the cluster was recovered from; empty: it was founded
   NodeRole role = NodeRole::kJoining;
@@ -143,6 +189,11 @@ struct NodeStatus {
   uint64_t reservations = 0;
   uint64_t reservations_expired = 0;
   uint64_t reserved_ms = 0;
+  // One line for each member that is reachable, but stops or slows writes or lacks a read lease,
+  // and for each problem with disks. Any makes the cluster's health degraded.
+  std::vector<std::string> impairments;
+  bool durable = false;  // a majority of the voters has the data on disk
+  DiskInfo disk;
 };
 
 enum class MemberState : uint8_t {
@@ -183,6 +234,7 @@ struct Member {
   std::string waiting_for;  // if it joins; one line
   // What it last reported (NodeOptions::server_status). Nothing: it has no server, or runs 0.2.
   std::optional<ServerStatus> server;
+  DiskState disk = DiskState::kOff;
 };
 
 struct Digest {
@@ -206,7 +258,8 @@ class RAM_EXPORT Node {
   // Starts a member and its thread. Returns once it listens; it joins, or founds, its cluster
   // afterwards (wait_until_ok).
   //
-  // Errors: kInvalid, an option is out of range; kUnavailable, the address is taken or not ours.
+  // Errors: kInvalid, an option is out of range or the data directory is unusable; kUnavailable,
+  // the address is taken or not ours.
   static Result<std::unique_ptr<Node>> start(NodeOptions options);
 
   ~Node();
@@ -221,7 +274,14 @@ class RAM_EXPORT Node {
   // stops all the same: kUnavailable, and the others notice by its silence. Calls under way end:
   // kUnknownOutcome where a write was sent, else kUnavailable. Calls after it fail with
   // kUnavailable. From a callback: kInvalid, and nothing happens.
+  //
+  // A node that can resume from its data directory stays a member, and needs no majority to stop.
+  // If the node has failed (NodeOptions::on_failure), this returns the failure.
   Status stop();
+  // Like stop(), but a node with a data directory also leaves the cluster, and then deletes its
+  // files. The last voter keeps them. kUnavailable if stop() came first and the node stayed a
+  // member.
+  Status leave();
 
   // Blocks until the state is kOk. Errors: kUnavailable after `timeout`, saying what it waits for.
   Status wait_until_ok(std::chrono::nanoseconds timeout);
@@ -400,6 +460,20 @@ class RAM_EXPORT Node {
   // Ends at `wanted`, or at the timeout, with the number reached.
   void wait_for_copies(size_t wanted, std::chrono::nanoseconds timeout,
                        Callback<Result<size_t>> callback) const;
+
+  // Which nodes have synced everything that this node has applied by now (Redis' WAITAOF).
+  // Ends at `wanted`, or at the timeout, with what was reached.
+  void wait_for_syncs(SyncedNodes wanted, std::chrono::nanoseconds timeout,
+                      Callback<Result<SyncedNodes>> callback) const;
+
+  // Writes a snapshot to this node's data directory, which shortens the log and the next start.
+  // Durability does not depend on it, and the node also does it by itself.
+  //
+  // Blocks; not to be called from a callback. Cost: all the data is written.
+  // Errors: kInvalid, there is no data directory; kUnavailable, the disk is full or not in use yet;
+  // kJoining, kOverloaded.
+  Status save();
+  void save(Callback<Status> callback);
 
   // Replaces NodeOptions::memory_bytes_max of this node until it stops; SIZE_MAX means no limit.
   // The lowest limit of all members applies to the cluster.

@@ -12,6 +12,7 @@
 
 #include "ram/export.h"
 #include "ram/severity.h"
+#include "ram/status.h"
 #include "ram/until.h"
 
 namespace ram {
@@ -39,6 +40,12 @@ enum class WhenFull : uint8_t {
   // Evicts the least recently written keys, with or without a TTL, chosen by sampling. Reads do not
   // count, so this is not LRU. Keys that have an Owner are never evicted.
   kEvictOldest,
+  // As in Redis: evict the least recently or least frequently used keys, among all keys or among
+  // those with a TTL. Reads on every node count. Keys that have an Owner are never evicted.
+  kAllKeysLru,
+  kAllKeysLfu,
+  kVolatileLru,
+  kVolatileLfu,
 };
 
 // What the server around a node reports to the other members, for display (Member::server).
@@ -155,6 +162,16 @@ struct NodeOptions {
   bool non_voting = false;
   // `memory_bytes_max` counts as set if it differs from its default, or if this is true.
   bool memory_bytes_max_is_set = false;
+
+  // A directory for this node's log and snapshots; it is created if it is missing. If a majority of
+  // the voters has one, acknowledged writes survive a power loss of all nodes. An empty `name` then
+  // means the stored one. Empty: the node is memory-only.
+  std::string data_dir;
+  // TTLs also count the time for which the whole cluster was down, by the wall clock.
+  bool count_downtime = false;
+  // Called once, on the node's thread, if the node stops by itself; must not block. kUnavailable:
+  // an I/O error in `data_dir`; kInvalid: its data or its cluster is of a newer version.
+  std::function<void(const Status&)> on_failure;
 };
 
 class Owner;

@@ -3,19 +3,22 @@
 
 # The ctest entries cluster_NAME that have the label `long` (tests/cluster/CMakeLists.txt).
 long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long
+  half_alive_long
   hand_off_long upgrade upgrade_0_2 security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
-  deb-source image generated newer-peers round-trip queues beam-projects beam-newest
+  seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
+  stability-busy stability-distant
   "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
-  plain        every source and header compiled alone, without a unity build
+  plain        every source and header compiled alone; names in the unity builds of tests
   analyzer     clang-tidy with its static analyzer, over each new file alone
   seeds-3, seeds-5, seeds-short, seeds-collections
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
+  seeds-disks  up to 20,000 seeds with data directories and power losses
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
   asan-slow    the slowest unit tests under the address sanitizer
@@ -30,6 +33,9 @@ long_usage() {
   every-write  every write command in deep pipelines and on large keys, with the longest step
   large-results
                STORE, COPY and RESTORE of a million members, and a node that dies meanwhile
+  stability-busy, stability-distant
+               changes of leader and local reads in 50 minutes: on two saturated cores, and over
+               20 ms links (tests/cluster/test_stability.py --help)
   beam-projects
                new mix and rebar3 projects that depend on ram, and their releases
   beam-newest  the Erlang and Elixir tests on the newest OTP of conda-forge
@@ -48,9 +54,14 @@ many_seeds() {
 catch_rare_bugs() {
   local bug
   for bug in fallback rmnowait wdrift grantold instgrant snaplease lastindex keptv joinfence \
-    cutfallback futuresigma selfinf prevote installv noclear recover-twice; do
+    cutfallback futuresigma selfinf prevote installv noclear recover-twice recover-worse \
+    recover-less recover-members-only nowait unbounded recvtime drift norel nodrop regrant \
+    leaderfree recsnap latestage expire-renewed message-gap change-gap owner-early \
+    owner-unaware overdue-seen reserved-not-renewed writes-withdrawn-whole; do
     expect_caught "$bug" 5000 --seconds 10
   done
+  expect_caught owner-marked 5000 --seconds 10 --nodes 3
+  expect_caught no-f2 2000
 }
 
 sanitized_seeds() {
@@ -67,14 +78,19 @@ job_queues() {
   run_ctest build/release -R '^queues_'
 }
 
+stability() {
+  build_preset release ram && run_command python3 -B tests/cluster/test_stability.py "$@"
+}
+
 long_step() {
   case $1 in
-    plain) build_preset plain && tests_passed=1 ;;
+    plain) build_preset plain && run_command scripts/check_unity.py ;;
     analyzer) build_preset plain help && run_command scripts/lint.py --analyzer ;;
     seeds-3) many_seeds --from 1 --nodes 3 --seconds 30 ;;
     seeds-5) many_seeds --from 1 --nodes 5 --seconds 30 ;;
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
+    seeds-disks) many_seeds --from 40001 --seconds 10 --disks ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     asan-slow) build_preset asan unit_tests && run_ctest build/asan -R "$slow_under_asan" ;;
@@ -94,6 +110,11 @@ long_step() {
       ;;
     large-results)
       build_preset release ram && run_ctest build/release -R '^resp_large_results_long$'
+      ;;
+    stability-busy) stability ;;
+    stability-distant)
+      stability --busy-loops 0 --round-trip-ms 20 --write-rate 1000 --max-leader-changes 0 \
+        --min-local-percent 99.9
       ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;

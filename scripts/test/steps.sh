@@ -46,85 +46,85 @@ step_seeds() {
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
     run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
+    run_seeds build/release --from 40001 --count "$((seeds * 7 / 10))" --seconds 10 --disks
+    run_seeds build/release --from 60001 --count "$((seeds / 10))" --seconds 10 --disks \
+      --collections
     catch_injected_bugs
   fi
   end 'injected bugs caught'
 }
 
-# What the simulator hardly ever meets is played by hand in sim/plays.
+# Each of these is found within about fifty seeds. A rarer bug gets a play in sim/plays, and
+# its search belongs to the long step rare-bugs.
 catch_injected_bugs() {
   local bug
   for bug in reads-skip-wait apply-repeats apply-gaps no-f3 no-f10; do
     expect_caught "$bug" 100
   done
-  expect_caught no-f2 600
   # An uninitialised index is sent, so no two runs are the same.
   expect_caught no-f1 200 --seconds 10 --twice
   # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
   # ephemeral keys (src/node/node_core.h, sim/run.h).
   for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
-    owner-early owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
+    owner-late owner-robbed ttl-drift ttl-old-time; do
     expect_caught "$bug" 200 --seconds 10
   done
   for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
-    reserved-for-ever reserved-reordered reserved-not-renewed reserved-writes-fail \
-    retry-no-barrier; do
+    reserved-for-ever reserved-reordered reserved-writes-fail retry-no-barrier; do
     expect_caught "$bug" 200 --seconds 10
+  done
+  # Plays and the tests of src/disk and src/consensus catch the other bugs of persistence.
+  for bug in ackearly leaderearly; do
+    expect_caught "$bug" 200 --seconds 10 --disks
   done
   # Groups of writes (src/node/writes/write_group.h).
-  for bug in writes-withdrawn-whole writes-replies-swapped; do
-    expect_caught "$bug" 200 --seconds 10
-  done
+  expect_caught writes-replies-swapped 200 --seconds 10
   # Collections and blocking calls (sim/collection_faults.h).
   for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
     blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do
     expect_caught "$bug" 100 --seconds 10
   done
   expect_caught blocking-taken-back 100 --seconds 10 --collections
+  expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
-  for bug in range-phantom range-ungated; do
+  for bug in range-phantom range-ungated import-expires import-writable; do
     expect_caught "$bug" 50 --seconds 10 --collections
   done
-  # Pub/sub, watches and recovery (src/node/node_core.h).
+  # Pub/sub and watches (src/node/node_core.h).
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10
   done
-  for bug in recover-worse recover-less recover-members-only; do
-    expect_caught "$bug" 2500 --seconds 10
-  done
-  [[ $mode != quick ]] || return 0
-  # Met within some hundred seeds, mostly within fifty.
-  for bug in nowait unbounded recvtime drift norel nodrop regrant leaderfree recsnap latestage \
-    splitread earlyapplied expire-renewed expire-by-clock expire-unseen time-from-uptime; do
-    expect_caught "$bug" 2500 --seconds 10
-  done
-  expect_caught owner-marked 2500 --seconds 10 --nodes 3
-  # These need a subscriber at a node that receives a snapshot.
-  for bug in message-gap change-gap; do
-    expect_caught "$bug" 2000 --seconds 10
+  # Reads and expiry.
+  for bug in splitread earlyapplied expire-by-clock expire-unseen time-from-uptime; do
+    expect_caught "$bug" 200 --seconds 10
   done
 }
 
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
-# step asan-slow runs them sanitized.
-slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|sim.(Run|Teeth))$'
+# step asan-slow runs them sanitized. That build lacks StoreSteps, so CI runs four seeds here.
+slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
+slow_under_asan+='sim.(Run|Teeth|HalfAlive|OutageSteps))$'
 
 step_asan() {
-  local nodes
+  local nodes seed
   if build_preset asan unit_tests ram-sim; then
     run_ctest build/asan -LE 'long|process' -E "$slow_under_asan" -j "$jobs"
+    for seed in 1 2 3 4; do
+      run_command env RAM_SEED=$seed build/asan/src/store/store_test '--gtest_filter=StoreSteps.*'
+    done
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
     done
     run_seeds build/asan --from 20001 --count 8 --seconds 10 --collections
+    run_seeds build/asan --from 40001 --count 6 --seconds 10 --disks
   fi
   end
 }
 
-# No seeds: a simulated cluster is one thread.
+# No seeds: a simulated cluster is one thread, and so is StoreSteps.
 step_tsan() {
   if build_preset tsan unit_tests ram; then
-    run_ctest build/tsan -LE 'long|process' -j "$jobs"
+    run_ctest build/tsan -LE 'long|process' -E '^store.StoreSteps$' -j "$jobs"
     # Not the tests of large data, which miss the node's deadlines under the sanitizer.
     run_ctest build/tsan -L io-threads -LE long -j "$jobs" \
       -E '^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
@@ -157,12 +157,13 @@ step_package() {
 }
 
 step_lint() {
-  # This also writes the compile commands that the scripts read.
-  if build_preset plain header_checks; then
+  # This also writes the compile commands that the scripts read. The long step plain compiles the
+  # internal headers alone, too, and checks the names in the test programs.
+  if build_preset plain ram_public_headers; then
     run_command scripts/lint.py --self-test
     run_command scripts/lint.py
     run_command scripts/check_unity.py --self-test
-    run_command scripts/check_unity.py
+    run_command scripts/check_unity.py --no-tests
   fi
   end checks
 }

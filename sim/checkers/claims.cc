@@ -91,8 +91,8 @@ void Claims::check_counted(const Place& leader) {
   for (const auto& place : places_) {
     if (place.get() == &leader || !place->lives() || place->core().replica() == nullptr) continue;
     const consensus::Replica& replica = *place->core().replica();
-    if (replica.term() != counts.term()) continue;
-    const LogIndex match = counts.match(place->id());
+    if (replica.term() != counts.term() || place->member() == copied_) continue;
+    const LogIndex match = counts.match(place->member());
     const Term here = replica.term_at(match), there = counts.term_at(match);
     if (match <= replica.last() && (!here || !there || here == there)) continue;
     fail_(leader.name() + ", which leads, counts " + place->name() +

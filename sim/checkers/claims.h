@@ -30,6 +30,9 @@ class Claims {
 
   // The process at `place`, whose pass ended.
   void look(WorldTime now, Tick tick, const Place& place);
+  // A clone or an old copy of `member` may lack what that has acknowledged. Leases are still
+  // checked.
+  void allow_copy_of(NodeId member) { copied_ = member; }
 
   // What a recovery from `survivors` must keep: all that is visible at one of them, or was when it
   // says that it had everything. Requires: there is one, and all have a replica of one cluster.
@@ -56,6 +59,7 @@ class Claims {
 
   const Places& places_;
   const Fail fail_;
+  NodeId copied_;
   std::map<ClusterId, std::vector<Visible>> visible_;  // whenever more of it was, anywhere
 };
 

@@ -1,28 +1,35 @@
 #include "sim/checkers/held_records.h"
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/peer/member_description.h"
 
 namespace ram::sim {
 
 bool HeldRecordsChecker::are_submitted_in_order(const Seen& before,
-                                                const consensus::Replica& replica) {
+                                                const consensus::Replica& replica, bool has_disk) {
   const consensus::EntryLog& log = replica.log();
   if (before.last < log.offset()) return true;  // compacted within the pass
-  LogIndex index = before.last;
-  const auto find_next = [&](NodeId origin, Sequence first) {
-    while (log.has(++index)) {
-      if (log.at(index).kind != consensus::EntryKind::kRecord) continue;
-      const machine::RecordHeader header =
-          machine::RecordReader(log.at(index).payload.view()).header();
-      if (header.origin == origin && header.first == first) return true;
+  std::vector<std::pair<NodeId, Sequence>> logged;
+  for (LogIndex index = before.last.next(); log.has(index); ++index) {
+    if (log.at(index).kind != consensus::EntryKind::kRecord) continue;
+    const machine::RecordHeader header =
+        machine::RecordReader(log.at(index).payload.view()).header();
+    logged.emplace_back(header.origin, header.first);
+  }
+  auto next = logged.begin();
+  for (const auto& record : before.held.records) {
+    if (node::find_incarnation(replica.latest(), record.first) == nullptr) continue;
+    next = std::find(next, logged.end(), record);
+    if (next == logged.end()) {
+      return has_disk &&
+             std::ranges::count(logged, record) < std::ranges::count(before.held.records, record);
     }
-    return false;
-  };
-  for (const auto& [origin, first] : before.held.records) {
-    if (replica.latest().find(origin) != nullptr && !find_next(origin, first)) return false;
+    ++next;
   }
   return true;
 }
@@ -49,7 +56,9 @@ std::string HeldRecordsChecker::look(const Place& place) {
   }
   const bool has_ended =
       now.held.since != before.held.since || now.held.records.size() < before.held.records.size();
-  if (!has_ended || now.held.is_handing_over || are_submitted_in_order(before, *replica)) return {};
+  if (!has_ended || now.held.is_handing_over ||
+      are_submitted_in_order(before, *replica, place.has_disk()))
+    return {};
   return place.name() + " has lost or reordered the records that it held for a reservation";
 }
 

@@ -1,6 +1,7 @@
 // Checks the records that a leader holds during a reservation. None waits longer than half of
 // --failover-after since the grant or its last renewal. When the reservation ends, the log gets all
-// of them, in order, unless the leadership moves or their origin was removed.
+// of them, in order, unless the leadership moves or their origin was removed. With a disk, the last
+// ones may go on waiting, for room in the log.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +32,8 @@ class HeldRecordsChecker {
     node::NodeCore::HeldRecords held;
   };
 
-  static bool are_submitted_in_order(const Seen& before, const consensus::Replica& replica);
+  static bool are_submitted_in_order(const Seen& before, const consensus::Replica& replica,
+                                     bool has_disk);
 
   const Swarm& swarm_;
   std::map<size_t, Seen> seen_;  // by place, while it leads

@@ -1,7 +1,10 @@
 // Checks that a non-voting node has no vote in any configuration that it holds, unless it has
 // recovered the cluster. The finale checks that it gives that vote up again.
+//
+// Also checks that no promotion or demotion endangers a durable cluster.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <string>
 
@@ -10,6 +13,10 @@
 #include "sim/swarm.h"
 
 namespace ram::sim {
+
+// Whether a subset of the voters would tolerate more failures than all of them do, of which only
+// `living` are alive.
+bool has_useless_votes(size_t voters, size_t living);
 
 class Votes {
  public:

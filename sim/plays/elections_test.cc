@@ -44,6 +44,11 @@ TEST(Elections, AFastClockWaitsLonger) {
   expect_caught("wdrift", fast_winner);
 }
 
+TEST(Elections, TheOldLeadersLeaseEndsBeforeTheFirstWrite) {
+  expect_caught("nowait", fast_winner);
+  expect_caught("leaderfree", fast_winner);
+}
+
 // Who would have voted, and did not, has not entered the term, and reads on under its lease.
 bool pre_voter(Script& s) {
   if (!s.found()) return false;
@@ -52,7 +57,8 @@ bool pre_voter(Script& s) {
   Place& third = s.other(1, {&old});
   s.lose([&](size_t from, size_t to, const node::Frame& frame) {
     const auto* asks = raft_message<consensus::RequestVote>(frame);
-    if (to == third.number()) return asks == nullptr || !asks->pre_vote;
+    // The old leader votes only after it has stepped down, and the first election must succeed.
+    if (to == third.number()) return asks == nullptr || !asks->pre_vote || Script::leads(old);
     if (from == third.number()) return raft_message<consensus::RequestVoteResult>(frame) == nullptr;
     return from == old.number() && leader_news(frame) != nullptr;
   });

@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 bool late_grant(Script& s) {
   if (!s.found()) return false;
   Place& old = s.leader();
-  Place& voter = s.other(0, {&old});
-  Place& next = s.other(1, {&old});
+  Place& next = s.other(0, {&old});  // the first ranked candidate
+  Place& voter = s.other(1, {&old});
   s.keep([&](size_t from, size_t to, const node::Frame& frame) {
     return from == old.number() && to == voter.number() && grants(frame);
   });
@@ -35,6 +35,72 @@ bool late_grant(Script& s) {
 
 TEST(Leases, AGrantOfATermThatIsOver) {
   expect_caught("grantold", late_grant);
+}
+
+TEST(Leases, EndWithTheirTerm) {
+  expect_caught("nodrop", late_grant);
+}
+
+TEST(Leases, CountFromTheRequestAndNotFromTheGrant) {
+  expect_caught("recvtime", [](Script& s) {
+    if (!s.found()) return false;
+    Place& holder = s.other(0, {&s.leader()});
+    s.keep([&](size_t, size_t to, const node::Frame& frame) {
+      return to == holder.number() && grants(frame);
+    });
+    if (!s.pass_until([&] { return s.kept(); })) return false;
+    s.isolate(holder);
+    s.pass(2s);
+    s.give();
+    return s.written(s.leader(), "key", "value");
+  });
+}
+
+TEST(Leases, AllowForAFastClockAtTheLeader) {
+  expect_caught("drift", [](Script& s) {
+    if (!s.found()) return false;
+    s.leader().clock().set_drift_ppm(195'000);
+    s.isolate(s.other(0, {&s.leader()}));
+    return s.written(s.leader(), "key", "value");
+  });
+}
+
+TEST(Leases, EndNoLaterThanTheLeadersOwn) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& old = s.leader();
+    Place& holder = s.other(0, {&old});
+    s.isolate(old, {&holder});
+    s.isolate(holder, {&old});
+    return s.written(s.other(1, {&old}), "key", "value");
+  };
+  Swarm swarm = Script::swarm(5);
+  lease::Times times = swarm.times();
+  times.drift_permille = 10;  // a wider margin would hide the bug
+  swarm.lease_times = times;
+  expect_caught("unbounded", play, swarm);
+}
+
+TEST(Leases, AreNotGrantedToAMemberThatLacksAStableEntry) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& behind = s.other(0, {&s.leader()});
+    // Its lease ends, but it neither lags nor gets a silence mark.
+    s.cut_one_way(behind, s.leader());
+    s.pass(350ms);
+    s.lose([&](size_t, size_t to, const node::Frame& frame) {
+      return to == behind.number() && has_entries(frame);
+    });
+    // Beside a large entry, grants travel in heartbeats.
+    if (!s.written(s.leader(), "key", std::string(100'000, 'x'))) return false;
+    s.rejoin(behind);
+    s.pass(100ms);
+    s.lose(nullptr);
+    return s.pass_until([&] { return Script::has_lease(behind); });
+  };
+  Swarm swarm = Script::swarm();
+  swarm.lease_times.reset();
+  expect_caught("regrant", play, swarm);
 }
 
 // Who is about to leave gives its lease back, and then gets a grant of before.

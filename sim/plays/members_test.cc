@@ -90,9 +90,19 @@ bool removed_holder(Script& s) {
   Place& removed = *found;
   Place& next = s.other(0, {&first, &removed});
   Place& third = s.other(1, {&first, &removed});
+  // It lags and loses its lease first. So it can be removed as soon as it is silent, and its
+  // silence mark stays in one log too. The next leader does not learn of the back-off.
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::ImpairmentReport>(frame.message);
+  });
+  removed.pause(200ms);
+  if (!s.written(first, "early", "value")) return false;
+  s.pass(3500ms);
   s.isolate(removed);
-  s.pass(600ms);
-  s.lose(entries_from(first));
+  s.pass(400ms);
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return has_entries(frame) || std::holds_alternative<node::ImpairmentReport>(frame.message);
+  });
   if (!gives_up(s, first, removed)) return false;
   s.isolate(first);
   s.rejoin(removed);
@@ -119,7 +129,11 @@ bool removed_holder(Script& s) {
 TEST(Members, AGrantBeforeTheBarrierIsCommitted) {
   Swarm swarm = Script::swarm(3, 1);
   swarm.parameters.voters_max = 3;
+  lease::Times times = swarm.times();
+  times.backoff_min = 10s;
+  swarm.lease_times = times;
   expect_caught("barrieracked", removed_holder, swarm);
+  expect_caught("barrieracked", removed_holder, without_silence_marks(swarm));
 }
 
 // Who leads alone grants leases; then there are three, two of which can go on without the third.
@@ -169,9 +183,9 @@ TEST(Members, AGrantToAMemberThatIsNotCommitted) {
 bool crossing_changes(Script& s) {
   if (!s.found()) return false;
   Place& first = s.leader();
-  Place& starved = s.other(0, {&first});
+  Place& starved = s.other(2, {&first});
   Place& removed = s.other(1, {&first});
-  Place& third = s.other(2, {&first});
+  Place& third = s.other(0, {&first});
   s.isolate(removed);
   s.pass(600ms);
   s.lose(entries_from(first));
@@ -180,24 +194,19 @@ bool crossing_changes(Script& s) {
   s.mend(removed, third);
   s.mend(removed, starved);
   s.lose([&](size_t, size_t to, const node::Frame& frame) {
-    return to == starved.number() && has_entries(frame);
-  });
-  s.keep([&](size_t from, size_t to, const node::Frame& frame) {
-    return from != first.number() && to == starved.number() && leader_news(frame) != nullptr &&
-           !std::holds_alternative<node::Ping>(frame.message);
+    return to == starved.number() &&
+           (has_entries(frame) || std::holds_alternative<node::Removed>(frame.message) ||
+            std::holds_alternative<node::Relay>(frame.message));
   });
   if (!s.pass_until([&] { return s.leads(removed) || s.leads(third) || s.leads(starved); }, 4s)) {
     return false;
   }
   if (s.leads(starved)) return false;
   Place& next = s.leads(removed) ? removed : third;
-  s.pass(300ms);
-  if (!s.kept()) return false;
-  s.give();  // else the new leader heard no majority for too long
-  s.pass(250ms);
-  s.evict(next, first);
+  // The change must be due before the new leader falls silent for lack of progress.
+  starved.deliver([](node::NodeCore& core, Instant) { core.leave(); });
   (void)s.write(next, "key", "value");
-  s.pass(300ms);
+  s.pass(200ms);
   s.isolate(starved);
   s.lose(nullptr);
   s.mend(first, starved);
@@ -208,6 +217,8 @@ TEST(Members, AChangeOfMembersBeforeTheBarrierIsCommitted) {
   Swarm swarm = Script::swarm(4);
   swarm.parameters.leases = false;
   swarm.lease_times.reset();
+  expect_caught("earlycfg", crossing_changes, swarm);
+  swarm.levels.assign(swarm.places(), kLevelTwo);
   expect_caught("earlycfg", crossing_changes, swarm);
 }
 

@@ -82,6 +82,7 @@ TEST(Reads, AStateIsNoTruncationForReadsThatWait) {
   swarm.lease_times = times;
   for (node::CoreLimits& limits : swarm.limits) limits.log_entries = 4;
   expect_caught("snapcut", read_across_a_state, swarm);
+  expect_caught("recsnap", read_across_a_state, swarm);
 }
 
 // An entry is acknowledged without a member that has no lease, and reaches it late; then it gets a
@@ -151,6 +152,20 @@ bool late_entries(Script& s) {
 
 TEST(Reads, KeysOfAMessageThatChangesNothing) {
   expect_caught("wirekeys", late_entries);
+}
+
+TEST(Reads, AKeyIsPendingBeforeItsEntryIsAcknowledged) {
+  expect_caught("latestage", [](Script& s) {
+    if (!s.found()) return false;
+    Place& reader = s.other(0, {&s.leader()});
+    const LogIndex before = reader.core().replica()->last();
+    const auto write = s.write(s.leader(), "key", "value");
+    if (!s.pass_until([&] { return reader.core().replica()->last() > before; })) return false;
+    reader.stall(1s);
+    if (!s.pass_until([&] { return write->has_value(); }, 10ms)) return false;
+    s.expect(!s.local_read(reader, "key").ready(), "a read misses an acknowledged write");
+    return true;
+  });
 }
 
 }  // namespace

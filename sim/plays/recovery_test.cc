@@ -66,5 +66,38 @@ TEST(Recovery, TheBetterSurvivorGoesOnAndTheOtherJoinsIt) {
   expect_caught("recover-worse", worse_survivor, Script::swarm(5));
 }
 
+bool recovers_alone(Script& s, Place& survivor) {
+  for (const Place* place : s.but(survivor)) s.at(place->number()).crash();
+  s.pass(4s);
+  const auto done = s.recover(survivor, /*others_are_dead=*/true);
+  return s.pass_until([&] { return done->has_value(); }) && done->value_or(Status()).ok();
+}
+
+TEST(Recovery, KeepsAnAcknowledgedWriteThatTheSurvivorHasNotApplied) {
+  expect_caught("recover-less", [](Script& s) {
+    if (!s.found()) return false;
+    Place& survivor = s.other(0, {&s.leader()});
+    s.lose([known = s.leader().core().applied()](size_t, size_t, const node::Frame& frame) {
+      const node::LeaderNews* news = leader_news(frame);
+      return news != nullptr && news->stable > known;
+    });
+    if (!s.written(s.leader(), "key", "value") || !recovers_alone(s, survivor)) return false;
+    s.expect(survivor.slot().current().find_table("script") != nullptr, "the write is lost");
+    return true;
+  });
+}
+
+TEST(Recovery, ContinuesFromAJoinerThatHasASnapshot) {
+  const Play play = [](Script& s) {
+    if (!s.found(3)) return false;
+    Place& joiner = s.at(3);
+    joiner.start();
+    if (!s.pass_until([&] { return joiner.core().replica() != nullptr; })) return false;
+    s.expect(recovers_alone(s, joiner), "the only copy of the data is refused");
+    return s.written(joiner, "key", "value");
+  };
+  expect_caught("recover-members-only", play, Script::swarm(3, 1));
+}
+
 }  // namespace
 }  // namespace ram::sim

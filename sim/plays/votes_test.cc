@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <chrono>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "sim/checkers/votes.h"
 #include "sim/plays/test_play.h"
 
 namespace ram::sim {
@@ -99,6 +101,44 @@ TEST(VoteTakeover, AVoterThatReturnsStaysAStandbyIfNoVoteIsFree) {
   EXPECT_EQ(other.core().replica()->committed_configuration_index(), changed);
   EXPECT_TRUE(serves(away));
   EXPECT_EQ(s.failure(), "");
+}
+
+TEST(VoteTakeover, DeadVotersLoseTheirVotesIfTheRestThenToleratesMore) {
+  for (const auto& [voters, dead] : {std::pair{5U, 2U}, {7U, 2U}, {7U, 3U}, {5U, 1U}}) {
+    Swarm swarm = Script::swarm(voters);
+    swarm.parameters.voters_max = voters;
+    Script s(1, swarm, "");
+    ASSERT_TRUE(s.found());
+    Place& leader = s.leader();
+    for (size_t i = 0; i < dead; ++i) s.other(i, {&leader}).crash();
+    s.pass(4s);
+    const size_t left = leader.core().replica()->committed().voters();
+    EXPECT_FALSE(has_useless_votes(left, voters - dead)) << dead << " of " << voters;
+    EXPECT_EQ(left, dead == 1 ? voters : voters - 2);
+    s.other(dead, {&leader}).crash();
+    EXPECT_TRUE(s.written(leader, "key", "value")) << dead << " of " << voters;
+    EXPECT_EQ(s.failure(), "");
+  }
+}
+
+TEST(VoteTakeover, AVoterLeavesRightAfterTwoOfFiveHaveDied) {
+  for (const bool leads : {false, true}) {
+    Swarm swarm = Script::swarm(5);
+    swarm.lease_times.reset();
+    Script s(1, swarm, "");
+    ASSERT_TRUE(s.found());
+    Place& leader = s.leader();
+    s.other(0, {&leader}).crash();
+    s.other(1, {&leader}).crash();
+    Place& stays = s.other(2, {&leader});
+    Place& leaver = leads ? leader : s.other(3, {&leader});
+    const NodeId gone = leaver.id();
+    leaver.deliver([](node::NodeCore& core, Instant) { core.leave(); });
+    EXPECT_TRUE(s.pass_until(
+        [&] { return stays.core().replica()->committed().find(gone) == nullptr; }, 2500ms));
+    EXPECT_TRUE(s.written(stays, "key", "value"));
+    EXPECT_EQ(s.failure(), "");
+  }
 }
 
 TEST(NonVoting, ANodeInTheJoinListIsNoFounderAndTakesOverNoVote) {

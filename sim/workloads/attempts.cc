@@ -59,11 +59,7 @@ class Attempts final : public Workload {
   }
 
   void act(Place& place, Random& random, Next next) override {
-    auto program = std::make_shared<Program>();
-    program->place = &place;
-    program->life = place.life();
-    program->next = std::move(next);
-    program->ran.begun = scene_.world.tick();
+    const Shared program = begin(place, std::move(next));
     for (uint64_t table = 0; table < kTables; ++table) {
       const KeyName list = key(table, newest() - random.below(std::min<uint64_t>(newest(), 1) + 1));
       if (!random.one_in(3)) program->reads.push_back(list);
@@ -75,9 +71,6 @@ class Attempts final : public Workload {
       program->reads.push_back(copies_[random.below(copies_.size())]);
     }
     program->counts = random.one_in(8);
-    program->deadline = scene_.world.now() + kProgramTimeout;
-    program->policy = RetryPolicy(
-        {.seed = program->ran.begun, .skips_read_barrier = place.mistakes().retries_skip_barrier});
     run(program);
   }
 
@@ -125,6 +118,26 @@ class Attempts final : public Workload {
     }
   }
 
+  Shared begin(Place& place, Next next) {
+    auto program = std::make_shared<Program>();
+    program->place = &place;
+    program->life = place.life();
+    program->next = std::move(next);
+    program->ran.begun = scene_.world.tick();
+    program->deadline = scene_.world.now() + kProgramTimeout;
+    program->policy = RetryPolicy(
+        {.seed = program->ran.begun, .skips_read_barrier = place.mistakes().retries_skip_barrier});
+    return program;
+  }
+
+  // Another node may not have applied the commit yet, and must not answer without it.
+  void read_elsewhere(const Program& writer) {
+    Place& other = *scene_.places[(writer.place->number() + 1) % scene_.places.size()];
+    const Shared reader = begin(other, [] {});
+    reader->reads = writer.appends;
+    run(reader);
+  }
+
   void end(const Shared& program) { program->next(); }
 
   void end(const Shared& program, const StoreOperation& operation) {
@@ -135,6 +148,7 @@ class Attempts final : public Workload {
     if (operation.ending != Ending::kRefused) scene_.history.lists.push_back(std::move(ran));
     if (operation.ending == Ending::kDone) {
       copies_.insert(copies_.end(), program->copied.begin(), program->copied.end());
+      if (!program->appends.empty()) read_elsewhere(*program);
     }
     end(program);
   }

@@ -12,9 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "consensus/entry_log.h"
 #include "machine/attempt.h"
-#include "machine/record.h"
+#include "sim/workloads/applied_stamp.h"
 #include "sim/workloads/workload.h"
 #include "store/reading.h"
 #include "value/answer.h"
@@ -49,15 +48,6 @@ std::optional<End> deadline_at(const Place& place, const std::string& key) {
   const store::Entry* const entry =
       table == nullptr ? nullptr : reading.find(*table, reading.store().key(key));
   return entry == nullptr ? std::nullopt : entry->end();
-}
-
-// No later record has a lower one. 0: the last entry that was applied is not a record.
-ElapsedMs applied_stamp(const node::NodeCore& core) {
-  const consensus::EntryLog& log = core.replica()->log();
-  if (!log.has(core.applied())) return {};
-  const consensus::LogEntry& entry = log.at(core.applied());
-  if (entry.kind != consensus::EntryKind::kRecord) return {};
-  return machine::RecordReader(entry.payload.view()).header().elapsed;
 }
 
 class Deadlines final : public Workload {

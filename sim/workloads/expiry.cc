@@ -72,6 +72,10 @@ class ExpiringKeys final : public Workload {
     const auto lasts = milliseconds(random.between(5, 200));
     Place& other = *scene_.places[random.below(scene_.places.size())];
     const auto late = std::chrono::microseconds(random.below(5'000));
+    // The key must still be there just before that.
+    scene_.world.after(lasts - milliseconds(4), [this, &other, key] {
+      if (other.lives()) read(other, key, [] {});
+    });
     scene_.world.after(lasts + late, [this, &other, key, next = std::move(next)] {
       if (other.lives()) {
         put(other, key, milliseconds(kEndsAfterMaxMs), next);

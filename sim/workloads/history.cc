@@ -15,8 +15,8 @@ void keep_as_told(StoreOperation& operation) {
 }
 
 Fate fate(bool writes, uint64_t made, Tick ended, uint64_t revision, Tick until) {
-  if (made == 0) return ended > until ? Fate::kNeverWas : Fate::kLasts;
-  if (made <= revision) return Fate::kLasts;
+  // A write whose condition failed in the lost log may succeed in the survivor's older one.
+  if (made == 0 ? ended <= until : made <= revision) return Fate::kLasts;
   return writes ? Fate::kUnknown : Fate::kNeverWas;
 }
 

@@ -21,5 +21,15 @@ TEST(History, AWriteKeepsTheRevisionThatItsWriterWasTold) {
   EXPECT_EQ(write.revision_told, 5U);
 }
 
+TEST(History, AWriteWhoseConditionFailedInTheLostLogMayTakeEffect) {
+  History history;
+  history.operations.push_back(
+      {.is_write = true, .ending = StoreOperation::Ending::kDone, .ended = 2});
+  history.lose(/*revision=*/5, /*until=*/2, /*inherited=*/5);
+  EXPECT_EQ(history.operations.at(0).ending, StoreOperation::Ending::kDone);
+  history.lose(/*revision=*/5, /*until=*/1, /*inherited=*/5);
+  EXPECT_EQ(history.operations.at(0).ending, StoreOperation::Ending::kUnknown);
+}
+
 }  // namespace
 }  // namespace ram::sim

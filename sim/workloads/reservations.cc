@@ -34,7 +34,7 @@ class Reservations final : public Workload {
       const Duration timeout = scene_.swarm.parameters.failover_after;
       Duration length = conflicts > kConflictsBeforeReservation ? timeout / 2 : timeout / 6;
       Duration run_time{};
-      if (has_long_runs_ && scene_.world.now() >= next_long_run_) {
+      if (has_long_runs_ && !is_over() && scene_.world.now() >= next_long_run_) {
         run_time = timeout / 2 + up_to(timeout);
         next_long_run_ = scene_.world.now() + 4 * run_time;
         // The renewals of other nodes can be lost.
@@ -95,7 +95,9 @@ class Reservations final : public Workload {
     add_at_some_nodes();
     if (random_.one_in(16)) return;
     scene_.world.after(call.run_time + up_to(std::chrono::milliseconds(5)), [this, call, seen] {
-      if (call.place->lives() && call.place->life() == call.life && !is_over()) commit(call, seen);
+      if (!call.place->lives() || call.place->life() != call.life) return;
+      if (!is_over()) commit(call, seen);
+      call.place->deliver([id = call.id](node::NodeCore& core, Instant) { core.release(id); });
     });
   }
 
@@ -113,7 +115,6 @@ class Reservations final : public Workload {
                         .in = {.id = call.id, .is_prepared = true}},
                        {},
                        [this, call](const StoreOperation& operation) { check(call, operation); });
-    call.place->deliver([id = call.id](node::NodeCore& core, Instant) { core.release(id); });
   }
 
   void check(const Call& call, const StoreOperation& operation) {

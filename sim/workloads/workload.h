@@ -67,6 +67,7 @@ std::unique_ptr<Workload> make_expiring_keys(const Scene& scene);
 std::unique_ptr<Workload> make_deadlines(const Scene& scene);
 // No key of it lasts longer than this.
 inline constexpr uint64_t kEndsAfterMaxMs = 2'000;
+std::unique_ptr<Workload> make_field_ttls(const Scene& scene);
 std::unique_ptr<Workload> make_messages(const Scene& scene);
 std::unique_ptr<Workload> make_watching(const Scene& scene);
 std::unique_ptr<Workload> make_locks(const Scene& scene);

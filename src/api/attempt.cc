@@ -9,9 +9,11 @@
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
 #include "base/limits.h"
+#include "machine/hash_view.h"
 #include "owners/owners.h"
 #include "ram/detail.h"
 #include "value/answer.h"
+#include "value/collections/field_ttl.h"
 #include "value/now.h"
 #include "value/operation_table.h"
 
@@ -44,6 +46,21 @@ std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
     }
   }
   return replaced;
+}
+
+// Adds a bounded amount of work. If that is not enough, the attempt's next run adds more.
+void add_field_removals(const machine::Attempt& attempt, const store::Reading& reading,
+                        ElapsedMs time, Batch& removals) {
+  size_t budget = kExpiredPerRecordMax;
+  attempt.for_each_overdue_hash(time, [&](std::string_view table, std::string_view key) {
+    const store::Table* const stored = reading.table(table);
+    if (budget == 0 || (stored != nullptr && stored->is_expiry_paused())) return;
+    BatchAccess::edit(removals, value::removal_of_due_fields(table, key, budget));
+    const store::Entry* const entry =
+        stored == nullptr ? nullptr : reading.find(*stored, reading.store().key(key));
+    if (entry == nullptr || !entry->has_field_ttls()) return;
+    budget -= value::due_ranks(machine::hash_view(*entry), time, budget).size();
+  });
 }
 
 }  // namespace
@@ -140,10 +157,16 @@ std::optional<Batch> Attempt::prepare(CallTime& call) {
     // Keys that expire during the call may stay, or an attempt that reads many would never finish.
     // But a key with no time left reads as having 1 ms, and that must not be written back.
     const ElapsedMs overdue_before{fixes_deadlines ? now.count() + 1 : call.began->count()};
+    const store::Reading reading(Moment::Inside::of(*this).slot);
     attempt.for_each_overdue(overdue_before, [&](std::string_view table, std::string_view key) {
+      const store::Table* const stored = reading.table(table);
+      if (stored != nullptr && stored->is_expiry_paused()) return;
       BatchAccess::edit(removals,
                         {.kind = value::OperationKind::kExpire, .table = table, .key = key});
     });
+    const ElapsedMs began{call.began->count()};
+    add_field_removals(attempt, reading, attempt.has_read_due_field() ? overdue_before : began,
+                       removals);
   }
   if (removals.edits() > 0 || (fixes_deadlines && !call.is_current)) return removals;
   attempt.fix_deadlines();
@@ -175,6 +198,13 @@ Batch Attempt::batch() const {
   }
   // The snapshot may be stale, so the log decides: either a guard fails, or this does.
   if (const auto& wrong = edits_->attempt.wrong_kind) batch.get(wrong->table, wrong->key);
+  // One guard for each table may fit where those of its keys do not. Any other write to the table
+  // is then a conflict. At level 0 each node has change stamps of its own.
+  if (!BatchAccess::is_valid(batch) && Moment::Inside::of(*this).reading &&
+      edits_->attempt.now().level != kLevelZero &&
+      edits_->attempt.guard_unchanged_tables(Revision(UINT64_MAX))) [[unlikely]] {
+    batch = this->batch();
+  }
   return batch;
 }
 

@@ -7,6 +7,7 @@
 #include "api/batch_access.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/read_only_error.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
 #include "ram/detail.h"
@@ -131,6 +132,13 @@ bool BatchAccess::count_arguments(Batch& batch, const Operation& part) {
   const uint64_t parts = batch.element_parts_ + value::argument_parts(part);
   batch.element_parts_ = static_cast<uint32_t>(std::min<uint64_t>(parts, UINT32_MAX));
   return value::has_valid_arguments(part);
+}
+
+value::Until BatchAccess::logged(const Until& end) {
+  return until(end);
+}
+value::EndRule BatchAccess::logged(EndRule rule) {
+  return rule_of(rule);
 }
 
 Batch& Detail::add(Batch& batch, const Operation& operation) {
@@ -403,6 +411,7 @@ Outcome public_outcome(value::Outcome outcome) {
     case value::Outcome::kTooManyTables:
     case value::Outcome::kTooLarge:
     case value::Outcome::kOverloaded:
+    case value::Outcome::kReadOnly:
       break;  // these fail the whole batch (failure_of), and never one step
   }
   return Outcome::kConditionFailed;  // whatever it is, it had no effect
@@ -424,6 +433,8 @@ Status failure_of(value::Outcome outcome) {
       return Status::overloaded(
           "other transactions used up the shared budget for replies and rewritten values; try "
           "again after a pause");
+    case value::Outcome::kReadOnly:
+      return Status::invalid(std::string(kReadOnlyMessage));
     case value::Outcome::kApplied:
     case value::Outcome::kConditionFailed:
     case value::Outcome::kNotANumber:

@@ -40,6 +40,9 @@ class BatchAccess {
   // One more part, at the end of its sort.
   static Batch& condition(Batch& batch, const value::Condition& part);
   static Batch& edit(Batch& batch, const value::Operation& part);
+  // The forms that the log has.
+  static value::Until logged(const Until& end);
+  static value::EndRule logged(EndRule rule);
   // Something in it is beyond a limit.
   static void refuse(Batch& batch) { batch.too_large_ = true; }
   static bool allows_oom(const Batch& batch) { return batch.allows_oom_; }

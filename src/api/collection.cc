@@ -53,6 +53,32 @@ Status check_kind(const Collection& collection, const View& view) {
   return check_kind(view, collection.kind());
 }
 
+Status await_readable(const Collection& collection, ReadOptions options, OneField field) {
+  const std::string_view table = collection.table();
+  const std::string_view key = collection.key();
+  const auto& node = TableAccess::inside(collection.table());
+  if (Status status = check_read(table, key); !status.ok()) return status;
+  if (collection.kind() != Kind::kHash || !node.runtime->slot().is_expiry_near()) {
+    return node.pass(node.passage(options.reads, table, key), options);
+  }
+  return node.pass_hash({std::string(table), std::string(key), std::optional<std::string>(field),
+                         options, node.runtime->now()});
+}
+
+void await_readable(const Collection& collection, ReadOptions options, OneField field,
+                    node::NodeCore::FenceDone done) {
+  const std::string_view table = collection.table();
+  const std::string_view key = collection.key();
+  const auto& node = TableAccess::inside(collection.table());
+  if (const Status status = check_read(table, key); !status.ok()) return done(status);
+  if (collection.kind() != Kind::kHash || !node.runtime->slot().is_expiry_near()) {
+    return node.pass(node.passage(options.reads, table, key), options, std::move(done));
+  }
+  node.pass_hash({std::string(table), std::string(key), std::optional<std::string>(field), options,
+                  node.runtime->now()},
+                 std::move(done));
+}
+
 Result<Answer> commit_edit(const Collection& collection, Batch batch, WriteOptions options) {
   if (Status status = add_options(collection, options, batch); !status.ok()) return status;
   Node& node = TableAccess::node(collection.table());

@@ -4,7 +4,10 @@
 // Thread-safe.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include "api/table_access.h"
@@ -17,37 +20,39 @@ namespace ram {
 // Fails with kInvalid unless `view` is absent or of the collection's kind.
 Status check_kind(const Collection& collection, const View& view);
 
-// `look` takes a `const View&` of the right kind, and returns a T.
+// These wait until this node may answer a read of the collection, or of one `field` of a hash.
+using OneField = std::optional<std::string_view>;
+Status await_readable(const Collection& collection, ReadOptions options, OneField field);
+void await_readable(const Collection& collection, ReadOptions options, OneField field,
+                    node::NodeCore::FenceDone done);
+
+// `look` takes a `const View&` of the right kind, and perhaps its Moment, and returns a T.
 template <class T, class Look>
 Result<T> look_at(const Collection& collection, const Look& look) {
   const Moment moment = TableAccess::node(collection.table()).moment();
   const View view = moment.find(collection.table(), collection.key());
   if (Status status = check_kind(collection, view); !status.ok()) return status;
-  return T(look(view));
+  if constexpr (std::is_invocable_v<Look, View>) {
+    return T(look(view));
+  } else {
+    return T(look(view, moment));
+  }
 }
 
 template <class T, class Look>
-Result<T> read_collection(const Collection& collection, ReadOptions options, const Look& look) {
-  const std::string_view table = collection.table();
-  const std::string_view key = collection.key();
-  const auto& node = TableAccess::inside(collection.table());
-  Status status = check_read(table, key);
-  if (status.ok()) status = node.pass(node.passage(options.reads, table, key), options);
-  if (!status.ok()) return status;
+Result<T> read_collection(const Collection& collection, ReadOptions options, const Look& look,
+                          OneField field = {}) {
+  if (Status status = await_readable(collection, options, field); !status.ok()) return status;
   return look_at<T>(collection, look);
 }
 
 // `look` may run after the call has returned, so it must own what it uses.
 template <class T, class Look>
 void read_collection(const Collection& collection, ReadOptions options, Look look,
-                     Callback<Result<T>> callback) {
-  const std::string_view table = collection.table();
-  const std::string_view key = collection.key();
-  const auto& node = TableAccess::inside(collection.table());
-  if (!node.admits(callback)) return;
-  if (Status status = check_read(table, key); !status.ok()) return callback(std::move(status));
-  node.pass(
-      node.passage(options.reads, table, key), options,
+                     Callback<Result<T>> callback, OneField field = {}) {
+  if (!TableAccess::inside(collection.table()).admits(callback)) return;
+  await_readable(
+      collection, options, field,
       [collection, look = std::move(look), callback = std::move(callback)](const Status& passed) {
         callback(passed.ok() ? look_at<T>(collection, look) : Result<T>(passed));
       });

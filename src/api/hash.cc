@@ -1,10 +1,13 @@
 #include "ram/hash.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "api/batch_access.h"
 #include "api/collection_access.h"
 #include "ram/detail.h"
 #include "value/arguments.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 
 namespace ram {
@@ -55,6 +58,32 @@ Batch& HashEdits::take(std::span<const std::string_view> fields) {
                                  {.kind = value::kHashTake, .table = table_, .key = key_}));
 }
 
+Batch& HashEdits::set_expiring(std::string_view field, std::string_view value, Until end) {
+  if (is_for_ever(end)) return set(field, value);
+  const value::Operation edit{.kind = value::kHashSetUntil,
+                              .table = table_,
+                              .key = key_,
+                              .until = BatchAccess::logged(end)};
+  return Detail::add(batch_, value::ArgumentWriter().add(field).add(value).in(edit));
+}
+
+Batch& HashEdits::expire(std::string_view field, Until end, EndRule rule) {
+  value::Operation edit{.kind = value::kSetFieldTtls, .table = table_, .key = key_};
+  if (is_for_ever(end)) {
+    const bool removes =
+        rule == EndRule::kAlways || rule == EndRule::kIfSome || rule == EndRule::kIfLater;
+    edit.flags = removes ? value::kRemovesFieldTtls : value::kKeepsFieldTtls;
+  } else {
+    edit.second = static_cast<int64_t>(BatchAccess::logged(rule));
+    edit.until = BatchAccess::logged(end);
+  }
+  return Detail::add(batch_, value::ArgumentWriter().add(field).in(edit));
+}
+
+Batch& HashEdits::persist(std::string_view field) {
+  return expire(field, kForever);
+}
+
 // ---- Hash ----
 
 namespace {
@@ -76,6 +105,20 @@ auto has(Name field) {
   return [field = std::move(field)](const View& hash) { return hash.find(field).has_value(); };
 }
 
+using TimeLeft = std::optional<std::chrono::nanoseconds>;
+
+template <class Name>
+auto time_left_of(Name field) {
+  return [field = std::move(field)](const View& hash, const Moment& moment) -> TimeLeft {
+    using Ms = std::chrono::milliseconds;
+    const std::optional<value::HashField> found = value::find_field(hash, field);
+    if (!found) return std::nullopt;
+    if (!found->end) return kForever;
+    const Ms left(static_cast<int64_t>(found->end->at) - Detail::cluster_time_ms(moment));
+    return std::clamp(left, Ms(1), std::chrono::floor<Ms>(kForever));
+  };
+}
+
 // A batch with the one edit that `add` makes.
 template <class Add, class... Arguments>
 Batch batch_of(const Hash& hash, Add add, Arguments... arguments) {
@@ -93,6 +136,9 @@ uint64_t count(const Answer& answer) {
 bool any(const Answer& answer) {
   return answer.number != 0;
 }
+bool first_exists(const Answer& list) {
+  return elements_of(list).at(0).number != value::kFieldIsAbsent;
+}
 Value first_value(const Answer& list) {
   return elements_of(list).at(0).value;
 }
@@ -105,19 +151,20 @@ Hash Table::hash(std::string_view key) const {
 }
 
 Result<std::optional<std::string>> Hash::get(std::string_view field, ReadOptions options) const {
-  return read_collection<hash_handle::Value>(*this, options, hash_handle::value_of(field));
+  return read_collection<hash_handle::Value>(*this, options, hash_handle::value_of(field), field);
 }
 void Hash::get(std::string_view field, ReadOptions options,
                Callback<Result<std::optional<std::string>>> callback) const {
-  read_collection(*this, options, hash_handle::value_of(std::string(field)), std::move(callback));
+  read_collection(*this, options, hash_handle::value_of(std::string(field)), std::move(callback),
+                  field);
 }
 
 Result<bool> Hash::contains(std::string_view field, ReadOptions options) const {
-  return read_collection<bool>(*this, options, hash_handle::has(field));
+  return read_collection<bool>(*this, options, hash_handle::has(field), field);
 }
 void Hash::contains(std::string_view field, ReadOptions options,
                     Callback<Result<bool>> callback) const {
-  read_collection(*this, options, hash_handle::has(std::string(field)), std::move(callback));
+  read_collection(*this, options, hash_handle::has(std::string(field)), std::move(callback), field);
 }
 
 Result<Hash::Fields> Hash::get_all(ReadOptions options) const {
@@ -191,6 +238,50 @@ void Hash::take(std::string_view field, WriteOptions options,
                 Callback<Result<std::optional<std::string>>> callback) {
   edit_collection(*this, hash_handle::batch_of(*this, &HashEdits::take, std::span(&field, 1)),
                   options, hash_handle::first_value, std::move(callback));
+}
+
+Result<bool> Hash::set_expiring(std::string_view field, std::string_view value, Until end,
+                                WriteOptions options) {
+  return edit_collection<bool>(
+      *this, hash_handle::batch_of(*this, &HashEdits::set_expiring, field, value, end), options,
+      hash_handle::any);
+}
+void Hash::set_expiring(std::string_view field, std::string_view value, Until end,
+                        WriteOptions options, Callback<Result<bool>> callback) {
+  edit_collection(*this, hash_handle::batch_of(*this, &HashEdits::set_expiring, field, value, end),
+                  options, hash_handle::any, std::move(callback));
+}
+
+Result<bool> Hash::expire(std::string_view field, Until end, WriteOptions options) {
+  return edit_collection<bool>(
+      *this, hash_handle::batch_of(*this, &HashEdits::expire, field, end, EndRule::kAlways),
+      options, hash_handle::first_exists);
+}
+void Hash::expire(std::string_view field, Until end, WriteOptions options,
+                  Callback<Result<bool>> callback) {
+  edit_collection(*this,
+                  hash_handle::batch_of(*this, &HashEdits::expire, field, end, EndRule::kAlways),
+                  options, hash_handle::first_exists, std::move(callback));
+}
+
+Result<bool> Hash::persist(std::string_view field, WriteOptions options) {
+  return edit_collection<bool>(*this, hash_handle::batch_of(*this, &HashEdits::persist, field),
+                               options, hash_handle::first_exists);
+}
+void Hash::persist(std::string_view field, WriteOptions options, Callback<Result<bool>> callback) {
+  edit_collection(*this, hash_handle::batch_of(*this, &HashEdits::persist, field), options,
+                  hash_handle::first_exists, std::move(callback));
+}
+
+Result<hash_handle::TimeLeft> Hash::time_to_live(std::string_view field,
+                                                 ReadOptions options) const {
+  return read_collection<hash_handle::TimeLeft>(*this, options, hash_handle::time_left_of(field),
+                                                field);
+}
+void Hash::time_to_live(std::string_view field, ReadOptions options,
+                        Callback<Result<hash_handle::TimeLeft>> callback) const {
+  read_collection(*this, options, hash_handle::time_left_of(std::string(field)),
+                  std::move(callback), field);
 }
 
 }  // namespace ram

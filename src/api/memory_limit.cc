@@ -10,25 +10,30 @@
 #include "api/node_inside.h"
 #include "base/hex.h"
 #include "base/limits.h"
+#include "node/peer/member_description.h"
 #include "ram/node.h"
 #include "value/tables/memory_tables.h"
 
 namespace ram {
 namespace {
 
-// Also deletes the rows of nodes that are no longer members.
-Batch limit_change(const Moment& moment, const std::vector<Member>& members, uint64_t self,
-                   size_t bytes) {
+// Also deletes the rows of incarnations that are no longer members.
+Batch limit_change(const Moment& moment, const node::NodeCore& core, size_t bytes) {
   Batch batch;
   const auto erase_if_stale = [&](std::string_view key, const Found&) {
-    const auto is_its = [key](const Member& member) { return hex_of(member.id) == key; };
-    if (std::ranges::none_of(members, is_its)) batch.erase(value::kLimitsTable, key);
+    const auto is_its = [key](const consensus::Server& member) {
+      return hex_of(node::incarnation_of(member).value) == key;
+    };
+    const consensus::Replica* const replica = core.replica();
+    if (replica != nullptr && std::ranges::none_of(replica->latest().servers, is_its)) {
+      batch.erase(value::kLimitsTable, key);
+    }
   };
   uint64_t cursor = 0;
   do {
     cursor = moment.scan(value::kLimitsTable, cursor, kMembersMax, erase_if_stale);
   } while (cursor != 0);
-  batch.put(value::kLimitsTable, hex_of(self), std::to_string(bytes));
+  batch.put(value::kLimitsTable, hex_of(core.incarnation().value), std::to_string(bytes));
   batch.put(value::kLimitsTable, value::kLimitsChangedKey, "");
   return batch;
 }
@@ -45,9 +50,9 @@ void Node::set_memory_limit(size_t bytes, WriteOptions options, Callback<Status>
   }
   const Instant deadline = inside_->deadline(options.timeout);
   inside_->runtime->look([this, bytes, deadline, callback = std::move(callback)](
-                             const Status& seen, const node::NodeCore* core, Instant now) {
+                             const Status& seen, const node::NodeCore* core, Instant /*now*/) {
     if (!seen.ok()) return callback(seen);
-    Batch batch = limit_change(moment(), core->members(now), core->status(now).id, bytes);
+    Batch batch = limit_change(moment(), *core, bytes);
     const auto on_commit = [this, deadline, callback](const Result<BatchResult>& done) {
       if (!done.ok()) return callback(done.status());
       // The other nodes have the change in their logs, but admit writes by what they have applied.

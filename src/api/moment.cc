@@ -10,11 +10,13 @@
 
 #include "api/batch_access.h"
 #include "api/moment_inside.h"
+#include "base/random.h"
 #include "machine/attempt.h"
 #include "ram/detail.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
+#include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
 
 namespace ram {
@@ -49,6 +51,21 @@ Found found_in(const store::Entry& entry) {
   return {.value = entry.value(), .revision = entry.revision().value, .ends = entry.ends()};
 }
 
+// A lookup that counts as a use of the key.
+[[gnu::noinline]] const store::Entry* find_and_touch(const store::Reading& reading,
+                                                     std::string_view table, std::string_view key) {
+  const store::Table* const at = reading.table(table);
+  if (at == nullptr) return nullptr;
+  const store::Key hashed = reading.store().key(key);
+  const store::Entry* const entry = reading.find(*at, hashed);
+  if (entry == nullptr) return nullptr;
+  // The revision keeps short-lived threads from all drawing the same numbers.
+  static constinit thread_local uint64_t draws = 0;
+  const uint64_t chance = mix64(++draws + (reading.revision().value << 32U));
+  reading.store().usage().on_read(table, hashed.hash, static_cast<uint32_t>(chance));
+  return entry;
+}
+
 Ending ending_of(int64_t left, int64_t wall, std::chrono::milliseconds cluster_time) {
   using Ms = std::chrono::milliseconds;
   // It is there until its removal is visible.
@@ -74,13 +91,16 @@ Moment::~Moment() {
 std::optional<Found> Moment::get(std::string_view table, std::string_view key) const {
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) {
+    touch(table, key);
     const value::Cell& cell = inside.attempt->look(table, key);
     if (!cell.exists()) return std::nullopt;
     if (!cell.is_collection()) return found_in(view_of(cell, inside.copies));
     inside.attempt->wrong_kind = {std::string(table), std::string(key)};
     return std::nullopt;
   }
-  const store::Entry* const entry = inside.find(table, key);
+  const store::Entry* const entry = inside.reading->store().usage().is_on()
+                                        ? find_and_touch(*inside.reading, table, key)
+                                        : inside.find(table, key);
   if (entry == nullptr || !is_string(*entry)) return std::nullopt;
   if (entry->is_tree()) [[unlikely]]
     return found_in(view_of(*entry, inside.copies));
@@ -88,6 +108,30 @@ std::optional<Found> Moment::get(std::string_view table, std::string_view key) c
 }
 
 View Moment::find(std::string_view table, std::string_view key) const {
+  const Inside& inside = Inside::of(*this);
+  if (inside.attempt != nullptr) {
+    touch(table, key);
+    return peek(table, key);
+  }
+  const store::Entry* const entry = inside.reading->store().usage().is_on()
+                                        ? find_and_touch(*inside.reading, table, key)
+                                        : inside.find(table, key);
+  return entry == nullptr ? View() : view_of(*entry, inside.copies);
+}
+
+void Moment::touch(std::string_view table, std::string_view key) const {
+  const std::optional<store::Reading>& reading = Inside::of(*this).reading;
+  if (reading && reading->store().usage().is_on()) find_and_touch(*reading, table, key);
+}
+
+std::optional<uint8_t> Moment::frequency(std::string_view table, std::string_view key) const {
+  const store::Reading now(Inside::of(*this).slot);
+  const store::KeyUsage& usage = now.store().usage();
+  if (usage.mode() != store::KeyUsage::Mode::kFrequency) return std::nullopt;
+  return usage.count(store::KeyUsage::id_of(table, now.store().key(key).hash));
+}
+
+View Moment::peek(std::string_view table, std::string_view key) const {
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) return view_of(inside.attempt->look(table, key), inside.copies);
   const store::Entry* const entry = inside.find(table, key);
@@ -127,6 +171,20 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
   if (asked == machine::Asked::kAtWall) return ending_of(wall - began, wall, kEndsAtWall);
   const int64_t most = std::numeric_limits<int64_t>::max() - began;
   return ending_of(left, began + std::min(left, most), kEndsAfterLeft);
+}
+
+std::optional<Ending> Moment::field_ending(std::string_view table, std::string_view key,
+                                           std::string_view field) const {
+  const View hash = find(table, key);
+  if (hash.kind() != Kind::kHash) return std::nullopt;
+  const std::optional<value::HashField> found = value::find_field(hash, field);
+  if (!found || !found->end) return std::nullopt;
+  if (machine::Attempt* const attempt = Inside::of(*this).attempt) {
+    attempt->note_field_ttl_read(*found->end);
+  }
+  const auto at = static_cast<int64_t>(found->end->at);
+  return ending_of(at - Detail::cluster_time_ms(*this), static_cast<int64_t>(found->end->wall),
+                   std::chrono::milliseconds(at));
 }
 
 uint64_t Moment::scan(std::string_view table, uint64_t cursor, size_t count,

@@ -104,6 +104,15 @@ Status Node::stop() {
   return inside_->runtime->stop();
 }
 
+Status Node::leave() {
+  if (Status here = inside_->is_here(); !here.ok()) return here;
+  if (!inside_->runtime->may_stop_here()) {
+    return Status::invalid(
+        "leave() from a callback, which would wait for itself; call it in another thread");
+  }
+  return inside_->runtime->leave();
+}
+
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   auto inside = std::make_unique<Inside>();
   inside->request_timeout = options.request_timeout;
@@ -342,6 +351,19 @@ void Node::wait_for_copies(size_t wanted, std::chrono::nanoseconds timeout,
                            Callback<Result<size_t>> callback) const {
   if (!inside_->admits(callback)) return;
   inside_->runtime->wait_for_copies(wanted, inside_->runtime->after(timeout), std::move(callback));
+}
+
+void Node::wait_for_syncs(SyncedNodes wanted, std::chrono::nanoseconds timeout,
+                          Callback<Result<SyncedNodes>> callback) const {
+  if (!inside_->admits(callback)) return;
+  inside_->runtime->wait_for_syncs(wanted, inside_->runtime->after(timeout), std::move(callback));
+}
+
+void Node::save(Callback<Status> callback) {
+  if (inside_->admits(callback)) inside_->runtime->save(std::move(callback));
+}
+Status Node::save() {
+  return inside_->wait_for<Status>([this](auto callback) { save(std::move(callback)); });
 }
 
 }  // namespace ram

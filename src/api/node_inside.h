@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/home_process.h"
@@ -21,6 +22,7 @@
 #include "ram/node.h"
 #include "runtime/runtime.h"
 #include "store/entry.h"
+#include "value/overdue_fields.h"
 
 namespace ram {
 
@@ -64,7 +66,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   Passage passage(Reads asked, std::string_view table, std::string_view key) const;
   template <class Keys>
   Passage passage(Reads asked, std::string_view table, const Keys& keys) const;
-  // As readable_keys() in ram/detail_pipeline.h.
+  // As readable_keys() in ram/detail_pipeline.h. A hash with overdue fields is not readable, and
+  // their removal is left to the caller, which knows the fields that it needs.
   uint64_t readable(Reads asked, std::string_view table, std::span<const std::string_view> keys)
       const;
   Passage passage_of_table(Reads asked, std::string_view table) const;
@@ -83,6 +86,21 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   Status pass(const Passage& passage, ReadOptions options) const;
   // `done` is called at once, here, if it is open.
   void pass(const Passage& passage, ReadOptions options, node::NodeCore::FenceDone done) const;
+
+  // A read of a hash: of one field, or of all.
+  struct HashRead {
+    std::string table;
+    std::string key;
+    std::optional<std::string> field;
+    ReadOptions options;
+    Instant began;
+  };
+  // Like pass(), but repeats until the read would show no field that was due when it began.
+  void pass_hash(HashRead read, node::NodeCore::FenceDone done) const;
+  Status pass_hash(HashRead read) const;
+  // As in value/overdue_fields.h.
+  bool remove_overdue_fields(std::string_view table, std::string_view key, ReadFields fields,
+                             Duration age) const;
 
   // Not OK: this process forked from the node's, where the node stayed.
   Status is_here() const;
@@ -122,6 +140,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   template <class Keys>
   std::optional<Passage> remove_overdue(Reads asked, std::string_view table, const Keys& keys)
       const;
+  void start_removals(std::vector<std::string> removals) const;
+  Passage passage(const HashRead& read) const;
   template <class Touch>
   Passage by_lease(Touch touch) const;
   // Sets the hashes of `keys`.

@@ -48,9 +48,25 @@ std::optional<Node::Inside::Passage> Node::Inside::remove_overdue(Reads asked,
   const std::optional<Passage> passage = after_removals(asked);
   if (!passage) return std::nullopt;
   node::OverdueKeys overdue(runtime->slot());
-  for (const std::string_view key : keys) overdue.check(table, key);
-  std::vector<std::string> removals = overdue.take_removals();
-  if (removals.empty()) return std::nullopt;
+  overdue.skips_backlogs = removals_under_way > 0;
+  bool has_any = false;
+  for (const std::string_view key : keys) has_any |= overdue.check(table, key);
+  if (!has_any) return std::nullopt;
+  start_removals(overdue.take_removals());
+  return passage;
+}
+
+bool Node::Inside::remove_overdue_fields(std::string_view table, std::string_view key,
+                                         ReadFields fields, Duration age) const {
+  if (!runtime->slot().is_expiry_near()) return false;
+  node::OverdueKeys overdue(runtime->slot(), age);
+  overdue.skips_backlogs = removals_under_way > 0;
+  if (!overdue.check(table, key, fields) || !overdue.has_found_overdue_hash()) return false;
+  start_removals(overdue.take_removals());
+  return true;
+}
+
+void Node::Inside::start_removals(std::vector<std::string> removals) const {
   for (std::string& removal : removals) {
     ++removals_under_way;
     runtime->submit(node::Runtime::Write{
@@ -59,7 +75,6 @@ std::optional<Node::Inside::Passage> Node::Inside::remove_overdue(Reads asked,
         .done = [this](const Status&, const value::Reply*) { --removals_under_way; },
         .queueing = {.goes_ahead = true}});
   }
-  return passage;
 }
 
 template <class Touch>
@@ -123,10 +138,13 @@ uint64_t Node::Inside::readable(Reads asked, std::string_view table,
   const std::optional<Passage> fixed = chosen(asked);
   if (fixed && fixed->kind == Passage::Kind::kClosed) return 0;
   uint64_t overdue = 0;
-  if (runtime->slot().is_expiry_near()) {
+  if (runtime->slot().is_expiry_near() && after_removals(asked)) {
+    node::OverdueKeys checked(runtime->slot());
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (remove_overdue(asked, table, std::array{keys[i]})) overdue |= uint64_t{1} << i;
+      const bool is_overdue = checked.check(table, keys[i], std::span<const std::string_view>());
+      if (is_overdue || checked.has_found_overdue_hash()) overdue |= uint64_t{1} << i;
     }
+    start_removals(checked.take_removals());
   }
   const store::Reading reading(runtime->slot());
   const store::Table* const at = reading.table(table);
@@ -224,6 +242,47 @@ Status Node::Inside::pass(const Passage& passage, ReadOptions options) const {
   Waiter<Status> waiter;
   pass(passage, options, [&waiter](const Status& status) { waiter.set(status); });
   return waiter.wait();
+}
+
+Node::Inside::Passage Node::Inside::passage(const HashRead& read) const {
+  if (const std::optional<Passage> after = after_removals(read.options.reads)) {
+    const std::array field{read.field ? std::string_view(*read.field) : std::string_view()};
+    node::OverdueKeys overdue(runtime->slot(), runtime->now() - read.began);
+    overdue.skips_backlogs = removals_under_way > 0;
+    if (overdue.check(read.table, read.key, read.field ? ReadFields(field) : std::nullopt)) {
+      start_removals(overdue.take_removals());
+      return *after;
+    }
+  }
+  if (const std::optional<Passage> fixed = chosen(read.options.reads)) return *fixed;
+  std::array keys{store::Key{read.key}};
+  return by_lease(read.table, keys);
+}
+
+void Node::Inside::pass_hash(HashRead read, node::NodeCore::FenceDone done) const {
+  const Passage next = passage(read);
+  const Duration timeout = std::max(read.options.timeout.value_or(request_timeout), Duration());
+  const ReadOptions options{.reads = read.options.reads,
+                            .timeout = timeout - (runtime->now() - read.began)};
+  if (next.kind != Passage::Kind::kCommit || read.field)
+    return pass(next, options, std::move(done));
+  if (*options.timeout <= Duration::zero()) {
+    return done(Status::unavailable(
+        "the expired fields of the hash were not removed before the deadline; try again"));
+  }
+  pass(next, options, [this, read = std::move(read), done = std::move(done)](const Status& status) {
+    status.ok() ? pass_hash(read, done) : done(status);
+  });
+}
+
+Status Node::Inside::pass_hash(HashRead read) const {
+  if (!may_block().ok()) return pass(passage(read), read.options);
+  return wait_for<Status>([&](auto done) { pass_hash(std::move(read), done); });
+}
+
+bool remove_overdue_fields(const Node& node, std::string_view table, std::string_view key,
+                           ReadFields fields, Duration age) {
+  return TableAccess::inside(node).remove_overdue_fields(table, key, fields, age);
 }
 
 bool Node::may_read(std::string_view table, std::string_view key, ReadOptions options) const {

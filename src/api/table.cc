@@ -139,7 +139,7 @@ Result<std::optional<Entry>> string_entry_in(const Moment& moment, std::string_v
 }
 
 Result<bool> is_in(const Moment& moment, std::string_view table, std::string_view key) {
-  return moment.find(table, key).exists();
+  return moment.peek(table, key).exists();
 }
 
 Values values_in(const Moment& moment, std::string_view table,

@@ -32,7 +32,7 @@ Result<Time> time_left(const Moment& moment, std::string_view table, std::string
   if (const std::optional<Ending> ending = moment.ending(table, key)) {
     return Time(std::min(ending->left, std::chrono::floor<std::chrono::milliseconds>(kForever)));
   }
-  return moment.find(table, key).exists() ? Time(kForever) : Time();
+  return moment.peek(table, key).exists() ? Time(kForever) : Time();
 }
 
 }  // namespace

@@ -2,7 +2,7 @@ ram_layer(NAME base
   SOURCES cgroup.cc check.cc cpu_count.cc followed_files.cc glob.cc hex.cc home_process.cc host.cc
           json_writer.cc large_pages.cc line_writer.cc log_format.cc memory_room.cc saved_text.cc
           named_thread.cc retry_policy.cc
-          sized_thread.cc status.cc stderr_log.cc text.cc typed_address.cc
+          sized_thread.cc status.cc stderr_log.cc text.cc typed_address.cc watchdog.cc
   PRIVATE_THIRD_PARTY spdlog)
 ram_test(NAME base
   SOURCES ascii_test.cc codec_test.cc cpu_count_test.cc glob_test.cc headroom_buffer_test.cc

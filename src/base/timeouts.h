@@ -11,6 +11,21 @@
 
 namespace ram {
 
+// The times that decide how long a failover takes. A cluster uses one of the two sets in Timeouts.
+struct FailoverPace {
+  Duration heartbeat;  // h: between a leader's heartbeats and lease renewals
+  Duration lease;      // D: the longest read lease
+  // A voter grants pre-votes after this much silence of its leader.
+  Duration pre_vote_silence;
+  // The first ranked candidate asks for them after this much, and each further one a step later.
+  Duration first_turn;
+  Duration turn_step = 2 * heartbeat;
+  // The least time between two heartbeats, so that jitter skips none.
+  Duration heartbeat_gap_min = heartbeat / 2;
+  // A longer gap between two passes of a node's loop is its own pause, not another's silence.
+  Duration own_pause = 2 * heartbeat;
+};
+
 struct Timeouts {
   constexpr explicit Timeouts(Duration setting = {}) : failover_after(setting) {}
 
@@ -18,7 +33,17 @@ struct Timeouts {
 
   // ---- Failure detection ----
 
-  // Between heartbeats. A node also does its periodic work this often.
+  // From level 3 on.
+  FailoverPace short_pace{.heartbeat = failover_after / 20,
+                          .lease = failover_after * 2 / 5,
+                          .pre_vote_silence = failover_after * 7 / 20,
+                          .first_turn = failover_after * 9 / 20};
+  // Below level 3, and in a cluster whose links were too slow for the short lease at the raise.
+  FailoverPace long_pace{.heartbeat = failover_after / 10,
+                         .lease = failover_after * 3 / 5,
+                         .pre_vote_silence = failover_after,
+                         .first_turn = failover_after * 6 / 5};
+  // A node does its periodic work this often. No leader's heartbeats are further apart.
   Duration heartbeat = failover_after / 10;
   // The least time between two periodic messages or samples, so that jitter skips none.
   Duration heartbeat_gap_min = heartbeat / 2;
@@ -29,7 +54,7 @@ struct Timeouts {
   Duration silence = failover_after;
   // An election can end a little before this node's own timeout, so a replaced leader is reported
   // as unreachable sooner.
-  Duration replaced_leader_silence = failover_after * 7 / 10;
+  Duration replaced_leader_silence = failover_after * 2 / 5;
   // Without a leader, a live voter is heard only when it asks for votes.
   Duration leaderless_silence = 3 * failover_after;
   // A member that has missed a few heartbeats is not relied on for a majority.
@@ -38,8 +63,8 @@ struct Timeouts {
   Duration no_quorum = 4 * failover_after;
   // A longer gap between two passes of a node's loop is its own pause, not another's silence.
   Duration own_pause = 2 * heartbeat;
-  // The longest read lease, D. It ends before a new leader can be elected.
-  Duration lease = failover_after * 3 / 5;
+  // A link counts as slow if no round trip was fast for this long.
+  Duration round_trip_window = 8 * failover_after;
   // A lease holder that takes longer for an entry lags, and loses its lease.
   Duration lag = failover_after * 3 / 10;
   // It must keep up for this long to get another. The back-off doubles with each lag, and halves
@@ -47,6 +72,15 @@ struct Timeouts {
   Duration lag_backoff_min = 2 * failover_after;
   Duration lag_backoff_max = 60 * failover_after;
   Duration lag_backoff_halving = 20 * failover_after;
+  // Progress and delay are sampled about once per short heartbeat, in a pass that happens anyway.
+  Duration progress_gap_min = short_pace.heartbeat * 3 / 4;
+  Duration progress_gap_max = short_pace.heartbeat * 5 / 4;
+  // A shorter wait is no delay. A busy scheduler causes such waits whatever the setting is.
+  Duration delay_min = std::max<Duration>(short_pace.own_pause, std::chrono::milliseconds(50));
+  // Delays are summed over this window. A member may cause a tenth of it, and the leader half.
+  Duration delay_window = 80 * delay_min;
+  Duration member_delay_max = delay_window / 10;
+  Duration leader_delay_max = delay_window / 2;
   // How far a node lets cluster time run ahead of the leader's last word on it.
   Duration time_extrapolation = 2 * heartbeat;
   // Ephemeral keys must outlast an election.
@@ -125,6 +159,9 @@ struct Timeouts {
   // The log is kept for a receiver, and writes are slowed, this long after the last request.
   Duration log_claim_lifetime = 4 * failover_after;
   Duration backpressure_lifetime = failover_after * 2 / 5;
+  // Under full backpressure a node still sends a record this often, depending on its size.
+  Duration trickle_gap_min = failover_after / 2;
+  Duration trickle_gap_max = 2 * failover_after;
 };
 
 }  // namespace ram

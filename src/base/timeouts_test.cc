@@ -18,10 +18,11 @@ std::string derived_times_as_markdown() {
           << " | " << time / std::chrono::milliseconds(1) << " |\n";
   };
   table << "| time | times `--failover-after` | default, ms |\n|---|---|---|\n";
-  row("heartbeat interval", timeouts.heartbeat);
-  row("read lease", timeouts.lease);
-  row("shortest wait before an election", timeouts.election);
-  row("longest wait before an election", timeouts.election_max);
+  row("heartbeat interval", timeouts.short_pace.heartbeat);
+  row("read lease", timeouts.short_pace.lease);
+  row("silence of the leader before an election", timeouts.short_pace.first_turn);
+  row("further wait of each later candidate", timeouts.short_pace.turn_step);
+  row("longest wait before a failed election is repeated", timeouts.election_max);
   row("time without a leader before `no-quorum`", timeouts.no_quorum);
   row("how long a member may take for an entry before it loses its lease", timeouts.lag);
   row("how long it must then keep up to get another", timeouts.lag_backoff_min);
@@ -41,8 +42,11 @@ TEST(Timeouts, TheManualHasTheDerivedTimes) {
 TEST(Timeouts, KeepTheOrderThatTheProtocolsNeed) {
   for (const int milliseconds : {20, 500, 60'000}) {
     const Timeouts timeouts{std::chrono::milliseconds(milliseconds)};
-    EXPECT_LT(timeouts.lag, timeouts.lease);
-    EXPECT_LT(timeouts.lease, timeouts.election);
+    for (const FailoverPace& pace : {timeouts.short_pace, timeouts.long_pace}) {
+      EXPECT_LT(timeouts.lag, pace.lease);
+      EXPECT_LT(pace.lease, timeouts.election);
+      EXPECT_LT(pace.pre_vote_silence + pace.heartbeat, pace.first_turn);
+    }
     EXPECT_LT(timeouts.election_max, timeouts.leaderless_silence);
     EXPECT_LT(timeouts.election_max, timeouts.no_quorum);
     EXPECT_LT(timeouts.reserved_run, timeouts.reservation);

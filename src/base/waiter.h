@@ -4,6 +4,7 @@
 // needs no limit of its own.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
@@ -28,6 +29,18 @@ class Waiter {
   T wait() {
     std::unique_lock lock(mutex_);
     is_set_.wait(lock, [this] { return value_.has_value(); });
+    return std::move(*value_);
+  }
+  // The same, and calls `meanwhile` after each `period` of waiting.
+  template <class Meanwhile>
+  T wait(std::chrono::milliseconds period, Meanwhile meanwhile) {
+    std::unique_lock lock(mutex_);
+    while (!value_) {
+      if (is_set_.wait_for(lock, period, [this] { return value_.has_value(); })) break;
+      lock.unlock();
+      meanwhile();
+      lock.lock();
+    }
     return std::move(*value_);
   }
 

@@ -105,6 +105,7 @@ void History::add(Revision revision) {
 }
 
 bool History::give_back(size_t blocks) {
+  if (over_.empty()) return false;
   const auto count = static_cast<ptrdiff_t>(std::min(blocks, over_.size()));
   over_.erase(over_.begin(), over_.begin() + count);
   return !over_.empty();

@@ -18,6 +18,7 @@ extern "C" {
 #include "base/aligned_allocation.h"
 #include "base/check.h"
 #include "consensus/engine_values.h"
+#include "consensus/saved_state.h"
 
 namespace ram::consensus {
 namespace {
@@ -168,9 +169,45 @@ EngineStep& Engine::resume(EngineTime now, const SnapshotToken& token) {
   return out;
 }
 
+EngineStep& Engine::restart(EngineTime now, const SavedState& state) {
+  std::vector<raft_entry> entries;
+  entries.reserve(state.log.size());
+  for (LogIndex index = state.log.first(); index <= state.log.last(); ++index) {
+    entries.push_back(to_engine(state.log.at(index), nullptr));
+  }
+  raft_event event = event_of(RAFT_START, now);
+  raft_snapshot_metadata metadata = to_engine(state.token);
+  event.start.term = state.term.value;
+  event.start.voted_for = state.voted_for.value;
+  event.start.metadata = &metadata;
+  event.start.start_index = state.log.first().value;
+  event.start.entries = entries.data();  // freed only if a configuration does not decode
+  event.start.n_entries = static_cast<unsigned>(entries.size());
+  EngineStep& out = step(event);
+  RAM_CHECK(!out.refused);
+  return out;
+}
+
 EngineStep& Engine::timeout(EngineTime now) {
   raft_event event = event_of(RAFT_TIMEOUT, now);
   return step(event);
+}
+
+EngineStep& Engine::campaign(EngineTime now) {
+  // Each call of the setter draws a timeout from once to twice its argument. 0 divides by zero.
+  const unsigned usual = raft_->election_timeout;
+  raft_set_election_timeout(raft_.get(), 1);
+  EngineStep& out = timeout(now);
+  raft_set_election_timeout(raft_.get(), usual);
+  return out;
+}
+
+void Engine::set_heartbeat(uint32_t heartbeat_ms) {
+  raft_set_heartbeat_timeout(raft_.get(), heartbeat_ms);
+}
+
+void Engine::restart_election_timer(EngineTime now) {
+  raft_->election_timer_start = now;
 }
 
 EngineStep& Engine::append(EngineTime now, NodeId from, const AppendPiece& piece) {
@@ -284,6 +321,9 @@ bool Engine::pre_voting() const {
 
 Term Engine::term() const {
   return Term(raft_current_term(raft_.get()));
+}
+NodeId Engine::voted_for() const {
+  return NodeId(raft_voted_for(raft_.get()));
 }
 LogIndex Engine::last() const {
   return LogIndex(raft_last_index(raft_.get()));

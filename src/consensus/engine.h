@@ -26,6 +26,8 @@ struct raft_event;
 
 namespace ram::consensus {
 
+struct SavedState;
+
 // Milliseconds on the engine's own clock, which never goes back.
 using EngineTime = uint64_t;
 
@@ -83,9 +85,16 @@ class Engine {
   EngineStep& found(EngineTime now, const LogEntry& entry);
   // First of all, once, instead. Requires: a valid token.
   EngineStep& resume(EngineTime now, const SnapshotToken& token);
+  // First of all, once, instead. Requires: a valid token, and no entry of a later term than
+  // `state`.
+  EngineStep& restart(EngineTime now, const SavedState& state);
 
   // Requires: now >= deadline().
   EngineStep& timeout(EngineTime now);
+  // Acts as if the election timer had expired. Requires: not the leader, and no step in the last
+  // kCampaignAfter.
+  static constexpr EngineTime kCampaignAfter = 2;
+  EngineStep& campaign(EngineTime now);
   // Requires: what F15 checks; a kChange is the first of the piece.
   EngineStep& append(EngineTime now, NodeId from, const AppendPiece& piece);
   // Any message but an AppendEntries. Requires: what F15 checks. `as_voter`: judge a vote as if we
@@ -105,10 +114,15 @@ class Engine {
   // Requires: `to` matches last().
   EngineStep& transfer(EngineTime now, NodeId to);
 
+  void set_heartbeat(uint32_t heartbeat_ms);
+  // Requires: not the leader.
+  void restart_election_timer(EngineTime now);
+
   EngineTime deadline() const;
   State state() const;
   bool pre_voting() const;  // a candidate, not yet in earnest
   Term term() const;
+  NodeId voted_for() const;
   LogIndex last() const;
   LogIndex stored() const;
   LogIndex commit() const;  // may go back (F9)

@@ -11,6 +11,7 @@
 // One thread.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <utility>
@@ -50,6 +51,12 @@ class Flow {
   // get it.
   bool was_asked_again() { return std::exchange(asked_again_, false); }
 
+  // Whether the member's last answer said that it has entries which it has not yet synced.
+  void set_syncing(bool is_syncing) { is_syncing_ = is_syncing; }
+  bool is_syncing() const { return is_syncing_; }
+  // Entries up to `last` are to be sent, although the engine has not asked for them.
+  void extend_to(LogIndex last) { wanted_ = std::max(wanted_, last); }
+
   // Index before the next entry to send.
   LogIndex sent() const { return sent_; }
   // The next entries to send, now; nothing if there are none, or enough are on their way.
@@ -78,6 +85,7 @@ class Flow {
   LogIndex wanted_;   // up to here asked for by the engine
   size_t bytes_ = 0;  // of (base_, sent_]
   bool asked_again_ = false;
+  bool is_syncing_ = false;
   Instant moved_{};     // when base_ last moved, or sending began anew
   size_t awaited_ = 0;  // bytes on their way right after that: what follows them delays no answer
   Instant beat_{};      // when the last heartbeat went

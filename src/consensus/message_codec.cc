@@ -87,7 +87,7 @@ void write(Writer& out, const TimeoutNow& m) {
   out.varint(m.last_term.value);
 }
 
-void write_head(Writer& out, const Message& message) {
+[[gnu::flatten]] void write_head(Writer& out, const Message& message) {
   out.u8(kMessageVersion);
   std::visit([&](const auto& m) { write(out, m); }, message);
 }

@@ -1,12 +1,14 @@
 #include "consensus/replica.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "base/check.h"
 #include "consensus/configuration_codec.h"
 #include "consensus/message_codec.h"
 #include "consensus/replica_inside.h"
+#include "consensus/saved_state.h"
 
 namespace ram::consensus {
 
@@ -38,6 +40,70 @@ void Replica::resume(Instant now, const SnapshotToken& token) {
   in.finish();
 }
 
+void Replica::restart(Instant now, SavedState state, Storage* storage) {
+  const LogIndex loaded = state.token.index;
+  const LogIndex last = state.log.last();
+  RAM_CHECK(is_valid(state.token));
+  RAM_CHECK(state.log.offset() <= loaded && loaded <= last);
+  Inside& in = *inside_;
+  in.begin(now);
+  in.own_token = state.token;
+  if (storage != nullptr)
+    in.disk.emplace(*storage, in.safeguards, state.term, state.voted_for, last);
+
+  std::optional<Configuration> newest = state.token.configuration;
+  for (LogIndex index = loaded.next(); index <= last; ++index) {
+    if (state.log.at(index).kind != EntryKind::kChange) continue;
+    newest = decode_configuration(state.log.at(index).payload.view());
+    RAM_CHECK(newest);
+    if (in.safeguards.tracks_saved_change()) in.changes.push_back(index);
+  }
+  // The engine takes all changes but the last as committed.
+  if (in.changes.size() == 2) {
+    in.before_last_change = {state.token.configuration_index, state.token.configuration};
+  }
+  // A snapshot can be saved before the term in which it arrived.
+  const Term last_term = last > loaded ? state.log.at(last).term : state.token.term;
+  if (state.term < last_term) {
+    state.term = last_term;
+    state.voted_for = NodeId();
+  }
+  if (in.safeguards.wants_new_term(*newest, in.id)) {
+    state.term = state.term.next();
+    state.voted_for = in.id;
+  }
+
+  EngineStep& step = in.engine.restart(in.tick(now), state);
+  in.log = std::move(state.log);
+  in.take(step, {}, last > loaded ? loaded.next() : LogIndex());
+  in.finish();
+}
+
+void Replica::attach(Instant now, Storage* storage, LogIndex from) {
+  Inside& in = *inside_;
+  in.tick(now);
+  in.disk.reset();
+  if (storage == nullptr) return;
+  RAM_CHECK(from >= in.log.first() && from <= in.log.last().next());
+  // Messages of this term have left already, so there is no point in holding further ones.
+  storage->save_vote(in.term, voted_for());
+  in.disk.emplace(*storage, in.safeguards, in.term, voted_for(),
+                  in.installing ? LogIndex() : from.previous());
+  for (LogIndex index = from; index <= in.log.last(); ++index) {
+    in.disk->append(index, std::span(&in.log.at(index), 1));
+  }
+}
+
+void Replica::synced(Instant now, Ticket ticket) {
+  Inside& in = *inside_;
+  in.tick(now);
+  if (!in.disk) return;
+  if (in.is_election_held()) in.engine.restart_election_timer(in.time);
+  in.disk->on_synced(ticket);
+  in.persist();
+  in.finish();
+}
+
 void Replica::receive(Instant now, NodeId from, Message message) {
   Inside& in = *inside_;
   in.tick(now);
@@ -51,15 +117,34 @@ void Replica::receive(Instant now, NodeId from, Message message) {
 
 void Replica::on_time(Instant now) {
   Inside& in = *inside_;
+  if (in.is_election_held()) in.engine.restart_election_timer(in.tick(now));
   // An early one makes a leader think ill of followers that had no time to answer.
-  if (in.tick(now) >= in.engine.deadline()) in.take(in.engine.timeout(in.time), {});
+  if (in.tick(now) >= in.engine.deadline()) {
+    in.turn.end();
+    in.take(in.engine.timeout(in.time), {});
+  } else if (in.may_take_turn() && in.turn.take(in.now)) {
+    in.campaign();
+  }
   in.finish();
 }
 
 Instant Replica::next_deadline() const {
   const Inside& in = *inside_;
   if (!in.started) return kNever;
-  return in.start + std::chrono::milliseconds(in.engine.deadline() - 1);
+  return std::min(in.start + std::chrono::milliseconds(in.engine.deadline() - 1),
+                  in.may_take_turn() ? in.turn.deadline() : kNever);
+}
+
+void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked) {
+  inside_->set_heartbeat(pace);
+  inside_->turn.enable(pace);
+  inside_->turn.set_marked(std::move(marked));
+}
+
+void Replica::presume_leader_dead(Instant now) {
+  Inside& in = *inside_;
+  in.tick(now);
+  in.turn.on_leader_dead(in.now);
 }
 
 void Replica::lost(Instant now, NodeId member) {
@@ -79,7 +164,7 @@ void Replica::flush(Instant now) {
 std::optional<LogIndex> Replica::submit(Instant now, SharedBytes record) {
   Inside& in = *inside_;
   in.tick(now);
-  if (!in.may_submit()) return std::nullopt;
+  if (!in.may_submit() || !in.has_room(EntryKind::kRecord, record.size())) return std::nullopt;
   const LogIndex index = in.append_own(EntryKind::kRecord, std::move(record));
   in.finish();
   return index;
@@ -90,7 +175,9 @@ bool Replica::change(Instant now, const Configuration& next) {
   in.tick(now);
   if (!in.may_submit() || in.changing() || !is_valid(next)) return false;
   if (!in.safeguards.allows_change(in.latest, next, in.id, in.barrier_committed())) return false;
-  in.append_own(EntryKind::kChange, encode(next));
+  SharedBytes payload = encode(next);
+  if (!in.has_room(EntryKind::kChange, payload.size())) return false;
+  in.append_own(EntryKind::kChange, std::move(payload));
   in.finish();
   return true;
 }
@@ -119,6 +206,7 @@ void Replica::installed(Instant now) {
   in.before_last_change.reset();
   const Term term = in.installing->term;
   in.installing.reset();
+  if (in.disk) in.disk->on_snapshot_saved(in.own_token.index);
   in.configuration_moved = true;
   in.take(in.engine.installed(in.time, in.own_token), {});
   if (term == in.term) in.verified = std::max(in.verified, in.own_token.index);
@@ -128,7 +216,9 @@ void Replica::installed(Instant now) {
 void Replica::compact(Instant now, LogIndex applied, size_t trailing) {
   Inside& in = *inside_;
   in.tick(now);
-  const LogIndex index = std::min({applied, in.commit, in.engine.commit()});
+  LogIndex index = std::min({applied, in.commit, in.engine.commit()});
+  if (in.disk)
+    index = in.safeguards.compactable(index, std::min(in.disk->synced(), in.engine.stored()));
   // Never twice at one index: the engine divides by zero. Nor for nothing: a follower to which a
   // token is on its way waits the longer, the newer ours gets.
   if (in.installing || !in.log.has(index) || index <= in.own_token.index) return;
@@ -176,6 +266,12 @@ LogIndex Replica::commit() const {
 LogIndex Replica::last() const {
   return inside_->log.last();
 }
+LogIndex Replica::synced_index() const {
+  return inside_->disk ? inside_->disk->synced() : LogIndex();
+}
+NodeId Replica::voted_for() const {
+  return inside_->engine.voted_for();
+}
 LogIndex Replica::verified() const {
   if (inside_->installing) return LogIndex();
   return inside_->leads() ? inside_->log.last() : inside_->verified;
@@ -212,7 +308,19 @@ std::optional<Replica::Members> Replica::members_at(LogIndex index) const {
     return Members{since, committed()};
   }
   const std::optional<Members>& before = inside_->before_last_change;
-  return before && before->since <= index ? before : std::nullopt;
+  if (before && before->since <= index) return before;
+  // After a restart, any number of changes may follow the applied index. The next commit may need a
+  // snapshot as of that index, so the caller cannot wait for one.
+  const Inside& in = *inside_;
+  if (!in.disk || in.installing || index < in.own_token.index) return std::nullopt;
+  for (; index > in.own_token.index; index = index.previous()) {
+    const LogEntry& entry = in.log.at(index);
+    if (entry.kind != EntryKind::kChange) continue;
+    std::optional<Configuration> configuration = decode_configuration(entry.payload.view());
+    RAM_CHECK(configuration);
+    return Members{index, std::move(*configuration)};
+  }
+  return Members{in.own_token.configuration_index, in.own_token.configuration};
 }
 const EntryLog& Replica::log() const {
   return inside_->log;

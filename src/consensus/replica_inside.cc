@@ -31,6 +31,7 @@ Replica::Inside::Inside(NodeId own_id, const ReplicaOptions& own_options, uint32
       options(own_options),
       safeguards(on, counters),
       engine(own_id, settings_of(own_options), seed),
+      on_(on),
       flow_limits_{.bytes_max = own_options.inflight_bytes_max,
                    .entries_max = own_options.message_entries_max,
                    .message_bytes = own_options.message_bytes_max,
@@ -48,12 +49,14 @@ void Replica::Inside::begin(Instant at) {
   RAM_CHECK(!started);
   started = true;
   start = now = leader_heard = at;
+  turn.start(at);
   configuration_moved = true;
 }
 
 EngineTime Replica::Inside::tick(Instant at) {
   RAM_CHECK(started);
   if (at - now > options.own_pause) start += at - now - options.own_pause;
+  if (on_.own_pause) turn.on_gap(at, at - now);
   now = std::max(now, at);
   time = static_cast<EngineTime>(std::chrono::floor<milliseconds>(now - start).count()) + 1;
   return time;
@@ -78,13 +81,15 @@ Situation Replica::Inside::situation(NodeId sender) const {
           .base = base,
           .base_term = term_at(base),
           .leader = leads() ? id : leader,
-          .leader_silent = now - leader_heard >= options.election_timeout,
+          .leader_silent = turn.is_enabled() ? turn.is_leader_silent(now)
+                                             : now - leader_heard >= options.election_timeout,
           .sender_match = engine.match(sender),
           .log = log,
           .latest = latest};
 }
 
 void Replica::Inside::pass(NodeId from, AppendEntries& m, const Verdict&) {
+  if (disk) disk->trim_to_room(m, log);
   Safeguards::Cutter cutter(safeguards, m, situation(from).base);
   while (std::optional<AppendPiece> piece = cutter.next()) {
     const LogIndex pending = engine.pending_change();
@@ -104,6 +109,16 @@ void Replica::Inside::pass(NodeId from, AppendEntries& m, const Verdict&) {
     settle();
     if (over) return;
   }
+  if (disk && !installing && engine.stored() < verified) answer_before_sync(from);
+}
+
+// The engine is silent until the sync. But the leader must hear from its followers to stay the
+// leader, and read leases need the verified index, which travels with any message.
+void Replica::Inside::answer_before_sync(NodeId to) {
+  AppendEntriesResult answer = acknowledgement(term, engine.stored());
+  answer.features |= kFeatureSyncing;
+  outbox.clear();  // the engine's answers to this message, which say no more
+  outbox.emplace_back(to, answer);
 }
 
 void Replica::Inside::pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict) {
@@ -116,7 +131,16 @@ void Replica::Inside::pass(NodeId from, AppendEntriesResult& m, const Verdict& v
   flow->second.acknowledge(now, log, engine.match(from));
   // The engine answers a refusal by asking again, once; with each heartbeat, whatever happened.
   if (m.rejected && flow->second.was_asked_again()) flow->second.lose(now);
+  flow->second.set_syncing((m.features & kFeatureSyncing) != 0 && m.term == term);
+  if (flow->second.is_syncing()) feed_syncing(from, flow->second);
   pump(from, flow->second);
+}
+
+// F12 for a member with a slow disk. The engine stops probing only when the match index rises, and
+// until then sends entries only with heartbeats.
+void Replica::Inside::feed_syncing(NodeId to, Flow& flow) {
+  flow.extend_to(std::min(log.last(), engine.match(to) + options.inflight_entries_max));
+  pump(to, flow);
 }
 
 void Replica::Inside::pass(NodeId from, InstallSnapshot& m, const Verdict& verdict) {
@@ -129,11 +153,49 @@ void Replica::Inside::pass(NodeId from, InstallSnapshot& m, const Verdict& verdi
   verify(m.term, m.token.index, m.token.term);
 }
 
+void Replica::Inside::pass(NodeId from, RequestVote& m, const Verdict& verdict) {
+  EngineStep& step = engine.receive(time, from, m, verdict.as_voter);
+  if (m.pre_vote && turn.is_enabled() && !step.messages.empty()) {
+    const auto* answer = std::get_if<RequestVoteResult>(&step.messages.back().message);
+    const bool is_shorter =
+        std::pair(m.last_term, m.last) < std::pair(term_at(log.last()), log.last());
+    if (answer != nullptr && answer->granted) {
+      turn.on_pre_vote_granted(now, from);
+    } else if (is_shorter && turn.is_leader_silent(now)) {
+      turn.on_shorter_candidate(now);
+    }
+  }
+  take(step, {});
+}
+
+void Replica::Inside::pass(NodeId from, RequestVoteResult& m, const Verdict& verdict) {
+  if (m.pre_vote && m.granted && turn.has_yielded()) return;
+  take(engine.receive(time, from, m, verdict.as_voter), {});
+}
+
+void Replica::Inside::campaign() {
+  if (leads()) return;
+  if (!on_.one_turn) {
+    turn.repeat(now);
+  } else if (engine.state() != Engine::State::kFollower) {
+    return;  // a leadership transfer has made it a candidate
+  }
+  // After a crash notice, the leader may have been heard in this very millisecond.
+  start -= milliseconds(Engine::kCampaignAfter);
+  take(engine.campaign(tick(now)), {});
+}
+
+void Replica::Inside::set_heartbeat(const FailoverPace& pace) {
+  engine.set_heartbeat(whole_ms(pace.heartbeat));
+  flow_limits_.beat_every = pace.heartbeat_gap_min;
+}
+
 void Replica::Inside::hear_leader(NodeId from, Term of_term) {
   note_term();
   if (of_term != term) return;
   leader = from;
   leader_heard = now;
+  turn.on_leader_heard(now, from);
 }
 
 // docs/internals/read-leases.md R2, for a message of `of_term` which said that entry `index` has
@@ -150,6 +212,7 @@ void Replica::Inside::verify(Term of_term, LogIndex index, Term stated) {
 void Replica::Inside::take(EngineStep& step, std::span<LogEntry> given, LogIndex stored) {
   ++counters.steps;
   note_term();
+  if (disk) disk->save_vote(term, engine.voted_for());
   if (step.store_from) {
     store(step, given);
     stored = step.store_from;
@@ -157,6 +220,7 @@ void Replica::Inside::take(EngineStep& step, std::span<LogEntry> given, LogIndex
   if (step.replaced) {
     log.restart_after(installing->token.index);
     changes.clear();
+    if (disk) disk->on_log_replaced();
   }
   RAM_CHECK(engine.last() == log.last());
   verified = std::min(verified, log.last());  // a leader of this term took back what it had said
@@ -181,8 +245,11 @@ void Replica::Inside::store(const EngineStep& step, std::span<LogEntry> given) {
     }
   }
   RAM_CHECK(from == log.last().next());
-  if (step.store_barrier) log.push({term, EntryKind::kBarrier, {}});
-  if (!step.store_barrier) {
+  if (step.store_barrier) {
+    log.push({term, EntryKind::kBarrier, {}});
+    if (disk) disk->append(from, std::span(&log.at(from), 1));
+  } else {
+    if (disk) disk->append(from, given.subspan(step.store_first, step.store_count));
     for (LogEntry& entry : given.subspan(step.store_first, step.store_count)) {
       if (entry.kind == EntryKind::kChange) {
         changes.push_back(log.last().next());
@@ -267,6 +334,7 @@ void Replica::Inside::note_term() {
     term = engine.term();
     verified = LogIndex();
     leader = NodeId();
+    if (on_.one_turn) turn.end();
     flows.clear();
   }
   if (!leads()) {
@@ -313,7 +381,12 @@ void Replica::Inside::kick(LogIndex index, size_t mark) {
     if (server.id == id) continue;
     bool sent = false;
     for (size_t i = mark; i < end && !sent; ++i) sent = outbox[i].first == server.id;
-    if (sent || !safeguards.wants_kick(engine.match(server.id), index)) continue;
+    if (sent) continue;
+    if (!safeguards.wants_kick(engine.match(server.id), index)) {
+      const auto flow = flows.find(server.id);
+      if (flow != flows.end() && flow->second.is_syncing()) feed_syncing(server.id, flow->second);
+      continue;
+    }
     post_append(server.id,
                 {.term = term,
                  .previous = index.previous(),
@@ -325,8 +398,10 @@ void Replica::Inside::kick(LogIndex index, size_t mark) {
 }
 
 void Replica::Inside::persist() {
-  if (installing || engine.stored() >= log.last()) return;
-  take(engine.persisted(time, log.last()), {});
+  LogIndex last = log.last();
+  if (disk && (leads() ? on_.leader_waits : on_.ack_waits)) last = std::min(last, disk->synced());
+  if (installing || engine.stored() >= last) return;
+  take(engine.persisted(time, last), {});
 }
 
 void Replica::Inside::commit_change(LogIndex index) {
@@ -354,6 +429,7 @@ void Replica::Inside::settle() {
 
 void Replica::Inside::finish() {
   settle();
+  if (disk && on_.vote_waits) disk->hold_or_release(outbox);
   for (auto& [to, message] : outbox) {
     safeguards.outbound(message, term);
     transport_.send(to, std::move(message));

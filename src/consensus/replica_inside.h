@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "consensus/configuration.h"
+#include "consensus/election_turn.h"
 #include "consensus/engine.h"
 #include "consensus/entry_log.h"
 #include "consensus/flow.h"
@@ -21,6 +22,7 @@
 #include "consensus/ports.h"
 #include "consensus/replica.h"
 #include "consensus/safeguards.h"
+#include "consensus/sync_queue.h"
 
 namespace ram::consensus {
 
@@ -46,6 +48,8 @@ class Replica::Inside {
   void pass(NodeId from, AppendEntries& m, const Verdict& verdict);
   void pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict);
   void pass(NodeId from, InstallSnapshot& m, const Verdict& verdict);
+  void pass(NodeId from, RequestVote& m, const Verdict& verdict);
+  void pass(NodeId from, RequestVoteResult& m, const Verdict& verdict);
   template <class Other>
   void pass(NodeId from, Other& m, const Verdict& verdict) {
     take(engine.receive(time, from, m, verdict.as_voter), {});
@@ -56,12 +60,20 @@ class Replica::Inside {
   void take(EngineStep& step, std::span<LogEntry> given, LogIndex stored = {});
   // Appends an entry of our own term. Requires: may_submit().
   LogIndex append_own(EntryKind kind, SharedBytes payload);
-  // What is in the log counts.
+  // What is in the log counts, as far as it is synced.
   void persist();
   void lost(NodeId member);
+  // Takes this node's turn.
+  void campaign();
+  void set_heartbeat(const FailoverPace& pace);
 
   bool leads() const { return engine.state() == Engine::State::kLeader; }
   bool may_submit() const { return leads() && !engine.transferee(); }
+  bool has_room(EntryKind kind, size_t bytes) const { return !disk || disk->has_room(kind, bytes); }
+  // The engine would ignore a turn while entries are not synced.
+  bool may_take_turn() const { return !disk || disk->is_idle(); }
+  // An election has not begun while its messages are held, so it cannot time out.
+  bool is_election_held() const { return disk && !disk->is_vote_synced() && !leads(); }
   bool changing() const { return !changes.empty() || engine.pending_change(); }
   bool barrier_committed() const { return barrier && commit >= barrier; }
   Term term_at(LogIndex index) const;
@@ -73,6 +85,7 @@ class Replica::Inside {
   Safeguards safeguards;
   Engine engine;
   EntryLog log;
+  std::optional<SyncQueue> disk;  // none: memory-only
 
   bool started = false;
   Instant start, now;
@@ -91,6 +104,8 @@ class Replica::Inside {
   std::optional<Replica::Members> before_last_change;  // what was committed, as far as it was here
   bool configuration_moved = false;                    // those two are to be read anew
 
+  ElectionTurn turn{id, latest};
+
   std::map<NodeId, Flow> flows;  // leader: to the others
   std::vector<std::pair<NodeId, Message>> outbox;
 
@@ -100,6 +115,8 @@ class Replica::Inside {
   void post_append(NodeId to, const AppendEntries& head, size_t count);
   void post_heartbeat(NodeId to, Flow& flow, LogIndex previous, Term previous_term);
   void pump(NodeId to, Flow& flow);
+  void feed_syncing(NodeId to, Flow& flow);
+  void answer_before_sync(NodeId to);
   void note_term();
   void note_commit();
   void hear_leader(NodeId from, Term of_term);
@@ -108,6 +125,7 @@ class Replica::Inside {
   void commit_change(LogIndex index);
   void settle();
 
+  const SafeguardSet on_;
   FlowLimits flow_limits_;
   Transport& transport_;
   StateMachine& machine_;

@@ -91,6 +91,11 @@ bool differ_in_one_server(const Configuration& a, const Configuration& b) {
 
 }  // namespace
 
+AppendEntriesResult acknowledgement(Term term, LogIndex last) {
+  return {
+      .term = term, .rejected = {}, .last = last, .features = kFeatures, .version = kResultVersion};
+}
+
 // True if safeguard `number` is up and has to act, which is counted.
 bool Safeguards::stands(bool on, unsigned number, bool would_act) {
   if (!on || !would_act) return false;
@@ -151,6 +156,10 @@ Verdict Safeguards::judge(const Situation& here, NodeId from, AppendEntriesResul
   // A late one would set the next index below what is matched: no entries any more.
   const bool refuted = m.term == here.term && m.rejected && m.rejected <= here.sender_match;
   if (stands(on_.f5, 5, refuted)) return drop();
+  // So would a member whose directory was rolled back, and the engine asserts on that.
+  if (stands(on_.f5, 5, m.term == here.term && m.rejected && m.last < here.sender_match)) {
+    m.last = here.sender_match;
+  }
   return {};
 }
 
@@ -260,6 +269,24 @@ bool Safeguards::allows_change(const Configuration& latest, const Configuration&
 
 bool Safeguards::wants_kick(LogIndex match, LogIndex index) {
   return stands(on_.f12, 12, match && match.next() == index);
+}
+
+bool Safeguards::wants_new_term(const Configuration& latest, NodeId self) {
+  const Server* server = latest.find(self);
+  return stands(on_.f16, 16,
+                latest.voters() == 1 && server != nullptr && server->role == Role::kVoter);
+}
+
+bool Safeguards::cuts_sync(LogIndex queued, LogIndex kept) {
+  return stands(on_.f17, 17, queued > kept);
+}
+
+LogIndex Safeguards::compactable(LogIndex wanted, LogIndex synced) {
+  return stands(on_.f18, 18, wanted > synced) ? synced : wanted;
+}
+
+bool Safeguards::tracks_saved_change() {
+  return stands(on_.f19, 19, true);
 }
 
 }  // namespace ram::consensus

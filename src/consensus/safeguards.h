@@ -1,4 +1,4 @@
-// The safeguards F1-F15 (docs/decisions/0001-engine.md): what stands between the wire and the
+// The safeguards F1-F19 (docs/decisions/0001-engine.md): what stands between the wire and the
 // engine, because the engine, built for ordered streams and disks, goes wrong without. Each is in
 // one place, here, has a number, a switch for tests, and a count of how often it acted.
 //
@@ -18,6 +18,9 @@
 #include "consensus/replica.h"
 
 namespace ram::consensus {
+
+// An acknowledgement of the entries up to `last`, as the engine would make it.
+AppendEntriesResult acknowledgement(Term term, LogIndex last);
 
 // What the rules look at.
 struct Situation {
@@ -82,6 +85,14 @@ class Safeguards {
                      bool barrier_committed);
   // F12: an entry at `index` was submitted and not sent to a member that has `match`.
   bool wants_kick(LogIndex match, LogIndex index);
+  // F16: whether `self` restarts in a new term, if `latest` is the last configuration of its log.
+  bool wants_new_term(const Configuration& latest, NodeId self);
+  // F17: entries up to `queued` are being synced, and those after `kept` have left the log.
+  bool cuts_sync(LogIndex queued, LogIndex kept);
+  // F18: how far the log may be compacted.
+  LogIndex compactable(LogIndex wanted, LogIndex synced);
+  // F19: whether a change in a restarted log is passed back to the engine when it commits.
+  bool tracks_saved_change();
 
  private:
   Verdict judge(const Situation& here, NodeId from, AppendEntries& m);

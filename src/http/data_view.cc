@@ -207,7 +207,7 @@ class DataRequest {
   Answer value(const Moment& moment, std::string_view key, std::optional<uint64_t> element,
                uint64_t from) const {
     if (key.size() > kKeyBytesMax) return one_line(400, "the key is too long");
-    const View view = moment.find(table_, key);
+    const View view = moment.peek(table_, key);
     // One refusal for all causes, so that it does not reveal whether the key exists.
     if (!may_run(command_that_reads(view.kind()), key)) {
       return one_line(403, "this user may not read this key");

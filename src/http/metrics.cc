@@ -146,6 +146,22 @@ void write_members(const StatusSnapshot& snapshot, Writer& out) {
        [](const Member& member) { return static_cast<double>(member.delayed_ms) / 1000; });
 }
 
+void write_disk(const DiskInfo& disk, Writer& out) {
+  out.family(families::kDisk);
+  for (const DiskState state :
+       {DiskState::kOff, DiskState::kPending, DiskState::kOk, DiskState::kFull}) {
+    out.sample({{"state", disk_state_name(state)}}, uint64_t{disk.state == state});
+  }
+  out.family(families::kSyncDuration);
+  for (const DiskInfo::SyncBucket& bucket : disk.sync_times) {
+    const std::string limit = text_of(static_cast<double>(bucket.at_most_us) / 1e6);
+    out.sample({{"le", limit}}, bucket.syncs, "_bucket");
+  }
+  out.sample({{"le", "+Inf"}}, disk.syncs, "_bucket");
+  out.sample({}, static_cast<double>(disk.sync_us) / 1e6, "_sum");
+  out.sample({}, disk.syncs, "_count");
+}
+
 void write_commands(const StatusSnapshot& snapshot, Writer& out) {
   const auto each = [&](const resp::MetricFamily& family, auto value) {
     out.family(family);
@@ -180,6 +196,7 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   out.sample({}, snapshot.keys);
   out.family(families::kTables);
   out.sample({}, snapshot.tables);
+  write_disk(snapshot.node.disk, out);
   write_members(snapshot, out);
   write_commands(snapshot, out);
   return text;

@@ -154,10 +154,11 @@ function showNodes({status, members}) {
     const name = make(hrefOf(member) ? 'a' : 'span', '', member.name);
     if (hrefOf(member)) name.href = hrefOf(member);
     const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where',
-      'wide where'];
+      'wide where', 'wide where'];
     return make('tr', '', rowHead(make('span'), name), ...cells.map((kind) => make('td', kind)));
   }, (row, member) => {
-    const [head, role, state, reads, commands, clients, lag, delay, where, version] = row.children;
+    const [head, role, state, reads, commands, clients, lag, delay, where, version, disk] =
+        row.children;
     const answers = member.state !== 'silent' && member.state !== 'joining';
     const figure = (value) => answers && value >= 0 ? amount(value) : '–';
     head.firstChild.className = markOf(member);
@@ -172,6 +173,7 @@ function showNodes({status, members}) {
     put(delay, member.delayed_ms > 0 ? waited(1000 * member.delayed_ms) : '–');
     put(where, member.client || member.address);
     put(version, member.version || '?');
+    put(disk, member.disk);
   });
   put($('nodes-note'), members.length === 0 ? 'This node is not in a cluster yet.'
       : 'Lag is in log entries. Delay is the total time that writes have waited for a node under this leader.');

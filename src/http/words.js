@@ -79,6 +79,7 @@ const newsOf = (status, all) => {
   const detail = [
     `${counted(members.length, 'node')}${status.leader ? `; ${status.leader} is the leader` : ''}.`,
     toleranceOf(members),
+    status.durable && 'Writes are durable: they survive a power loss.',
     status.delayed_by && `Writes are waiting for ${status.delayed_by}.`,
     nearlyFull && 'Memory is nearly full.',
     waiting,

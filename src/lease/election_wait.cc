@@ -9,29 +9,38 @@ Duration Quiet::since(Instant now) const {
   return std::clamp(now - last_, Duration::zero(), kForever);
 }
 
-void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet) {
+void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet,
+                           bool is_described) {
   if (term < term_) return;
   if (term > term_) votes_.clear();
   term_ = term;
   Vote& vote = votes_[voter];
+  vote.entered = vote.entered || is_described;
   if (!granted) return;
   vote.granted = true;
   vote.end =
-      std::max(vote.end, now - times_.shrunk(std::max(quiet, Duration::zero())) + full_wait());
+      std::max(vote.end, now - times_.shrunk(std::max(quiet, Duration::zero())) + full_wait(now));
 }
 
-Duration ElectionWait::full_wait() const {
-  return faults_.wdrift ? times_.lease : times_.stretched(times_.lease);
+Duration ElectionWait::full_wait(Instant now) const {
+  const Duration lease = now < long_leases_end_ ? times_.lease : times_.shortened().lease;
+  return faults_.wdrift ? lease : times_.stretched(lease);
+}
+
+void ElectionWait::on_short_pace(Instant now) {
+  if (long_leases_end_ != kNever) return;
+  long_leases_end_ = faults_.shortwait ? now : now + times_.stretched(times_.lease);
 }
 
 void ElectionWait::doubt_clock(Instant now) {
+  long_leases_end_ = std::max(long_leases_end_, now + times_.stretched(times_.lease));
   for (auto& [_, vote] : votes_) vote.end = now + times_.stretched(times_.lease);
 }
 
 Instant ElectionWait::end(Instant now, Term term, NodeId self, const Quiet& own,
                           std::span<const NodeId> voters) const {
   if (!times_.on || faults_.nowait) return now;
-  const Duration wait = full_wait();
+  const Duration wait = full_wait(now);
   if (term != term_ && voters.size() > 1) return now + wait;
   size_t counted = 0;
   Instant end = now;
@@ -54,7 +63,9 @@ Instant ElectionWait::end(Instant now, Term term, NodeId self, const Quiet& own,
 std::vector<NodeId> ElectionWait::entered(Term term) const {
   std::vector<NodeId> members;
   if (term != term_) return members;
-  for (const auto& [voter, vote] : votes_) members.push_back(voter);
+  for (const auto& [voter, vote] : votes_) {
+    if (vote.entered) members.push_back(voter);
+  }
   return members;
 }
 

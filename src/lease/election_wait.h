@@ -36,10 +36,15 @@ class ElectionWait {
  public:
   explicit ElectionWait(const Times& times, Faults faults = {}) : times_(times), faults_(faults) {}
 
-  // The result of a real vote of `term` came from `voter` at `now`: it is in that term.
-  void on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet);
+  // The result of a real vote of `term` came from `voter` at `now`: it is in that term. That says
+  // nothing about its lease unless the described incarnation has voted (R12.2).
+  void on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet,
+               bool is_described = true);
   // Our clock may have jumped: what it showed before `now` says nothing.
   void doubt_clock(Instant now);
+  // The short pace is committed, so no long lease rests on an echo after `now` (A4). Only the first
+  // call counts.
+  void on_short_pace(Instant now);
 
   // When the wait of a leader of `term` is over, who learnt of its election at `now`. `voters` are
   // those of its latest configuration, itself (`self`) perhaps among them.
@@ -51,14 +56,16 @@ class ElectionWait {
  private:
   struct Vote {
     bool granted = false;
+    bool entered = false;
     Instant end = Instant::min();  // of the wait, if it were the only vote
   };
 
   // From the moment at which the last lease may have begun.
-  Duration full_wait() const;
+  Duration full_wait(Instant now) const;
 
   Times times_;
   Faults faults_;
+  Instant long_leases_end_ = kNever;
   Term term_;
   std::map<NodeId, Vote> votes_;  // of term_
 };

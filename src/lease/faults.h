@@ -37,8 +37,16 @@ struct Faults {
   // With the two above: snapshots are of what is committed, which the rules allow (R10) and this
   // code does not do: it has them of what is visible.
   bool snapcommit = false;
-  bool recsnap = false;   // complete_until is kept while a state is being installed (R11)
-  bool earlycfg = false;  // members change before the barrier is committed (R7)
+  bool recsnap = false;        // complete_until is kept while a state is being installed (R11)
+  bool earlycfg = false;       // members change before the barrier is committed (R7)
+  bool markkeep = false;       // a marked member keeps its lease (R5.7)
+  bool markleader = false;     // a marked leader is ready (R5.7)
+  bool marklevel = false;      // a node ignores a mark until it has applied the raise (R5.7)
+  bool markfirst = false;      // applying a record that precedes the mark clears it (R5.7)
+  bool marktruncated = false;  // a mark outlasts its truncation (R5.7)
+  bool markpending = false;    // a new leader trusts a mark that is not stable (R4.4)
+  bool markcleared = false;    // it overlooks a later record that is not applied (R4.4)
+  bool shortwait = false;      // a wait uses the short D right after the raise (A4)
   // And what section 8 of docs/internals/read-leases.md warns of besides.
   bool lastindex = false;  // v is the last index of the log (R2)
   bool keptv = false;      // v is kept across a term (R2)
@@ -51,6 +59,21 @@ struct Faults {
   bool splitread = false;     // each key is read from a state of its own (R8.4)
   bool noclear = false;       // an entry of unknown keys is pending for none
   bool notable = false;       // a write is pending for its key, and not for ranges of its table
+  // Of crash notices.
+  bool resetdead = false;    // a broken connection counts as a notice
+  bool noteearly = false;    // the token leaves before the flag is set (R8.6)
+  bool noteready = false;    // a revoked leader is ready (R8.6)
+  bool noterecover = false;  // a revoked node reports complete_until (R8.6)
+  bool noteall = false;      // a notice ends the wait for all members (R5.8)
+  bool notename = false;     // a notice matches a newer description with the same name (R5.8)
+  bool noteowner = false;    // a notice ends the node's ephemeral keys
+  // Of nodes that resume from their disks.
+  bool forgetquiet = false;   // a resumed voter says that it never answered a leader (R12.1)
+  bool oldgrant = false;      // it accepts a grant that was sent to its predecessor (R12.2)
+  bool resumedready = false;  // it is ready as leader under its old description (R12.3)
+  bool twin = false;  // the description changes while the old incarnation's lease runs (R12.4)
+  bool oldsession = false;    // the leader logs a late record of a replaced incarnation
+  bool laterollback = false;  // the refusal of a dead incarnation's request hits the living one
 };
 
 }  // namespace ram::lease

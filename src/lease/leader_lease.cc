@@ -16,12 +16,14 @@ constexpr size_t kSamples = 64;
 }  // namespace
 
 LeaderLease::LeaderLease(NodeId self, const Times& times, Faults faults)
-    : self_(self), times_(times), faults_(faults) {}
+    : self_(self), long_times_(times), times_(times), faults_(faults) {}
 
 void LeaderLease::begin(Instant wait_end, std::span<const NodeId> entered) {
   members_.clear();
   for (const NodeId member : entered) members_[member].entered = true;
   wait_end_ = wait_end;
+  marked_.clear();
+  has_predecessor_ = false;
   retiring_ = NodeId();
   quorum_end_ = ready_until_ = kNoLease;
   floor_ = LogIndex();
@@ -35,13 +37,13 @@ void LeaderLease::doubt_clock(Instant sound_until, Instant now) {
   waiting_for_ = NodeId();
   quorum_end_ = ready_until_ = kNoLease;
   if (wait_end_ >= sound_until) {
-    wait_end_ = std::max(wait_end_, now + times_.stretched(times_.lease));
+    wait_end_ = std::max(wait_end_, now + times_.stretched(long_times_.lease));
   }
   for (auto& [_, state] : members_) {
     state.echo = Instant::min();
     state.unanswered = false;  // we do not know when its message came
     state.owed = LogIndex();
-    if (state.lend >= sound_until) state.lend = std::max(state.lend, now + times_.lease);
+    if (state.lend >= sound_until) state.lend = std::max(state.lend, now + long_times_.lease);
   }
 }
 
@@ -83,6 +85,32 @@ void LeaderLease::on_news(Instant received, NodeId from, const MemberNews& news,
   state.unanswered = true;
 }
 
+void LeaderLease::on_echo(Instant received, NodeId from, Instant echo) {
+  if ((clock_trusted_ && echo > received) || echo < std::max(Instant(), sound_since_)) return;
+  Instant& latest = members_[from].echo;
+  latest = std::max(latest, echo);
+}
+
+void LeaderLease::on_switch(NodeId member) {
+  const auto found = members_.find(member);
+  if (found != members_.end()) found->second.unanswered = false;
+}
+
+bool LeaderLease::may_replace(Instant now, NodeId member) const {
+  if (faults_.twin) return true;
+  return member == self_ ? !has_predecessor_ || now >= wait_end_ : !counts(now, member);
+}
+
+// The new incarnation has its own clock, verified index and release counter, and no lease yet.
+void LeaderLease::on_replaced(NodeId member) {
+  if (member == self_) return;
+  State& state = members_[member];
+  const Instant latest_echo = state.echo;
+  state = {};
+  state.entered = true;
+  state.echo = latest_echo;
+}
+
 Instant LeaderLease::quorum_end(Instant now) const {
   if (faults_.selfinf && membership_.voters.size() == 1) return now + kForever;
   std::vector<Instant> echoes;
@@ -121,6 +149,15 @@ void LeaderLease::watch_lag(Instant now, State& state, LogIndex commit) const {
     state.calm_since = now;
   }
   state.lags = late;
+}
+
+void LeaderLease::withhold(NodeId member, Instant until) {
+  Instant& readmit = members_[member].readmit;
+  readmit = std::max(readmit, until);
+}
+
+void LeaderLease::skip_pause(Instant now, Duration pause) {
+  for (auto& [member, state] : members_) state.owed_since = std::min(state.owed_since + pause, now);
 }
 
 // All that R5.1 demands of a member but the index.
@@ -189,6 +226,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
       }
     }
   }
+  if (has_predecessor_ && !may_replace(now, self_)) index = LogIndex();
   stable = std::max(stable, index);
   blocked_ = stable < commit;
   if (!blocked_) waiting_for_ = NodeId();
@@ -239,7 +277,8 @@ bool LeaderLease::counts(Instant now, NodeId member) const {
   const auto found = members_.find(member);
   const bool entered = found != members_.end() && found->second.entered;
   const bool waits = now < wait_end_ || !clock_trusted_;
-  if (!entered && waits && holds(membership_.latest, member)) return true;
+  if (!entered && waits && holds(membership_.latest, member) && !holds(marked_, member))
+    return true;
   if (found == members_.end()) return false;
   if (faults_.dropslow && found->second.lags) return false;
   return promised(now, found->second);
@@ -267,6 +306,13 @@ Duration LeaderLease::leased_for(Instant now, NodeId member) const {
   return state == nullptr || now > state->lend ? Duration() : state->lend - now + Duration(1);
 }
 
+std::optional<Duration> LeaderLease::latest_round_trip(NodeId member, Instant since) const {
+  const State* state = find(member);
+  if (state == nullptr || state->echo == Instant::min()) return std::nullopt;
+  if (state->received < std::max(since, state->echo)) return std::nullopt;
+  return state->received - state->echo;
+}
+
 bool LeaderLease::has_entered(NodeId member) const {
   const State* state = find(member);
   return state != nullptr && state->entered;
@@ -280,6 +326,11 @@ LogIndex LeaderLease::match(NodeId member) const {
 bool LeaderLease::wants_lease(NodeId member) const {
   const State* state = find(member);
   return state != nullptr && state->wants_lease;
+}
+
+Instant LeaderLease::echo(NodeId member) const {
+  const State* state = find(member);
+  return state == nullptr ? Instant::min() : state->echo;
 }
 
 bool LeaderLease::lags(NodeId member) const {

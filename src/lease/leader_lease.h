@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -46,10 +47,19 @@ class LeaderLease {
 
   // We lead a new term; `entered` are in it already. Nothing is known of anybody else.
   void begin(Instant wait_end, std::span<const NodeId> entered);
+  // Requires: begin(). These members hold no lease of an earlier term (R4.4).
+  void skip_wait_for(std::vector<NodeId> marked) { marked_ = std::move(marked); }
+  void grant_short_leases(bool is_short) {
+    times_ = is_short ? long_times_.shortened() : long_times_;
+  }
   // Requires, before turn(): told of the configuration of now.
   void set_membership(Membership membership);
   // Removal of `member` is wanted, or of nobody: no more grants to it (R7).
   void retire(NodeId member) { retiring_ = member; }
+  // `member` has delayed writes, and gets no grant before `until` (R6.5).
+  void withhold(NodeId member, Instant until);
+  // This node did not run for `pause`, which therefore is nobody's lag.
+  void skip_pause(Instant now, Duration pause);
   // Our clock may have jumped between `sound_until` and `now`, and is good from now on: leases that
   // ran then, of whatever leader, are counted as if they began now.
   void doubt_clock(Instant sound_until, Instant now);
@@ -60,6 +70,17 @@ class LeaderLease {
   // What `from` said in our term, as only a node in that term does (R4.2). `received` is our clock
   // at receipt, not earlier. `last` is our last index.
   void on_news(Instant received, NodeId from, const MemberNews& news, LogIndex last);
+  // The same from an incarnation that is not described: only its echo counts (R12.2).
+  void on_echo(Instant received, NodeId from, Instant echo);
+
+  // Requires: begin(). An earlier incarnation of this node may hold a lease (R12.3).
+  void wait_for_predecessor() { has_predecessor_ = true; }
+  // Messages for `member` go to another incarnation now, so its latest message earns no grant.
+  void on_switch(NodeId member);
+  // True once the described incarnation of `member`, which may be this node, has no lease (R12.4).
+  bool may_replace(Instant now, NodeId member) const;
+  // The latest configuration has a new incarnation of `member`. Requires: may_replace().
+  void on_replaced(NodeId member);
 
   // `commit` is the engine's commit index, `barrier` that of our term; `stable` the index that was
   // stable so far. Returns the stable index as of now.
@@ -87,9 +108,13 @@ class LeaderLease {
   // For how long `member` did so, in all the terms that we led, and for how long it does so now.
   Duration delayed_by(NodeId member) const;
   Duration delaying(Instant now, NodeId member) const;
+  // By the latest answer of `member`, if that came after `since`. It is never too short.
+  std::optional<Duration> latest_round_trip(NodeId member, Instant since) const;
   bool has_entered(NodeId member) const;
   LogIndex match(NodeId member) const;
   bool wants_lease(NodeId member) const;
+  // Of the member's latest answer; Instant::min() if there was none.
+  Instant echo(NodeId member) const;
 
  private:
   struct State {
@@ -121,14 +146,17 @@ class LeaderLease {
   LogIndex committed_before(Instant then) const;
 
   const NodeId self_;
-  const Times times_;
+  const Times long_times_;
+  Times times_;  // by which it grants
   const Faults faults_;
   Membership membership_;
   std::map<NodeId, State> members_;
   Instant wait_end_ = Instant::min();
+  std::vector<NodeId> marked_;            // whom that wait leaves out
   Instant sound_since_ = Instant::min();  // what our clock showed before says nothing
   NodeId retiring_;
   bool clock_trusted_ = true;
+  bool has_predecessor_ = false;
 
   // As of the latest turn.
   Instant now_{};

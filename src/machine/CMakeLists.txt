@@ -2,12 +2,14 @@ ram_layer(NAME machine
   SOURCES attempt.cc digest.cc machine.cc parameters.cc record.cc reply_chunk.cc sessions.cc
           snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc staging.cc tables.cc
           attempt_ranges.cc key_order.cc tables_ordered.cc read_ahead.cc staging_apply.cc dry_run.cc
+          import_mode.cc
   DEPENDS value store base
   THIRD_PARTY boost
   PRIVATE_THIRD_PARTY xxhash)
 
 ram_test(NAME machine
   SOURCES attempt_test.cc expiry_test.cc machine_model_test.cc machine_test.cc parameters_test.cc
+          field_ttls_test.cc
           portions_test.cc record_test.cc sessions_test.cc snapshot_codec_test.cc
           snapshot_trees_test.cc paged_strings_test.cc collections_test.cc streams_test.cc
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc

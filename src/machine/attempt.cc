@@ -10,6 +10,8 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "machine/steps.h"
+#include "value/collections/field_ttl.h"
+#include "value/collections/views.h"
 #include "value/keys/generic.h"
 
 namespace ram::machine {
@@ -64,7 +66,8 @@ bool holds_in(const store::Reading& reading, const Condition& guard) {
 }
 
 bool sets_end(const value::OperationRow& row) {
-  return std::ranges::find(row.operands, value::Operand::kUntil) != row.operands.end();
+  return !value::is_of_family(row.kind) &&
+         std::ranges::find(row.operands, value::Operand::kUntil) != row.operands.end();
 }
 
 Asked asked_by(const value::Until& until) {
@@ -124,6 +127,9 @@ Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string
   new (&item.cell) value::Cell(cell_of(name, wanted));
   item.base = item.cell.revision();
   item.base_end = item.cell.end();
+  if (item.cell.kind() == Kind::kHash) {
+    item.base_field_deadline = value::earliest_field_deadline(value::Views::of(item.cell));
+  }
   return item;
 }
 
@@ -160,6 +166,13 @@ void Attempt::note_ttl_read(std::string_view name, std::string_view key) {
 void Attempt::note_ttl_read(const Item& item) {
   const bool is_fixed = item.asked == Asked::kBefore || item.asked == Asked::kAfterRead;
   if (is_fixed && item.cell.end()) read_end_ = item.cell.end();
+  reads_ttl_ |= read_end_.has_value();
+}
+
+void Attempt::note_field_ttl_read(const End& end) {
+  read_end_ = end;
+  reads_ttl_ = true;
+  has_read_due_field_ |= end.at <= now().elapsed;
 }
 
 uint64_t Attempt::size(std::string_view name) {
@@ -372,6 +385,7 @@ Outcome Attempt::operate_on(Item& item, const Operation& operation, value::Answe
   if (const Operation* const instead = work_.sent_instead()) edit = *instead;
   if (was_empty && value::has_arguments(value::row_of(edit.kind)))
     edit.flags |= value::kEmptiesHand;
+  sets_field_ttl_ |= value::sets_field_deadlines(operation) && item.cell.is_touched();
   if (operation.kind == value::kLift) lifted_ = item.asked;
   if (operation.kind == value::kPlace) item.asked = lifted_;
   return outcome;
@@ -392,10 +406,16 @@ void Attempt::note_deadline(Item& item, const std::optional<End>& before) {
 
 void Attempt::fix_deadlines() {
   if (faults_.ttl_drifts) return;
-  for (const auto& [edit, end] : deadlines_) {
-    edits_[edit].until = {.ms = static_cast<int64_t>(end.at),
-                          .is_same = true,
-                          .same_wall_ms = static_cast<int64_t>(end.wall)};
+  const auto exactly = [](const End& end) {
+    return value::Until{.ms = static_cast<int64_t>(end.at),
+                        .is_same = true,
+                        .same_wall_ms = static_cast<int64_t>(end.wall)};
+  };
+  for (const auto& [edit, end] : deadlines_) edits_[edit].until = exactly(end);
+  if (!sets_field_ttl_ || !reads_ttl_) return;
+  for (Operation& edit : edits_) {
+    if (!value::sets_field_deadlines(edit) || edit.until.is_wall || edit.until.ms <= 0) continue;
+    if (const std::optional<End> end = value::end_of(edit.until, now())) edit.until = exactly(*end);
   }
 }
 
@@ -430,7 +450,9 @@ void Attempt::undo() {
   deadlines_.clear();
   portion_at_ = 0;
   is_broken_ = false;
+  sets_field_ttl_ = false;
   work_.reset(value::Now(work_.now()));
+  work_.set_import(false);
   all_cleared_at_ = 0;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
@@ -500,6 +522,15 @@ void Attempt::for_each_overdue(
   for (const auto& [name, table] : tables_) {
     for (const auto& [key, item] : table.items) {
       if (item.looked && item.base_end && item.base_end->at < time) each(name, key);
+    }
+  }
+}
+
+void Attempt::for_each_overdue_hash(
+    ElapsedMs time, FunctionRef<void(std::string_view table, std::string_view key)> each) const {
+  for (const auto& [name, table] : tables_) {
+    for (const auto& [key, item] : table.items) {
+      if (item.looked && item.base_field_deadline.value_or(time) < time) each(name, key);
     }
   }
 }

@@ -80,6 +80,9 @@ class Attempt {
   // The caller has learnt how long `key` has left, so the TTLs that it sets in this portion may be
   // computed from that. Requires: it was looked at.
   void note_ttl_read(std::string_view table, std::string_view key);
+  // The same for a hash field with the deadline `end`. A field does not record that this attempt
+  // has set its TTL, so all field TTLs of the attempt then count from now().
+  void note_field_ttl_read(const End& end);
   const value::Now& now() const { return work_.now(); }
   // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
   // been changed since the moment, with all of its keys.
@@ -134,13 +137,20 @@ class Attempt {
 
   // Whether an edit sets a TTL after one was read. In the log a TTL counts from the commit, so one
   // that is written back would gain the time between now() and then.
-  bool sets_ttl_after_read() const { return !deadlines_.empty(); }
+  bool sets_ttl_after_read() const {
+    return !deadlines_.empty() || (sets_field_ttl_ && reads_ttl_);
+  }
   // Makes those edits count from now(). Requires: now() is not from before the call began, or a new
   // TTL would expire early.
   void fix_deadlines();
   // The keys that were looked at, and had a deadline before `time`.
   void for_each_overdue(ElapsedMs time,
                         FunctionRef<void(std::string_view table, std::string_view key)> each) const;
+  // The same for hashes, and the deadline of one of their fields.
+  void for_each_overdue_hash(
+      ElapsedMs time, FunctionRef<void(std::string_view table, std::string_view key)> each) const;
+  // Whether it has read the TTL of a field that had no time left.
+  bool has_read_due_field() const { return has_read_due_field_; }
 
   // Replaces the guards of a table's keys by one for the table, if there are many, and the table
   // has not changed after `revision`. Returns whether it has replaced any.
@@ -169,6 +179,7 @@ class Attempt {
     value::Cell cell;
     Revision base;  // that last changed the key, at the moment; none: there was no such key
     std::optional<End> base_end;
+    std::optional<ElapsedMs> base_field_deadline;
     bool looked = false;   // the caller knows something of the base,
     bool is_based = true;  // and would yet: something of it is left
     bool is_written = false;
@@ -272,6 +283,9 @@ class Attempt {
   Point step_{};                                   // where its step at hand began
   Asked lifted_ = Asked::kBefore;                  // of the value in the hand
   bool is_broken_ = false;
+  bool sets_field_ttl_ = false;
+  bool reads_ttl_ = false;
+  bool has_read_due_field_ = false;
 };
 
 }  // namespace ram::machine

@@ -15,6 +15,7 @@ namespace ram::machine {
 
 Machine::Machine(store::Store& store, const Parameters& parameters, Faults faults)
     : tables_(store), parts_(tables_), portions_(tables_), staging_(tables_), faults_(faults) {
+  staging_.inject(faults.imports);
   set_parameters(parameters);
 }
 
@@ -47,6 +48,7 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
       break;
     case RecordKind::kRaise:
       if (parameters_.order == 0) parameters_.order = header.order;
+      if (header.keeps_long_pace) parameters_.keeps_long_pace = true;
       publish(index);
       break;
     case RecordKind::kTransactions:

@@ -44,6 +44,7 @@ struct Faults {
   bool expire_by_highest =
       false;               // its end is compared with the highest stamp, not the record's own
   bool own_order = false;  // each node has its keys in another order
+  ImportFaults imports = {};
 };
 
 // Hears what became of the records of one origin. Must not call the machine's methods, unless
@@ -105,6 +106,7 @@ class Machine {
   Level level() const { return parameters_.level; }
   // Keys that were removed here because they were due. Not part of the state.
   uint64_t expired_keys() const { return staging_.expired(); }
+  uint64_t field_ttls_set() const { return staging_.work().field_ttls_set; }
   const Parameters& parameters() const { return parameters_; }
   const Sessions& sessions() const { return sessions_; }
   const Tables& tables() const { return tables_; }

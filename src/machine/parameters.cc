@@ -12,12 +12,19 @@ namespace {
 
 constexpr uint8_t kVersionOfLevelZero = 3;
 constexpr uint8_t kVersion = 4;
+constexpr uint8_t kVersionWithLongPace = 5;
 constexpr Duration kFailoverAfterMax = std::chrono::hours(1);
 constexpr Duration kOwnerTimeoutMax = 24 * kFailoverAfterMax;
 
+uint8_t format_version_of(const Parameters& parameters) {
+  if (parameters.level == kLevelZero) return kVersionOfLevelZero;
+  const bool is_long = parameters.level >= kLevelThree && parameters.keeps_long_pace;
+  return is_long ? kVersionWithLongPace : kVersion;
+}
+
 // What clients may know.
 void encode_public(Writer& writer, const Parameters& parameters) {
-  writer.u8(parameters.level == kLevelZero ? kVersionOfLevelZero : kVersion);
+  writer.u8(format_version_of(parameters));
   writer.u64(parameters.cluster.high);
   writer.u64(parameters.cluster.low);
   writer.u8(static_cast<uint8_t>(parameters.ancestors.size()));
@@ -72,17 +79,17 @@ Parameters decode_parameters(Reader& reader) {
   parameters.voters_max = reader.u32();
   parameters.leases = reader.flag();
   parameters.clock_drift_permille = reader.u32();
-  if (version == kVersion) {
+  parameters.keeps_long_pace = version == kVersionWithLongPace;
+  if (version >= kVersion) {
     parameters.level = Level{reader.u8()};
     parameters.owner_timeout = Duration(static_cast<int64_t>(reader.u64()));
     parameters.order = reader.u64();
   }
   const Duration timeout_min = Timeouts(parameters.failover_after).owner_timeout_min;
-  if (version != kVersion) {
+  if (version < kVersion) {
     parameters.owner_timeout = std::max(parameters.owner_timeout, timeout_min);
   }
-  const bool names_level = parameters.level != kLevelZero;
-  if (version != (names_level ? kVersion : kVersionOfLevelZero) || !parameters.cluster ||
+  if (version != format_version_of(parameters) || !parameters.cluster ||
       parameters.voters_max == 0 || parameters.voters_max > kVotersMax ||
       parameters.clock_drift_permille > 1000 || parameters.owner_timeout < timeout_min ||
       parameters.owner_timeout > kOwnerTimeoutMax) {

@@ -9,7 +9,8 @@
 //                ancestors:u8 (high:u64 low:u64)*  failover_after:u64 (ns)
 //                voters_max:u32  leases:u8 (0 or 1)  clock_drift:u32 (per mille)
 //                [level:u8  owner_timeout:u64 (ns)  order:u64]
-//                version 3 is of level 0, and ends before it; version 4 is of all others
+//                version 3 is of level 0, and ends before it; version 4 is of all others;
+//                version 5 is version 4 with `keeps_long_pace`, from level 3 on
 #pragma once
 
 #include <cstdint>
@@ -41,6 +42,10 @@ struct Parameters {
   // has started since. 0: there is none yet. Who knows it can choose keys that collide: it is told
   // to members alone, and nothing that clients see is made from it.
   uint64_t order = 0;
+  // From level 3 on: the raise found the links too slow for the short lease (base/timeouts.h).
+  bool keeps_long_pace = false;
+
+  bool has_short_pace() const { return level >= kLevelThree && !keeps_long_pace; }
 
   // From now on this is another cluster, recovered from what it was.
   void found_anew(ClusterId id);

@@ -87,12 +87,13 @@ std::string encode_silence(NodeId node) {
   return header_of(RecordKind::kSilence, node, Sequence(), Sequence(), kLevelTwo);
 }
 
-std::string encode_raise(NodeId origin, Level level, uint64_t order) {
+std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_long_pace) {
   RAM_CHECK(level != kLevelZero);
   std::string bytes = header_of(RecordKind::kRaise, origin, Sequence(), Sequence(), kLevelOne);
   Writer writer(bytes);
   writer.u8(static_cast<uint8_t>(level));
   writer.u64(order);
+  if (keeps_long_pace && level >= kLevelThree) writer.flag(true);
   return bytes;
 }
 
@@ -139,6 +140,10 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
       header.level = Level{reader_.u8()};
       header.order = reader_.u64();
       good = good && header.level != kLevelZero;
+      if (header.level >= kLevelThree && !reader_.finished()) {
+        header.keeps_long_pace = reader_.flag();
+        good = good && header.keeps_long_pace;
+      }
       break;
     default:
       good = false;

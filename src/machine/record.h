@@ -11,7 +11,8 @@
 //              rest = transaction:bytes * count (value/transaction_codec.h)
 //            kind 2, close session: that of `origin`. first, floor and count are 0, rest is empty.
 //            kind 3, raise: the cluster's level is at least this one. first, floor and count are 0.
-//              rest = level:u8 order:u64. In version 2 alone.
+//              rest = level:u8 order:u64 [1:u8]. In version 2 alone. The last byte, from level 3
+//              on, says that the cluster keeps the long lease.
 //            kind 4, silence: the leader does not hear `origin`. first, floor and count are 0, rest
 //              is empty. In version 3 alone.
 //            `time`, `elapsed`: the leader's (stamp_record).
@@ -52,7 +53,8 @@ struct RecordHeader {
   uint32_t count = 0;
   // That it takes to read it; kRaise: that all members have from now on.
   Level level{};
-  uint64_t order = 0;  // kRaise: the cluster's, if it has none (parameters.h)
+  bool keeps_long_pace = false;  // kRaise: see parameters.h
+  uint64_t order = 0;            // kRaise: the cluster's, if it has none (parameters.h)
 
   // The number of the last transaction. Requires: count > 0.
   Sequence last() const { return first + (count - 1); }
@@ -98,7 +100,7 @@ std::string encode_close_session(NodeId origin);
 std::string encode_silence(NodeId node);
 // The cluster's level is at least `level` from then on, and it has an order. `origin` is who leads.
 // Requires: the level is not 0.
-std::string encode_raise(NodeId origin, Level level, uint64_t order);
+std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_long_pace = false);
 
 // Patches the leader's time into a record; `elapsed` is for those that have room for it. Requires:
 // a record, at least kRecordHeaderBytes long.

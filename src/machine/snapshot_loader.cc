@@ -207,7 +207,11 @@ const char* StateLoader::read_entry_head(Reader& reader, EntryHead& head) {
   }
   if (head.type != 0 && version_ != kStateVersion) return "a type of a later version";
   head.table = tables.all()[number].get();
-  return tables.find(*head.table, tables.key(head.key)) == nullptr ? nullptr : "a key twice";
+  const store::Key key = tables.key(head.key);
+  const uint64_t entries_left = entries_ - std::min(entries_, tables.entries());
+  tables.store().prepare_ordered_put(*head.table->stored, key.hash,
+                                     tables.size(*head.table) + entries_left);
+  return tables.find(*head.table, key) == nullptr ? nullptr : "a key twice";
 }
 
 const char* StateLoader::read_entry(Reader& reader, const std::optional<End>& end) {
@@ -280,6 +284,7 @@ const char* StateLoader::read_end() {
   if (machine.sessions_.size() != sessions_) return "sessions are missing";
   if (machine.tables_.entries() != entries_) return "entries are missing";
   if (!machine.tables_.restore_orders()) return "a key order does not fit its table";
+  machine.tables_.pause_expiry_of_imports();
   machine.revision_ = revision_;
   // At level 0 it has no marks, and what readers saw before may have changed.
   if (version_ == kStateVersionOfLevelZero) machine.tables_.mark_all(revision_);

@@ -3,6 +3,7 @@
 #include <bit>
 #include <string_view>
 
+#include "base/cluster_time.h"
 #include "base/limits.h"
 #include "value/collections/inline_collection.h"
 #include "value/kind.h"
@@ -37,7 +38,8 @@ tree::Element read_element(Reader& reader, Kind kind) {
   element.flag = flagged % 2 == 1;
   (has_only_value(kind) ? element.value : element.key) = reader.raw(flagged / 2);
   if (value::has_key_and_value(kind)) element.value = reader.bytes();
-  if (element.key.size() > kValueBytesMax || element.value.size() > kValueBytesMax) reader.fail();
+  const size_t value_bytes_max = kValueBytesMax + (element.flag ? sizeof(End) : 0);
+  if (element.key.size() > kValueBytesMax || element.value.size() > value_bytes_max) reader.fail();
   if (value::order_of(kind) == tree::Order::kHashed)
     element.prefix = tree::hash_prefix(element.key);
   return element;

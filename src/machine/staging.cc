@@ -122,7 +122,7 @@ void Staging::load(Item& item, const store::Entry* entry) {
 Tables::Table* Staging::table_if_single(const value::Operation* only) const {
   if (only == nullptr || notes_deeds_ || only->step == value::Step::kAlone ||
       only->kind == value::OperationKind::kOwn || value::row_of(only->kind).run == nullptr ||
-      is_system_table(only->table)) {
+      is_system_table(only->table) || tables_.has_imports()) {
     return nullptr;
   }
   return tables_.find(only->table);
@@ -191,14 +191,22 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
     portion_at_ = operation_;
     if (operation_ > 1) ++portion_;
   }
+  if (tables_.has_imports()) [[unlikely]] {
+    if (const auto outcome = guard_imports(operation, answers)) return *outcome;
+  }
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
   if (row.run == nullptr) return operate_without_key(operation, answers);
   needs_second_run_ |= operation.kind == value::OperationKind::kOwn;
   value::Cell& cell = item_of(operation).cell;
   if (step_at_ == 0) work_.forget_saved();
-  if (notes_deeds_) return operate_and_note(row, cell, operation, answers);
-  return value::run_operation(row, cell, operation, answers, work_);
+  const value::Outcome outcome = notes_deeds_
+                                     ? operate_and_note(row, cell, operation, answers)
+                                     : value::run_operation(row, cell, operation, answers, work_);
+  // No step of an import fails alone. Its origin then finds the reason in an attempt.
+  if (outcome != value::Outcome::kApplied && work_.now().is_import)
+    return value::Outcome::kReadOnly;
+  return outcome;
 }
 
 [[gnu::noinline]] value::Outcome Staging::operate_without_key(const value::Operation& operation,
@@ -290,6 +298,8 @@ void Staging::begin_step(uint32_t alone) {
 
 // What is left in the end, and whether there is room for its tables.
 value::Outcome Staging::survey() {
+  // The other portions are those of other clients, which then run again without it.
+  if (has_portions() && work_.now().is_import) return value::Outcome::kReadOnly;
   size_t new_tables = 0;
   bool has_owner = false;
   for (const Item& item : items_) {

@@ -37,6 +37,12 @@
 
 namespace ram::machine {
 
+// Bugs that tests inject into import mode.
+struct ImportFaults {
+  bool removes_keys = false;
+  bool takes_all_writes = false;
+};
+
 class Staging {
  public:
   explicit Staging(Tables& tables)
@@ -54,6 +60,8 @@ class Staging {
   // apply().
   void run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t& work_left,
            value::Reply& reply);
+
+  void inject(ImportFaults faults) { import_faults_ = faults; }
 
   // Whether deeds() are to have what is done to keys.
   void note_deeds(bool notes) { notes_deeds_ = notes; }
@@ -188,6 +196,9 @@ class Staging {
   value::Outcome operate_without_key(const value::Operation& operation,
                                      value::AnswerWriter& answers);
   value::Outcome operate_on_table(const value::Operation& operation);
+  // Empty if import mode lets the operation run. Requires: some table is in that mode.
+  std::optional<value::Outcome> guard_imports(const value::Operation& operation,
+                                              value::AnswerWriter& answers) const;
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t alone);
   void undo_step(size_t answered);
@@ -198,6 +209,7 @@ class Staging {
   void clear(Tables::Table& table, Revision revision, ChangeSink* sink);
   void put(Tables::Table& table, const Item& item, Revision revision);
   void note_owner(std::string_view table, const Item& item, Revision revision);
+  void keep_owner(std::string_view table, const Item& item, Revision revision);
   void drop_emptied();
 
   uint32_t use_of(std::string_view table);
@@ -213,6 +225,7 @@ class Staging {
   Tables& tables_;
   std::optional<Revision> last_kept_;
   NodeId origin_;
+  ImportFaults import_faults_;
   const ReadAhead* parts_ = nullptr;  // during run()
 
   Single single_;

@@ -7,6 +7,7 @@
 #include "base/table_name.h"
 #include "machine/staging.h"
 #include "tree/draft.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/owned_rows.h"
 
 namespace ram::machine {
@@ -46,6 +47,7 @@ void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
 void Staging::write(Tables::Table& table, std::string_view name, const Item& item,
                     Revision revision, ChangeSink* sink) {
   if (item.cell.exists()) {
+    if (item.cell.has_only_lost_fields()) keep_owner(name, item, revision);
     put(table, item, revision);
     if (item.cell.owner() != 0) note_owner(name, item, revision);
   } else if (item.base == nullptr) {
@@ -110,6 +112,9 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   }
   tables_.commit_orders(revision);
   if (removes_keys && !tables_.empty_stay()) drop_emptied();
+  if (work_.now().is_import && tables_.changed(value::kImportsTable) == revision) {
+    tables_.pause_expiry_of_imports();
+  }
 }
 
 [[gnu::noinline]] void Staging::note_owner(std::string_view table, const Item& item,
@@ -120,6 +125,22 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   const std::string row = value::owned_row(table, item.key.bytes);
   const store::Key key = tables_.key(row);
   tables_.put(rows, key, tables_.find(rows, key), value::owned_value(item.cell.owner()), revision);
+}
+
+// A key is ephemeral only while its row has the same revision.
+[[gnu::noinline]] void Staging::keep_owner(std::string_view table, const Item& item,
+                                           Revision revision) {
+  if (tables_.owned().empty() ||
+      table.size() + item.key.bytes.size() > value::kOwnedNamesBytesMax) {
+    return;
+  }
+  const std::string name = value::owned_row(table, item.key.bytes);
+  const store::Key key = tables_.key(name);
+  for (Tables::Table* const rows : tables_.owned()) {
+    const store::Entry* const row = tables_.find(*rows, key);
+    if (row == nullptr || row->revision() != item.base->revision()) continue;
+    tables_.put(*rows, key, row, row->value(), revision);
+  }
 }
 
 [[gnu::noinline]] void Staging::drop_emptied() {

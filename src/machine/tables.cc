@@ -9,7 +9,12 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "tree/draft.h"
+#include "value/collections/hash_fields.h"
+#include "value/collections/inline_collection.h"
+#include "value/collections/views.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/ordered_tables.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine {
 namespace {
@@ -20,6 +25,17 @@ namespace {
                      entry.end());
 }
 
+[[gnu::noinline]] void put_hash_with_ttls(store::Store& store, store::Table& table,
+                                          const store::Key& key, std::string_view value,
+                                          Revision revision, uint8_t type,
+                                          const std::optional<End>& end) {
+  if (const auto deadline = value::earliest_field_deadline(value::Views::of(Kind::kHash, value))) {
+    store.put(table, key, value, revision, type, end, *deadline);
+  } else {
+    store.put(table, key, value, revision, type, end);
+  }
+}
+
 // These return the share of the digest that the new entry has.
 uint64_t put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
                       uint64_t key_digest, std::string_view value, Revision revision, uint8_t type,
@@ -27,7 +43,12 @@ uint64_t put_and_hash(store::Store& store, store::Table& table, const store::Key
   if (value.size() < kLargeValueBytes) {
     // Before the put: XXH3 waits until all earlier stores have reached the cache.
     const uint64_t share = entry_digest(key_digest, revision, type, value, end);
-    store.put(table, key, value, revision, type, end);
+    if (type == static_cast<uint8_t>(Kind::kHash) && value::may_have_field_ttls(value))
+        [[unlikely]] {
+      put_hash_with_ttls(store, table, key, value, revision, type, end);
+    } else {
+      store.put(table, key, value, revision, type, end);
+    }
     return share;
   }
   const store::Entry& entry = store.put(table, key, value, revision, type, end);
@@ -90,6 +111,9 @@ Tables::Tables(store::Store& store)
   names_sum_ += name_hash;
   table.is_ordered = key_order(name) != nullptr;
   if (name == value::kKeyOrdersTable) orders_ = &table;
+  if (value::is_owned_table(name)) owned_.push_back(&table);
+  if (name == value::kImportsTable) imports_ = &table;
+  store_.pause_expiry(*stored, is_importing(name));
   return table;
 }
 
@@ -218,6 +242,8 @@ void Tables::drop(Table& table) {
   by_name_.erase(table.name);
   last_ = nullptr;
   if (&table == orders_) orders_ = nullptr;
+  std::erase(owned_, &table);
+  if (&table == imports_) imports_ = nullptr;
   store_.drop_table(*table.stored);
   const size_t place = table.place;
   std::swap(tables_[place], tables_.back());

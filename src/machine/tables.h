@@ -89,6 +89,12 @@ class Tables {
   // After the last restore(). False: the key orders do not fit the tables.
   [[nodiscard]] bool restore_orders();
 
+  // Import mode (value/tables/import_mode.h). A table without keys can be in it, too.
+  bool has_imports() const { return imports_ != nullptr; }
+  bool is_importing(std::string_view name) const;
+  // Call it after the rows of import mode have changed, or were restored. O(tables).
+  void pause_expiry_of_imports();
+
   // The cluster is above level 0: empty tables go, now and after each transaction.
   void let_empty_go() {
     empty_stay_ = false;
@@ -114,6 +120,8 @@ class Tables {
 
   // In the order in which they were made, until one is dropped.
   const std::vector<std::unique_ptr<Table>>& all() const { return tables_; }
+  // Those that list the ephemeral keys of a node (value/tables/owned_rows.h).
+  const std::vector<Table*>& owned() const { return owned_; }
   size_t count() const { return tables_.size(); }
   // Entries in all tables.
   uint64_t entries() const { return entries_; }
@@ -159,6 +167,8 @@ class Tables {
   boost::unordered_flat_map<std::string_view, Table*, NameHash> by_name_;
   Table* last_ = nullptr;    // found: most calls ask for the same again
   Table* orders_ = nullptr;  // value::kKeyOrdersTable; null: no table is ordered
+  std::vector<Table*> owned_;
+  Table* imports_ = nullptr;  // value::kImportsTable
   tree::Drafts drafts_;
   std::vector<Table*> reordered_;  // those that have a draft
   bool empty_stay_ = true;

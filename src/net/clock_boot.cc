@@ -32,6 +32,10 @@ Duration BootClock::raw() const {
   return read(CLOCK_MONOTONIC_RAW);
 }
 
+Duration thread_cpu_time() {
+  return read(CLOCK_THREAD_CPUTIME_ID);
+}
+
 ClockReading read_clocks() {
   ClockReading reading;
   reading.before = Instant(read(CLOCK_BOOTTIME));

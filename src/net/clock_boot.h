@@ -22,4 +22,7 @@ class BootClock final : public Clock {
 // All of this machine's clocks that could tell if one of them misbehaves.
 ClockReading read_clocks();
 
+// For how long the calling thread has run.
+Duration thread_cpu_time();
+
 }  // namespace ram::net

@@ -38,6 +38,7 @@ class Dialler {
   void cancel();
   // `known` works: it is the first from now on wherever it is among others.
   void prefer(const Endpoint& known) { preferred_ = known; }
+  const Endpoint& preferred() const { return preferred_; }
 
  private:
   void dial_next();

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/check.h"
+#include "base/crash_notice.h"
 #include "base/limits.h"
 #include "net/frame.h"
 #include "net/loop.h"
@@ -118,6 +119,9 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
 size_t Inbound::read(Connection& connection, std::string_view unread) {
   const size_t offered = unread.size();
   if (!connection.preamble_seen) {
+    if (kCrashNoticePrefix.starts_with(unread.substr(0, kCrashNoticePrefix.size()))) {
+      return read_crash_notice(connection, unread);
+    }
     const Result<bool> taken = take_preamble(unread);
     if (!taken.ok()) {
       if (tls::Session::begins(unread)) {
@@ -146,6 +150,17 @@ size_t Inbound::read(Connection& connection, std::string_view unread) {
     return offered;
   }
   return offered - unread.size();
+}
+
+// Closes the connection without an answer or a line of log.
+size_t Inbound::read_crash_notice(Connection& connection, std::string_view unread) {
+  if (unread.size() < kCrashNoticeBytes) return 0;
+  const std::string token(unread.substr(kCrashNoticePrefix.size(), kCrashTokenBytes));
+  const auto events = events_;
+  connection.refused = true;
+  close(connection, "it sent a crash notice");
+  if (events->on_crash_notice) events->on_crash_notice(token);
+  return unread.size();
 }
 
 // False: nothing more is to be read.
@@ -223,6 +238,15 @@ Status Inbound::check_proof(const Connection& connection) const {
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
   return Status::invalid("it authenticated with the id of another node");
+}
+
+uint64_t Inbound::bytes_received(NodeId source, Lane lane) const {
+  uint64_t bytes = 0;
+  for (const auto& [key, connection] : peers_) {
+    if (key.second != lane || (source && key.first != source)) continue;
+    bytes += connection->stream->bytes_received();
+  }
+  return bytes;
 }
 
 // ---- closing ----

@@ -69,6 +69,8 @@ struct InboundEvents {
   std::function<void(const PeerInfo&, SharedBytes body)> on_frame;
   // Optional; after on_up, once, whatever the reason. Not for links closed by the destructor.
   std::function<void(const PeerInfo&, std::string_view reason)> on_down;
+  // Optional. Anybody may send one, without authentication: the token is its own proof.
+  std::function<void(std::string_view token)> on_crash_notice = {};
 };
 
 class Inbound {
@@ -95,6 +97,8 @@ class Inbound {
   // Closes the links of `source`, if any; on_down is called before this returns.
   void cut(NodeId source, std::string_view reason);
 
+  // On the open link from `source`; for no `source`, on all links of the lane.
+  uint64_t bytes_received(NodeId source, Lane lane) const;
   // That are up.
   size_t links() const { return peers_.size(); }
 
@@ -104,6 +108,7 @@ class Inbound {
   using Handle = std::shared_ptr<Connection>;
 
   size_t read(Connection& connection, std::string_view unread);
+  size_t read_crash_notice(Connection& connection, std::string_view unread);
   bool take(Connection& connection, Frame frame);
   void greet(Connection& connection, const Hello& hello);
   Status check_proof(const Connection& connection) const;

@@ -97,6 +97,8 @@ class Link {
     return stream_ != nullptr ? stream_->queued_bytes() : early_bytes_;
   }
   const Address& to() const { return options_.to; }
+  // Where the link was last up; Endpoint() if it never was.
+  const Endpoint& last_endpoint() const { return dialler_.preferred(); }
 
  private:
   enum class State {

@@ -1,5 +1,5 @@
 ram_layer(NAME node
-  SOURCES core_blocking.cc
+  SOURCES core_blocking.cc core_disk.cc
           core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
           core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
           blocking/element_effect.cc blocking/waiters.cc blocking/waiters_writes.cc
@@ -8,15 +8,23 @@ ram_layer(NAME node
           listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
+          membership/crash_notices.cc membership/description_changes.cc
+          membership/failover.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
+          membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          memory/oldest_keys.cc
+          memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
+          peer/progress_messages.cc
+          persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
+          persistence/replay.cc persistence/snapshot_saver.cc persistence/stored_values.cc
+          progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
+          progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
-          reads/touched_keys.cc reads/waiting_reads.cc
+          reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/reporter.cc report/text.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
@@ -24,7 +32,7 @@ ram_layer(NAME node
           writes/work_estimate.cc
           writes/own_records.cc writes/own_reservations.cc writes/replication_waits.cc
           writes/reservation_grants.cc
-  DEPENDS changes channels owners consensus lease machine store base)
+  DEPENDS changes channels owners consensus disk lease machine store base)
 ram_test(NAME node
   SOURCES core_channels_test.cc core_ephemeral_test.cc core_expiry_test.cc core_health_test.cc
           core_hostile_test.cc core_joiners_test.cc core_leases_test.cc core_levels_test.cc
@@ -38,6 +46,8 @@ ram_test(NAME node
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
           memory/memory_gate_test.cc
           peer/peer_message_test.cc
+          persistence/stored_values_test.cc
+          progress/member_progress_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc

@@ -29,7 +29,8 @@ void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, uint6
 }
 
 void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done) {
-  node_.wake();
+  // A refused repair is submitted again in the same pass, so waking for it would spin.
+  node_.wake_if(disk_reports_.write_refusal().ok() && !node_.no_quorum(next_heartbeat_));
   own_.add(std::move(transaction), kNever, std::move(done), /*allow_oom=*/true,
            /*is_reserved=*/false, {.goes_ahead = true});
 }

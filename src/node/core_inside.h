@@ -5,10 +5,12 @@
 // node_core.cc has its life and its calls, core_pass.cc the passes, core_receive.cc what messages
 // do, core_reads.cc what readers wait for, core_lead.cc what is done with each heartbeat,
 // core_membership.cc how it takes on a cluster's state, core_time.cc how keys expire,
-// core_reservations.cc reservations.
+// core_reservations.cc reservations, core_disk.cc the data directory.
 #pragma once
 
 #include <chrono>
+#include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -24,13 +26,19 @@
 #include "node/local_node.h"
 #include "node/membership/administration.h"
 #include "node/membership/cluster_level.h"
+#include "node/membership/crash_notices.h"
+#include "node/membership/failover.h"
+#include "node/membership/incarnations.h"
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
+#include "node/memory/usage_sharing.h"
 #include "node/node_core.h"
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
+#include "node/persistence/disk_reports.h"
+#include "node/progress/availability.h"
 #include "node/reads/fences.h"
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
@@ -59,6 +67,7 @@ class NodeCore::Inside final : public consensus::Transport,
   const Reporter& reporter() const { return reporter_; }
   const MemoryBudget& memory() const { return memory_; }
   Membership& membership() { return membership_; }
+  CrashNotices& crashes() { return crashes_; }
   Waiters& waiters() { return waiters_; }
   QuorumRecovery& recovery() { return recovery_; }
 
@@ -80,6 +89,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void operate(Instant now, AdminKind kind, const std::string& name, Instant deadline,
                FenceDone done);
   void wait_for_copies(Instant now, size_t wanted, Instant deadline, ReplicationWaits::Done done);
+  void wait_for_syncs(bool local, size_t others, Instant deadline, SyncsDone done);
   void end_owners() { ephemeral_.end_owners(); }
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -121,9 +131,11 @@ class NodeCore::Inside final : public consensus::Transport,
   Sequence logged(NodeId origin) const;
   // Stamps `record`, in place if nobody else holds it.
   void submit_record(Instant now, SharedBytes& record);
+  void append_record(Instant now, SharedBytes& record);
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void send_messages(Instant now);
+  bool is_long_apply_due();
   void send_before_applying(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
@@ -139,6 +151,8 @@ class NodeCore::Inside final : public consensus::Transport,
   // Resends what is in flight to `member`, whose route is new. A long write would otherwise wait
   // for its timeout, which assumes the slowest link.
   void resend_to(Instant now, NodeId member);
+  // Forgets what the previous incarnation of `member` has asked for.
+  void switch_incarnation(Instant now, NodeId member);
   // What came from `from`, straight or not.
   void take(Instant now, const Peer& from, Frame&& frame);
   template <class Message>
@@ -147,17 +161,21 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const Ping& ping);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Pong& pong);
   void on_message(Instant now, const Peer& from, const Heading& heading, RecordForward&& forward);
+  // Whether the leader's log has the writes of `origin` up to `last` already.
+  bool is_copy(NodeId origin, Sequence last);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const RelayLoss& loss);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SlowLink& link);
   void on_message(Instant now, const Peer& from, const Heading& heading, Subscribers&& told);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const SubscribersQuestion& question);
   void hear_leader(Instant now, NodeId from, Term term, const LeaderNews& news);
-  void hear_member(Instant now, NodeId from, Term term, const MemberNews& news);
+  void hear_member(Instant now, const Heading& heading, Term term, const MemberNews& news);
 
   // ---- what readers must wait for (core_reads.cc) ----
   void stage(LogIndex from);
@@ -166,6 +184,8 @@ class NodeCore::Inside final : public consensus::Transport,
   // ---- cluster time and expiry (core_time.cc) ----
   ElapsedMs stamp_in_log() const;
   ElapsedMs count_time();
+  std::chrono::milliseconds count_downtime();
+  void tell_downtime();
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
@@ -179,7 +199,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void take_grant(Instant now, const ReservationGrant& grant);
   void send_release(Nonce reservation);
   // Submits a record of transactions, or holds it during another node's reservation.
-  void submit_writes(Instant now, NodeId origin, SharedBytes& record);
+  void submit_writes(Instant now, NodeId member, SharedBytes& record);
   void turn_grants(Instant now);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ReservationRequest& request);
@@ -195,20 +215,33 @@ class NodeCore::Inside final : public consensus::Transport,
   EphemeralKeys::Rules ephemeral_rules() const;
   void become_member(const machine::Parameters& parameters);
   void start_founded(Instant now);
+  void turn_restart(Instant now);
   void install_snapshot(Instant now);
   void answer_from_sessions();
   void found_anew(Instant now);
 
+  // ---- the data directory (core_disk.cc) ----
+  // Takes in what the disk has finished. False: the node is frozen or spent, and the pass ends.
+  bool turn_disk(Instant now);
+  // The node neither sends nor serves: it is loading, saving a recovery, or its disk has failed.
+  bool is_frozen() const;
+  // Starts a replica from what was loaded. Requires: Found::has_state.
+  void start_from_disk(Instant now);
+
   LocalNode node_;
   ReadGate& gate_;
   Remains remains_;
+  std::unique_ptr<Persistence> persistence_;  // null: memory-only
+  DiskReports disk_reports_{node_};
   MemoryBudget memory_;
+  UsageSharing usage_sharing_{node_, memory_};
 
   // Writes and reads.
   TouchedKeys touched_;
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
   WorkEstimator estimator_;
+  WorkEstimator apply_estimator_;  // for the writes of all nodes, just before they are applied
   // The replies of a record that has messages wait until those are delivered. Otherwise a
   // subscriber could unsubscribe after the publisher has its reply, and miss the message.
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
@@ -218,7 +251,8 @@ class NodeCore::Inside final : public consensus::Transport,
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
   ReplicationWaits replication_waits_;
-  std::set<NodeId> closing_;  // sessions whose end was submitted
+  std::map<NodeId, Sequence> forwarded_;  // by origin: no later write is in this leader's log
+  std::set<NodeId> closing_;              // sessions whose end was submitted
   Outbox outbox_;
   Waiters waiters_{*this};
 
@@ -226,12 +260,18 @@ class NodeCore::Inside final : public consensus::Transport,
   ClusterClock cluster_clock_;
   Expiry expiry_;
   SilenceMarks silence_marks_;
+  Failover failover_{node_, silence_marks_};
   EphemeralKeys ephemeral_;
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;
 
   SnapshotTransfer snapshots_;
   Membership membership_;
+  CrashNotices crashes_{node_, membership_, grants_};
+  Incarnations incarnations_{node_, membership_, crashes_, [this](Instant now, NodeId member) {
+                               switch_incarnation(now, member);
+                             }};
+  Availability availability_;
   ClusterLevel level_;
   Administration admin_;
   QuorumRecovery recovery_;

@@ -6,6 +6,8 @@
 #include "base/slowest_link.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -14,9 +16,13 @@ void NodeCore::Inside::heartbeat(Instant now) {
   snapshots_.keep_fetching(now);
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
+  incarnations_.check_own(now);
   ephemeral_.beat();
+  failover_.beat(now);
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
+  usage_sharing_.beat();
+  disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   snapshots_.keep_sending(now);
   reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.
@@ -28,6 +34,8 @@ void NodeCore::Inside::heartbeat(Instant now) {
       sent != kNever && now - sent >= carried) {
     own_.doubt();
   }
+  availability_.watch_own_writes(
+      own_, now < writes_wait_until() || node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
   admin_.ask_leader(now);
@@ -38,9 +46,14 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
   rounds_.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());
+  std::erase_if(forwarded_, [&](const auto& origin) {
+    return find_incarnation(node_.replica().latest(), origin.first) == nullptr;
+  });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
+  if (persistence_) persistence_->leader().beat(now, membership_);
   tell_time();
+  if (persistence_ && persistence_->leader().is_holding()) return;
   log_time(now, ClusterClock::kStampEvery);
   close_sessions(now);
 }
@@ -50,10 +63,14 @@ void NodeCore::Inside::close_sessions(Instant now) {
   if (!node_.replica().barrier_committed() || node_.replica().changing() ||
       membership_.is_handing_over())
     return;
+  // Records from before the change may still create ephemeral keys, which need their session.
+  if (node_.applied() < node_.replica().committed_configuration_index()) return;
   std::erase_if(closing_,
                 [&](NodeId origin) { return node_.machine().sessions().find(origin) == nullptr; });
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
-    if (node_.replica().committed().find(origin) != nullptr || closing_.contains(origin)) continue;
+    if (find_incarnation(node_.replica().committed(), origin) != nullptr ||
+        closing_.contains(origin))
+      continue;
     // What its owners left is found by its session.
     if (rows_of(node_.slot().current(), origin) > 0) continue;
     closing_.insert(origin);

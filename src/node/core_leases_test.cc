@@ -55,11 +55,11 @@ TEST(NodeCoreLeases, AWriteWaitsForAHolderThatIsCutOffUntilItsLeaseIsOver) {
   EXPECT_GT(village.member(leader, lost).delaying_ms, 0U);
   ASSERT_TRUE(village.until([&] { return ended->has_value(); }));
   EXPECT_TRUE((*ended)->ok());
-  // D + h + delay, with D = 60 ms and h = 10 ms.
-  EXPECT_LT(village.now() - begun, 75ms);
+  // D + h + delay, with D = 40 ms and h = 5 ms.
+  EXPECT_LT(village.now() - begun, 50ms);
   const Member its = village.member(leader, lost);
-  EXPECT_GT(its.delayed_ms, 40U);
-  EXPECT_LT(its.delayed_ms, 75U);
+  EXPECT_GT(its.delayed_ms, 30U);
+  EXPECT_LT(its.delayed_ms, 50U);
   EXPECT_EQ(its.delaying_ms, 0U);
   EXPECT_EQ(village.member(leader, (leader + 2) % 3).delayed_ms, 0U);
   EXPECT_EQ(village.core(leader).status(village.now()).delayed_ms, its.delayed_ms);
@@ -202,8 +202,8 @@ TEST(NodeCoreLeases, AVoterWhoseClockMisbehavedSaysNothingOfItsSilence) {
     const Instant elected = village.now();
     ASSERT_TRUE(village.write_and_wait(village.leader(), "k", "v"));
     // (1 + epsilon) D from the vote, which was a message and a pass before.
-    EXPECT_GE(village.now() - elected, 72ms - 2ms);
-    EXPECT_LT(village.now() - elected, 80ms);
+    EXPECT_GE(village.now() - elected, 48ms - 2ms);
+    EXPECT_LT(village.now() - elected, 56ms);
   }
   EXPECT_TRUE(elected_by_it);
 }

@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "machine/parameters.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -19,7 +20,8 @@ EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
       .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
       .ask_every = node_.timeouts().heartbeat,
       .ignores_mark = node_.options().mistakes.ignores_silence_mark,
-      .ignores_losses = node_.options().mistakes.ignores_lost_keys};
+      .ignores_losses = node_.options().mistakes.ignores_lost_keys,
+      .counts_stalls = node_.options().mistakes.stall_ends_owners};
 }
 
 // Requires: the slot holds the state's store.
@@ -27,6 +29,7 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   node_.enter(parameters, *this, *this, gate_);
   membership_.enter(parameters);
   snapshots_.enter();
+  failover_.restart();
   cluster_clock_ = {};  // terms of another log mean nothing here
   ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
@@ -52,6 +55,10 @@ void NodeCore::Inside::start_founded(Instant now) {
       ", voters: " + std::to_string(proposal.members.voters()));
 }
 
+void NodeCore::Inside::turn_restart(Instant now) {
+  if (membership_.turn_disk(now)) start_from_disk(now);
+}
+
 void NodeCore::Inside::install_snapshot(Instant now) {
   std::optional<SnapshotTransfer::Snapshot> snapshot =
       snapshots_.take(membership_.wants_snapshot(now));
@@ -65,7 +72,8 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
-    if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.id(), now);
+    if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.incarnation(), now);
+    failover_.restart();
   }
   // All that it has beyond the token is of the same term: SnapshotTransfer::freeze().
   node_.set_applied(node_.machine().applied(), token.term);
@@ -73,7 +81,8 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   gate_.publish_applied(node_.applied());
   reads_.on_applied(node_.applied());
   if (node_.has_replica()) {
-    node_.replica().installed(now);
+    snapshots_.finish_install(now);
+    node_.leader_watch().on_snapshot(now);
     node_.leases().follow(now, node_.replica());
     answer_from_sessions();
     listeners_.on_state(node_.cluster(), node_.machine().revision());
@@ -97,7 +106,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
 
 // Our writes whose entries arrived inside the state.
 void NodeCore::Inside::answer_from_sessions() {
-  const machine::Session* session = node_.machine().sessions().find(node_.id());
+  const machine::Session* session = node_.machine().sessions().find(node_.incarnation());
   if (session == nullptr) return;
   while (own_.floor() < session->last()) {
     const Sequence next = own_.floor().next();
@@ -138,6 +147,7 @@ void NodeCore::Inside::found_anew(Instant now) {
   become_member(node_.machine().parameters());
   node_.leader_watch().restart(now);
   node_.replica().resume(now, {last, term, alone, last});
+  if (persistence_) persistence_->switch_cluster();
   node_.wake();
 }
 

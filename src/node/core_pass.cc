@@ -7,6 +7,7 @@
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -35,36 +36,50 @@ size_t kept_of(size_t full, size_t forgotten) {
 
 void NodeCore::Inside::turn(Instant now) {
   node_.begin_pass();
+  if (persistence_ && !turn_disk(now)) return;
   if (membership_.spent()) return;
   if (!node_.has_replica() && membership_.founding().started()) start_founded(now);
   if (const LogIndex from = touched_.take_put_off()) {
     stage(std::max(from, node_.replica().log().first()));
   }
   membership_.turn_leaving(now);
+  if (membership_.spent()) return;
   if (node_.has_replica()) {
+    if (persistence_) persistence_->connect_replica(now);
     snapshots_.turn_fetching(now);
     if (snapshots_.has_arrived()) install_snapshot(now);
     recovery_.turn(now);
+    if (persistence_ && is_frozen()) return;
     follow_leadership(now);
+    availability_.turn(now);
     membership_.turn_changes(now);
     if (node_.leads() && !node_.options().mistakes.forgets_transfers) {
       const auto silent = [&](NodeId receiver) {
         return membership_.admission().silent(now, receiver);
       };
-      snapshots_.backpressure().turn(node_.context(now), {node_.state_bytes(), silent});
+      snapshots_.backpressure().turn(node_.context(now),
+                                     {node_.state_bytes(), silent, &availability_.outpaced()});
+    }
+    if (persistence_ && !membership_.is_handing_over()) {
+      persistence_->leader().release([&](SharedBytes& record) { append_record(now, record); });
     }
     turn_ephemeral(now);
     own_reservations_.expire(now);
     send_own_records(now);
+    usage_sharing_.turn();
     turn_own_reservations(now);
     turn_grants(now);
     node_.replica().flush(now);
+    if (persistence_) persistence_->start_jobs(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
+    availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
+    if (!node_.is_described()) incarnations_.check_own(now);
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
+    if (node_.options().count_downtime && node_.leads()) tell_downtime();
     node_.slot().set_time(time_known());
     if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
     node_.freshness().look(now, node_.replica().last(), node_.applied(),
@@ -72,14 +87,17 @@ void NodeCore::Inside::turn(Instant now) {
     turn_fences(now);
     admin_.settle();
     replication_waits_.turn(node_.replica());
+    disk_reports_.turn(now);
     subscriber_counts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
     send_messages(now);
     node_.wake_if(snapshots_.give_out_states());
     compact(now);
+    if (persistence_) persistence_->save_snapshots(now);
   } else if (snapshots_.has_arrived()) {
     install_snapshot(now);
     node_.wake();
   }
+  if (persistence_) persistence_->start_jobs(now);
   waiters_.turn(now);
   give_back();
 }
@@ -119,8 +137,10 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     // All that is stable is in the log of who is elected, unless somebody told it more.
     node_.set_stable(std::min(node_.stable(), node_.log_end().last));
     level_.on_elected(now);
+    failover_.on_elected(now);
     expiry_.restart();
     closing_.clear();
+    forwarded_.clear();
     outbox_.restart();
   }
   if (!node_.leads() && node_.leader() && node_.leader() != node_.leader_watch().leader()) {
@@ -129,6 +149,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   }
   rounds_.restart();
   membership_.on_leader_change(now, begins);
+  availability_.on_leader_change();
   node_.leader_watch().note(node_.replica());
   reporter_.look_at_members(now);
   // What was sent to the one before may be lost.
@@ -147,7 +168,8 @@ void NodeCore::Inside::turn_ephemeral(Instant now) {
                                                                   : nullptr;
   ephemeral_.watch(now, why_lost, reads_.asker());
   if (node_.machine().level() == kLevelZero || !node_.leader() || !node_.is_member()) return;
-  if (node_.replica().installing() || membership_.is_handing_over()) return;
+  if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_described())
+    return;
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
   ephemeral_.turn(now, {.machine = node_.machine(),
@@ -166,11 +188,13 @@ void NodeCore::Inside::send_own_records(Instant now) {
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
-  if (!node_.leader()) return;
-  if (own_.take_doubt()) own_.resend(now, logged(node_.id()), carry);
+  if (!disk_reports_.write_refusal().ok()) own_.fail_waiting(disk_reports_.write_refusal());
+  if (!node_.leader() || !node_.is_described()) return;
+  if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
   // refused, when it turns out that there is no quorum, instead of being in doubt.
   if (node_.silence(now) >= node_.timeouts().silence) return;
+  if (persistence_ && persistence_->leader().is_holding()) return;
   // Who has not learnt that it is a member may have to be added again under its id, and must have
   // no session then.
   own_.raise_to(node_.machine().level());
@@ -187,8 +211,11 @@ void NodeCore::Inside::send_own_records(Instant now) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
     const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
-    own_.pack(now, window, carry, &gate, has_waiters ? &waiters_ : nullptr);
-    node_.wake_if(gate.has_deferred());
+    const bool trickles = window == 0 && node_.machine().level() >= kLevelThree &&
+                          own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
+    own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
+    node_.wake_if(own_.has_deferred_dry_run());
   }
   if (has_room && !is_paused) remove_due(now, carry);
 }
@@ -234,12 +261,17 @@ void NodeCore::Inside::submit_record(Instant now, SharedBytes& record) {
     membership_.hold(record);
     return;
   }
+  if (!persistence_ || !persistence_->leader().hold(now, record)) append_record(now, record);
+}
+
+void NodeCore::Inside::append_record(Instant now, SharedBytes& record) {
   machine::stamp_record(record, node_.clock().wall(), count_time());
   (void)node_.replica().submit(now, record);
 }
 
 void NodeCore::Inside::turn_leases(Instant now) {
   node_.leases().follow(now, node_.replica());
+  crashes_.turn(now);
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 
@@ -247,16 +279,38 @@ void NodeCore::Inside::send_messages(Instant now) {
   ReadGate::barrier();
   outbox_.send(node_.context(now),
                {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
-                node_.options().limits.stable_delay_scale});
+                node_.options().limits.stable_delay_scale, availability_.is_silent()});
+}
+
+// A short entry can be much work, such as a search through a long list.
+bool NodeCore::Inside::is_long_apply_due() {
+  const consensus::EntryLog& log = node_.replica().log();
+  const store::Store& store = node_.slot().current();
+  apply_estimator_.note_progress(Sequence(), Sequence());  // all earlier writes are applied
+  size_t bytes = 0;
+  // This node's writes were surveyed when they were submitted.
+  const bool skips_own = own_.in_flight_work() < kRecordWorkWanted;
+  size_t work = 0;
+  for (LogIndex index = node_.applied().next(); index <= node_.stable(); ++index) {
+    const LogEntry& entry = log.at(index);
+    if (entry.kind != EntryKind::kRecord) continue;
+    bytes += entry.payload.size();
+    if (bytes >= kLongApplyBytes) return true;
+    machine::RecordReader record(entry.payload.view());
+    if (skips_own && record.header().origin == node_.id()) continue;
+    for (std::string_view transaction; record.next(transaction);) {
+      work += apply_estimator_.survey(store, transaction).work;
+      if (work >= kRecordWorkWanted) return true;
+    }
+  }
+  return false;
 }
 
 // Writers wait for a follower's acknowledgement, and that does not depend on its store. The leader
 // announces a long apply, so that all nodes pause together and none takes another for silent.
 void NodeCore::Inside::send_before_applying(Instant now) {
   if (node_.leads()) {
-    const consensus::EntryLog& log = node_.replica().log();
-    if (log.bytes_after(node_.applied()) - log.bytes_after(node_.stable()) < kLongApplyBytes)
-      return;
+    if (node_.replica().latest().servers.size() == 1 || !is_long_apply_due()) return;
     for (const consensus::Server& server : node_.replica().latest().servers) {
       outbox_.expedite(server.id);
     }
@@ -295,15 +349,16 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       // An undecodable committed entry: to go on would be to diverge.
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
       node_.machine().apply_checked(
-          index, record.view(), this, node_.id(),
+          index, record.view(), this, node_.incarnation(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
-      outbox_.expedite(header.origin);  // its clients wait
+      outbox_.expedite(node_.peers().incarnations().member_of(header.origin));  // its clients wait
       ephemeral_.losses().end();
       const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
         silence_marks_.on_applied(header, node_.clock());
       }
+      failover_.on_applied(index, header);
     } else {
       node_.machine().apply_barrier(index);
     }

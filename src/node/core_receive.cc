@@ -2,12 +2,14 @@
 // not for us, is dropped.
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -46,12 +48,22 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     membership_.on_message(now, from, heading, message);
   } else if constexpr (Handles<SnapshotTransfer, Message>) {
     snapshots_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<CrashNotices, Message>) {
+    crashes_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<Incarnations, Message>) {
+    incarnations_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<DiskReports, Message>) {
+    disk_reports_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<UsageSharing, Message>) {
+    usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
     level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {
     admin_.on_message(now, from, heading, message);
   } else if constexpr (Handles<QuorumRecovery, Message>) {
     recovery_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<Availability, Message>) {
+    availability_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Reporter, Message>) {
     reporter_.on_message(now, from, heading, message);
   } else if constexpr (!std::is_same_v<Message, Deferral>) {  // which only older versions need
@@ -63,18 +75,36 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   if (membership_.spent()) return;
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
-  if (!frame || frame->heading.source != from.id) return;
-  recovery_.meet(now, from, *frame);  // also what is for somebody who lived here before
+  if (!frame || frame->heading.sender() != from.id || crashes_.has_crashed(from.id)) return;
+  Restart& restart = membership_.restart();
+  if (!restart.is_over() && restart.consume(now, from.address, *frame)) return;
+  if (persistence_ && is_frozen()) return;
+  // A link knows the incarnation. From here on a peer goes by its member id.
+  std::optional<Peer> resumed;
+  if (incarnations_.concerns(frame->heading)) {
+    if (!incarnations_.admit(now, from.address, *frame)) return;
+    resumed = Peer{frame->heading.source, from.address};
+  }
+  const Peer& member = resumed ? *resumed : from;
+  recovery_.meet(now, member, *frame);  // also what is for somebody who lived here before
   if (frame->heading.destination && frame->heading.destination != node_.id()) return;
-  node_.peers().on_message(now, from, frame->message);
-  take(now, from, std::move(*frame));
+  node_.peers().on_message(now, member, frame->message);
+  take(now, member, std::move(*frame));
+}
+
+void NodeCore::Inside::switch_incarnation(Instant now, NodeId member) {
+  node_.leases().leader().on_switch(member);
+  rounds_.forget(member);
+  grants_.on_crash(member);
+  subscriber_counts_.forget(member);
+  membership_.on_restart(member);
+  resend_to(now, member);
 }
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
-  // A new owner counts on its write being heard (ephemeral/owner_lease.h).
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
-      (answers_leader(frame.message) || std::holds_alternative<RecordForward>(frame.message))) {
-    membership_.heard(now, from.id);
+      answers_leader(frame.message)) {
+    membership_.heard(now, from.id, frame.heading.sender());
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {
     reporter_.on_contact(now, from.id, frame.message);
@@ -89,6 +119,7 @@ void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
 }
 
 void NodeCore::Inside::link_up(Instant now, const std::string& address) {
+  if (is_frozen()) return;
   const auto resend_if_affected = [&](NodeId member) {
     if (node_.peers().is_routed_via(member, address)) resend_to(now, member);
   };
@@ -97,6 +128,11 @@ void NodeCore::Inside::link_up(Instant now, const std::string& address) {
     for (const consensus::Server& server : members.servers) resend_if_affected(server.id);
   }
   recovery_.on_link_up(now, address);
+  crashes_.on_reconnect(address);
+  availability_.on_link_up();
+  if (node_.has_replica() && node_.machine().level() >= kLevelThree) {
+    node_.peers().report_relay_losses(address);
+  }
   if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());
 }
 
@@ -122,8 +158,17 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   }
   if (!node_.accepts(heading)) return;
   const std::optional<Peer> source = node_.peers().on_carried(now, from, *frame, std::move(relay));
-  if (!source) return;
+  if (!source || crashes_.has_crashed(inner.sender())) return;
+  if (incarnations_.concerns(inner) && !incarnations_.admit(now, "", *frame)) return;
   take(now, *source, std::move(*frame));
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const RelayLoss& loss) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  if (node_.peers().is_routed_via(loss.destination, node_.peers().address_of(from.id))) {
+    resend_to(now, loss.destination);
+  }
 }
 
 void NodeCore::Inside::hear_leader(Instant now, NodeId from, Term term, const LeaderNews& news) {
@@ -138,11 +183,17 @@ void NodeCore::Inside::hear_leader(Instant now, NodeId from, Term term, const Le
   node_.leases().on_leader_news(now, term, news);
 }
 
-void NodeCore::Inside::hear_member(Instant now, NodeId from, Term term, const MemberNews& news) {
-  if (!node_.leads() || term != node_.replica().term() ||
-      node_.replica().latest().find(from) == nullptr)
-    return;
-  node_.leases().on_member_news(now, node_.replica(), from, news.lease);
+void NodeCore::Inside::hear_member(Instant now, const Heading& heading, Term term,
+                                   const MemberNews& news) {
+  if (!node_.leads() || term != node_.replica().term()) return;
+  const NodeId from = heading.source;
+  const consensus::Server* const server = node_.replica().latest().find(from);
+  if (server == nullptr) return;
+  if (incarnation_of(*server) == heading.sender()) {
+    node_.leases().on_member_news(now, node_.replica(), from, news.lease);
+  } else {
+    node_.leases().leader().on_echo(now, from, news.lease.echo);
+  }
   rounds_.on_echo(from, news.round);
   membership_.on_echo();
 }
@@ -163,8 +214,10 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
     // Before the engine counts it, if it may: it may elect us.
     const auto* news = std::get_if<VoteNews>(&message.news);
     const bool of_now = vote->term == node_.replica().term() || vote->pre_vote;
-    if (of_now && node_.replica().latest().find(from.id) != nullptr) {
-      node_.leases().on_vote(now, from.id, *vote, news != nullptr ? news->quiet : Duration());
+    const consensus::Server* const voter = node_.replica().latest().find(from.id);
+    if (of_now && voter != nullptr) {
+      node_.leases().on_vote(now, from.id, *vote, news != nullptr ? news->quiet : Duration(),
+                             incarnation_of(*voter) == heading.sender());
     }
   }
   if (append != nullptr && node_.options().mistakes.lease.wirekeys) {
@@ -183,7 +236,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (from.id == node_.leader() && term == node_.replica().term())
     node_.leader_watch().on_commit(commit);
   if (from_leader && leader_news != nullptr) hear_leader(now, from.id, term, *leader_news);
-  if (result && member_news != nullptr) hear_member(now, from.id, term, *member_news);
+  if (result && member_news != nullptr) hear_member(now, heading, term, *member_news);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -193,30 +246,47 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (ping.answer && ping.term == node_.replica().term() && !node_.leads()) outbox_.owe(from.id);
 }
 
-void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+void NodeCore::Inside::on_message(Instant now, const Peer& /*from*/, const Heading& heading,
                                   const Pong& pong) {
-  if (node_.accepts(heading)) hear_member(now, from.id, pong.term, pong.news);
+  if (node_.accepts(heading)) hear_member(now, heading, pong.term, pong.news);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   RecordForward&& forward) {
   if (!node_.accepts(heading) || !node_.leads()) return;
-  if (node_.replica().latest().find(from.id) == nullptr) return;  // its session may be over
-  if (!may_submit(forward.record.view(), from.id)) return;
+  // The session of an incarnation that has left the configuration may be over.
+  const NodeId origin = heading.sender();
+  const consensus::Server* const server = node_.replica().latest().find(from.id);
+  if (server == nullptr) return;
+  if (incarnation_of(*server) != origin && !node_.options().mistakes.lease.oldsession) return;
+  if (!may_submit(forward.record.view(), origin)) return;
   const machine::RecordHeader header = machine::RecordReader(forward.record.view()).header();
+  // A node that can send but not receive repeats its records for ever.
+  if (node_.machine().level() >= kLevelThree && is_copy(origin, header.last())) return;
+  // A new owner counts on its write being heard (ephemeral/owner_lease.h).
+  membership_.heard(now, from.id, origin);
   // Who packed it had applied what says so, which is in our log then.
   if (header.level > node_.machine().level() && header.level > node_.level_in_log()) return;
   // It came again, and would go to everybody again. Where it is short, that costs less than to
   // look.
   const bool is_long = forward.record.size() > kBytesBeforeHeartbeatMax;
-  if (is_long && header.last() <= logged(from.id)) return;
+  if (is_long && header.last() <= logged(origin)) return;
   submit_writes(now, from.id, forward.record);
+}
+
+bool NodeCore::Inside::is_copy(NodeId origin, Sequence last) {
+  const auto [known, is_first] = forwarded_.try_emplace(origin);
+  if (is_first) known->second = logged(origin);
+  if (last <= known->second) return last <= logged(origin);
+  known->second = last;
+  return false;
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const FenceRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
-  membership_.heard(now, from.id);  // it counts on that, member or not (ephemeral/owner_lease.h)
+  // It counts on being heard, member or not (ephemeral/owner_lease.h).
+  membership_.heard(now, from.id, heading.sender());
   rounds_.add({from.id, request.nonce, request.quorum});
   outbox_.expedite(from.id);
 }
@@ -236,6 +306,12 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
 void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& heading,
                                   const CopiesAnswer& answer) {
   if (node_.accepts(heading)) replication_waits_.on_answer(answer);
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SlowLink& link) {
+  if (!node_.accepts(heading) || from.id != node_.leader()) return;
+  node_.round_trips().on_report(node_.context(now), link);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -9,6 +9,8 @@
 #include "machine/record.h"
 #include "node/core_inside.h"
 #include "node/membership/levels.h"
+#include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -86,25 +88,31 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
 
 // ---- as the leader ----
 
-void NodeCore::Inside::submit_writes(Instant now, NodeId origin, SharedBytes& record) {
+void NodeCore::Inside::submit_writes(Instant now, NodeId member, SharedBytes& record) {
   const bool is_exempt =
-      node_.options().mistakes.leader_ignores_reservation && origin == node_.id();
-  if (is_exempt || !grants_.hold(origin, record)) submit_record(now, record);
+      node_.options().mistakes.leader_ignores_reservation && member == node_.id();
+  if (is_exempt || !grants_.hold(member, record)) submit_record(now, record);
 }
 
 void NodeCore::Inside::turn_grants(Instant now) {
   if (!node_.leads()) return;
   const Mistakes& mistakes = node_.options().mistakes;
+  const auto logged_of = [this](NodeId member) {
+    const consensus::Server* const server = node_.replica().latest().find(member);
+    return logged(server == nullptr ? member : incarnation_of(*server));
+  };
   std::vector<ReservationGrants::Held> held =
-      grants_.end_if_over(mistakes.reservations_last ? grants_.since() : now,
-                          [this](NodeId origin) { return logged(origin); });
+      grants_.end_if_over(mistakes.reservations_last ? grants_.since() : now, logged_of);
   if (mistakes.reorders_held_records) std::ranges::reverse(held);
-  for (auto& [origin, record] : held) {
-    // The session of a node that was removed meanwhile may be over.
-    const bool is_member = node_.replica().latest().find(origin) != nullptr;
-    if (is_member || origin == node_.id()) submit_record(now, record);
+  for (auto& [member, record] : held) {
+    // The session of a node that was removed or has resumed meanwhile may be over.
+    const NodeId origin = machine::RecordReader(record.view()).header().origin;
+    const bool is_member = find_incarnation(node_.replica().latest(), origin) != nullptr;
+    if (is_member || member == node_.id()) submit_record(now, record);
   }
   if (membership_.is_handing_over()) return;
+  // Records that wait for the disk would enter the log during the reservation.
+  if (persistence_ && persistence_->leader().is_holding()) return;
   // A node repeats its request about once a heartbeat.
   const Instant asked_since = now - node_.timeouts().reservation_request_lifetime;
   const auto next = grants_.next_grant(now, node_.replica().last(), asked_since);
@@ -158,8 +166,9 @@ NodeCore::HeldRecords NodeCore::Inside::held_records() const {
   HeldRecords held{.since = grants_.since(),
                    .renewed = grants_.renewed(),
                    .is_handing_over = membership_.is_handing_over()};
-  for (const auto& [origin, record] : grants_.held()) {
-    held.records.emplace_back(origin, machine::RecordReader(record.view()).header().first);
+  for (const auto& [member, record] : grants_.held()) {
+    const machine::RecordHeader header = machine::RecordReader(record.view()).header();
+    held.records.emplace_back(header.origin, header.first);
   }
   return held;
 }

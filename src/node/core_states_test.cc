@@ -227,10 +227,14 @@ TEST(NodeCoreStates, NobodyWaitsForAReceiverThatDied) {
   for (int i = 0; i < 100; ++i) scene.act();
   scene.village.kill(scene.joiner);
   scene.writers->forget_gaps();  // until now they waited for a receiver that was alive
+  for (int i = 0; i < 150; ++i) scene.act();
   const size_t before = scene.writers->done();
-  for (int i = 0; i < 1'000; ++i) scene.act();
+  for (int i = 0; i < 50; ++i) scene.act();
+  EXPECT_GT(scene.writers->done() - before, 50u) << "more than a closed window lets through";
+  for (int i = 0; i < 800; ++i) scene.act();
   EXPECT_GT(scene.writers->done() - before, 1'000u);
-  EXPECT_GT(scene.writers->longest_gap(), 50ms) << "or the receiver held nobody back";
+  // Each of the two writing nodes passes a closed window every 50 ms.
+  EXPECT_GT(scene.writers->longest_gap(), 20ms) << "or the receiver held nobody back";
   EXPECT_LT(scene.writers->longest_gap(), 150ms) << "an election timeout";
   EXPECT_LT(scene.village.core(scene.village.leader()).replica()->log().size(),
             limits.log_entries + limits.transfer_log_entries / 8);

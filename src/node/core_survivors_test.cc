@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "consensus/configuration_codec.h"
@@ -95,7 +96,11 @@ class TwoSurvivors : public ::testing::TestWithParam<bool> {
     ASSERT_TRUE(hamlet.write_some(leader, 100));
     bool state_may_come = false, all_to_behind = true;
     hamlet.passes = [&](size_t from, size_t to, PeerMessage& message) {
-      if (to == ahead && holds_entries(message)) return !state_may_come;
+      // A second snapshot offer would advance its log, as entries do.
+      const auto* raft = std::get_if<RaftMessage>(&message);
+      const bool is_offer =
+          raft != nullptr && std::holds_alternative<consensus::InstallSnapshot>(raft->message);
+      if (to == ahead && (is_offer || holds_entries(message))) return !state_may_come;
       if (from == ahead && std::holds_alternative<StateRequest>(message)) {
         return state_may_come && to != behind;
       }

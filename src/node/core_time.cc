@@ -34,8 +34,42 @@ ElapsedMs NodeCore::Inside::count_time() {
     ElapsedMs stamped = stamp_in_log();
     if (node_.options().mistakes.counts_from_uptime) stamped = ElapsedMs(raw / milliseconds(1));
     cluster_clock_.lead(term, last, stamped, raw);
+    if (const milliseconds gap = count_downtime(); gap.count() > 0) {
+      const auto counted = static_cast<int64_t>(stamped) + gap.count();
+      cluster_clock_.lead(term, last, ElapsedMs(counted), raw);
+    }
   }
   return cluster_clock_.now(raw, node_.timeouts().silence);
+}
+
+// How far a new leader moves cluster time past the log's last stamp.
+milliseconds NodeCore::Inside::count_downtime() {
+  WallMs stamp = node_.machine().time();
+  // A restarted node may not have applied the writes that set TTLs.
+  bool may_have_ttls = node_.slot().current().has_deadlines();
+  const consensus::EntryLog& log = node_.replica().log();
+  for (LogIndex index = node_.applied().next(); index <= log.last(); ++index) {
+    if (log.at(index).kind != EntryKind::kRecord) continue;
+    stamp = std::max(stamp, machine::RecordReader(log.at(index).payload.view()).header().time);
+    may_have_ttls = true;
+  }
+  if (!may_have_ttls || stamp <= WallMs(0) || node_.level_in_log() < kLevelThree) return {};
+  const milliseconds gap(static_cast<int64_t>(node_.clock().wall()) - static_cast<int64_t>(stamp));
+  if (gap <= ClusterClock::kDowntimeMin) return {};
+  const bool counts = node_.options().count_downtime;
+  node_.log().info("the last write was " + std::to_string(gap / std::chrono::seconds(1)) +
+                   " s ago by this node's wall clock; " +
+                   (counts ? "TTLs count that time, because of --count-downtime"
+                           : "TTLs do not count an outage without --count-downtime"));
+  return counts ? gap : milliseconds();
+}
+
+// Members hear of counted downtime with their first lease or read barrier, which can come before
+// the stamp is applied. Requires: we lead.
+void NodeCore::Inside::tell_downtime() {
+  const milliseconds lead(static_cast<int64_t>(count_time()) -
+                          static_cast<int64_t>(node_.machine().elapsed()));
+  if (lead > ClusterClock::kDowntimeMin) tell_time();
 }
 
 // As it is to be applied: for the mistake that a node asks its own clock then.
@@ -55,7 +89,7 @@ ElapsedMs NodeCore::Inside::time_known() const {
 // With each heartbeat, so that whoever leads next goes on from there. Nodes of level 0 would drop
 // it. Requires: we lead.
 void NodeCore::Inside::tell_time() {
-  if (node_.slot().current().ending() == 0) return;
+  if (!node_.slot().current().has_deadlines()) return;
   const ClusterTime told{node_.replica().term(), count_time()};
   cluster_clock_.hear(told.term, told.time);
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -66,7 +100,11 @@ void NodeCore::Inside::tell_time() {
 // Sees to it that the log is no further behind cluster time, while that matters. The record raises
 // the level to what it is: it changes nothing, and needs no session. Requires: we lead.
 void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
-  if (node_.slot().current().ending() == 0 || membership_.is_handing_over()) return;
+  // A new leader stamps the downtime for keys that it has not yet applied, too.
+  const bool stamps_downtime = node_.options().count_downtime && lag_max.count() == 0 &&
+                               node_.machine().level() >= kLevelThree;
+  if (!node_.slot().current().has_deadlines() && !stamps_downtime) return;
+  if (membership_.is_handing_over()) return;
   const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
   if (lag <= lag_max.count()) return;
   SharedBytes record(machine::encode_raise(node_.id(), node_.machine().level(),
@@ -79,11 +117,13 @@ void NodeCore::Inside::remove_overdue(std::string_view transaction, const WriteG
                                       bool is_reserved) {
   if (node_.options().mistakes.writes_see_overdue) return;
   OverdueKeys overdue(node_.slot());
+  overdue.deletes_fields = node_.options().mistakes.deletes_overdue_fields;
   overdue.check_transaction(transaction);
   for (std::string& removal : overdue.take_removals()) {
+    const WriteSurvey survey = estimator_.survey(node_.slot().current(), removal);
     own_.add(
         std::move(removal), group.deadline, [](const Status&, const value::Reply*) {},
-        /*allow_oom=*/false, is_reserved, group.queueing);
+        /*allow_oom=*/false, is_reserved, group.queueing, survey);
   }
 }
 
@@ -95,8 +135,9 @@ void NodeCore::Inside::remove_due(Instant now, const OwnRecords::Send& carry) {
     expiry_.ended();
     node_.wake_if(status.ok());  // else the next pass comes soon enough
   };
-  for (std::string& removal : expiry_.next_round(
-           node_.slot().current(), node_.machine().expired_keys(), now, count_time())) {
+  for (std::string& removal :
+       expiry_.next_round(node_.slot().current(), node_.machine().expired_keys(),
+                          node_.machine().field_ttls_set(), now, count_time())) {
     own_.send_first(now, std::move(removal), done, carry);
   }
 }

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/check.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 
@@ -49,12 +50,23 @@ LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& c
       peers_(options_.id, network),
       timeouts_(options_.parameters.failover_after) {}
 
+void LocalNode::resume_as(NodeId member, uint64_t starts) {
+  RAM_CHECK(!replica_);
+  RAM_CHECK(starts_ == 0);
+  RAM_CHECK(starts > 0);
+  id_ = member;
+  starts_ = starts;
+  has_disk_ = true;
+  is_described_ = false;
+  peers_.resume_as(member, starts);
+}
+
 void LocalNode::enter(const machine::Parameters& parameters, consensus::Transport& transport,
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
   timeouts_ = Timeouts(parameters.failover_after);
   log_adopted_options(options_.parameters, parameters, log_);
-  replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(),
+  replica_ = std::make_unique<consensus::Replica>(id_, replica_options(),
                                                   static_cast<uint32_t>(random_.next()), transport,
                                                   listener, options_.mistakes.safeguards);
   peers_.enter(cluster_, *replica_, timeouts_.silence);
@@ -63,8 +75,9 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
                                              parameters.clock_drift_permille);
   const bool trusted = clock_trusted();  // asks the one before, if there is one
   leases_.reset();                       // which closes the gate
-  leases_ = std::make_unique<Leases>(options_.id, options_.lease_times.value_or(times), gate,
+  leases_ = std::make_unique<Leases>(id_, options_.lease_times.value_or(times), gate,
                                      options_.mistakes.lease, trusted);
+  if (!is_described_) leases_->resume(clock_.now());
 }
 
 consensus::ReplicaOptions LocalNode::replica_options() const {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -21,8 +22,11 @@
 #include "node/peer/peers.h"
 #include "node/reads/freshness.h"
 #include "node/reads/leases.h"
+#include "node/reads/round_trips.h"
 
 namespace ram::node {
+
+class Persistence;
 
 class LocalNode {
  public:
@@ -37,7 +41,17 @@ class LocalNode {
             Log& log);
 
   const CoreOptions& options() const { return options_; }
-  NodeId id() const { return options_.id; }
+  // The member id, by which Raft and the peers know this node. It outlives the process if the node
+  // has a disk. The incarnation is new for each core, and is the origin of its records.
+  NodeId id() const { return id_; }
+  NodeId incarnation() const { return options_.id; }
+  uint64_t starts() const { return starts_; }  // 0: this node has not resumed
+  // The manifest has the member id.
+  bool has_disk() const { return has_disk_; }
+  // False from resume_as() until this node has applied a configuration that names its incarnation.
+  bool is_described() const { return is_described_; }
+  // This node has resumed in a cluster whose level it does not understand, and must exit.
+  bool is_outdated() const { return is_outdated_; }
   store::StoreSlot& slot() const { return slot_; }
   const Clock& clock() const { return clock_; }
   Log& log() const { return log_; }
@@ -58,13 +72,18 @@ class LocalNode {
   ClusterId cluster() const { return cluster_; }
   // The cluster's timeouts, or those of this node's option before it has a cluster.
   const Timeouts& timeouts() const { return timeouts_; }
+  // Which of their two sets applies now. It changes when the raise to level 3 is applied.
+  const FailoverPace& pace() const {
+    const bool is_short = machine_ && machine_->parameters().has_short_pace();
+    return is_short ? timeouts_.short_pace : timeouts_.long_pace;
+  }
   bool leads() const { return replica_ && replica_->is_leader(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // The committed configuration has this node.
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
   bool no_quorum(Instant now) const { return replica_ && silence(now) >= timeouts_.no_quorum; }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
-  // The message is of this node's cluster, and addressed to this incarnation.
+  // The message is of this node's cluster, and addressed to this member.
   bool accepts(const Heading& heading) const {
     return replica_ && heading.cluster == cluster_ && heading.destination == id();
   }
@@ -79,6 +98,11 @@ class LocalNode {
   LeaderWatch& leader_watch() { return leader_watch_; }
   const LeaderWatch& leader_watch() const { return leader_watch_; }
   Freshness& freshness() { return freshness_; }
+  RoundTrips& round_trips() { return round_trips_; }
+  Persistence* persistence() const { return persistence_; }  // null: memory-only
+  // The other members that have reported a full disk, and until when that counts.
+  std::map<NodeId, Instant>& full_until() { return full_until_; }
+  const std::map<NodeId, Instant>& full_until() const { return full_until_; }
 
   // ---- these require has_replica() ----
 
@@ -98,6 +122,13 @@ class LocalNode {
 
   // ---- changes ----
 
+  // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
+  // process's start counter, is above 0, and is synced before enter().
+  void resume_as(NodeId member, uint64_t starts);
+  void set_persistence(Persistence* part) { persistence_ = part; }
+  void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
+  void set_described() { is_described_ = true; }
+  void set_outdated() { is_outdated_ = true; }
   // Creates the replica and the leases for the cluster of `parameters`. The references outlive
   // them.
   void enter(const machine::Parameters& parameters, consensus::Transport& transport,
@@ -117,6 +148,11 @@ class LocalNode {
   consensus::ReplicaOptions replica_options() const;
 
   const CoreOptions options_;
+  NodeId id_ = options_.id;
+  uint64_t starts_ = 0;
+  bool has_disk_ = false;
+  bool is_described_ = true;
+  bool is_outdated_ = false;
   store::StoreSlot& slot_;
   const Clock& clock_;
   Log& log_;
@@ -134,6 +170,9 @@ class LocalNode {
   LogIndex applied_;
   Term applied_term_;
   Freshness freshness_;
+  RoundTrips round_trips_;
+  Persistence* persistence_ = nullptr;
+  std::map<NodeId, Instant> full_until_;
 };
 
 }  // namespace ram::node

@@ -4,8 +4,11 @@
 // carries each lane of each pair over one ordered stream and reports when one broke.)
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 
+#include "base/ids.h"
 #include "base/lane.h"
 #include "base/pieces.h"
 
@@ -18,9 +21,16 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
+  // Opens the link that send() would use, if there are links.
+  virtual void connect(const std::string& /*address*/, Lane /*lane*/) {}
   // Sends at once what send() has gathered for the end of the pass, if it gathers. Requires: called
   // from NodeCore::turn().
   virtual void flush() {}
+  // What the open connection from `source` has received, with incomplete frames; for no `source`,
+  // all connections of the lane. Nothing: this network cannot tell.
+  virtual std::optional<uint64_t> bytes_received(NodeId /*source*/, Lane /*lane*/) const {
+    return std::nullopt;
+  }
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

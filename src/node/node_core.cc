@@ -8,6 +8,7 @@
 #include "base/table_name.h"
 #include "consensus/entry_log.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 #include "node/writes/work_estimate.h"
 #include "value/transaction_codec.h"
 
@@ -23,14 +24,15 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
                          const Clock& clock, Network& network, Log& log)
     : node_(std::move(options), slot, clock, network, log),
       gate_(gate),
-      memory_(node_.id(), node_.options().memory_bytes_max, node_.options().when_full,
+      memory_(node_.incarnation(), node_.options().memory_bytes_max, node_.options().when_full,
               node_.options().mistakes.memory),
       touched_(gate, node_.options().mistakes.lease),
-      own_(node_.id(), node_.options().limits, node_.options().mistakes),
+      own_(node_.incarnation(), node_.options().limits, node_.options().mistakes),
       grants_(node_.options().limits.held_bytes),
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),
-      ephemeral_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
+      ephemeral_(node_.incarnation(), node_.options().owners, silence_marks_, log,
+                 [this] { node_.wake(); }),
       listeners_(audience, watches, waiters_, node_.options().mistakes),
       subscriber_counts_(audience),
       snapshots_(
@@ -39,12 +41,17 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
            .is_about_to_exit = [this] { return membership_.how_far_gone() == Leaving::kNow; },
            .on_seen = [this](const std::string& address) { membership_.on_member_seen(address); }}),
       membership_(node_, snapshots_, rounds_, silence_marks_, gate, own_, memory_),
+      availability_(node_, membership_, snapshots_.backpressure(), network),
       level_(node_, membership_,
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
       admin_(node_, membership_, level_),
       recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
-      reporter_(node_, membership_, snapshots_, level_, gate, reads_, own_, grants_, memory_) {
+      reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_, grants_,
+                memory_) {
   RAM_CHECK(node_.id() && !node_.options().name.empty());
+  if (node_.options().disk != nullptr)
+    persistence_ = std::make_unique<Persistence>(node_, remains_);
+  node_.set_persistence(persistence_.get());
 }
 
 NodeCore::Inside::~Inside() {
@@ -57,9 +64,12 @@ NodeCore::Inside::~Inside() {
   admin_.stop();
   recovery_.stop();
   replication_waits_.stop();
+  disk_reports_.end_waits(kNever);
+  if (persistence_) persistence_->close();
 }
 
 Remains NodeCore::Inside::take_remains() {
+  if (persistence_) persistence_->close();
   snapshots_.stop();
   if (node_.has_replica()) remains_.add(node_.replica().take_log());
   remains_.add(node_.replace_machine(nullptr));
@@ -70,6 +80,7 @@ void NodeCore::Inside::start(Instant now) {
   reporter_.start(now);
   node_.leader_watch().restart(now);
   next_heartbeat_ = now + node_.timeouts().heartbeat;
+  if (persistence_) persistence_->load();
   membership_.start(now);
   node_.wake();  // a cluster of one starts with the first pass
 }
@@ -79,12 +90,21 @@ void NodeCore::Inside::start(Instant now) {
 Status NodeCore::Inside::refusal(Instant now) const {
   if (membership_.spent())
     return Status::joining("this node is about to rejoin as a new incarnation");
+  if (persistence_ && is_frozen()) {
+    const Status failure = persistence_->failure();
+    if (!failure.ok()) return Status::unavailable(failure.message());
+    return Status::joining("this node is loading or saving its data");
+  }
+  if (persistence_ && membership_.restart().lacks_quorum(now)) return no_majority();
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     return Status::joining(
         "this node is not part of a cluster yet; `ram status` says what it waits for");
   }
   if (unheard) return no_majority();
+  if (!node_.is_described()) {
+    return Status::joining("this node has restarted, and waits for a leader to register that");
+  }
   return Status();
 }
 
@@ -154,10 +174,12 @@ void NodeCore::Inside::look_at_clocks(const ClockReading& reading) {
 // ---- ports ----
 
 void NodeCore::Inside::send(NodeId to, consensus::Message message) {
+  if (availability_.is_silent() && availability_.withholds(to, message)) return;
   outbox_.add(to, std::move(message));
 }
 
 void NodeCore::Inside::on_log_changed(LogIndex from) {
+  failover_.on_log_changed(from);
   if (node_.options().mistakes.lease.latestage) {
     touched_.put_off(from);
     return;
@@ -172,6 +194,7 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
   if (node_.options().mistakes.lease.snapcut) reads_.on_applied(node_.applied());
   own_.doubt();  // what the log had is gone
   snapshots_.want(token, from);
+  if (persistence_ && persistence_->is_logging()) persistence_->snapshots().on_install(token);
 }
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
@@ -196,38 +219,45 @@ void NodeCore::Inside::on_gap(Sequence, Sequence) {
 // ---- time ----
 
 void NodeCore::Inside::on_time(Instant now) {
-  if (membership_.spent()) return;
-  membership_.on_time(now);
+  if (membership_.spent() && !persistence_) return;
+  const bool runs = !membership_.spent() && !membership_.departure().over() && !is_frozen();
+  if (runs) membership_.on_time(now);
   // Leases take no note before the turn: its time is not an early one
   // (docs/internals/read-leases.md section 7).
-  if (node_.has_replica() && now >= node_.replica().next_deadline()) node_.replica().on_time(now);
+  if (runs && node_.has_replica() && now >= node_.replica().next_deadline())
+    node_.replica().on_time(now);
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.
     next_call_deadline_ = kNever;
     const Instant next_write = now < writes_wait_until() ? writes_wait_until() : own_.expire(now);
-    for (const Instant next :
-         {next_write, reads_.expire(now), admin_.expire(now), replication_waits_.expire(now)}) {
+    for (const Instant next : {next_write, reads_.expire(now), admin_.expire(now),
+                               replication_waits_.expire(now), disk_reports_.end_waits(now)}) {
       next_call_deadline_ = std::min(next_call_deadline_, next);
     }
   }
   if (now >= next_heartbeat_) {
     next_heartbeat_ = now + node_.timeouts().heartbeat;
-    heartbeat(now);
+    if (runs) heartbeat(now);
   }
   node_.wake();
 }
 
 Instant NodeCore::Inside::next_deadline() const {
-  if (membership_.spent() || membership_.departure().over()) return kNever;
+  const bool is_over = membership_.spent() || membership_.departure().over();
+  if (is_over && !persistence_) return kNever;
   if (node_.is_woken()) return Instant::min();
+  // A full disk is tried again with the heartbeats.
+  if (persistence_ && (is_over || is_frozen()))
+    return std::min(next_heartbeat_, next_call_deadline_);
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
   next = std::min(next, waiters_.next_deadline());
   if (membership_.founding().phase() != Phase::kMember)
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {
-    next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
-                     ephemeral_.next_deadline(), own_reservations_.next_deadline(),
-                     grants_.next_deadline(), outbox_.next_deadline()});
+    next =
+        std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
+                  ephemeral_.next_deadline(), own_reservations_.next_deadline(),
+                  grants_.next_deadline(), outbox_.next_deadline(), availability_.next_deadline()});
   }
   return next;
 }
@@ -258,6 +288,9 @@ void NodeCore::receive(Instant now, const Peer& from, SharedBytes frame) {
 }
 void NodeCore::link_up(Instant now, const std::string& address) {
   inside_->link_up(now, address);
+}
+void NodeCore::on_crash_notice(Instant now, std::string_view token) {
+  inside_->crashes().on_notice(now, token);
 }
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
   inside_->membership().resolved(now, name, std::move(addresses));
@@ -317,7 +350,10 @@ void NodeCore::turn(Instant now) {
   inside_->turn(now);
 }
 bool NodeCore::spent() const {
-  return inside_->membership().spent();
+  return inside_->membership().needs_successor();
+}
+void NodeCore::suggest_addresses(const std::vector<std::string>& addresses) {
+  inside_->membership().suggest_addresses(addresses);
 }
 bool NodeCore::uncommitted() const {
   return inside_->membership().uncommitted();
@@ -329,7 +365,13 @@ void NodeCore::leave() {
   inside_->membership().leave();
 }
 bool NodeCore::left() const {
-  return inside_->membership().departure().over();
+  return inside_->membership().has_left();
+}
+void NodeCore::stop() {
+  inside_->membership().stop();
+}
+bool NodeCore::stays_member() const {
+  return inside_->membership().departure().stays_member();
 }
 void NodeCore::recover(Instant now, bool others_are_dead,
                        std::function<void(Result<std::string>)> done) {
@@ -352,6 +394,12 @@ void NodeCore::transfer(Instant now, const std::string& name, Instant deadline, 
 }
 void NodeCore::raise(Instant now, Instant deadline, FenceDone done) {
   inside_->operate(now, AdminKind::kRaise, {}, deadline, std::move(done));
+}
+NodeId NodeCore::incarnation() const {
+  return inside_->node().incarnation();
+}
+bool NodeCore::is_described() const {
+  return inside_->node().is_described();
 }
 NodeStatus NodeCore::status(Instant now) const {
   return inside_->reporter().status(now);

@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -39,6 +40,8 @@
 #include "machine/machine.h"
 #include "node/memory/memory_faults.h"
 #include "node/network.h"
+#include "node/persistence/disk_status.h"
+#include "node/persistence/persistence_faults.h"
 #include "node/reads/read_gate.h"
 #include "node/snapshots/remains.h"
 #include "node/writes/queueing.h"
@@ -47,6 +50,10 @@
 #include "ram/options.h"
 #include "ram/status.h"
 #include "store/store_slot.h"
+
+namespace ram::disk {
+class Directory;
+}
 
 namespace ram::node {
 
@@ -72,6 +79,7 @@ struct CoreLimits {
   size_t held_bytes = kHeldBytesMax;  // during a reservation
   int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
   int stable_delay_scale = 1;         // of the durations in outbox.h, for slow simulated networks
+  size_t snapshot_log_bytes = size_t{64} << 20U;  // the least log on disk between two snapshots
 };
 
 // Mistakes that tests make on purpose, to see that they are caught.
@@ -83,6 +91,8 @@ struct Mistakes {
   bool reads_ask_the_time = false;  // who reads takes what is due for gone
   bool counts_from_uptime = false;  // a leader counts as its machine does
   bool writes_see_overdue = false;  // a write does not have its overdue keys removed first
+  // Of hash fields:
+  bool deletes_overdue_fields = false;  // even if they were written again
   // Of messages:
   bool tells_early = false;        // before what was written with them is visible
   bool tells_no_gaps = false;      // a state takes the place of entries, and subscribers never know
@@ -104,6 +114,10 @@ struct Mistakes {
   bool promotes_non_voting = false;
   bool keeps_dead_voters = false;     // no standby takes over the vote of an unreachable voter
   bool retries_skip_barrier = false;  // RetryPolicy trusts any snapshot of a read-only attempt
+  // Of progress and delay:
+  bool stuck_leader_steps_down = false;
+  bool stall_ends_owners = false;      // the owner timeout counts from the last progress
+  bool pause_counts_as_delay = false;  // the leader blames the members for its own pause
   // Of reservations:
   bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
@@ -114,6 +128,7 @@ struct Mistakes {
   // Of groups of writes:
   bool withdraws_whole_groups = false;  // at the deadline, the part that was sent, too
   bool swaps_group_replies = false;     // of the writes after its first
+  bool ignores_progress = false;        // their timeouts never restart
   // Of blocking calls:
   bool overtakes_waiters = false;  // no write waits for their pops
   MemoryFaults memory;
@@ -121,6 +136,7 @@ struct Mistakes {
   machine::AttemptFaults attempt;
   consensus::SafeguardSet safeguards;
   lease::Faults lease;
+  PersistenceFaults persistence;
 };
 
 // A cluster, and where its members lived; none.
@@ -151,17 +167,25 @@ struct CoreOptions {
   uint64_t hash_seed = 1;
   std::shared_ptr<owners::Owners> owners;       // of keys, at this node; null: there never are any
   std::function<ServerStatus()> server_status;  // as in NodeOptions
+  std::function<Duration()> cpu_time;           // of the core's thread; null: passes take none
   CoreLimits limits;
   Mistakes mistakes;
   // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.
   bool legacy_recovery = false;
   // For tests, the same on all nodes: leases as no parameter of a cluster makes them.
   std::optional<lease::Times> lease_times;
+  // The hash of the token of this process's watchdog; empty: it has none.
+  std::string token_hash = {};
+  // Computes such hashes. Null: crash notices are ignored.
+  std::string (*hash_token)(std::string_view token) = nullptr;
+  // Null: memory-only. It outlives the core, and a turn() follows each of its finished jobs.
+  disk::Directory* disk = nullptr;
+  bool count_downtime = false;  // cluster time includes outages, by the wall clock
 };
 
 // Who sent a frame: authenticated by the link it came on.
 struct Peer {
-  NodeId id;            // this incarnation
+  NodeId id;            // its incarnation, for receive(); inside the core, its member id
   std::string address;  // where it says it can be reached
 };
 
@@ -195,10 +219,14 @@ class NodeCore {
   void receive(Instant now, const Peer& from, SharedBytes frame);
   // The stream to `address` was made anew: what was sent before may be lost.
   void link_up(Instant now, const std::string& address);
+  // A crash notice has arrived, from anybody (membership/crash_notices.h).
+  void on_crash_notice(Instant now, std::string_view token);
 
   // `name`, one of CoreOptions::names, stands for these addresses; to be said again while this node
   // is no member (Founding::on_resolved).
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  // A later join list. A node that restarts from its disk looks for its cluster there, too.
+  void suggest_addresses(const std::vector<std::string>& addresses);
 
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
@@ -234,6 +262,17 @@ class NodeCore {
   void wait_for_copies(Instant now, size_t wanted, Instant deadline,
                        std::function<void(size_t)> done);
 
+  // Calls `done` with whether this node, and how many others, have synced what is applied here now:
+  // when the wanted ones have, or at the deadline.
+  using SyncsDone = std::function<void(bool local, size_t others)>;
+  void wait_for_syncs(Instant now, bool local, size_t others, Instant deadline, SyncsDone done);
+  // Saves a snapshot that has everything applied so far. `done` is called once, perhaps at once.
+  void save(FenceDone done);
+  DiskStatus disk_status(Instant now) const;
+  // Not OK: the core has stopped for good. kUnavailable: an I/O error; kInvalid: the data directory
+  // or the cluster is of a newer version.
+  Status failure() const;
+
   // The blocking calls of this node (blocking/waiters.h). A turn() must follow each use.
   Waiters& waiters();
 
@@ -245,6 +284,10 @@ class NodeCore {
   // is removed; then left() is true, and the core of no more use. Who is in no hurry bounds it in
   // time.
   void leave();
+  // The same, but a node that can resume from its disk stays a member, and needs no quorum. Only
+  // leave() deletes files.
+  void stop();
+  bool stays_member() const;
   bool left() const;
   // `done` is called once: OK, the member called `name` is one no more. Who is alive is not
   // evicted.
@@ -282,6 +325,9 @@ class NodeCore {
   Remains take_remains();
   void take_over(Remains remains);
 
+  NodeId incarnation() const;
+  // False while a node that has resumed from its disk waits for its new member description.
+  bool is_described() const;
   NodeStatus status(Instant now) const;
   std::vector<Member> members(Instant now) const;
   Digest digest() const;

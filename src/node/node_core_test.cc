@@ -62,6 +62,7 @@ TEST(NodeCore, ANodeThatWasCutOffIsOkOnceItHasWhatItMissed) {
     ASSERT_TRUE(village.write_and_wait(village.leader(), "k", std::to_string(i)));
   }
   ASSERT_TRUE(village.until([&] { return status().state == NodeState::kNoQuorum; }));
+  village.run(2ms);  // a relayed heartbeat with an older commit index may be in flight
   const LogIndex missed = village.visible(village.leader());
   const LogIndex had = village.visible(lost);
   ASSERT_GE(missed - had, 300u);

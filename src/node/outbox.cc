@@ -35,7 +35,7 @@ void Outbox::send(const Context& context, const News& news) {
   delayed_until_ = kNever;
   note_stable(context.now, news.stable);
   send_messages(context, news);
-  if (context.replica.is_leader()) tell_members(context, news);
+  if (context.replica.is_leader() && !news.is_silent) tell_members(context, news);
   answer_leader(context, news);
 }
 

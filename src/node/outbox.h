@@ -44,6 +44,7 @@ class Outbox {
     Leases& leases;
     Backpressure& backpressure;  // hears of states that members are sent for
     int delay_scale;
+    bool is_silent = false;  // the leader sends no pings (progress/availability.h)
   };
 
   void add(NodeId to, consensus::Message message) {

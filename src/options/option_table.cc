@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/eviction_policy.h"
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
 #include "base/timeouts.h"
@@ -16,6 +17,7 @@ using namespace std::chrono_literals;
 constexpr std::string_view kAddresses = "Addresses";
 constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kCluster = "Cluster";
+constexpr std::string_view kPersistence = "Persistence";
 constexpr std::string_view kLimits = "Limits";
 constexpr std::string_view kAddress = "HOST:PORT";
 constexpr std::string_view kFile = "FILE";
@@ -26,7 +28,6 @@ constexpr std::array<std::string_view, 4> kSeverities = {"debug", "info", "warni
 constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
-constexpr std::array<std::string_view, 3> kWhenFull = {"refuse", "expire-first", "evict-oldest"};
 constexpr std::array<std::string_view, 2> kRedisRoles = {"master", "leader"};
 constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
@@ -249,6 +250,16 @@ constexpr OptionRow kRows[] = {
        return options.clock_drift >= 0 && options.clock_drift <= 1;
      }},
 
+    {"data-dir", kPersistence, &NodeOptions::data_dir, "DIR",
+     "Keep a log and snapshots in this directory, so that\n"
+     "acknowledged writes survive a power loss of all nodes.\n"
+     "Each node needs its own. Default: memory only",
+     ""},
+    {"count-downtime", kPersistence, &NodeOptions::count_downtime, "",
+     "TTLs also count the time for which the whole cluster was\n"
+     "down, by the wall clock. Use it on all nodes",
+     ""},
+
     {"request-timeout", kLimits, &NodeOptions::request_timeout, "",
      "How long a command may wait, for example for a failover.\n"
      "The default is below the timeouts of common clients. It\n"
@@ -293,10 +304,12 @@ constexpr OptionRow kRows[] = {
      "snapshot transfer. The lowest limit among the nodes\n"
      "applies. The default is lower on a small machine",
      "at least 1MiB"},
-    {"when-full", kLimits, choice<&NodeOptions::when_full>(kWhenFull), "HOW",
+    {"when-full", kLimits, choice<&NodeOptions::when_full>(kEvictionPolicies), "HOW",
      "refuse: writes fail (OOM). expire-first: evict keys with a\n"
      "TTL, soonest expiry first. evict-oldest: evict the least\n"
-     "recently written keys. Use the same value on all nodes",
+     "recently written keys. allkeys-lru, allkeys-lfu,\n"
+     "volatile-lru, volatile-lfu: as in Redis. Use the same\n"
+     "value on all nodes",
      ""},
     {"watch-history", kLimits, SizeField{&NodeOptions::watch_history_bytes}, "",
      "Memory for recent changes, so that a watch (RAM.WATCH) can\n"

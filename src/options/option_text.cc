@@ -141,12 +141,9 @@ struct Reader {
     }
     const std::string lower = to_lower(typed);
     const bool is_policy = lower.starts_with("allkeys-") || lower.starts_with("volatile-");
-    return wrong(
-        std::string(
-            is_policy ? "is not supported: ram has no LRU, LFU or random eviction; "
-                        "the nearest is evict-oldest, which evicts the least recently written keys"
-                      : "is not a valid value") +
-        "; write " + joined(field.words, " or "));
+    return wrong(std::string(is_policy ? "is not supported: ram has no such eviction policy"
+                                       : "is not a valid value") +
+                 "; write " + joined(field.words, " or "));
   }
 };
 

@@ -42,6 +42,7 @@ constexpr Synonym kSynonyms[] = {
     {"replicaannounceport", "advertise-client", "HOST:PORT"},
     {"maxmemory", "max-memory", ""},
     {"maxmemorypolicy", "when-full", ""},
+    {"dir", "data-dir", ""},
     {"maxclients", "max-clients", ""},
     {"loglevel", "log-level", ""},
     {"luatimelimit", "script-timeout", "DURATION"},
@@ -63,9 +64,10 @@ struct Absent {
   std::string_view why;
 };
 constexpr Absent kAbsent[] = {
-    {" save appendonly appendfsync appendfilename appenddirname dir dbfilename rdbcompression "
+    {" save appendonly appendfsync appendfilename appenddirname dbfilename rdbcompression "
      "rdbchecksum ",
-     "ram keeps no data on disk, so remove it and back up with ram dump"},
+     "remove it: with data-dir, ram syncs every write and takes snapshots by itself; back up with "
+     "ram dump"},
     {" daemonize pidfile supervised ", "ram runs in the foreground, so remove it"},
     {" logfile syslogenabled ", "ram logs to standard error, so remove it"},
     {" databases ", "SELECT takes any table name, so remove it"},

@@ -178,9 +178,9 @@ Status check_choices(const NodeOptions& options) {
     return Status::invalid("reads: " + std::to_string(static_cast<int>(options.reads)) +
                            " is none of them; set kLocal, kLeader or kQuorum");
   }
-  if (options.when_full > WhenFull::kEvictOldest) {
+  if (options.when_full > WhenFull::kVolatileLfu) {
     return Status::invalid("when-full: " + std::to_string(static_cast<int>(options.when_full)) +
-                           " is none of them; set kRefuse, kExpireFirst or kEvictOldest");
+                           " is none of them; set kRefuse or another value of WhenFull");
   }
   return {};
 }

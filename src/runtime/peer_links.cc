@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "net/loop.h"
 #include "net/text.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -35,7 +36,8 @@ PeerLinks::PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration dead_aft
                 .on_frame =
                     [this](const net::PeerInfo& from, SharedBytes frame) {
                       events_.on_frame({from.source, from.address}, std::move(frame));
-                    }}),
+                    },
+                .on_crash_notice = events_.on_crash_notice}),
       sweeper_(loop) {
   sweep();
 }
@@ -63,6 +65,16 @@ std::string PeerLinks::refusals() const {
     line += (line.empty() ? "no link to " : "; no link to ") + addresses + ": " + why;
   }
   return line;
+}
+
+std::vector<net::Endpoint> PeerLinks::endpoints_of(const consensus::Configuration& members) const {
+  std::vector<net::Endpoint> endpoints;
+  for (const auto& [address, to] : links_[static_cast<size_t>(Lane::kControl)]) {
+    if (to.link == nullptr || to.peer == self_.source) continue;
+    if (find_incarnation(members, to.peer) == nullptr) continue;
+    if (to.link->last_endpoint() != net::Endpoint()) endpoints.push_back(to.link->last_endpoint());
+  }
+  return endpoints;
 }
 
 void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {

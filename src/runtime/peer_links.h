@@ -19,7 +19,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/clock.h"
@@ -43,6 +46,7 @@ class PeerLinks final : public Network {
     std::function<void(const Peer& from, SharedBytes frame)> on_frame;
     // What was sent to `address` on a lane other than the bulk one before may be lost.
     std::function<void(const std::string& address)> on_link_up;
+    std::function<void(std::string_view token)> on_crash_notice = {};
   };
 
   static constexpr Duration kUnusedMax = std::chrono::minutes(1);
@@ -62,10 +66,16 @@ class PeerLinks final : public Network {
 
   // What nodes that answer have against us, in a line; empty: nothing, or there are links to them.
   std::string refusals() const;
+  // Where the other `members` were last reached, as far as this node has connected to them.
+  std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
+  void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   void forget(const std::string& address) override;
+  std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
+    return inbound_.bytes_received(source, lane);
+  }
 
  private:
   struct Outbound {

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/named_thread.h"
 #include "base/timeouts.h"
+#include "base/watchdog.h"
 #include "net/address.h"
 #include "net/clock_boot.h"
 #include "net/loop.h"
@@ -20,12 +21,14 @@
 #include "node/writes/write_group.h"
 #include "options/option_table.h"
 #include "ram/version.h"
+#include "runtime/data_directory.h"
 #include "runtime/directory.h"
 #include "runtime/listening.h"
 #include "runtime/node_options.h"
 #include "runtime/peer_links.h"
 #include "runtime/runtime_log.h"
 #include "store/store.h"
+#include "tls/sha256.h"
 
 namespace ram::node {
 namespace {
@@ -85,6 +88,12 @@ void carry_out(NodeCore& core, Instant now, Runtime::AdminCall&& admin) {
   }
 }
 
+// A node that has yet to resume from its disk is a member, although its role is kJoining.
+bool is_outsider(const NodeStatus& status) {
+  return status.role == NodeRole::kJoining && !status.disk.loading &&
+         status.disk.start != DiskStart::kResumed;
+}
+
 template <class... Fs>
 struct Overloaded : Fs... {
   using Fs::operator()...;
@@ -104,6 +113,7 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
   if (Status status = check_options(options); !status.ok()) return status;
   if (Status status = net::Loop::check_room(); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
+  if (Status status = runtime->open_data_directory(); !status.ok()) return status;
   if (Status status = runtime->listen(); !status.ok()) return status;
   runtime->thread_ = named_thread("ram-node", [&self = *runtime] { self.run(); });
   return runtime;
@@ -119,10 +129,21 @@ Runtime::Runtime(NodeOptions options, ReadClocks read_clocks)
       slot_(std::make_unique<store::Store>(hash_seed_)),
       watches_(std::make_shared<changes::Watches>(options_.watch_history_bytes)),
       owners_(std::make_shared<owners::Owners>([] { return net::BootClock().now(); },
-                                               [this] { loop_->wake(); }, entropy() >> 1)) {}
+                                               [this] { loop_->wake(); }, entropy() >> 1)) {
+  if (const std::atomic<bool>* flag = watchdog::revoked()) gate_.set_revoked_flag(*flag);
+}
 
 Runtime::~Runtime() {
   (void)stop();
+}
+
+Status Runtime::open_data_directory() {
+  if (options_.data_dir.empty()) return {};
+  auto opened = DataDirectory::open(options_, [this] { loop_->wake(); });
+  if (!opened.ok()) return opened.status();
+  data_ = std::move(*opened);
+  name_ = data_->stored_name();
+  return {};
 }
 
 Status Runtime::listen() {
@@ -134,12 +155,17 @@ Status Runtime::listen() {
     news_ = true;
     core_->link_up(loop_->now(), address);
   };
+  const auto on_crash_notice = [this](std::string_view token) {
+    news_ = true;
+    core_->on_crash_notice(loop_->now(), token);
+  };
   Result<std::unique_ptr<net::PeerSecurity>> security =
       net::PeerSecurity::open(*loop_, *log_, security_of(options_));
   if (!security.ok()) return security.status();
-  links_ = std::make_unique<PeerLinks>(
-      *loop_, *log_, entropy(), Timeouts(options_.failover_after).silence,
-      PeerLinks::Events{on_frame, on_link_up}, PeerLinks::kUnusedMax, std::move(*security));
+  links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(),
+                                       Timeouts(options_.failover_after).silence,
+                                       PeerLinks::Events{on_frame, on_link_up, on_crash_notice},
+                                       PeerLinks::kUnusedMax, std::move(*security));
   const Result<net::Address> listen = net::Address::parse(options_.cluster_listen);
   RAM_CHECK(listen.ok());  // check_options
   if (Status status = links_->listen(*listen); !status.ok()) return status;
@@ -153,14 +179,30 @@ Status Runtime::listen() {
                   ", the peer address, can join, read and change everything; use "
                   "--cluster-secret-file to authenticate peers");
   }
-  name_ = options_.name.empty() ? advertised.text() : options_.name;
+  if (name_.empty()) name_ = options_.name.empty() ? advertised.text() : options_.name;
   return {};
 }
 
 Status Runtime::stop() {
-  std::call_once(stopped_, [this] {
+  shut_down(/*leaves=*/false);
+  return left_;
+}
+
+Status Runtime::leave() {
+  shut_down(/*leaves=*/true);
+  if (!left_.ok() || !stayed_member_) return left_;
+  std::string why = "it found no leader to remove it";
+  if (!leaves_) why = "it was already stopping";
+  if (options_.leave_timeout <= Duration::zero()) why = "--leave-timeout is 0";
+  return Status::unavailable("stopped without having left, because " + why +
+                             "; this node is still a member, and keeps its data directory");
+}
+
+void Runtime::shut_down(bool leaves) {
+  std::call_once(stopped_, [this, leaves] {
     if (!thread_.joinable()) return;
     RAM_CHECK(!on_own_thread());
+    leaves_ = leaves;
     if (options_.leave_timeout <= Duration::zero()) {
       loop_->stop();
     } else {
@@ -171,7 +213,25 @@ Status Runtime::stop() {
     thread_.join();
     stop_telling();
   });
-  return left_;
+}
+
+void Runtime::depart() {
+  if (leaves_) {
+    core_->leave();
+  } else {
+    core_->stop();
+  }
+}
+
+bool Runtime::stop_if_failed() {
+  if (has_failed_) return true;
+  Status failure = core_->failure();
+  if (failure.ok()) return false;
+  has_failed_ = true;
+  left_ = std::move(failure);
+  log_->error("this node stops: " + left_.message());
+  loop_->stop();
+  return true;
 }
 
 void Runtime::run() {
@@ -183,6 +243,7 @@ void Runtime::run() {
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
+  stayed_member_ = data_ && (leave_deadline_ == kNever || core_->stays_member());
 
   // The mailbox first: callbacks of the core's calls may try to hand in others.
   std::vector<Call> left;
@@ -204,6 +265,8 @@ void Runtime::run() {
   watches_->history().close(stopped);
   links_.reset();
   timer_.reset();
+  data_.reset();
+  if (has_failed_ && options_.on_failure) options_.on_failure(left_);
   // It may become another thread's.
   thread_id_.store(std::thread::id());
 }
@@ -245,15 +308,20 @@ void Runtime::make_core() {
   core.memory_bytes_max = memory_limit;
   core.when_full = options_.when_full;
   core.non_voting = options_.non_voting;
+  if (data_) core.disk = &data_->directory();
+  core.count_downtime = options_.count_downtime;
   // Who has little memory for data has little for the log, too; a record always fits.
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.owners = owners_;
   core.server_status = options_.server_status;
+  core.cpu_time = net::thread_cpu_time;
   core.clock_trusted = clock_trusted_;
   core.seed = entropy();
   core.hash_seed = hash_seed_;
+  core.hash_token = tls::sha256_hex;
+  if (watchdog::revoked() != nullptr) core.token_hash = core.hash_token(watchdog::token());
   links_->become(core.id, address_, name_);
   core_ = std::make_unique<NodeCore>(std::move(core), slot_, gate_, *audience_, *watches_,
                                      loop_->clock(), *links_, *log_);
@@ -277,6 +345,7 @@ void Runtime::adopt_join_list() {
 void Runtime::pass() {
   const bool owners_ended = owners_->take_ended();
   mailbox_.take(taken_);
+  if (data_ && data_->finish_jobs()) news_ = true;
   const Instant now = look_at_clocks();
   for (Call& call : taken_) feed(now, call);
   if (owners_ended) {
@@ -285,7 +354,7 @@ void Runtime::pass() {
   }
   if (leave_deadline_ == kNever && leave_until_.load() != kNever) {
     leave_deadline_ = leave_until_.load();
-    core_->leave();
+    depart();
     news_ = true;
   }
   taken_.clear();
@@ -299,12 +368,14 @@ void Runtime::pass() {
   }
   if (!std::exchange(news_, false) && !audience_->has_waiters()) return;
   core_->turn(now);
-  if (core_->cluster()) directory_.reset();
+  if (data_ && stop_if_failed()) return;
+  watchdog_.turn(now, *core_, *links_, *log_);
+  if (directory_ && core_->cluster() && core_->is_described()) directory_.reset();
   if (core_->spent()) {
     log_->info("this node restarts as a new incarnation");
     former_ = core_->former();
     make_core();
-    if (leave_deadline_ != kNever) core_->leave();
+    if (leave_deadline_ != kNever) depart();
   }
   adopt_join_list();
   turn_ok_waits(now);
@@ -316,6 +387,7 @@ void Runtime::pass() {
 
 NodeStatus Runtime::status(Instant now) const {
   NodeStatus status = core_->status(now);
+  if (data_) data_->report_sync_times(status.disk);
   if (status.role != NodeRole::kJoining) return status;
   if (waits_for_join_list() && core_->uncommitted()) status.waiting_for = "a join list";
   const std::string refusals = links_->refusals();
@@ -339,10 +411,14 @@ void Runtime::tell_listeners(Instant now) {
 void Runtime::turn_leaving(Instant now) {
   if (leave_deadline_ == kNever) return;
   const bool late = now >= leave_deadline_;
-  if (core_->left() || (late && core_->status(now).role == NodeRole::kJoining)) {
+  if (!late && !core_->left()) return;
+  if (core_->stays_member()) {
+    log_->info("stopped; this node stays a member, and keeps its data in " + options_.data_dir);
+    loop_->stop();
+  } else if (core_->left() || is_outsider(core_->status(now))) {
     log_->info("left the cluster");
     loop_->stop();
-  } else if (late) {
+  } else {
     left_ = Status::unavailable(
         "stopped without having left: this node was not removed within leave-timeout, since that "
         "needs a majority of the other voters; they still count it as a voter until it comes back "
@@ -572,6 +648,30 @@ void Runtime::wait_for_copies(size_t wanted, Instant deadline,
   push(Copies{wanted, deadline, std::move(done)}, 0);
 }
 
+void Runtime::wait_for_syncs(SyncedNodes wanted, Instant deadline,
+                             Callback<Result<SyncedNodes>> done) {
+  look([this, wanted, deadline, done = std::move(done)](const Status& status, auto, Instant at) {
+    if (!status.ok()) return done(status);
+    core_->wait_for_syncs(at, wanted.local, wanted.others, deadline,
+                          [done](bool local, size_t others) {
+                            done(SyncedNodes{local, others});
+                          });
+    news_ = true;
+  });
+}
+
+void Runtime::save(NodeCore::FenceDone done) {
+  if (options_.data_dir.empty()) {
+    return done(Status::invalid("this node is memory-only; start it with a data directory"));
+  }
+  look([this, done = std::move(done)](const Status& status, auto, auto) {
+    if (!status.ok()) return done(status);
+    if (!core_->cluster()) return done(Status::joining("this node has no data to save yet"));
+    core_->save(done);
+    news_ = true;
+  });
+}
+
 void Runtime::when_ok(Instant deadline, NodeCore::FenceDone done) {
   push(OkWait{deadline, std::move(done)}, 0);
 }
@@ -595,6 +695,7 @@ Status Runtime::set_join(std::vector<std::string> addresses) {
   Call call = Look([this, list = std::move(addresses)](const Status& status, auto, auto) {
     if (!status.ok() || list == join_) return;
     join_ = list;
+    if (data_) core_->suggest_addresses(canonical(join_));
     join_changed_ = news_ = true;
   });
   return status_of(mailbox_.push(call, 0));

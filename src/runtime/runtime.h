@@ -35,6 +35,7 @@
 #include "ram/options.h"
 #include "ram/status.h"
 #include "runtime/mailbox.h"
+#include "runtime/watchdog_contact.h"
 #include "store/store_slot.h"
 
 namespace ram::net {
@@ -44,6 +45,7 @@ class Timer;
 
 namespace ram::node {
 
+class DataDirectory;
 class Directory;
 class PeerLinks;
 
@@ -102,7 +104,10 @@ class Runtime {
   // Leaves the cluster, within leave_timeout; then ends calls under way, kUnknownOutcome where a
   // write was sent, else kUnavailable, and the thread. Later calls fail with kUnavailable. Not from
   // a callback. kUnavailable: it stopped without having left.
+  // A node that can resume from its disk stays a member.
   Status stop();
+  // The same, but that node leaves too.
+  Status leave();
 
   void submit(Write write);
   // All in this order, with nothing between them; or all fail at once. Moves from `writes`.
@@ -116,6 +121,8 @@ class Runtime {
   void fence(Instant deadline, NodeCore::Trust trust, NodeCore::FenceDone done);
   void wait_applied(LogIndex index, Instant deadline, NodeCore::FenceDone done);
   void wait_for_copies(size_t wanted, Instant deadline, std::function<void(Result<size_t>)> done);
+  void wait_for_syncs(SyncedNodes wanted, Instant deadline, Callback<Result<SyncedNodes>> done);
+  void save(NodeCore::FenceDone done);
   // OK once the node's state is kOk; kUnavailable at the deadline, saying what is waited for.
   void when_ok(Instant deadline, NodeCore::FenceDone done);
   void operate(AdminCall admin);
@@ -196,7 +203,11 @@ class Runtime {
                    AdminCall, Recover, Listener, Look, Alarm, NodeCore::Reserve, Release>;
 
   Runtime(NodeOptions options, ReadClocks read_clocks);
+  Status open_data_directory();
   Status listen();
+  void shut_down(bool leaves);
+  void depart();
+  bool stop_if_failed();
   void run();
   void make_core();
   void adopt_join_list();
@@ -237,6 +248,7 @@ class Runtime {
   std::once_flag stopped_;
   std::atomic<std::thread::id> thread_id_;
   std::atomic<Instant> leave_until_{kNever};  // when stop() is out of patience
+  bool leaves_ = false;                       // even with a disk; written before leave_until_
   std::atomic<size_t> listeners_taken_{0};
   std::atomic<uint64_t> reservations_{0};
 
@@ -247,16 +259,20 @@ class Runtime {
 
   // The rest is the thread's.
   std::vector<std::string> join_ = options_.join;
-  bool join_changed_ = false;  // since the core was made
+  bool join_changed_ = false;            // since the core was made
+  std::unique_ptr<DataDirectory> data_;  // null: memory-only
   std::unique_ptr<PeerLinks> links_;
   std::unique_ptr<NodeCore> core_;
   std::unique_ptr<Directory> directory_;  // until the core is a member
   std::unique_ptr<net::Timer> timer_;
+  WatchdogContact watchdog_;
   std::vector<Call> taken_;
   std::vector<OkWait> ok_waits_;
   std::vector<Alarm> alarms_;
   Instant leave_deadline_ = kNever;
-  Status left_;  // written before the thread ends
+  Status left_;                 // written before the thread ends
+  bool stayed_member_ = false;  // the same
+  bool has_failed_ = false;
   std::vector<Listener> listeners_;
   Instant next_look_{};
   bool news_ = false;  // something was fed to the core since it turned

@@ -269,6 +269,7 @@ Ending Interpreter::check(const Program& program, Instant deadline, std::string&
 Ending Interpreter::load(const Run& run, std::vector<RegisteredFunction>& functions,
                          std::string& reply) {
   Registration registration;
+  registration.may_use_server = run.may_use_server;
   Task task{.program = run.program, .run = &run, .reply = reply, .registration = &registration};
   const Ending ending = perform(task, run.deadline, run.stop);
   functions = std::move(registration.functions);

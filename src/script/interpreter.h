@@ -52,7 +52,8 @@ struct Run {
   std::string_view library = {};            // the source, if the program is a function
   // The deadline moves by the time that compiling takes, up to this. Requires: zero with kNever.
   Duration compile_allowance{};
-  bool is_in_time = false;  // the caller has just seen that the deadline has not passed
+  bool is_in_time = false;     // the caller has just seen that the deadline has not passed
+  bool may_use_server = true;  // for load(); see Registration
 };
 
 enum class Ending : uint8_t {

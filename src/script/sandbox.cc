@@ -8,6 +8,7 @@
 
 #include "script/inside.h"
 #include "script/libraries.h"
+#include "script/library.h"
 
 namespace ram::script {
 namespace {
@@ -31,10 +32,22 @@ int refuse_name(lua_State* lua) {
                     lua_tostring(lua, 2));
 }
 
+// The same for the globals of a library that is loading, except for `server`.
+int refuse_name_but_server(lua_State* lua) {
+  lua_pushliteral(lua, "server");
+  if (lua_rawequal(lua, 2, -1) == 0) return refuse_name(lua);
+  const Registration* const registration = inside_of(lua).registration;
+  if (registration != nullptr && !registration->may_use_server) {
+    return luaL_error(lua, "the global 'server' needs ram 0.4 on all nodes; use 'redis'");
+  }
+  lua_getfield(lua, 1, "redis");
+  return 1;
+}
+
 // Makes it an error to read a name that the table on the stack does not have.
-void refuse_other_names(lua_State* lua) {
+void refuse_other_names(lua_State* lua, lua_CFunction refuse = refuse_name) {
   lua_newtable(lua);
-  lua_pushcfunction(lua, refuse_name);
+  lua_pushcfunction(lua, refuse);
   lua_setfield(lua, -2, "__index");
   lua_setmetatable(lua, -2);
 }
@@ -435,8 +448,7 @@ void open_sandbox(lua_State* lua) {
   refuse_other_names(lua);
   show(lua);
   lua_setfield(lua, -2, "redis");
-  alias_server(lua);
-  refuse_other_names(lua);
+  refuse_other_names(lua, refuse_name_but_server);
   lua_setfield(lua, LUA_REGISTRYINDEX, registry_key(Globals::kForLoading));
 
   refuse_other_names(lua);

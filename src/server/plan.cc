@@ -110,6 +110,11 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   front.limits.request_timeout = client_timeout_of(options);
   front.limits.script_timeout =
       options.script_timeout.value_or(options.client_timeout.value_or(kScriptTimeout));
+  if (!options.data_dir.empty()) {
+    std::error_code failed;
+    front.limits.data_dir = std::filesystem::absolute(options.data_dir, failed).string();
+    if (failed) front.limits.data_dir = options.data_dir;
+  }
   front.limits.leave_timeout = options.leave_timeout;
   front.limits.all_unread_bytes_max = unread_room(memory_room().bytes);
   return front;

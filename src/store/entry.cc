@@ -33,14 +33,14 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
   const bool is_large = value_bytes >= kLargeValueBytes;
   const size_t stored = parts.tree != nullptr ? kTreeMark : std::min(value_bytes, kLargeValueBytes);
   const size_t place = value_place(parts.key.size(), stored);
-  void* const block =
-      blocks.allocate(sizeof(Entry) + parts.key.size() + place + (parts.end ? kEndBytes : 0));
+  const uint8_t tag = parts.end ? parts.tag | kEnds : parts.tag;
+  void* const block = blocks.allocate(sizeof(Entry) + parts.key.size() + place + tail_bytes(tag));
   auto* const entry = new (block) Entry;
   std::memcpy(entry->revision_.data(), &parts.revision.value, entry->revision_.size());
   std::memcpy(entry->older_.data(), &older, entry->older_.size());
   entry->value_bytes_ = static_cast<uint16_t>(stored);
   entry->key_bytes_ = static_cast<uint16_t>(parts.key.size());
-  entry->tag_ = parts.end ? parts.tag | kEnds : parts.tag;
+  entry->tag_ = tag;
   entry->pins_ = 0;
   auto* at = reinterpret_cast<char*>(entry + 1);
   at += parts.key.copy(at, parts.key.size());

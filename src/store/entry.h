@@ -1,5 +1,6 @@
 // One version of a key: an immutable block {header, key, value}, and {end, place} if it ends. A
-// large value is apart from it (large_value.h), and so is a tree (trees.h).
+// large value is apart from it (large_value.h), and so is a tree (trees.h). A hash whose fields
+// have TTLs ends with {earliest deadline, place}.
 //
 // A write never changes an entry, it publishes another one that links the version it replaces
 // (`older`). A reader at revision R takes the newest version not above R. The link may be followed
@@ -62,14 +63,21 @@ class Entry {
     return read<End>(tail());
   }
 
+  // Whether it is a hash, and one of its fields has a TTL.
+  bool has_field_ttls() const { return (tag_ & kFieldTtls) != 0; }
+  // The earliest deadline of a field. Requires: has_field_ttls().
+  ElapsedMs field_deadline() const { return read<ElapsedMs>(field_tail()); }
+
   // The rest is the store's own.
 
   static constexpr uint8_t kTombstone = 0x80;
   static constexpr uint8_t kEnds = 0x40;
-  static constexpr uint8_t kFreed = 0x20;  // set in a block that is freed, to catch its use
+  static constexpr uint8_t kFieldTtls = 0x20;
+  static constexpr uint8_t kFreed = 0xff;  // the tag of a block that is freed, to catch its use
 
   // After the value, so that what has no end pays nothing: not aligned.
   static constexpr size_t kEndBytes = sizeof(End) + sizeof(uint32_t);
+  static constexpr size_t kFieldTailBytes = sizeof(ElapsedMs) + sizeof(uint32_t);
 
   struct Parts {
     std::string_view key;
@@ -104,11 +112,21 @@ class Entry {
   }
   bool is_tombstone() const { return (tag_ & kTombstone) != 0; }
   bool ends() const { return (tag_ & kEnds) != 0; }
+  bool has_any_ttl() const { return (tag_ & (kEnds | kFieldTtls)) != 0; }
 
   // Where it stands in the order of ends (expiry_heap.h). Requires: ends(). Loop thread only.
   uint32_t end_place() const { return read<uint32_t>(tail() + sizeof(End)); }
   void set_end_place(uint32_t place) {
     std::memcpy(const_cast<char*>(tail()) + sizeof(End), &place, sizeof place);
+  }
+  // The same for its fields. These require has_field_ttls().
+  uint32_t field_place() const { return read<uint32_t>(field_tail() + sizeof(ElapsedMs)); }
+  void set_field_place(uint32_t place) {
+    std::memcpy(const_cast<char*>(field_tail()) + sizeof(ElapsedMs), &place, sizeof place);
+  }
+  // Requires: its revision is not published yet.
+  void set_field_deadline(ElapsedMs time) {
+    std::memcpy(const_cast<char*>(field_tail()), &time, sizeof time);
   }
 
   // The version of this key at revision `at`; null: absent. Requires: a reader at `at`.
@@ -117,7 +135,7 @@ class Entry {
     while (entry->revision() > at) {
       entry = entry->older();
       if (entry == nullptr) return nullptr;
-      RAM_CHECK((entry->tag_ & kFreed) == 0);  // sealed before it was published (limbo.h)
+      RAM_CHECK(entry->tag_ != kFreed);  // sealed before it was published (limbo.h)
     }
     return entry->is_tombstone() ? nullptr : entry;
   }
@@ -136,7 +154,7 @@ class Entry {
     __builtin_prefetch(at + 2 * Blocks::kLineBytes);
   }
 
-  bool is_freed() const { return (tag_ & kFreed) != 0; }
+  bool is_freed() const { return tag_ == kFreed; }
 
  private:
   const char* body() const { return reinterpret_cast<const char*>(this + 1); }
@@ -168,8 +186,13 @@ class Entry {
     std::memcpy(&entry, older_.data(), older_.size());
     return entry;
   }
+  static size_t tail_bytes(uint8_t tag) {
+    static constexpr std::array<uint8_t, 8> kByFlags = {0, kFieldTailBytes, kEndBytes,
+                                                        kEndBytes + kFieldTailBytes};
+    return kByFlags[tag / kFieldTtls];
+  }
   size_t bytes_with(size_t value_bytes) const {
-    return sizeof(Entry) + key_bytes_ + value_bytes + (ends() ? kEndBytes : 0);
+    return sizeof(Entry) + key_bytes_ + value_bytes + tail_bytes(tag_);
   }
   size_t block_bytes() const { return bytes_with(value_place()); }
   bool is_large() const { return value_bytes_ == kLargeValueBytes; }
@@ -179,6 +202,7 @@ class Entry {
   }
   size_t value_place() const { return value_place(key_bytes_, value_bytes_); }
   const char* tail() const { return body() + key_bytes_ + value_place(); }
+  const char* field_tail() const { return tail() + (ends() ? kEndBytes : 0); }
   template <class T>
   static T read(const char* at) {
     T part;

@@ -5,7 +5,7 @@
 // steps; the worst case is the logarithm, to base 4, of the size.
 //
 // `T` has end_place() and set_end_place(uint32_t), which are this heap's alone. Ends that are equal
-// come in any order.
+// come in any order. With `kOfFields` it uses field_place() and set_field_place() instead.
 //
 // Loop thread only.
 #pragma once
@@ -22,7 +22,7 @@
 
 namespace ram::store {
 
-template <class T>
+template <class T, bool kOfFields = false>
 class ExpiryHeap {
  public:
   struct Member {
@@ -82,7 +82,8 @@ class ExpiryHeap {
 
   void check_invariants() const {
     for (uint32_t place = 0; place < size_; ++place) {
-      RAM_CHECK(slot(place).what->end_place() == place);
+      const T& what = *slot(place).what;
+      RAM_CHECK((kOfFields ? what.field_place() : what.end_place()) == place);
       RAM_CHECK(place == 0 || slot(parent_of(place)).at <= slot(place).at);
     }
   }
@@ -99,7 +100,7 @@ class ExpiryHeap {
 
   void put(uint32_t place, const Member& member) {
     slot(place) = member;
-    member.what->set_end_place(place);
+    kOfFields ? member.what->set_field_place(place) : member.what->set_end_place(place);
   }
   void rise(uint32_t place, const Member& member) {
     for (; place > 0; place = parent_of(place)) {
@@ -161,5 +162,9 @@ class ExpiryHeap {
   size_t bytes_ = 0;
   bool abandoned_ = false;
 };
+
+// Ordered by the earliest deadline of a hash field.
+template <class T>
+using FieldExpiryHeap = ExpiryHeap<T, true>;
 
 }  // namespace ram::store

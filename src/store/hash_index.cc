@@ -1,5 +1,7 @@
 #include "store/hash_index.h"
 
+#include <algorithm>
+
 #ifdef __SSE2__
 #include <emmintrin.h>
 #endif
@@ -181,6 +183,19 @@ uint64_t HashIndex::rehash(const Entry& entry) const {
 }
 
 // ---- growing and shrinking ----
+
+// Such keys crowd into the few buckets that cover the positions so far. So a long overflow list
+// shows that many more keys follow, and buckets are cheaper to split while they are empty.
+void HashIndex::prepare_ordered_put(uint64_t hash, uint64_t size_max) {
+  constexpr uint64_t kSplitsPerPut = 16;
+  constexpr uint64_t kBucketsAhead = 4;
+  const Bucket* const overflow = next_of(bucket(number_of(hash, buckets())));
+  if (overflow != nullptr && next_of(overflow) != nullptr) {
+    const uint64_t wanted = std::min(buckets() + kSplitsPerPut, size_max / kGrowAtHalves * 2);
+    while (buckets() < wanted) split();
+  }
+  prefetch(reversed(reversed(hash) + (kBucketsAhead << (64 - highest_bit(buckets())))));
+}
 
 // Bucket n takes from bucket n - 2^level the entries whose hash has bit `level`.
 [[gnu::noinline]] void HashIndex::split() {

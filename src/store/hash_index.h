@@ -78,6 +78,9 @@ class HashIndex {
   };
   // Adds a version.
   Written put(uint64_t hash, const Entry::Parts& parts);
+  // Speeds up puts that come in the order of positions. Call it before each. `size_max`: the most
+  // keys that there will be.
+  void prepare_ordered_put(uint64_t hash, uint64_t size_max);
   // The cost of a newest version has changed.
   void resized(size_t before, size_t now) {
     grew(now);

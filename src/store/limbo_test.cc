@@ -35,8 +35,7 @@ TEST(Limbo, AReaderBesideAWriteFindsTheOldVersion) {
 // publish. The old version is freed under the reader.
 TEST(LimboDeathTest, SealingBeforePublishIsCaught) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_DEATH(read_beside_a_write(/*seal_early=*/true),
-               "kFreed\\) == 0 does not hold|use-after-free");
+  EXPECT_DEATH(read_beside_a_write(/*seal_early=*/true), "!= kFreed does not hold|use-after-free");
 }
 
 TEST(Limbo, HoldsABatchUntilItsReadersAreGone) {

@@ -69,6 +69,8 @@ class Reading {
   void prefetch(const Table& table, Key key) const { table.index_at(revision_).prefetch(key.hash); }
   void prefetch_entry(const Table& table, Key key) const {
     table.index_at(revision_).prefetch_entries(key.hash);
+    if (store_.usage().is_on()) [[unlikely]]
+      store_.usage().prefetch(table.name(), key.hash);
   }
 
   // How many keys there are; nothing: the table has been changed since, and scan() finds out.

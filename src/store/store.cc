@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/table_name.h"
+#include "tree/deadlines.h"
 
 namespace ram::store {
 
@@ -35,11 +36,23 @@ Store::~Store() {
   return entry;
 }
 
+const Entry& Store::put(Table& table, const Key& key, std::string_view value, Revision revision,
+                        uint8_t type, const std::optional<End>& end, ElapsedMs field_deadline) {
+  type |= Entry::kFieldTtls;
+  const Entry& entry =
+      add(table, key.hash, {key.bytes, value, revision, type, end}, field_deadline);
+  wrote(table, revision);
+  return entry;
+}
+
 [[gnu::flatten]] const Entry& Store::put(Table& table, const Key& key, tree::Draft& draft,
                                          Revision revision, uint8_t type,
                                          const std::optional<End>& end) {
   const tree::Version version = trees_.commit(draft);
-  const Entry& entry = add(table, key.hash, {key.bytes, {}, revision, type, end, &version});
+  const std::optional<ElapsedMs> field_deadline = tree::earliest_deadline(version.root);
+  if (field_deadline) type |= Entry::kFieldTtls;
+  const Entry& entry =
+      add(table, key.hash, {key.bytes, {}, revision, type, end, &version}, field_deadline);
   Tree& tree = Tree::of(version);
   for (FrozenView* view : views_) view->charge(tree, 0);  // if it was erased, it is back
   if (version.stale_members() > 0) queue_sweep(tree, draft.edits());
@@ -63,13 +76,16 @@ void Store::abandon(tree::Draft& draft) {
   Trees::let_go(tree);
 }
 
-const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts) {
+const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts,
+                        std::optional<ElapsedMs> field_deadline) {
   RAM_CHECK(parts.key.size() <= kKeyBytesMax);
-  RAM_CHECK(parts.tag <= Entry::kTypeMax);
+  RAM_CHECK(parts.tag <= Entry::kTypeMax || field_deadline);
   check_write(parts.revision);
   HashIndex& index = table.root().index;
   entries_ -= index.size();
   const auto [entry, old] = index.put(hash, parts);
+  if (usage_.is_on()) [[unlikely]]
+    usage_.on_write(table.name(), hash, old == nullptr);
   entries_ += index.size();
   if (entry->is_collection()) {
     ++table.root().collections;
@@ -81,7 +97,8 @@ const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts) 
     tree.table = &table;
     tree.root = &table.root();
   }
-  if (parts.end || (old != nullptr && old->ends())) order(table, entry, old);
+  if (field_deadline) entry->set_field_deadline(*field_deadline);
+  if (entry->has_any_ttl() || (old != nullptr && old->has_any_ttl())) order(table, entry, old);
   if (old != nullptr) displaced(table, old, hash);
   return *entry;
 }
@@ -91,7 +108,7 @@ bool Store::erase(Table& table, Key key, Revision revision) {
   Entry* old = table.root().index.erase(key, revision);
   if (old == nullptr) return false;
   --entries_;
-  if (old->ends()) order(table, nullptr, old);
+  if (old->has_any_ttl()) order(table, nullptr, old);
   displaced(table, old, key.hash);
   wrote(table, revision);
   return true;
@@ -103,12 +120,14 @@ void Store::clear(Table& table, Revision revision) {
   if (old.index.size() == 0) return;
   entries_ -= old.index.size();
   collections_ -= old.collections;
-  old.cleared_bytes = old.index.bytes() + old.ends.bytes() + kRootBytes;
+  old.cleared_bytes = old.bytes() + kRootBytes;
   old.index.abandon();
   if (old.ends.size() > 0) ends_.remove(table.end_place());
   ending_ -= old.ends.size();
   if (!is_system_table(table.name())) ending_bytes_ -= old.ending_bytes;
   old.ends.abandon();
+  if (old.field_ends.size() > 0) field_ends_.remove(table.field_place());
+  old.field_ends.abandon();
   blocks_.uncount_live(kRootBytes);
   // release: publishes the root.
   table.root_.store(make_root(revision, &old), std::memory_order_release);
@@ -259,7 +278,7 @@ bool Store::let_go_of_views(size_t& budget) {
 bool Store::finish_roots(size_t& budget) {
   while (budget > 0 && !finished_.empty()) {
     Root* root = finished_.front();
-    if (root->index.dismantle(budget) || root->ends.dismantle(budget)) break;
+    if (root->dismantle(budget)) break;
     finished_.pop_front();
     delete root;
     blocks_.uncount(kRootBytes);
@@ -286,6 +305,7 @@ bool Store::tick(size_t budget, Seals seals) {
 }
 
 bool Store::dismantle(size_t& budget) {
+  usage_.release();
   RAM_CHECK(views_.empty());
   if (let_go_of_views(budget)) return true;
   for (; !unswept_.empty(); --budget) {
@@ -300,7 +320,7 @@ bool Store::dismantle(size_t& budget) {
   if (finish_roots(budget)) return true;
   for (; !tables_.empty(); tables_.erase(tables_.begin())) {
     Root& root = tables_.begin()->second->root();
-    if (budget == 0 || root.index.dismantle(budget) || root.ends.dismantle(budget)) return true;
+    if (budget == 0 || root.dismantle(budget)) return true;
     delete &root;
     blocks_.uncount(kTableBytes + kRootBytes);
   }
@@ -343,9 +363,11 @@ void Store::check_invariants() const {
     collections += table.root().collections;
     const ExpiryHeap<Entry>& ends = table.root().ends;
     ends.check_invariants();
+    check_field_order(table);
     ending += ends.size();
     ending_tables += ends.size() > 0 ? 1 : 0;
-    RAM_CHECK(ends.size() == 0 || ends_.at(table.end_place()).at == ends.at(0).at);
+    RAM_CHECK(ends.size() == 0 || table.is_expiry_paused() ||
+              ends_.at(table.end_place()).at == ends.at(0).at);
     size_t bytes = 0;
     for (uint32_t place = 0; place < ends.size(); ++place) {
       const Entry* entry = ends.at(place).what;
@@ -364,6 +386,7 @@ void Store::check_invariants() const {
   RAM_CHECK(ending_bytes == ending_bytes_);
   RAM_CHECK(ending_tables == ends_.size());
   ends_.check_invariants();
+  field_ends_.check_invariants();
   RAM_CHECK(blocks_.live() <= blocks_.bytes());
   RAM_CHECK(newest_ >= revision());
   for (const FrozenView* view : views_) RAM_CHECK(view->revision() <= revision());

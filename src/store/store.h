@@ -32,6 +32,7 @@
 #include "store/expiry_heap.h"
 #include "store/frozen_view.h"
 #include "store/hash.h"
+#include "store/key_usage.h"
 #include "store/limbo.h"
 #include "store/table.h"
 #include "store/table_directory.h"
@@ -75,6 +76,11 @@ class Store {
     return table.root().index.prefetch_newest(hash, lines);
   }
 
+  // As HashIndex::prepare_ordered_put().
+  void prepare_ordered_put(Table& table, uint64_t hash, uint64_t size_max) {
+    table.root().index.prepare_ordered_put(hash, size_max);
+  }
+
   // Hands out the newest versions in the rest of one bucket, as HashIndex::walk() does.
   uint64_t walk(const Table& table, uint64_t position, FunctionRef<void(const Entry&)> each) const {
     return table.root().index.walk(position, each);
@@ -87,6 +93,9 @@ class Store {
   // newest version, as find() would.
   const Entry& put(Table& table, const Key& key, std::string_view value, Revision revision,
                    uint8_t type = 0, const std::optional<End>& end = std::nullopt);
+  // The same for an inline hash whose first field expires at `field_deadline`.
+  const Entry& put(Table& table, const Key& key, std::string_view value, Revision revision,
+                   uint8_t type, const std::optional<End>& end, ElapsedMs field_deadline);
   // The same with a tree for a value; commits `draft`. Requires: the draft is not empty, and its
   // blocks are from tree_allocator(). If it was opened from another key's entry, the same record
   // erases, overwrites or clears that key, before or after this. No tick() since it was opened.
@@ -116,29 +125,37 @@ class Store {
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
   const ChangeStamps& marks() const { return marks_; }
+  // For eviction. It is off until its owner turns it on.
+  KeyUsage& usage() { return usage_; }
+  const KeyUsage& usage() const { return usage_; }
+  // For sampling: it has every key of `table` that has a TTL.
+  const ExpiryHeap<Entry>& expiry_heap(const Table& table) const { return table.root().ends; }
 
   // Keys that exist, unpublished writes included.
   size_t size(const Table& table) const { return table.root().index.size(); }
   // How many of them have an end.
   size_t ending(const Table& table) const { return table.root().ends.size(); }
-  // The memory that its keys and its index take.
-  size_t bytes(const Table& table) const {
-    return table.root().index.bytes() + table.root().ends.bytes();
-  }
+  // The memory that its keys, its index and its headers take.
+  size_t bytes(const Table& table) const { return kTableBytes + kRootBytes + table.root().bytes(); }
   size_t entries() const { return entries_; }
   // Those of them that are collections.
   size_t collections() const { return collections_; }
   size_t collections(const Table& table) const { return table.root().collections; }
   // Those of them that have an end.
   size_t ending() const { return ending_; }
-  // The earliest deadline of those. Requires: ending() > 0.
-  ElapsedMs next_deadline() const { return ends_.at(0).at; }
   // That those of clients take.
   size_t ending_bytes() const { return ending_bytes_; }
+  // Whether a key or a hash field has a TTL.
+  bool has_deadlines() const { return ending_ > 0 || field_ends_.size() > 0; }
+  // The earliest of their deadlines, or the largest time.
+  ElapsedMs next_deadline() const;
   // Those that were not dropped.
   size_t table_count() const { return tables_.size() - dropped_; }
   // The same, in order of creation.
   void for_each_table(FunctionRef<void(const Table&)> each) const;
+
+  // Hides the table's deadlines from due() and next_deadline(), or shows them again. O(log tables).
+  void pause_expiry(Table& table, bool is_paused);
 
   enum class Whose : uint8_t { kAll, kClients };  // the second: of no system table
 
@@ -147,6 +164,10 @@ class Store {
   // Cost: grows with what is handed out, whatever else is there.
   size_t due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, const Entry&)> each,
              Whose whose = Whose::kAll) const;
+
+  // Visits the hashes that have a field with a deadline before `time`, until `each` returns false.
+  // The earliest comes first, and the others in any order. `each` must not touch the store.
+  void for_each_due_hash(ElapsedMs time, FunctionRef<bool(const Table&, const Entry&)> each) const;
 
   // All that the store takes. Any thread.
   size_t memory_bytes() const { return blocks_.bytes(); }
@@ -189,7 +210,13 @@ class Store {
   void order(Table& table, Entry* entry, const Entry* old);
   // The nearest end of the table may be another than before. `is_placed`: it had one.
   void order(Table& table, bool is_placed);
-  const Entry& add(Table& table, uint64_t hash, const Entry::Parts& parts);
+  // The same two for the deadlines of hash fields.
+  void order_fields(Table& table, Entry* entry, const Entry* old);
+  void order_fields(Table& table, bool is_placed);
+  void check_field_order(const Table& table) const;
+  // `field_deadline` is given exactly if the tag has kFieldTtls.
+  const Entry& add(Table& table, uint64_t hash, const Entry::Parts& parts,
+                   std::optional<ElapsedMs> field_deadline = std::nullopt);
   void check_write(Revision revision) const;
   void wrote(Table& table, Revision revision);
   Root* make_root(Revision since, const Root* older);
@@ -242,6 +269,7 @@ class Store {
   uint64_t drops_ = 0;               // ever
   std::vector<Table*> new_tables_;   // that were not published
   ExpiryHeap<Table> ends_{blocks_};  // of tables with keys that end, by the nearest
+  FieldExpiryHeap<Table> field_ends_{blocks_};
   std::unique_ptr<TableDirectory> directory_;
   std::vector<FrozenView*> views_;
   std::deque<FrozenView::Kept> leaving_;  // of views that were closed
@@ -249,6 +277,7 @@ class Store {
   Trees trees_{blocks_, limbo_, views_};
   std::deque<Tree*> unswept_;
   size_t sweep_credit_ = 0;
+  KeyUsage usage_{blocks_};
 };
 
 }  // namespace ram::store

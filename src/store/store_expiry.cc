@@ -31,17 +31,34 @@ void Store::order(Table& table, Entry* entry, const Entry* old) {
   ending_ += ends.size();
   ending_ -= before;
   order(table, before > 0);
+  if (entry != nullptr && !entry->has_field_ttls()) entry = nullptr;
+  if (old != nullptr && !old->has_field_ttls()) old = nullptr;
+  if (entry != nullptr || old != nullptr) order_fields(table, entry, old);
 }
 
 void Store::order(Table& table, bool is_placed) {
   const ExpiryHeap<Entry>& ends = table.root().ends;
   if (ends.size() == 0) {
     if (is_placed) ends_.remove(table.end_place());
-  } else if (!is_placed) {
-    ends_.add(table, ends.at(0).at);
-  } else if (ends_.at(table.end_place()).at != ends.at(0).at) {
-    ends_.replace(table.end_place(), table, ends.at(0).at);
+    return;
   }
+  const ElapsedMs next = table.is_expiry_paused() ? ElapsedMs{INT64_MAX} : ends.at(0).at;
+  if (!is_placed) {
+    ends_.add(table, next);
+  } else if (ends_.at(table.end_place()).at != next) {
+    ends_.replace(table.end_place(), table, next);
+  }
+}
+
+void Store::pause_expiry(Table& table, bool is_paused) {
+  table.is_expiry_paused_.store(is_paused, std::memory_order_relaxed);
+  order(table, /*is_placed=*/ending(table) > 0);
+  order_fields(table, /*is_placed=*/table.root().field_ends.size() > 0);
+}
+
+ElapsedMs Store::next_deadline() const {
+  const ElapsedMs of_keys = ends_.size() > 0 ? ends_.at(0).at : ElapsedMs{INT64_MAX};
+  return field_ends_.size() > 0 ? std::min(of_keys, field_ends_.at(0).at) : of_keys;
 }
 
 size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, const Entry&)> each,
@@ -89,7 +106,7 @@ size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, 
     }
     if (first.entry == nullptr) {
       const bool is_wanted = whose == Whose::kAll || !is_system_table(first.table->name());
-      if (is_wanted) offer_entry(*first.table, 0);
+      if (is_wanted && !first.table->is_expiry_paused()) offer_entry(*first.table, 0);
       continue;
     }
     each(*first.table, *first.entry);

@@ -52,11 +52,11 @@ class StoreSlot {
   ElapsedMs time_now() const { return time_.now(); }
   void run_time_by(const Clock& clock, Duration window) { time_.run_by(clock, window); }
 
-  // False: no key is past its deadline by time_now(), or commands are not to check that.
+  // False: no key or field is past its deadline by time_now(), or commands are not to check that.
   bool is_expiry_near() const { return is_expiry_near_.load(std::memory_order_relaxed); }
   // After the time or the store has changed.
   void check_expiry() {
-    const bool is_near = current().ending() > 0 && time_.can_reach(current().next_deadline());
+    const bool is_near = current().has_deadlines() && time_.can_reach(current().next_deadline());
     if (is_near != is_expiry_near()) is_expiry_near_.store(is_near, std::memory_order_relaxed);
   }
 

@@ -83,6 +83,7 @@ void Store::forget(Table& table, uint64_t drop) {
   Root& root = table.root();
   root.index.abandon();
   root.ends.abandon();
+  root.field_ends.abandon();
   blocks_.uncount_live(kTableBytes + kRootBytes);
   const auto place = tables_.find(table.number_);
   limbo_.retire(Retired(Retired::Kind::kForgotten, place->second.release()),

@@ -23,7 +23,13 @@ namespace ram::store {
 // What a table holds from `since` on.
 struct Root {
   Root(uint64_t seed, Blocks& blocks, Limbo& limbo, Revision from, const Root* before)
-      : since(from), older(before), index(seed, blocks, limbo), ends(blocks) {}
+      : since(from), older(before), index(seed, blocks, limbo), ends(blocks), field_ends(blocks) {}
+
+  size_t bytes() const { return index.bytes() + ends.bytes() + field_ends.bytes(); }
+  // Frees its memory in steps. True: more to do.
+  bool dismantle(size_t& budget) {
+    return index.dismantle(budget) || ends.dismantle(budget) || field_ends.dismantle(budget);
+  }
 
   const Revision since;
   const Root* const older;   // valid only for a reader whose revision is below `since`
@@ -33,6 +39,8 @@ struct Root {
   ExpiryHeap<Entry> ends;   // of the newest versions; the loop's alone
   size_t ending_bytes = 0;  // that those in it take
   size_t collections = 0;   // among the newest versions
+  // Apart from `ends`, because eviction and statistics count only the TTLs of keys.
+  FieldExpiryHeap<Entry> field_ends;
 };
 
 class Table {
@@ -44,6 +52,11 @@ class Table {
   // Where its nearest end stands among those of all tables (expiry_heap.h).
   uint32_t end_place() const { return end_place_; }
   void set_end_place(uint32_t place) { end_place_ = place; }
+  uint32_t field_place() const { return field_place_; }
+  void set_field_place(uint32_t place) { field_place_ = place; }
+  // Whether no node should propose to remove its due keys. Any thread. relaxed: it is set before
+  // the revision is published that changes it.
+  bool is_expiry_paused() const { return is_expiry_paused_.load(std::memory_order_relaxed); }
 
  private:
   friend class FrozenView;
@@ -90,6 +103,8 @@ class Table {
   std::atomic<uint64_t> changed_{0};  // by the write that left it
   std::atomic<size_t> size_{0};       // with so many keys
   uint32_t end_place_ = 0;
+  uint32_t field_place_ = 0;
+  std::atomic<bool> is_expiry_paused_{false};
 
   // Dropped tables, the loop's alone (store_tables.cc).
   uint64_t drop_ = 0;   // the number of the drop, from 1; 0: it is there

@@ -1,6 +1,6 @@
 ram_layer(NAME tls
   SOURCES bundle.cc context.cc credentials.cc live_context.cc secrets.cc
-          session.cc validity.cc
+          session.cc sha256.cc validity.cc
   DEPENDS base
   PRIVATE_THIRD_PARTY openssl)
 

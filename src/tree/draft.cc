@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "tree/deadlines.h"
 #include "tree/editor.h"
 #include "tree/lookup.h"
 #include "tree/node.h"
@@ -89,6 +90,7 @@ bool Draft::put(const Lookup& key, std::string_view value, bool flag) {
   RAM_CHECK(version_.order == Order::kBytes || version_.order == Order::kHashed);
   RAM_CHECK(key.root_ == version_.root);
   const Element element{key.bound_.prefix, key.bound_.key, value, flag};
+  may_have_deadlines_ |= flag;
   begin_edit();
   key.has_key_ ? elements().replace(key.path_, element) : elements().insert(key.path_, element);
   end_edit();
@@ -189,6 +191,7 @@ bool Draft::append(std::span<const Element> more) {
     if (!is_valid_in(order, element)) return false;
     if (order != Order::kPosition && last && element.bound() <= *last) return false;
     last = element.bound();
+    may_have_deadlines_ |= element.flag;
   }
   begin_edit();
   bool are_new = true;
@@ -257,6 +260,7 @@ void Draft::open(const Version& base) {
   edits_ = 0;
   if (!replaced_positions_.empty()) replaced_positions_ = std::vector<uint64_t>();
   is_committed_ = false;
+  may_have_deadlines_ = earliest_deadline(base.root).has_value();
 }
 
 void Draft::begin_edit() {
@@ -271,6 +275,9 @@ void Draft::begin_edit() {
 }
 
 void Draft::end_edit() {
+  if (may_have_deadlines_ && version_.order == Order::kHashed && !version_.empty()) [[unlikely]] {
+    update_deadlines(*version_.root, birth_);
+  }
   if (version_.root == nullptr && version_.index != nullptr) index().cut(0, version_.index->count);
   free_unused();
 }

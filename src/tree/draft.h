@@ -150,6 +150,7 @@ class Draft {
   uint64_t edits_ = 0;
   bool is_edited_ = false;  // since the saved point
   bool is_committed_ = false;
+  bool may_have_deadlines_ = false;
 };
 
 // Reused from transaction to transaction. One that opens no draft pays a comparison.

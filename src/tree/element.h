@@ -50,7 +50,7 @@ struct Element {
   uint64_t prefix = 0;
   std::string_view key = {};
   std::string_view value = {};
-  bool flag = false;  // stored, digested and sent; it means nothing to the tree
+  bool flag = false;  // stored, digested and sent; see also deadlines.h
 
   Bound bound() const { return {prefix, key}; }
   double score() const { return score_of(prefix); }

@@ -114,6 +114,7 @@ struct Node : Block {
     digest = content.digest;
     bytes = content.bytes;
     memory = content.memory + block_bytes;
+    earliest_deadline = 0;
   }
   const Leaf& leaf() const;
   const Inner& inner() const;
@@ -126,8 +127,9 @@ struct Node : Block {
   uint64_t digest;
   uint64_t bytes;
   uint64_t memory;
+  uint64_t earliest_deadline;  // deadlines.h
 };
-static_assert(sizeof(Node) == 40);
+static_assert(sizeof(Node) == 48);
 
 struct Leaf : Node {
   static constexpr uint16_t kOffsetMask = 0x0fff;
@@ -175,11 +177,21 @@ struct Leaf : Node {
       const uint16_t slot = slots_[i];
       const size_t begin = i == 0 ? 0 : slots_[i - 1] & kOffsetMask;
       const std::string_view raw(data_ + begin, (slot & kOffsetMask) - begin);
-      const bool flag = (slot & kFlag) != 0;
-      if ((slot & kIsLong) != 0) [[unlikely]] {
+      if ((slot & (kIsLong | kFlag)) != 0) [[unlikely]] {
+        if ((slot & kIsLong) == 0) return unpack(i, slot, raw, /*flag=*/true);
         const Long& apart = *load<const Long*>(raw.data());
-        return {prefix(i), apart.key(), apart.value(), flag};
+        return {prefix(i), apart.key(), apart.value(), (slot & kFlag) != 0};
       }
+      return unpack(i, slot, raw, /*flag=*/false);
+    }
+    uint64_t prefix(size_t i) const {
+      if (order_ == Order::kHashed) return load<uint32_t>(prefixes_ + 4 * i);
+      return order_ == Order::kScored ? load<uint64_t>(prefixes_ + 8 * i) : 0;
+    }
+
+   private:
+    [[gnu::always_inline]] Element unpack(size_t i, uint16_t slot, std::string_view raw,
+                                          bool flag) const {
       if ((slot & kHasValue) != 0) {
         const size_t key_bytes = static_cast<uint8_t>(raw[0]);
         const char* const key = raw.data() + 1;
@@ -188,12 +200,7 @@ struct Leaf : Node {
       if (order_ == Order::kPosition) return {0, {}, raw, flag};
       return {prefix(i), raw, {}, flag};
     }
-    uint64_t prefix(size_t i) const {
-      if (order_ == Order::kHashed) return load<uint32_t>(prefixes_ + 4 * i);
-      return order_ == Order::kScored ? load<uint64_t>(prefixes_ + 8 * i) : 0;
-    }
 
-   private:
     Order order_;
     const char* prefixes_;
     const uint16_t* slots_;

@@ -1,6 +1,7 @@
 #include "tree/version.h"
 
 #include "base/check.h"
+#include "tree/deadlines.h"
 #include "tree/lookup.h"
 #include "tree/node.h"
 
@@ -10,6 +11,7 @@ namespace {
 void check_node(const Node& node, Order order) {
   RAM_CHECK(node.ordered_by() == order);
   RAM_CHECK(node.slots > 0);
+  RAM_CHECK(has_correct_deadline(node));
   if (node.level == 0) {
     RAM_CHECK(node.leaf().used_bytes() <= node.block_bytes);
     RAM_CHECK(node.content() == node.leaf().sum_up(0, node.slots));

@@ -38,8 +38,10 @@ enum class Outcome : uint8_t {
   kOutOfRange = 9,  // an index or an id is not in the range that the operation needs
   kNoGroup = 10,    // the consumer group does not exist
   kExists = 11,     // what the operation is to create exists already
+  // From level 3 on.
+  kReadOnly = 12,  // it would change a table in import mode
 };
-inline constexpr uint8_t kOutcomes = 12;
+inline constexpr uint8_t kOutcomes = 13;
 
 // The answer to one operation: a value, a number, or nothing.
 struct Answer {

@@ -104,6 +104,10 @@ class Cell {
   void settle() { touches_ = 0; }
   // Why there is nothing any more, if an operation took it away.
   Gone why_gone() const { return why_gone_; }
+  // Whether expired fields were removed from the hash, and nothing else has changed it. It then
+  // keeps its owner.
+  bool has_only_lost_fields() const { return why_gone_ == Gone::kExpired && exists(); }
+  void note_only_lost_fields() { why_gone_ = Gone::kExpired; }
   // Whose it is, if the last operation that wrote here says so; 0: nobody's.
   uint64_t owner() const { return owner_; }
 
@@ -234,6 +238,7 @@ class Work {
   ~Work();
 
   const Now& now() const { return now_; }
+  void set_import(bool is_import) { now_.is_import = is_import; }
   // Bytes of values that were copied or lengthened.
   size_t bytes() const { return bytes_; }
   void spend(size_t bytes) { bytes_ += bytes; }
@@ -328,6 +333,9 @@ class Work {
   // Whether there is anything in the hand; and a number that grows with each put().
   bool is_hand_empty() const;
   uint64_t hand_fills() const;
+
+  // How often a hash field has got a TTL. It is never reset, and is no part of the state.
+  uint64_t field_ttls_set = 0;
 
   // Only the origin of a transaction keeps the trees that it captures.
   bool keeps_trees = false;

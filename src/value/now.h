@@ -19,7 +19,8 @@ struct Now {
   // The highest stamp so far. New ends are reckoned from here: if leaders ever disagreed, what one
   // of them sets ends late by the clock of another, never early.
   ElapsedMs elapsed{};
-  Level level{};  // the cluster's
+  Level level{};           // the cluster's
+  bool is_import = false;  // then a deadline in the past is stored (tables/import_mode.h)
 };
 
 // None: beyond 64 bits.

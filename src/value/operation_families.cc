@@ -35,12 +35,15 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(patch_operations);
   RAM_OPERATIONS(value_condition_operations);
   RAM_OPERATIONS(hash_operations);
+  RAM_OPERATIONS(field_ttl_operations);
   RAM_OPERATIONS(set_operations);
   RAM_OPERATIONS(sorted_set_operations);
   RAM_OPERATIONS(list_operations);
   RAM_OPERATIONS(stream_operations);
   RAM_OPERATIONS(stream_group_operations);
+  RAM_OPERATIONS(stream_deletion_operations);
   RAM_OPERATIONS(table_operations);
+  RAM_OPERATIONS(import_operations);
   return rows;
 }
 

@@ -48,6 +48,42 @@ class HashTest : public ::testing::TestWithParam<bool> {
   Hash hash_ = table_.hash("bob");
 };
 
+TEST_P(HashTest, AFieldHasItsOwnTtl) {
+  using Time = std::optional<std::chrono::nanoseconds>;
+  EXPECT_TRUE(*hash_.set_expiring("code", "1", Ttl(2h)));
+  EXPECT_EQ(*hash_.add("code", 1), 2);
+  EXPECT_GT(hash_.time_to_live("code")->value(), 1h);
+  EXPECT_TRUE(called_back<bool>([&](auto done) { hash_.expire("code", 1h, {}, done); }));
+  EXPECT_LE(node_.moment().field_ending("users", "bob", "code").value().left, 1h);
+  EXPECT_EQ(*table_.time_to_live("bob"), kForever);
+  EXPECT_TRUE(*hash_.persist("code"));
+  EXPECT_EQ(called_back<Time>([&](auto done) { hash_.time_to_live("code", {}, done); }), kForever);
+  EXPECT_TRUE(*hash_.expire("code", 0s));
+  EXPECT_FALSE(*hash_.expire("code", 1h));
+  EXPECT_EQ(*hash_.time_to_live("code"), std::nullopt);
+}
+
+TEST_P(HashTest, NoReadShowsAFieldOnceAnotherWithItsDeadlineIsGone) {
+  const int count = GetParam() ? 5'000 : 5;
+  Batch batch;
+  for (int i = 0; i < count; ++i)
+    batch.hash("users", "bob").set_expiring(std::to_string(i), "", 1ms);
+  ASSERT_TRUE(node_.commit(std::move(batch)).ok());
+  ASSERT_TRUE(eventually([&] { return !*hash_.contains("0"); }));
+  ASSERT_TRUE(table_.put("the node now knows that time", "").ok());
+  EXPECT_FALSE(*hash_.contains("1"));
+  EXPECT_EQ(*hash_.size(), 1U);
+}
+
+TEST_P(HashTest, AnEphemeralHashKeepsItsOwnerWhenAFieldExpires) {
+  std::optional<Owner> owner = *node_.owner();
+  ASSERT_TRUE(*hash_.set_expiring("code", "1", 1ms, {.owner = &*owner}));
+  ASSERT_TRUE(eventually([&] { return !*hash_.contains("code"); }));
+  EXPECT_TRUE(owner->holds());
+  owner.reset();
+  EXPECT_TRUE(eventually([&] { return !*table_.contains("bob"); }));
+}
+
 TEST_P(HashTest, FieldsAreWrittenAndRead) {
   EXPECT_EQ(*hash_.get("name"), name_);
   EXPECT_FALSE(*hash_.insert("name", "other"));

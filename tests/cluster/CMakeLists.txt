@@ -41,11 +41,18 @@ foreach(part IN ITEMS
     blocking ordered streams tls systemd votes contention large_strings)
   ram_cluster_test(${part})
 endforeach()
+ram_cluster_test(watchdog)
+add_library(broken_sync MODULE broken_sync.cc)
+ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 ram_cluster_test(faults_3_threads FILE faults
   ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
 foreach(part IN ITEMS blocking crowd owned tls)
   ram_cluster_test(${part}_3_threads FILE ${part} ENVIRONMENT RAM_IO_THREADS=3)
 endforeach()
+ram_cluster_test(half_alive)
+ram_cluster_test(eviction)
+ram_cluster_test(persistence)
+ram_cluster_test(disk_recovery)
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.
 ram_cluster_test(upgrade_0_3)
@@ -67,6 +74,8 @@ foreach(part IN ITEMS sequences hand_off_splits big_state chaos)
 endforeach()
 ram_cluster_test(leaving_long FILE leaving LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_RESTART_ROUNDS=20)
+ram_cluster_test(half_alive_long FILE half_alive LABELS long TIMEOUT 3300
+  ENVIRONMENT RAM_HALF_ALIVE=all)
 ram_cluster_test(splits_long FILE splits LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_SPLIT_ROUNDS=20 RAM_SPLIT_KILLS=80 RAM_SPLIT_OPERATIONS=5000
               RAM_FLAP_SECONDS=240 RAM_FLAP_LONGEST_MS=10000)

@@ -1,12 +1,14 @@
 """Load on contended keys, and clusters with a delay between their nodes."""
 
 import collections
+import concurrent.futures
 import contextlib
 import dataclasses
 import multiprocessing
 import select
 import selectors
 import socket
+import threading
 import time
 from collections.abc import Iterator, Sequence
 
@@ -93,6 +95,29 @@ def distant_cluster(round_trip: float, program: str = nodes.BINARY,
             node.wait_ok()
         leader = nodes.leader_of(started.all)
         yield sorted(started.all, key=lambda node: node is not leader)
+
+
+@contextlib.contextmanager
+def writing(cluster: Sequence[nodes.Node], *words: str | int) -> Iterator[list[int]]:
+    """Repeats a write on every node. Yields the number of writes of each, as they are counted."""
+    stop = threading.Event()
+    counts = [0] * len(cluster)
+
+    def write(i: int) -> None:
+        with cluster[i].connect() as client:
+            while not stop.is_set():
+                client.call(*words)
+                counts[i] += 1
+
+    with concurrent.futures.ThreadPoolExecutor(len(cluster)) as pool:
+        writers = [pool.submit(write, i) for i in range(len(cluster))]
+        try:
+            nodes.wait_until(lambda: all(counts), "all nodes write")
+            yield counts
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
 
 
 @dataclasses.dataclass

@@ -24,6 +24,9 @@ ENVIRONMENT = {name: value for name, value in os.environ.items()
 # Before a test gives up on a busy machine.
 PATIENCE = 90.0
 
+# For tests that rely on who leads. With the default, a stall of 225 ms causes an election.
+STEADY = ("--failover-after", "1500ms")
+
 
 def wait_until(holds, what, patience=PATIENCE):
     """Polls until `holds()` is true; returns its value."""
@@ -170,6 +173,11 @@ class Node:
         if not self.runs():
             raise AssertionError(f"{self.name} ended with {self.process.returncode}:\n{self.log()}")
         return self.status().get("state") == "ok"
+
+    def calls(self, command):
+        """How often it has run `command`."""
+        line = self.ask("INFO", "commandstats").partition(b"cmdstat_%s:calls=" % command)
+        return int(line[2].partition(b",")[0] or 0)
 
     def wait_ok(self):
         wait_until(self.is_ok, f"{self.name} is ok")

@@ -7,10 +7,13 @@
 // Commands come on standard input, a line each; a line of standard output says that one is in
 // force.
 //
-//   path FROM TO [lost=SHARE] [delay=MEAN,SPREAD] [flap=SHORTEST,LONGEST]
+//   path FROM TO [lost=SHARE] [delay=MEAN,SPREAD] [flap=SHORTEST,LONGEST] [mtu=BYTES] [rate=BYTES]
+//                [closed=PORT] [damaged=N]
 //       What becomes of packets from FROM to TO from now on; times are in milliseconds. A flapping
 //       path is up and down in turn, for times between the two: short ones are as frequent as long
-//       ones, on a logarithmic scale. A spread of delays reorders packets.
+//       ones, on a logarithmic scale. A spread of delays reorders packets. Packets above the MTU
+//       are lost. The rate is per second, with a queue of 50 ms. TCP packets to the closed port are
+//       lost. The Nth large packet is damaged in a way that TCP does not notice.
 //   count FROM TO
 //       Answers `carried N lost N`, since the path was set.
 //
@@ -55,6 +58,11 @@ struct Range {
 
 struct Path {
   double lost_share = 0;
+  int closed_port = -1;
+  int until_damage = 0;  // large packets
+  size_t mtu = kPacketBytesMax;
+  double bytes_per_second = 0;  // 0: no limit
+  Clock::time_point busy_until;
   Range delay;
   Range flap;
   bool down = false;
@@ -120,6 +128,12 @@ class Switch {
     }
   }
 
+  // The destination, behind an IP header without options.
+  static int port_of(std::string_view packet) {
+    if (packet.size() < 24) return 0;
+    return static_cast<unsigned char>(packet[22]) << 8 | static_cast<unsigned char>(packet[23]);
+  }
+
   void take_packet(size_t from, std::string_view packet) {
     constexpr size_t kHeaderBytes = 20, kLastOfDestination = 19;
     if (packet.size() < kHeaderBytes || (packet[0] & 0xf0) != 0x40) return;  // not IPv4
@@ -128,8 +142,20 @@ class Switch {
     Path& path = paths_[{from, to}];
     const Clock::time_point now = Clock::now();
     turn(path, now);
-    if (path.down || draw(0, 1) < path.lost_share) {
+    const bool fits = packet.size() <= path.mtu && path.busy_until <= now + ticks(50);
+    if (path.down || !fits || port_of(packet) == path.closed_port || draw(0, 1) < path.lost_share) {
       ++path.lost;
+    } else if (packet.size() > 1000 && path.until_damage > 0 && --path.until_damage == 0) {
+      // The checksum does not depend on the order of 16-bit words.
+      std::string damaged(packet);
+      std::rotate(damaged.begin() + 500, damaged.begin() + 502, damaged.begin() + 600);
+      ++path.carried;
+      deliver(to, damaged);
+    } else if (path.bytes_per_second > 0) {
+      ++path.carried;
+      path.busy_until = std::max(path.busy_until, now) +
+                        ticks(1000 * static_cast<double>(packet.size()) / path.bytes_per_second);
+      on_the_way_.push({path.busy_until, ++order_, to, std::string(packet)});
     } else if (path.delay.given) {
       const double delay =
           draw(path.delay.first - path.delay.second, path.delay.first + path.delay.second);
@@ -197,6 +223,10 @@ class Switch {
   static bool set(Path& path, const std::string& word) {
     Range range;
     if (std::sscanf(word.c_str(), "lost=%lf", &path.lost_share) == 1) return true;
+    if (std::sscanf(word.c_str(), "mtu=%zu", &path.mtu) == 1) return true;
+    if (std::sscanf(word.c_str(), "rate=%lf", &path.bytes_per_second) == 1) return true;
+    if (std::sscanf(word.c_str(), "closed=%d", &path.closed_port) == 1) return true;
+    if (std::sscanf(word.c_str(), "damaged=%d", &path.until_damage) == 1) return true;
     if (std::sscanf(word.c_str(), "delay=%lf,%lf", &range.first, &range.second) == 2) {
       path.delay = {range.first, range.second, true};
       return true;

@@ -7,14 +7,17 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
+
+import user_cache  # noqa: E402
+
 COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4"}
 # CI builds the last release; `./test long` sets this for the older ones.
 VERSION = os.environ.get("RAM_RELEASED", "0.3.0")
 COMMIT = COMMITS[VERSION]
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
-CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
-                     "ram-releases")
+CACHE = user_cache.FOLDER / "ram-releases"
 
 
 class Missing(Exception):

@@ -1,9 +1,14 @@
 """What the tests of rolling upgrades share."""
 
+import os
+import random
+import sys
 import threading
 import time
 
+import clients
 import nodes
+import released
 import resp
 
 LEVEL = 3  # of this version
@@ -46,6 +51,31 @@ class Waiting(threading.Thread):
     def stop(self):
         self._stopping.set()
         self.join(timeout=nodes.PATIENCE)
+
+
+class UpgradeChecks(clients.Checks):
+    def start_released(self):
+        """Three nodes of the released version, or None if that cannot be built here."""
+        try:
+            self.old = released.binary()
+        except released.Missing as why:
+            print(f"SKIPPED: the released version cannot be had here: {why}")
+            return None
+        self.seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
+        print(f"replay: RAM_SEED={self.seed}", file=sys.stderr)
+        self.all_nodes = self.enterContext(nodes.Nodes())
+        cluster = self.all_nodes.cluster(3, FLAGS, program=self.old)
+        self.assertEqual({node.status()["version"] for node in cluster}, {released.VERSION})
+        return cluster
+
+    def check_clients(self, cluster, load, waiting):
+        """Both have stopped."""
+        self.check_copies_equal(cluster)
+        self.check_nothing_lost(cluster, load)
+        self.check_history(load, self.all_nodes.directory)
+        print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
+              f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
+        self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
 
 
 def refusal(node, *words):

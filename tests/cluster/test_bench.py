@@ -27,10 +27,6 @@ class Bench(unittest.TestCase):
         self.assertEqual((code, error), (0, ""))
         return json.loads(out)
 
-    def calls(self, command):
-        line = self.node.ask("INFO", "commandstats").partition(b"cmdstat_%s:calls=" % command)
-        return int(line[2].partition(b",")[0] or 0)
-
     def test_it_asks_for_as_much_as_it_was_told(self):
         self.node.ask("FLUSHALL")
         found = self.bench("ycsb-f", *self.addresses, "--requests", "5000", "--records", "300",
@@ -65,13 +61,13 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.bench("ycsb-c", *get[1:])["misses"], 0)
 
     def test_ranges_are_read(self):
-        reads = self.calls(b"hgetall")
+        reads = self.node.calls(b"hgetall")
         found = self.bench("ycsb-e", self.addresses[0], "--requests", "1000", "--records", "2000")
         scans = found["latencies"]["scan"]["count"]
         self.assertEqual(found["errors"], 0)
         self.assertTrue(900 < scans < 990)
-        self.assertEqual(self.calls(b"ram.range"), scans)
-        self.assertAlmostEqual((self.calls(b"hgetall") - reads) / scans, 50, delta=8)
+        self.assertEqual(self.node.calls(b"ram.range"), scans)
+        self.assertAlmostEqual((self.node.calls(b"hgetall") - reads) / scans, 50, delta=8)
 
     def test_a_pause_is_seen_by_all_who_would_have_come_meanwhile(self):
         rate, seconds = 1000, 4
@@ -81,11 +77,11 @@ class Bench(unittest.TestCase):
             found.update(self.bench("get", self.addresses[0], "--records", "10", "--rate",
                                     str(rate), "--duration", f"{seconds}s"))
 
-        before = self.calls(b"get")
+        before = self.node.calls(b"get")
         thread = threading.Thread(target=measure)
         thread.start()
         # The keys exist before the measurement starts, so only a GET shows that it has.
-        nodes.wait_until(lambda: self.calls(b"get") > before, "it measures")
+        nodes.wait_until(lambda: self.node.calls(b"get") > before, "it measures")
         self.node.pause()
         # What is measured is this very pause.
         threading.Event().wait(1)
@@ -95,13 +91,13 @@ class Bench(unittest.TestCase):
         self.assertGreater(found["latencies"]["read"]["p90_us"], 400_000)
 
     def test_writes_wait_for_replicas(self):
-        before = self.calls(b"wait")
+        before = self.node.calls(b"wait")
         found = self.bench("ycsb-f", self.addresses[0], "--requests", "400", "--records", "10",
                            "--connections", "1", "--pipeline", "4", "--wait", "2")
         self.assertEqual((found["answers"], found["errors"]), (400, 0))
         changed = found["latencies"]["read-modify-write"]["count"]
         # One for each write at most, and one for four at least.
-        waits = self.calls(b"wait") - before
+        waits = self.node.calls(b"wait") - before
         self.assertTrue(changed / 4 <= waits <= changed, (changed, waits))
 
     def test_any_command_can_be_asked(self):

@@ -8,6 +8,7 @@ import threading
 import unittest
 
 import resp
+from contention import writing
 from nodes import Nodes, leader_of, wait_until
 
 
@@ -147,6 +148,24 @@ class SharedCluster(BlockingCase):
             self.assertCountEqual([producer.reply() for producer in producers], range(1, 9))
         for client in clients:
             self.assertEqual(client.reply(), [b"q", b"0", b"0"])
+
+    def test_clients_are_served_between_scripts_that_keep_conflicting(self):
+        def serves_in_reservations(wait, writes):
+            self.node.ask("DEL", "q")
+            clients = [self.block(self.node, wait, "q", 0) for _ in range(4)]
+            await_first_pops(self.node)
+            before = self.leader.status()["reservations"]
+            with self.node.connect() as first, self.node.connect() as second:
+                second.send(*counted_script("GET other"))  # so that they are tried separately
+                first.call_all([counted_script(write) for write in writes] * len(clients))
+                second.reply()
+            for client in clients:
+                self.assertTrue(client.reply())
+            return self.leader.status()["reservations"] > before
+
+        with writing(self.nodes * 2, "RAM.IN", 1, "INCR", "runs"):
+            for case in ("BZPOPMIN", ["ZADD q 0 0"]), ("BLPOP", ["LPUSH q a", "DEL q"]):
+                wait_until(lambda: serves_in_reservations(*case), "a reservation")
 
     def test_a_key_of_another_kind_fails_only_a_new_client(self):
         client = self.block(self.node, "BLPOP", "q", "r", 0)

@@ -1,14 +1,14 @@
 """Optimistic transactions commit whoever else writes, with 10 ms between the nodes."""
 
 import concurrent.futures
-import contextlib
-import threading
 import time
 import unittest
 
 import contention
 import nodes
 import resp
+from contention import writing
+from rolling import refusal
 
 WALK = """local keys = redis.call('KEYS', ARGV[1])
 for i = 1, #keys do redis.call('DEL', keys[i]) end
@@ -17,29 +17,6 @@ TAKE = "local hits = redis.call('GET', KEYS[1]) redis.call('DEL', KEYS[1]) retur
 BUSY = """local hits = redis.call('GET', KEYS[1])
 for i = 1, tonumber(ARGV[1]) do end
 redis.call('SET', 'seen', hits) return 1"""
-
-
-@contextlib.contextmanager
-def writing(cluster, *words):
-    """Repeats a write on every node. Yields the number of writes of each, as they are counted."""
-    stop = threading.Event()
-    counts = [0] * len(cluster)
-
-    def write(i):
-        with cluster[i].connect() as client:
-            while not stop.is_set():
-                client.call(*words)
-                counts[i] += 1
-
-    with concurrent.futures.ThreadPoolExecutor(len(cluster)) as pool:
-        writers = [pool.submit(write, i) for i in range(len(cluster))]
-        try:
-            nodes.wait_until(lambda: all(counts), "all nodes write")
-            yield counts
-        finally:
-            stop.set()
-        for writer in writers:
-            writer.result()
 
 
 class Contention(unittest.TestCase):
@@ -155,6 +132,55 @@ class LongScripts(unittest.TestCase):
                   writing([leader, leader, holder], "EVAL", add, 1, "hits") as scripted):
                 self.assertEqual(holder.ask("EVAL", BUSY, 1, "hits", rounds), 1)
             self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
+
+    def test_keys_that_it_reads_or_finds_absent_need_not_fit_into_a_transaction(self):
+        source = """local long = string.rep('k', 60000)
+        for i = 1, 600 do redis.call(ARGV[1], long .. i) end
+        return redis.call('INCR', 'hits')"""
+        with nodes.Nodes() as started:
+            (node,) = started.cluster(1, ("--failover-after", "10s", "--request-timeout", "60s"))
+            self.assertEqual(node.ask("EVAL", source, 0, "GET"), 1)
+            with writing([node], "INCR", "hits") as counts:
+                node.ask("EVAL", source, 0, "DEL")
+            with self.assertRaisesRegex(resp.CommandError, "exceeds the size limit"):
+                node.ask("EVAL", source, 0, "INCR")
+            self.assertEqual(int(node.ask("GET", "hits")), 2 + counts[0])
+
+    def test_scripts_that_only_read_do_not_wait_for_its_reservation(self):
+        endless_if_reserved = """redis.call('SET', 'seen', redis.call('GET', 'hot') or '')
+        local began = os.clock()
+        while os.clock() - began < 0.02 or not redis.call('INFO'):find('ram_reservations:0') do
+        end"""
+        script = ("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1)
+        # Even a short reservation then lasts 10 s.
+        (node,) = self.enterContext(nodes.Nodes()).cluster(
+            1, ("--failover-after", "60s", "--request-timeout", "60s"))
+        node.ask(*script, "one", "INCR")
+        writer, overdue = (self.enterContext(node.connect()) for _ in range(2))
+
+        def reserve():
+            with self.assertRaisesRegex(resp.CommandError, "killed"):
+                while True:
+                    node.ask("EVAL", endless_if_reserved, 0)
+
+        with (concurrent.futures.ThreadPoolExecutor() as pool,
+              writing([node], "SET", "hot", 1, "PX", 300)):
+            holder = pool.submit(reserve)
+            nodes.wait_until(lambda: node.status()["reservations"], "the reservation")
+            writer.send(*script, "other", "INCR")
+            self.assertEqual(node.ask(*script, "one", "GET"), b"1")
+            expired_at = time.monotonic() + 0.3
+            while time.monotonic() < expired_at:
+                self.assertEqual(node.ask("EVAL", f"return 1 -- {time.monotonic()}", 0), 1)
+            overdue.send("EVAL_RO", "return redis.call('EXISTS', 'hot')", 0)
+            for _ in range(3):
+                self.assertEqual(node.ask(*script, "one", "GET"), b"1")
+            written = node.ask("GET", "other")
+            nodes.wait_until(lambda: not refusal(node, "SCRIPT", "KILL"), "the script is killed")
+            holder.result()
+        self.assertIsNone(written, "the readers have waited until the reservation ended")
+        self.assertEqual(writer.reply(), 1)
+        self.assertIn(overdue.reply(), (0, 1))
 
     def test_below_level_3_it_is_told_why_it_cannot(self):
         with nodes.Nodes() as started:

@@ -239,7 +239,7 @@ class Dump(unittest.TestCase):
         self.assertEqual(len(node.ask("RAM.TABLES")), 1)  # the place is forgotten
 
     def test_a_load_that_goes_on_names_what_was_not_taken_before(self):
-        self.file.write_text("GEOADD g 1 1 a\nSET s text\nINCR s\n" +
+        self.file.write_text("ARSET g 1 a\nSET s text\nINCR s\n" +
                              ("INCR n\n" * 700 + "LOLWUT\n") * 10, encoding="ascii")
         for source, number in ((self.file, signal.SIGKILL), ("-", signal.SIGTERM)):
             with self.subTest(source=source):
@@ -259,7 +259,7 @@ class Dump(unittest.TestCase):
                 relay.accept()
                 relay.pass_all()
                 self.assertRegex(load.stderr.read(),
-                                 r"not loaded: 1 GEOADD [^,]*, 1 INCR: ERR [^,]*, 10 LOLWUT.*$")
+                                 r"not loaded: 1 ARSET [^,]*, 1 INCR: ERR [^,]*, 10 LOLWUT.*$")
                 self.assertEqual(load.wait(), 1)
                 self.assertEqual(node.ask("GET", "n"), b"7000")
 

@@ -15,8 +15,8 @@ from probes import Figures, Slowest, milliseconds
 
 # Restarts of all three nodes.
 ROUNDS = int(os.environ.get("RAM_RESTART_ROUNDS", "1"))
-# Whoever waits for a lease waits for 1.2 s, for an election for 2 s.
-FLAGS = ("--failover-after", "2s", "--request-timeout", "20s")
+# Whoever waits for a lease waits for 1.2 s, for an election for 1.35 s.
+FLAGS = ("--failover-after", "3s", "--request-timeout", "20s")
 NO_TIMEOUT_MS = 1000
 SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
 

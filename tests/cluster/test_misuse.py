@@ -15,6 +15,7 @@ import unittest
 
 import nodes
 import resp
+import watchdogs
 
 DONE, FAILED, WRONG_USAGE = 0, 1, 2
 FLAGS = ("--failover-after", "2s")
@@ -392,7 +393,7 @@ class Restart(OneLine):
             cluster = all_nodes.cluster(3, FLAGS)
             leader = nodes.leader_of(cluster)
             node = next(node for node in cluster if node is not leader)
-            node.kill()
+            watchdogs.kill_without_notice(node)
             node.start().wait_ok()
             waits = [line for line in node.log().splitlines() if "may not join yet" in line]
             self.assertEqual(len(waits), 1, node.log())

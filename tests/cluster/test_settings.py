@@ -66,7 +66,7 @@ class Settings(unittest.TestCase):
                 with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
                     node.ask("PING")
                 nodes.wait_until(lambda: "clients_max=2" in node.log(), "a line of level warning")
-                for name, value, why in (("when-full", "expire-first", "cannot be changed at run"),
+                for name, value, why in (("watch-history", "3MiB", "cannot be changed at run"),
                                          ("max-memory", "1kb", "at least 1mb"),
                                          ("request-timeout", "5", "not a duration"),
                                          ("max-clients", "0", "out of range")):

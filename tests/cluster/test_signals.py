@@ -2,13 +2,13 @@
 terminal that closes, and as the first process of a container."""
 
 import os
-import pathlib
 import signal
 import subprocess
 import time
 import unittest
 
 import nodes
+from watchdogs import children_of
 
 # Nobody waits for it: who is told to end at once does so long before.
 LEAVING_LONG = ("--leave-timeout", "10m")
@@ -50,11 +50,6 @@ class FirstProcess(nodes.Node):
     def inner(self):
         """Its process id out here."""
         return nodes.wait_until(lambda: children_of(self.process.pid), "it runs")[0]
-
-
-def children_of(pid):
-    path = pathlib.Path(f"/proc/{pid}/task/{pid}/children")
-    return [int(child) for child in path.read_text().split()]
 
 
 def may_be_first():
@@ -169,15 +164,16 @@ class Signals(unittest.TestCase):
     def test_the_first_process_of_a_container_leaves_no_zombies(self):
         with nodes.Nodes() as all_nodes:
             node = self.add(all_nodes, kind=FirstProcess)
+            watchdog = children_of(node.inner)
             reader, writer = os.pipe()
             # Its shell is gone before it ends, as that of a probe that took too long.
             subprocess.run(["nsenter", "--target", str(node.inner), "--pid", "sh", "-c",
                             f"cat <&{reader} &"], pass_fds=[reader], check=True,
                            stdout=subprocess.DEVNULL)
             os.close(reader)
-            nodes.wait_until(lambda: children_of(node.inner), "it has an orphan")
+            nodes.wait_until(lambda: children_of(node.inner) != watchdog, "it has an orphan")
             os.close(writer)
-            nodes.wait_until(lambda: not children_of(node.inner), "it is gone")
+            nodes.wait_until(lambda: children_of(node.inner) == watchdog, "it is gone")
 
 
 if __name__ == "__main__":

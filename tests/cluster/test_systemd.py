@@ -69,9 +69,9 @@ class Service(unittest.TestCase):
             self.assertRegex(done.stderr, f"^ram serve: {flag}: [^\n]*\n$")
             return done.returncode
 
+        self.assertEqual(self.unit["RestartForceExitStatus"], f"{os.EX_IOERR} {os.EX_TEMPFAIL}")
         for flag in flags:
-            self.assertEqual(exit_code(flag, f"{NOT_HERE}:7000", "$$"),
-                             self.unit.getint("RestartForceExitStatus"))
+            self.assertEqual(exit_code(flag, f"{NOT_HERE}:7000", "$$"), os.EX_TEMPFAIL)
             # A script that itself runs as a service.
             self.assertEqual(exit_code(flag, f"{NOT_HERE}:7000", "$PPID"), FAILED)
             self.assertEqual(exit_code(flag, f"127.0.0.1:{busy}", "$$"), FAILED)

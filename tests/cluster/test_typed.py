@@ -64,8 +64,9 @@ class Lines(unittest.TestCase):
         self.assert_says(["serve", "--name", "two", "words"], "quotes")
         self.assert_says(["dump", "127.0.0.1:1", "backup.ram"], "write --output backup.ram")
         self.assert_says(["dump", "backup.ram"], "write --output backup.ram")
-        self.assert_says(["serve", "--when-full", "allkeys-lru"], "no LRU", "evict-oldest")
-        self.assert_says(["serve", "--maxmemory-policy", "allkeys-lru"], "--when-full", "no LRU")
+        self.assert_says(["serve", "--when-full", "allkeys-random"], "no such", "allkeys-lru")
+        self.assert_says(["serve", "--maxmemory-policy", "allkeys-random"], "--when-full",
+                         "no such")
 
     def test_flags_of_redis_programs_are_translated(self):
         self.assert_says(["serve", "--maxmemory", "1GB"], "write --max-memory 1gb")

@@ -1,18 +1,15 @@
 """Three nodes of version 0.1.0, under load, are replaced one after the other by this one:
 nothing acknowledged is lost, nobody waits for long, and then what is new can be used."""
 
-import os
 import random
-import sys
 import unittest
 
 import clients
 import nodes
-import released
-from rolling import FAILOVER_SECONDS, FLAGS, LEVEL, Waiting, refusal, replace
+from rolling import FLAGS, LEVEL, UpgradeChecks, Waiting, refusal, replace
 
 
-class Upgrade(clients.Checks, unittest.TestCase):
+class Upgrade(UpgradeChecks, unittest.TestCase):
     def check_held_back(self, node, by):
         """`node` is new: it says who is not, and goes on with what all understand."""
         named = sorted(f"{one.name} runs 0.1.0" for one in by)
@@ -24,46 +21,33 @@ class Upgrade(clients.Checks, unittest.TestCase):
         self.assertIsNone(node.ask("GET", "new"))
 
     def test_node_by_node_under_load(self):
-        try:
-            old = released.binary()
-        except released.Missing as why:
-            print(f"SKIPPED: the released version cannot be had here: {why}")
+        cluster = self.start_released()
+        if cluster is None:
             return
-        seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
-        print(f"replay: RAM_SEED={seed}", file=sys.stderr)
-        with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS, program=old)
-            self.assertEqual({node.status()["version"] for node in cluster}, {"0.1.0"})
-            load = clients.Load(cluster, seed)
-            waiting = Waiting(cluster)
-            load.start()
-            waiting.start()
-            load.wait_for_more()
+        load = clients.Load(cluster, self.seed)
+        waiting = Waiting(cluster)
+        load.start()
+        waiting.start()
+        load.wait_for_more()
 
-            # One is tried out, and taken back: the way back is open.
-            replace(cluster[0], cluster)
-            self.check_held_back(cluster[0], by=cluster[1:])
-            load.wait_for_more()
-            replace(cluster[0], cluster, old)
+        # One is tried out, and taken back: the way back is open.
+        replace(cluster[0], cluster)
+        self.check_held_back(cluster[0], by=cluster[1:])
+        load.wait_for_more()
+        replace(cluster[0], cluster, self.old)
 
-            order = random.Random(seed).sample(cluster, 3)
-            for place, node in enumerate(order):
-                load.wait_for_more()
-                replace(node, cluster)
-                if place < 2:
-                    self.check_held_back(node, by=order[place + 1:])
+        order = random.Random(self.seed).sample(cluster, 3)
+        for place, node in enumerate(order):
             load.wait_for_more()
-            self.check_features_follow(cluster, all_nodes, old)
-            load.wait_for_more()
-            load.stop()
-            waiting.stop()
-
-            self.check_copies_equal(cluster)
-            self.check_nothing_lost(cluster, load)
-            self.check_history(load, all_nodes.directory)
-            print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
-                  f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
-            self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
+            replace(node, cluster)
+            if place < 2:
+                self.check_held_back(node, by=order[place + 1:])
+        load.wait_for_more()
+        self.check_features_follow(cluster, self.all_nodes, self.old)
+        load.wait_for_more()
+        load.stop()
+        waiting.stop()
+        self.check_clients(cluster, load, waiting)
 
     def check_features_follow(self, cluster, all_nodes, old):
         self.assertEqual({node.status()["level"] for node in cluster}, {0})

@@ -9,29 +9,11 @@ from unittest import mock
 
 import nodes
 import released
-from rolling import FLAGS
+from every_type import SIZES, contents, write, writes_of_every_type
+from rolling import FLAGS, UpgradeChecks, refusal, replace
 from upgrading import LIBRARY, RollingUpgrade
 
-# A collection of 3 elements is stored inline, and one of 300 as a tree.
-SIZES = (3, 300)
-
-
-def writes_of_every_type(suffix, size):
-    for number in range(1, size + 1):
-        element = f"element {number}"
-        yield ("HSET", f"hash:{suffix}", element, number)
-        yield ("SADD", f"set:{suffix}", element)
-        yield ("ZADD", f"zset:{suffix}", str(number / 4), element)
-        yield ("RPUSH", f"list:{suffix}", element, "gap")
-        yield ("XADD", f"stream:{suffix}", f"{number}-1", "field", element)
-        yield ("RAM.IN", "ordered", "SET", element, number)
-    yield ("PFADD", f"hll:{suffix}", *range(size * 10))
-    yield ("SETBIT", f"bits:{suffix}", size * 1000, 1)
-    yield ("LREM", f"list:{suffix}", 0, "gap")
-    yield ("XGROUP", "CREATE", f"stream:{suffix}", "group", 0)
-    yield ("XREADGROUP", "GROUP", "group", "busy", "COUNT", 1, "STREAMS", f"stream:{suffix}", ">")
-    yield ("XDEL", f"stream:{suffix}", "2-1")
-    yield ("EXPIREAT", f"hash:{suffix}", 4_102_444_800)
+LOAD_FOR_VALKEY = ("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("redis.", "server."))
 
 
 def writes_that_level_3_changes(suffix):
@@ -43,31 +25,6 @@ def writes_that_level_3_changes(suffix):
     yield ("PEXPIREAT", f"hash:{suffix}", 4_102_444_800_001, "GT")
     yield ("COPY", f"zset:{suffix}", f"copy:{suffix}")
     yield from (("MULTI",), *(("PFADD", f"hll:{suffix}", word) for word in "abc"), ("EXEC",))
-
-
-def write(node, commands):
-    with node.connect() as client:
-        for words in commands:
-            client.call(*words)
-
-
-def contents(node):
-    """What Upgrade.fill() has stored."""
-    with node.connect() as client:
-        found = [client.call("FCALL", "one", 0), client.call("ACL", "GETUSER", "shop")]
-        for size in SIZES:
-            pairs = client.call("HGETALL", f"hash:{size}")
-            found += [dict(zip(pairs[::2], pairs[1::2])),
-                      client.call("EXPIRETIME", f"hash:{size}"),
-                      sorted(client.call("SMEMBERS", f"set:{size}")),
-                      client.call("ZRANGE", f"zset:{size}", 0, -1, "WITHSCORES"),
-                      client.call("LRANGE", f"list:{size}", 0, -1),
-                      client.call("XRANGE", f"stream:{size}", "-", "+"),
-                      client.call("XPENDING", f"stream:{size}", "group"),
-                      client.call("PFCOUNT", f"hll:{size}"),
-                      client.call("GET", f"bits:{size}")]
-        client.call("SELECT", "ordered")
-        return [*found, client.call("RAM.RANGE", "-", "+")]
 
 
 class Released(unittest.TestCase):
@@ -130,9 +87,11 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
 
     def check_before_raise(self, node):
         self.assertEqual(self.consumers_after_empty_read(node), 1)
+        self.assertIn("needs ram 0.4 on all nodes", refusal(node, *LOAD_FOR_VALKEY))
 
     def check_after_raise(self, cluster):
         self.assertEqual(self.consumers_after_empty_read(cluster[0]), 2)
+        self.assertEqual(cluster[0].ask(*LOAD_FOR_VALKEY), b"l")
 
     def consumers_after_empty_read(self, node):
         suffix = f"{node.name}:{self.script_calls}"
@@ -144,6 +103,37 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
         subprocess.run([nodes.BINARY, "load", "--users", self.dump,
                         f"127.0.0.1:{restored.client_port}"], check=True)
         self.assertEqual(contents(restored), contents(node))
+
+
+class UpgradeToDisks(UpgradeChecks, unittest.TestCase):
+    def test_one_rolling_restart_and_a_raise_make_the_cluster_durable(self):
+        cluster = self.start_released()
+        if cluster is None:
+            return
+        write(cluster[0], [("FUNCTION", "LOAD", LIBRARY), ("RAM.CREATE", "ordered", "ORDERED"),
+                           ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all")])
+        with cluster[0].connect() as client:
+            for size in SIZES:
+                client.call_all(list(writes_of_every_type(size, size)))
+        stored = contents(cluster[0])
+        for node in cluster:
+            directory = self.all_nodes.directory / node.name
+            replace(node.told("--data-dir", directory), cluster)
+            self.assertEqual((node.status()["disk"], node.status()["durable"]), ("pending", 0))
+            self.assertEqual([path.name for path in directory.iterdir()], ["lock"])
+            self.assertIn("ram raise", refusal(node, "SAVE"))
+        self.assertIn("not durable", cluster[0].status()["health_reason"])
+        cluster[0].ask("RAM.RAISE")
+        nodes.wait_until(lambda: all(node.status()["durable"] and node.status()["disk"] == "ok"
+                                     for node in cluster), "all nodes use their disks")
+        cluster[0].ask("SET", "after", "the raise")
+        for node in cluster:
+            node.kill()
+        for node in cluster:
+            node.start()
+        for node in cluster:
+            self.assertEqual(contents(node.wait_ok()), stored)
+            self.assertEqual(node.ask("GET", "after"), b"the raise")
 
 
 if __name__ == "__main__":

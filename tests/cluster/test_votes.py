@@ -5,7 +5,7 @@ import unittest
 
 import nodes
 
-FLAGS = ("--failover-after", "300ms", "--request-timeout", "20s")
+FLAGS = ("--failover-after", "600ms", "--request-timeout", "20s")
 GIB = 1 << 30
 
 
@@ -36,6 +36,15 @@ class Votes(unittest.TestCase):
             nodes.wait_until(lambda: third.status()["health"] == "degraded", "it is degraded")
             nodes.leader_of([third, newcomer])
             self.assertEqual(newcomer.ask("INCR", "count"), 1)
+
+    def test_a_voter_can_leave_right_after_two_of_five_have_died(self):
+        with nodes.Nodes() as all_nodes:
+            stays, _, leaves, *dead = all_nodes.cluster(5, (*FLAGS, "--leave-timeout", "60s"))
+            for node in dead:
+                node.kill()
+            self.assertEqual(leaves.kill(signal.SIGTERM), 0)
+            leaves.start().wait_ok()
+            nodes.wait_until(lambda: voters_at(stays) == {"n1", "n2", "n3"}, "the living vote")
 
     def test_non_voting_nodes_cost_neither_the_quorum_nor_memory(self):
         with nodes.Nodes() as all_nodes:

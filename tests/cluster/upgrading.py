@@ -1,9 +1,7 @@
 """The rolling upgrade from 0.2.0 or later: three nodes with TTLs, users, loaded scripts, ephemeral
 keys and watches are replaced one by one under load. Each release's test adds its own data."""
 
-import os
 import random
-import sys
 import threading
 
 import clients
@@ -11,7 +9,8 @@ import contention
 import nodes
 import released
 import resp
-from rolling import FAILOVER_SECONDS, FLAGS, LEVEL, Waiting, refusal, replace
+import watchdogs
+from rolling import LEVEL, UpgradeChecks, Waiting, refusal, replace
 
 SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 LIBRARY = "#!lua name=l\nredis.register_function('one', function() return 1 end)"
@@ -61,7 +60,7 @@ class Watcher(threading.Thread):
         return True
 
 
-class RollingUpgrade(clients.Checks):
+class RollingUpgrade(UpgradeChecks):
     """A test case adds OLD_LEVEL, check_before_raise(node), check_after_raise(cluster) and
     check_after_snapshot(node)."""
 
@@ -147,21 +146,14 @@ class RollingUpgrade(clients.Checks):
         self.check_features(cluster)
 
     def test_node_by_node_under_load(self):
-        try:
-            old = released.binary()
-        except released.Missing as why:
-            print(f"SKIPPED: the released version cannot be had here: {why}")
+        cluster = self.start_released()
+        if cluster is None:
             return
-        seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
-        print(f"replay: RAM_SEED={seed}", file=sys.stderr)
-        all_nodes = self.enterContext(nodes.Nodes())
-        cluster = all_nodes.cluster(3, FLAGS, program=old)
-        self.assertEqual({node.status()["version"] for node in cluster}, {released.VERSION})
         self.fill(cluster[0])
         for node in cluster:
             self.own_at(node)
         self.check_features(cluster)
-        load, waiting = clients.Load(cluster, seed), Waiting(cluster)
+        load, waiting = clients.Load(cluster, self.seed), Waiting(cluster)
         watcher = Watcher(cluster, "waiting")
         for each in (watcher, load, waiting):
             each.start()
@@ -169,8 +161,8 @@ class RollingUpgrade(clients.Checks):
         # While the level has not risen, a node can go back to the old version.
         self.replace(cluster[0], cluster, load)
         self.check_contended_scripts(cluster)
-        self.replace(cluster[0], cluster, load, old)
-        order = random.Random(seed).sample(cluster, 3)
+        self.replace(cluster[0], cluster, load, self.old)
+        order = random.Random(self.seed).sample(cluster, 3)
         for place, node in enumerate(order):
             self.replace(node, cluster, load)
             self.check_before_raise(node)
@@ -197,9 +189,12 @@ class RollingUpgrade(clients.Checks):
         self.assertGreater(watcher.resumed, 0)
         missed = set(range(waiting.written)) - {int(value) for value in watcher.values[:-1]}
         self.assertEqual(missed, set(), "the watcher missed these writes")
-        self.check_copies_equal(cluster)
-        self.check_nothing_lost(cluster, load)
-        self.check_history(load, all_nodes.directory)
-        print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
-              f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
-        self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
+        self.check_clients(cluster, load, waiting)
+        self.check_crash_is_reported(order[1], cluster)
+
+    def check_crash_is_reported(self, victim, cluster):
+        """`victim` joined below level 3, so its description had no hash then."""
+        watchdogs.wait_active(cluster)
+        victim.kill()
+        nodes.wait_until(lambda: all(watchdogs.reports(node, victim) == 1 for node in cluster
+                                     if node is not victim), "the crash is reported")

@@ -10,6 +10,7 @@
 #include "machine/testing/testing.h"
 #include "node/writes/work_estimate.h"
 #include "tests/cost/counting.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
@@ -20,6 +21,7 @@
 #include "value/strings/hyperloglog.h"
 #include "value/strings/patch.h"
 #include "value/strings/value_condition.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::value {
@@ -61,6 +63,7 @@ class Scene {
       measure({.kind = kind, .revision = machine_.revision()});
     }
     measure({.kind = kIfAbsent});
+    measure({.kind = kImport});
     measure({.kind = kAdd, .delta = 1});
     fresh();
     measure({.kind = kCapture});
@@ -92,6 +95,16 @@ class Scene {
     measure(names(0, 0).in({.kind = kHashErase}));
     measure(names(count_, 0).in({.kind = kHashTake}));
     measure(words({"n"}).in({.kind = kHashAdd, .delta = 1}));
+    // These deadlines have passed when the removal is applied.
+    const value::Until first_ms{.ms = 1, .is_same = true};
+    measure(fresh_elements(Kind::kHash).in({.kind = kHashSetUntil, .until = first_ms}));
+    measure(names(next_ - count_, 0).in({.kind = kSetFieldTtls, .until = first_ms}));
+    ArgumentWriter copied;
+    for (int64_t i = 0; i < count_; ++i)
+      add_field(copied, HashField{name(i, 0), element(i), End{ElapsedMs{1}}});
+    measure(copied.in({.kind = kFillHashWithTtls}));
+    elapsed_ = 2;
+    measure({.kind = kExpireFields, .delta = count_});
   }
 
   void sets() {
@@ -165,6 +178,24 @@ class Scene {
     measure(words({id(0)}).in({.kind = kStreamTrim, .delta = shape_.elements - count_}));
   }
 
+  void stream_deletions() {
+    apply(one(words({"g", id(0)}).in({.kind = kStreamCreateGroup, .flags = kStreamCreatesKey})));
+    fill(Kind::kStream);
+    const ArgumentWriter reader = words({"g", "c", id(0)});
+    apply(one(reader.in({.kind = kStreamDeliver, .delta = 2 * count_, .second = INT32_MAX})));
+    measure(with_ids(words({"g"})).in({.kind = kStreamRelease}));
+    measure(
+        with_ids(words({"g"}))
+            .in({.kind = kStreamDelete, .flags = kStreamAcknowledges | kStreamOnlyAcknowledged}));
+    const ArgumentWriter any_id = words({id(0)});
+    Operation trim =
+        any_id.in({.kind = kStreamTrimByGroups, .flags = kStreamOnlyAcknowledged, .second = 1});
+    measure(trim, "futile ");
+    trim.flags = kStreamDropsPending;
+    trim.second = count_;
+    measure(trim);
+  }
+
  private:
   static constexpr NodeId kOrigin{7};
 
@@ -231,7 +262,7 @@ class Scene {
   void apply(const Transaction& transaction, const std::string& path = {}) {
     ++sent_;
     const std::string record =
-        machine::testing::record_of(kOrigin, sent_, sent_ - 1, {transaction.bytes()}, 1, 1);
+        machine::testing::record_of(kOrigin, sent_, sent_ - 1, {transaction.bytes()}, 1, elapsed_);
     CALLGRIND_ZERO_STATS;
     RAM_CHECK(machine_.apply(machine_.applied().next(), record, nullptr, NodeId()));
     if (!path.empty()) CALLGRIND_DUMP_STATS_AT(path.c_str());
@@ -264,13 +295,15 @@ class Scene {
   store::Store store_{/*hash_seed=*/1};
   machine::Machine machine_{store_, parameters()};
   uint64_t sent_ = 0;
+  int64_t elapsed_ = 1;
   int64_t next_ = 0;  // the number of the next new element
 };
 
 int measure_every_operation() {
   for (const Shape& shape : kShapes) {
-    for (const auto family : {&Scene::strings, &Scene::hyperloglogs, &Scene::hashes, &Scene::sets,
-                              &Scene::sorted_sets, &Scene::lists, &Scene::streams}) {
+    for (const auto family :
+         {&Scene::strings, &Scene::hyperloglogs, &Scene::hashes, &Scene::sets, &Scene::sorted_sets,
+          &Scene::lists, &Scene::streams, &Scene::stream_deletions}) {
       Scene scene(shape);
       (scene.*family)();
     }

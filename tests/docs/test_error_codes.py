@@ -34,11 +34,12 @@ class ErrorCodes(unittest.TestCase):
     def test_the_page_has_the_codes_of_the_source(self):
         starts = {found[1] for text in server_strings()
                   if (found := re.match(r"-?([A-Z]{3,}) ($|.*[a-z])", text))}
-        of_status = re.findall(r'case Code::(\w+):\s*return "(\w+)"',
-                               (ROOT / "src/resp/protocol/reply.cc").read_text("utf-8"))
+        reply = (ROOT / "src/resp/protocol/reply.cc").read_text("utf-8")
+        of_status = re.findall(r'case Code::(\w+):\s*return "(\w+)"', reply)
         for enumerator, code in of_status:
             self.assertIn(f"| `{code}` | `{enumerator}` |", PAGE)
         codes = (starts - command_words() - OTHER_WORDS) | {code for _, code in of_status}
+        codes |= set(re.findall(r'\? "([A-Z]+)" : error_word', reply))
         self.assertEqual(codes, set(re.findall(r"^\| `([A-Z]+)` \|", PAGE, re.M)))
 
     def test_the_page_has_each_err_that_follows_an_applied_write(self):

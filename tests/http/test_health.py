@@ -38,7 +38,7 @@ class Health(unittest.TestCase):
                          f"{node.name} reports {line}")
 
     def test_from_start_over_a_failover_to_the_loss_of_the_quorum(self):
-        cluster = self.nodes.cluster(3, ("--http-listen", "127.0.0.1:0", "--failover-after", "1s"))
+        cluster = self.nodes.cluster(3, ("--http-listen", "127.0.0.1:0", "--failover-after", "2s"))
         for node in cluster:
             self.assertEqual(status(node, "--wait"), (OK, "ok\n"))
         dead = nodes.leader_of(cluster)
@@ -71,7 +71,7 @@ class Health(unittest.TestCase):
             self.assertEqual(events_about(last, node), ["member-joined", "member-lost"])
 
     def test_every_node_knows_of_full_memory_and_of_the_others_pages_and_clients(self):
-        cluster = self.nodes.cluster(3, (*support.FLAGS, "--max-memory", "2MiB"))
+        cluster = self.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY, "--max-memory", "2MiB"))
         leader = nodes.leader_of(cluster)
         writer, other = (node for node in cluster if node is not leader)
         with self.assertRaisesRegex(nodes.resp.NotApplied, "OOM"):

@@ -127,6 +127,18 @@ class Rules(unittest.TestCase):
         self.assert_fires(node(1, 1), RamVoterUnreachable="warning")
         self.assert_fires(node(0, 2))  # a node that is cut off says nothing about the others
         self.assert_fires(node(1, 0, full=1), RamMemoryFull="critical")
+        self.assert_fires([series("ram_impairments", "1 0x4")])
+        self.assert_fires([series("ram_impairments", "1x5")], RamMemberImpaired="warning")
+
+    def test_disks_alert_only_where_they_were_asked_for(self):
+        def cluster(durable, *disks):
+            return [series("ram_durable", f"{durable}x5"),
+                    *(series("ram_disk_state", f"{int(disk == state)}x5", instance=n, state=state)
+                      for n, disk in enumerate(disks) for state in ("off", "full"))]
+        self.assert_fires(cluster(0, "off", "off", "off"))
+        self.assert_fires(cluster(1, "ok", "ok", "off"))
+        self.assert_fires(cluster(0, "ok", "off", "off"), RamNotDurable="warning")
+        self.assert_fires(cluster(1, "ok", "ok", "full"), RamDiskFull="critical")
 
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
@@ -145,7 +157,7 @@ class Monitoring(unittest.TestCase):
                         "-keyout", place / "key.pem", "-out", place / "certificate.pem"],
                        check=True, capture_output=True)
         self.cluster = self.nodes.cluster(3, (
-            *support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
+            *support.FLAGS, *nodes.STEADY, "--tls-cert", str(place / "certificate.pem"),
             "--tls-key", str(place / "key.pem")))
         self.leader = nodes.leader_of(self.cluster)
         settings = {

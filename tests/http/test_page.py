@@ -50,7 +50,7 @@ class Page(unittest.TestCase):
 
     def test_tells_how_things_are(self):
         page = self.browser
-        cluster = self.nodes.cluster(3, support.FLAGS)
+        cluster = self.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY))
         leader = nodes.leader_of(cluster)
         follower, last = (node for node in cluster if node is not leader)
         for i in range(300):

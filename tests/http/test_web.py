@@ -47,7 +47,7 @@ class Metrics(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(nodes.Nodes())
-        cls.cluster = cls.nodes.cluster(3, support.FLAGS)
+        cls.cluster = cls.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY))
         cls.leader = nodes.leader_of(cls.cluster)
         cls.leader.ask("SET", "color", "green")
         cls.leader.ask("GET", "color")

@@ -55,6 +55,13 @@ class Scenario:
     """What both files must do. A subclass has start(number), is_ready(container), and in setUp
     sets password, client_port, http_port and grace."""
 
+    def data_volume(self, name, owner, mode):
+        """Stands in for /data, which this machine's root lacks."""
+        volume = containers.RUN / f"data-{name}"
+        if not volume.exists():
+            self.make_volume(volume, owner).chmod(mode)
+        return str(volume)
+
     def make_volume(self, path, owner):
         volume = pathlib.Path(path)
         self.assertEqual(volume.parent, containers.RUN)
@@ -77,7 +84,10 @@ class Scenario:
     def ask(self, container, *words):
         return redis(container, self.client_port, self.password, *words)
 
-    def test_bootstrap_restart_and_crash(self):
+    def test_scenario(self):
+        self.bootstrap_restart_and_crash()
+
+    def bootstrap_restart_and_crash(self):
         nodes = [self.start(0)]
         self.wait_for(nodes[0], lambda node: get(node, self.http_port, "/health")[0] == 200, "up")
         self.assertFalse(self.is_ready(nodes[0]), "one node of three is ready")
@@ -105,6 +115,16 @@ class Scenario:
         nodes[1] = self.start(1)
         for node in nodes:
             self.wait_for(node, self.is_ready, "ready after a crash")
+            self.assertEqual(self.ask(node, "GET", "color"), "green")
+        return nodes
+
+
+class Durable:
+    def test_scenario(self):
+        for node in self.bootstrap_restart_and_crash():
+            node.kill()
+        for node in [self.start(number) for number in range(3)]:
+            self.wait_for(node, self.is_ready, "ready after a crash of all")
             self.assertEqual(self.ask(node, "GET", "color"), "green")
 
 
@@ -145,9 +165,23 @@ class Compose(Scenario, unittest.TestCase):
         return container.execute(command) == 0
 
 
-class Kubernetes(Scenario, unittest.TestCase):
+class DurableCompose(Durable, Compose):
     def setUp(self):
-        objects = list(yaml.safe_load_all((ROOT / "deploy/kubernetes.yaml").read_text("utf-8")))
+        super().setUp()
+        more = yaml.safe_load((ROOT / "compose.durable.yaml").read_text("utf-8"))["services"]
+        for name, service in self.services:
+            [(volume, path)] = (each.split(":") for each in more[name]["volumes"])
+            self.assertIn(f"install -d -o ram -g ram -m 0700 {path} ", DOCKERFILE)
+            folder = self.data_volume(volume, IMAGE_USER, 0o700)
+            service["environment"] = service["environment"] | {
+                key: text.replace(path, folder) for key, text in more[name]["environment"].items()}
+
+
+class Kubernetes(Scenario, unittest.TestCase):
+    FILE = "deploy/kubernetes.yaml"
+
+    def setUp(self):
+        objects = list(yaml.safe_load_all((ROOT / self.FILE).read_text("utf-8")))
         [self.set] = (each for each in objects if each["kind"] == "StatefulSet")
         self.assertEqual(self.set["spec"]["replicas"], 3)
         pod = self.set["spec"]["template"]["spec"]
@@ -164,8 +198,11 @@ class Kubernetes(Scenario, unittest.TestCase):
         self.client_port, self.http_port = targets["clients"], targets["http"]
 
         # The files of a Secret belong to root and to fsGroup.
-        [mount], [source] = self.container["volumeMounts"], pod["volumes"]
+        [mount, *self.claimed], [source] = self.container["volumeMounts"], pod["volumes"]
         self.assertEqual(mount["name"], source["name"])
+        claims = self.set["spec"].get("volumeClaimTemplates", [])
+        self.assertEqual([each["name"] for each in self.claimed],
+                         [each["metadata"]["name"] for each in claims])
         self.volume = self.make_volume(mount["mountPath"], (0, security["fsGroup"]))
         self.password = secrets.token_hex(32)
         for name, text in (("secret", secrets.token_hex(32)), ("password", self.password)):
@@ -181,6 +218,9 @@ class Kubernetes(Scenario, unittest.TestCase):
                        for each in self.container["env"]}
         command = [re.sub(r"\$\((\w+)\)", lambda variable: environment[variable[1]], word)
                    for word in self.container["command"]]
+        for mount in self.claimed:
+            folder = self.data_volume(name, (0, self.user[1]), 0o2775)  # as fsGroup leaves it
+            command[command.index(mount["mountPath"])] = folder
         host = f"{name}.{self.set['spec']['serviceName']}"
         return self.launch(
             containers.Container(ENGINE, host, self.user, environment, str(self.volume)), command)
@@ -189,6 +229,10 @@ class Kubernetes(Scenario, unittest.TestCase):
         probe = self.container["readinessProbe"]
         port, path = self.ports[probe["httpGet"]["port"]], probe["httpGet"]["path"]
         return 200 <= get(container, port, path, timeout=probe["timeoutSeconds"])[0] < 400
+
+
+class DurableKubernetes(Durable, Kubernetes):
+    FILE = "deploy/kubernetes-durable.yaml"
 
 
 if __name__ == "__main__":

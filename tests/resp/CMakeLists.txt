@@ -26,6 +26,7 @@ foreach(part IN ITEMS access transcripts clients deadlines events import ioredis
 endforeach()
 ram_resp_test(differential CASES Differential)
 ram_resp_test(generated CASES Generated)
+ram_resp_test(monitor)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
@@ -43,6 +44,9 @@ ram_script_test(NAME resp_large_results_long COMMAND env RAM_MEMBERS=1000000 ${l
 ram_script_test(NAME resp_io_threads
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
   LABELS process io-threads TIMEOUT 300)
+ram_script_test(NAME resp_follow
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_follow.py
+  LABELS process TIMEOUT 900)
 ram_script_test(NAME resp_load_files
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_load_files.py
   LABELS process TIMEOUT 600)
@@ -57,12 +61,23 @@ ram_script_test(NAME resp_differential_newer
 ram_script_test(NAME resp_generated_newer
   COMMAND env RAM_SEEDS=2 RAM_IO_THREADS=3 ${RAM_PYTHON} -B
           ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py Redis8.test_all_families Redis8.test_streams
+          Redis8.test_field_ttls Valkey9.test_field_ttls
           Redis8.test_sorted_sets Valkey9.test_all_families Valkey9.test_streams
+          Redis8.test_geo Redis8.test_increx Valkey9.test_geo
   LABELS process TIMEOUT 600)
 ram_script_test(NAME resp_generated_newer_long
   COMMAND env RAM_SEEDS=100 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
           Redis8 Valkey9
   LABELS process long TIMEOUT 3300)
+
+ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
+ram_script_test(NAME resp_field_ttls
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_field_ttls.py Alone Redis8 Valkey9
+  LABELS process TIMEOUT 600)
+foreach(part IN ITEMS geo rdb_export stream_deletions)
+  ram_script_test(NAME resp_${part}
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py LABELS process TIMEOUT 600)
+endforeach()
 
 ram_script_test(NAME resp_round_trip
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py

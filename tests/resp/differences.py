@@ -60,6 +60,10 @@ KEPT = (
                "-ERR Wrong number of args calling Redis", "-ERR Wrong number of args calling com"),
     Difference((VALKEY_9,), "CLIENT KILL ID x", "CLIENT (KILL|LIST) ID", "-ERR .*client",
                "-ERR syntax error"),
+    Difference((VALKEY_9,), "GEOADD k 1 1 a; GEORADIUSBYMEMBER k b 1 m", "GEO",
+               "-ERR could not decode", "-ERR member .*does not exist"),
+    Difference((VALKEY_9,), "GEOSEARCH k FROMLONLAT 1 1 COUNT 1", "GEOSEARCH",
+               "-ERR exactly one of", "-ERR exactly one of BYRADIUS, BYBOX and BYPOLYGON"),
 
     # Odd arguments that ram accepts, as Redis 7.0 does.
     Difference(NEWER, "SCAN -1", "SCAN (-1|)( |$)", NO_ERROR, "-ERR invalid cursor"),
@@ -93,6 +97,8 @@ KEPT = (
 # Each has an example, with ram's reply and the peer's. generated/ refers to them by name.
 STREAM = "XADD k 1 a b; XADD k 2 a b; XGROUP CREATE k g 0 ENTRIESREAD"
 SHORTEST_SCORES = Difference(NEWER, "ZINCRBY k 0.1 a", "", r".*0\.10000000000000001\r", r".*0\.1\r")
+SHORTEST_COORDINATES = Difference((REDIS_8,), "GEOADD k 0 0 a; GEOPOS k a", "",
+                                  r".*0\.00000268220901489\r", r".*2\.682209014892578e-6\r")
 CAPS_ENTRIES_READ = Difference((REDIS_8,), f"{STREAM} 9; XINFO GROUPS k", "", ".*read\r\n:9",
                                ".*read\r\n:2")
 # In the next three, ram follows Redis 8.
@@ -105,7 +111,7 @@ LACKS_AGGREGATE_COUNT = Difference((REDIS_7, VALKEY_9), "ZUNION 1 k AGGREGATE CO
                                    "-ERR syntax error")
 
 ALL = (*CORRECTED, *KEPT, SHORTEST_SCORES, CAPS_ENTRIES_READ, LAG_COUNTS_TRIMMED, MISSES_LAST_ENTRY,
-       LACKS_AGGREGATE_COUNT)
+       LACKS_AGGREGATE_COUNT, SHORTEST_COORDINATES)
 
 
 def find(peer, words, ours, theirs, among=CORRECTED + KEPT):

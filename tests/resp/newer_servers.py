@@ -6,18 +6,18 @@
 
 import fcntl
 import functools
-import os
 import pathlib
 import shutil
 import subprocess
 import sys
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder)
+             for folder in ("bench", "scripts")]
 
 import conda  # noqa: E402
+import user_cache  # noqa: E402
 
-FOLDER = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
-                      "ram-servers")
+FOLDER = user_cache.FOLDER / "ram-servers"
 
 
 @functools.cache

@@ -233,6 +233,9 @@ class Differential(unittest.TestCase):
                 "BITOP XOR t x y none", "GET t", "BITOP NOT t x", "GET t", "BITOP NOT t x y",
                 "BITOP NAND t x", "BITOP AND t none", "EXISTS t", "SET t 1 EX 900",
                 "BITOP AND t x", "TTL t", "BITOP AND x x y", "GET x", "BITOP AND t",
+                "SET x " + "abcdefg" * 7, "SET y " + "ZYX" * 6, "SET z " + "0123" * 8,
+                "BITOP XOR t y x z", "GET t", "BITOP AND t x z", "GET t", "BITOP OR t z y", "GET t",
+                "BITOP NOT t x", "GET t", "BITOP NOT t z", "GET t", "DEL z",
                 "BITFIELD w SET u8 0 255 GET u8 0 GET i8 0 GET u4 2 GET u63 0",
                 "BITFIELD w INCRBY u8 0 1",
                 "BITFIELD w OVERFLOW SAT INCRBY u8 0 300 INCRBY u8 0 -900",
@@ -487,7 +490,7 @@ class Differential(unittest.TestCase):
         known = ours.call("COMMAND", "INFO", *names)
         missing = [name for name, info in zip(names, known, strict=True)
                    if info is None and not re.match(rb"client\|(track|caching|getredir)", name)]
-        self.assertGreater(len(missing), 50)
+        self.assertLessEqual({b"swapdb", b"client|pause", b"cluster|meet"}, set(missing))
         for name in missing:
             with self.subTest(name):
                 reply = self.ours.ask(*name.split(b"|"))

@@ -33,12 +33,16 @@ CASES = {
         RAM.CAS k 1 {e} | RAM.OWN {i} {e}""",
     "nothing": """
         INCR k | DECR k | INCRBY k {i} | DECRBY k {i} | INCRBYFLOAT k 0.5 | PFADD k {i}
+        INCREX k BYINT {i} EX 1000 ENX
         ~FUNCTION LOAD {library}; FUNCTION DELETE lib | ~FUNCTION LOAD {library}; FUNCTION FLUSH
         ~FUNCTION RESTORE {functions} FLUSH""",
     "hyperloglog": "PFADD k x{i} | ~PFMERGE d k",
     "hash": """
         HSET k x{i} {e} | HMSET k {i} x | HSETNX k x{i} {e} | HDEL k {i} | HGETDEL k FIELDS 1 {i}
         HINCRBY k n 1 | HINCRBYFLOAT k n 0.5 | !COPY k d REPLACE | !RESTORE d 0 {dump} REPLACE
+        HEXPIRE k 1000 FIELDS 1 {i}; HPERSIST k FIELDS 1 {i} | HPEXPIRE k 1 FIELDS 1 {i}
+        HEXPIREAT k 9999999999 FIELDS 1 {i}; HPEXPIREAT k 1 FIELDS 1 {i}
+        HSETEX k PX 1 FIELDS 1 x{i} {e}; HGETEX k EX 1000 FIELDS 1 {i}
         DEL k | UNLINK k | RENAMENX k d; RENAME d k | MOVE k 1
         EXPIRE k 1000 | PEXPIRE k 1 | EXPIREAT k 9999999999 | PEXPIREAT k 9999999999999
         RAM.IN 0 HDEL k {i} | RAM.ONCE {n}-{i} HDEL k {i}""",
@@ -61,16 +65,22 @@ CASES = {
         BZMPOP 0 1 k MIN COUNT 100; ZADD k 1 {i}
         ZREMRANGEBYRANK k 0 999 | ZREMRANGEBYSCORE k 0 {i}000 | ZREMRANGEBYLEX k - [{e}
         !ZUNIONSTORE d 1 k | !ZINTERSTORE d 2 k k | !ZDIFFSTORE d 2 k absent
+        GEOADD k 13.{i} 52 {e} | !GEOSEARCHSTORE d k FROMLONLAT -180 -85 BYRADIUS 99 km
+        !GEORADIUS k -180 -85 99 km STOREDIST d | !GEORADIUSBYMEMBER k {e} 99 km STORE d
         !ZRANGESTORE d k 0 -1 | !RESTORE d 0 {dump} REPLACE""",
     "stream": """
         XADD k MAXLEN {n} * f {e} | XDEL k {i} | XTRIM k MINID {i}00 | XSETID k {n}-{i}
         XACK k g {i} | XCLAIM k g d 0 {i} | ~XAUTOCLAIM k g d 999999 0 | ~XAUTOCLAIM k g {i} 0 0
         XREADGROUP GROUP g d COUNT 100 STREAMS k > | ~XREADGROUP GROUP g c COUNT 100 STREAMS k 0
         *XGROUP SETID k g 0; XREADGROUP GROUP g {i} STREAMS k >
+        XDELEX k DELREF IDS 1 {i} | XACKDEL k g ACKED IDS 1 {i} | XNACK k g FAIL IDS 1 {i}
+        XADD k DELREF MAXLEN {n} * f {e} | ~XTRIM k MINID {i}00 DELREF | ~XTRIM k MAXLEN 0 ACKED
         XGROUP DESTROY k g; XGROUP CREATE k g 0
         XGROUP CREATECONSUMER k g {i}; XGROUP DELCONSUMER k g c
         !COPY k d REPLACE | !RESTORE d 0 {dump} REPLACE""",
-    "table": "RAM.DELRANGE - + LIMIT 1000 | RAM.DROP 0; RAM.CREATE 0 ORDERED | FLUSHDB | FLUSHALL",
+    "table": """
+        RAM.DELRANGE - + LIMIT 1000 | RAM.DROP 0; RAM.CREATE 0 ORDERED | FLUSHDB | FLUSHALL
+        ~RAM.IMPORT BEGIN empty; RAM.IMPORT WRITE; RAM.IMPORT END""",
 }
 LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 # The limit of docs/reference/limits.md that a pop of a whole key meets.
@@ -220,6 +230,19 @@ class Short(EveryWrite):
             requests = [encode("MULTI"), *adds, encode("EXEC"), encode("EVAL", script, 0)]
             self.assertEqual(errors_of(raw, requests), {})
 
+    def test_a_pipeline_searches_a_long_list_that_it_has_just_filled(self):
+        node = self.all[0]
+        push = ("RPUSH", "k", *["a"] * 270_000, "last")
+        with node.connect() as client:
+            payload = client.call_all([("DEL", "k"), push, ("DUMP", "k")])[-1]
+            for fill, search, reply in (
+                    (push, "LINSERT k BEFORE last x", 270_002),
+                    (("RAM.IN", 0, *push), "RAM.IN 0 LREM k 0 last", 1),
+                    (("RESTORE", "k", 0, payload), "LREM k 1 last", 1)):
+                client.call("DEL", "k")
+                replies = client.call_all([fill, search.split(), ("RPUSH", "k", "last")])
+                self.assertEqual(replies[1], reply)
+
     def test_short_commands_that_cost_much_do_not_share_one_log_entry(self):
         node = self.all[0]
         for kind, case, shape in (("list", "RPOPLPUSH k k", Shape(1, 1 << 20, 100, 0, 0)),
@@ -259,8 +282,10 @@ class Long(EveryWrite):
             self.assertLess(cpu, STEP_MS_MAX)
 
     def test_deep_pipelines(self):
-        self.run_all(Shape(elements=100_000, width=16, depth=20_000, scans=2_000, copies=10))
+        # First: the replies that RAM.ONCE keeps outlast FLUSHALL, and would fill the memory.
         self.push_and_pop_at_the_memory_limit(pairs=10_000)
+        self.all[0].ask("CONFIG", "SET", "maxmemory", 0)
+        self.run_all(Shape(elements=100_000, width=16, depth=20_000, scans=2_000, copies=10))
 
     def test_a_million_elements(self):
         self.run_all(Shape(elements=1_000_000, width=16, depth=2_000, scans=100, copies=2))

@@ -117,21 +117,22 @@ class Import(unittest.TestCase):
         self.assert_has(SAVED / "redis8" / "rdb.json")
 
     def test_names_and_counts_what_ram_lacks(self):
-        field_ttls = "3 TTL of a hash field (the field itself is loaded, and does not expire)"
         producer = "1 deduplication id of XADD IDMP"
         for source, named in (
-                ("valkey9/newer.rdb", [field_ttls]), ("valkey9/newer", [field_ttls]),
-                ("redis8/newer.rdb", [field_ttls, producer, "1 of type array",
+                ("valkey9/newer.rdb", []), ("valkey9/newer", []),
+                ("redis8/newer.rdb", [producer, "1 of type array",
                                       "1 of type vectorset (ram has no modules)"]),
-                ("redis8/newer", [field_ttls, producer, "1 ARSET", "1 VADD", "1 XNACK"])):
+                ("redis8/newer", [producer, "1 ARSET", "1 VADD"])):
             with self.subTest(source):
                 self.clear()
-                said = self.load(SAVED / source, code=1)
+                said = self.load(SAVED / source, code=1 if named else 0)
                 for what in named:
                     self.assertIn(what, said)
                 self.assertEqual(self.run_in_ram("MGET", "before", "after"), [b"1", b"1"])
                 self.assertEqual(self.run_in_ram("HMGET", "packed", "a", "b"), [b"1", b"2"])
                 self.assertEqual(self.run_in_ram("HLEN", "plain"), 3)
+                self.assertEqual(self.run_in_ram("HPEXPIRETIME", "plain", "FIELDS", 2, "a", "c"),
+                                 [FUTURE, -1])
 
     def test_loads_a_stream_of_redis_8_6(self):
         # Type 26, from its DUMP: two entries, one pending, and an id of XADD IDMP.
@@ -272,7 +273,7 @@ class Import(unittest.TestCase):
         self.run_in_ram("SET", "k", "stays")
         field = string(b"f") + string(b"v")
         for data, why in ((b"\4\0", "Bad data format"), (b"\4\2" + field, "Bad data format"),
-                          (b"\x18" + struct.pack("<q", FUTURE) + b"\1\1" + field, "HPERSIST"),
+                          (b"\x18" + struct.pack("<q", FUTURE) + b"\2\1" + field, "Bad data"),
                           (b"\x1c\0\0", "of type array")):
             with self.assertRaisesRegex(redis.ResponseError, why):
                 self.run_in_ram("RESTORE", "k", 0, sealed(data), "REPLACE")

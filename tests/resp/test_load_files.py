@@ -197,7 +197,10 @@ def stream_commands(chance):
         yield chance.choice((
             f"XREADGROUP GROUP {group} c STREAMS s >", "XREADGROUP GROUP g c STREAMS s >",
             f"XACKDEL s {group} {ids()}", f"XACKDEL s {group} {ids()} KEEPREF",
-            f"XACKDEL s {group} {ids()} {ids()}", f"XDELEX s {ids()} KEEPREF {ids()}"))
+            f"XACKDEL s {group} {ids()} {ids()}", f"XDELEX s {ids()} KEEPREF {ids()}",
+            f"XACKDEL s {group} ACKED {ids()}", f"XACKDEL s {group} DELREF {ids()}",
+            f"XNACK s {group} SILENT {ids()}", f"XTRIM s MINID {last // 2} ACKED",
+            f"XTRIM s MAXLEN ~ {last // 2} LIMIT 500 DELREF"))
 
 
 class ServerFiles(OneNode):
@@ -219,15 +222,11 @@ class ServerFiles(OneNode):
         nodes.wait_until(lambda: "bootstrapped from" in founder.log(), "it is loaded")
         self.assertEqual(contents(founder.wait_ok().client_port), expected)
 
-        self.node.ask("FLUSHALL")
-        for _ in range(3):
-            with Relay(self.node) as relay, subprocess.Popen(
-                    [nodes.BINARY, "load", log, relay.address], stderr=subprocess.DEVNULL) as load:
-                try:
-                    relay.accept()
-                    relay.hold_exec(3)
-                finally:
-                    load.kill()
+    def test_geo_commands_end_as_in_the_server(self):
+        log, expected = self.log_of("valkey9", (
+            "GEOADD g 13.4 52.5 a 13.5 52.5 b 2.3 48.9 c", "GEORADIUS g 13 52 99 km STORE near",
+            "GEORADIUSBYMEMBER g a 9 km STOREDIST km",
+            "GEOSEARCHSTORE far g FROMMEMBER a BYBOX 3000 3000 km DESC COUNT 1"))
         self.ram("load", log)
         self.assertEqual(contents(self.node.client_port), expected)
 

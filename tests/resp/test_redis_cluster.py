@@ -41,28 +41,29 @@ def lines(node):
     return {int(re.search(r":(\d+)@", row[1])[1]): row for row in rows}
 
 
+def ports_in_order(master, replicas):
+    return [master.client_port, *sorted((node.client_port for node in replicas), key=str)]
+
+
 def wait_listed(asked, master, replicas):
-    wanted = [master.client_port, *sorted((node.client_port for node in replicas), key=str)]
+    wanted = ports_in_order(master, replicas)
     for node in asked:
         nodes.wait_until(lambda node=node: slots(node) == wanted, f"{node.name} lists {wanted}")
 
 
 def settled(cluster):
     """The leader and the followers, once all nodes list them."""
-    leader = nodes.leader_of(cluster)
-    followers = [node for node in cluster if node is not leader]
-    wait_listed(cluster, leader, followers)
-    return leader, followers
+    def find():
+        leader = nodes.leader_of(cluster)
+        followers = [node for node in cluster if node is not leader]
+        wanted = ports_in_order(leader, followers)
+        return all(slots(node) == wanted for node in cluster) and (leader, followers)
+    return nodes.wait_until(find, "all nodes list the leader and its followers")
 
 
 def redis_py(*ports, **options):
     seeds = [redis.cluster.ClusterNode(HOST, port) for port in ports]
     return redis.cluster.RedisCluster(startup_nodes=seeds, read_from_replicas=True, **options)
-
-
-def calls(node, command):
-    found = re.search(rb"cmdstat_%b:calls=(\d+)" % command, node.ask("INFO", "commandstats"))
-    return int(found[1]) if found else 0
 
 
 class NodeClient:
@@ -97,7 +98,7 @@ class Protocol(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(nodes.Nodes())
-        cls.all = cls.nodes.cluster(3, FLAG)
+        cls.all = cls.nodes.cluster(3, (*FLAG, *nodes.STEADY))
 
     def setUp(self):
         self.leader, self.followers = settled(self.all)
@@ -280,7 +281,7 @@ class Members(unittest.TestCase):
 
     def test_a_leader_that_advertises_no_client_port_is_not_listed(self):
         # As for an embedded ram::Node, the other members learn of no address for its clients.
-        cluster = self.nodes.cluster(2, FLAG)
+        cluster = self.nodes.cluster(2, (*FLAG, *nodes.STEADY))
         hidden = self.nodes.add("hidden", 0, *nodes.free_ports(1), [cluster[0].peer], FLAG).start()
         nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "it votes")
         cluster[0].ask("RAM.TRANSFER", hidden.name)
@@ -304,7 +305,7 @@ class Members(unittest.TestCase):
             with redis_py(ports[4], ssl=True, ssl_ca_certs=authority.path) as client:
                 self.assertEqual([client.get("a") for _ in range(4)], [None] * 4)
                 self.assertLessEqual({node.port for node in client.get_nodes()}, set(ports[4:]))
-            return all(calls(node, b"get") for node in self.nodes.all)
+            return all(node.calls(b"get") for node in self.nodes.all)
         nodes.wait_until(reads_at_both, "both nodes answer reads over TLS")
 
 
@@ -316,7 +317,7 @@ class Faults(unittest.TestCase):
         cls.modules = npm.install(test_ioredis.SOURCE, cls.__name__)
 
     def setUp(self):
-        self.all = self.enterContext(nodes.Nodes()).cluster(3, FLAG)
+        self.all = self.enterContext(nodes.Nodes()).cluster(3, (*FLAG, "--failover-after", "1s"))
         self.leader, self.followers = settled(self.all)
         port = self.followers[0].client_port
         self.scripts = [self.enterContext(NodeClient(library, port, self.modules))
@@ -351,7 +352,7 @@ class Faults(unittest.TestCase):
 
     def assert_reads_are_spread(self, serving):
         def counts():
-            return {(node.name, command): calls(node, command) for node in serving
+            return {(node.name, command): node.calls(command) for node in serving
                     for command in (b"get", b"strlen", b"getrange")}
 
         def are_spread():

@@ -75,7 +75,7 @@ class Roles(unittest.TestCase):
         agreed_leader([node for node in cluster if node is not leader])
 
     def test_a_leader_without_a_client_port_has_one_substitute(self):
-        cluster = self.nodes.cluster(2, FLAGS)
+        cluster = self.nodes.cluster(2, (*FLAGS, *nodes.STEADY))
         hidden = self.nodes.add("hidden", 0, *nodes.free_ports(1), [cluster[0].peer], FLAGS).start()
         nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "it votes")
         cluster[0].ask("RAM.TRANSFER", hidden.name)

@@ -48,6 +48,11 @@ def value_of(raw, key):
     kind = ask(raw, "TYPE", key).value
     (read,) = as_commands(FAMILIES[FAMILY_OF_TYPE[kind]].contents(key))
     reply = ask(raw, *read.words)
+    if kind == b"hash":
+        # test_field_ttls.py compares the deadlines themselves.
+        names = reply.leaves()[::2]
+        times = ask(raw, "HEXPIRETIME", key, "FIELDS", len(names), *names).leaves()
+        return kind, sorted(zip(names, reply.leaves()[1::2], (int(time) > 0 for time in times)))
     # A backup does not keep the times of consumers.
     return kind, reply.without(CONSUMER_TIMES) if kind == b"stream" else reply
 

@@ -14,7 +14,7 @@ from test_security import Authority
 class Sentinel(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-        self.all = self.nodes.cluster(3)
+        self.all = self.nodes.cluster(3, nodes.STEADY)
         addresses = [("127.0.0.1", node.client_port) for node in self.all]
         self.sentinel = redis.sentinel.Sentinel(addresses, min_other_sentinels=2, socket_timeout=3)
 
@@ -126,7 +126,7 @@ class WithTls(unittest.TestCase):
         join = [f"127.0.0.1:{port}" for port in peers]
         for i in range(3):
             address = f"127.0.0.1:{self.tls[i]}"
-            flags = (*self.authority.issue(f"n{i}"), "--tls-listen", address,
+            flags = (*self.authority.issue(f"n{i}"), "--tls-listen", address, *nodes.STEADY,
                      *(("--advertise-client", address) if advertises_tls else ()))
             self.nodes.add(f"n{i}", clients[i], peers[i], join, flags).start()
         for node in self.nodes.all:

@@ -12,7 +12,7 @@ from support import Raw, encode, nodes
 class ThreeNodes(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-        self.all = self.nodes.cluster(3)
+        self.all = self.nodes.cluster(3, nodes.STEADY)
 
     def raw(self, node):
         return self.enterContext(Raw(node.client_port))

@@ -127,8 +127,9 @@ class Transcripts(unittest.TestCase):
                   ("GET", b"-ERR wrong number of arguments for 'get' command\r\n"),
                   ("SET a", b"-ERR wrong number of arguments for 'set' command\r\n"),
                   ("CLIENT NOSUCH", None),
-                  ("MONITOR", b"-ERR unknown command 'MONITOR', with args beginning with: "
-                   b"(not supported by ram yet)\r\n"),
+                  ("PFDEBUG", b"-ERR unknown command 'PFDEBUG', with args beginning with: "
+                   b"(not supported by ram: it shows internals of Redis; "
+                   b"use RAM.STATUS and INFO)\r\n"),
                   ("PING", b"+PONG\r\n"))
 
     def test_too_long_and_too_large(self):

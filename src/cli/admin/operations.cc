@@ -125,7 +125,9 @@ Verb add_leave(CLI::App& ram) {
   app->footer(
       "Like SIGTERM: the others take over first, so no write waits for the node. If restarted, it\n"
       "rejoins. The command fails if the node exited without leaving within its --leave-timeout,\n"
-      "or if it does not answer (5 s at first, then --leave-timeout plus 5 s).");
+      "or if it does not answer (5 s at first, then --leave-timeout plus 5 s).\n"
+      "With --data-dir, SIGTERM keeps the node a member, while this command removes it and\n"
+      "deletes its files. The last voter keeps them.");
   return {app, [flags] { return run_leave(*flags); }};
 }
 

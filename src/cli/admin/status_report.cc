@@ -238,6 +238,7 @@ std::string StatusReport::summary() const {
                      : "must stay on one node until these nodes have restarted: " + own);
   }
   if (!status_.text("memory_bytes_max").empty()) row("memory", memory_taken());
+  if (uses_disks()) row("disk", disk_line());
   if (const std::string counts = counts_of("reads", "; so far "); !counts.empty()) {
     row("reads", how_reads_are_answered() + counts);
   }
@@ -284,6 +285,20 @@ std::string StatusReport::memory_taken() const {
   return line;
 }
 
+bool StatusReport::uses_disks() const {
+  const auto has_disk = [](const Fields& node) {
+    return !node.text("disk").empty() && node.text("disk") != "off";
+  };
+  return has_disk(status_) || std::ranges::any_of(members_, has_disk);
+}
+
+std::string StatusReport::disk_line() const {
+  std::string line = or_dash(status_.text("disk"));
+  if (const int64_t bytes = status_.number("disk_bytes"); bytes > 0) line += ", " + size_of(bytes);
+  if (status_.text("cluster").empty()) return line;
+  return line + "; the cluster is " + (status_.number("durable") != 0 ? "durable" : "not durable");
+}
+
 std::string StatusReport::how_reads_are_answered() const {
   const std::string state = status_.text("state");
   if (state == "joining" || state == "no-quorum") return "refused, except stale reads";
@@ -327,6 +342,8 @@ std::string StatusReport::members_table() const {
   std::vector<std::vector<std::string>> rows = {{"MEMBER", "ROLE", "STATE", "SINCE", "LAG", "LEASE",
                                                  "DELAYED", "CLIENTS", "PEERS", "VERSION",
                                                  "LEVEL"}};
+  const bool shows_disks = uses_disks();
+  if (shows_disks) rows.back().emplace_back("DISK");
   for (const Fields& member : members_) {
     const bool leader = member.number("leader") != 0;
     rows.push_back({member.text("name"), leader ? "leader" : member.text("role"),
@@ -334,6 +351,7 @@ std::string StatusReport::members_table() const {
                     joins(member) ? "-" : member.text("lag"), lease_of(member), delays_of(member),
                     or_dash(member.text("client")), member.text("address"), version_of(member),
                     level_of(member)});
+    if (shows_disks) rows.back().push_back(or_dash(member.text("disk")));
   }
   return aligned(std::move(rows));
 }

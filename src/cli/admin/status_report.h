@@ -75,6 +75,8 @@ class StatusReport {
   // Those that have a place in this line of the summary, with `before` in front; empty: none.
   std::string counts_of(std::string_view line, std::string_view before) const;
   std::string memory_taken() const;
+  bool uses_disks() const;
+  std::string disk_line() const;
   std::string how_reads_are_answered() const;
   std::string members_table() const;
   std::string members_from() const;

@@ -1,4 +1,5 @@
-// `ram dump`: all tables as of one moment, as a stream of Redis commands (docs/formats/dump.md).
+// `ram dump`: all tables as of one moment, as a stream of Redis commands (docs/formats/dump.md)
+// or as an RDB file.
 
 #include <fcntl.h>
 #include <poll.h>
@@ -16,6 +17,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/backup/dump_rdb.h"
 #include "cli/client/credentials.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
@@ -34,6 +36,8 @@ struct DumpFlags {
   std::string address = "127.0.0.1:6379";
   std::string output;  // empty: standard output
   bool stale = false;
+  std::string format = "ram";
+  std::string target;  // empty: any
   CredentialFlags credentials;
 };
 
@@ -107,6 +111,25 @@ bool lacks_users(std::string_view piece) {
   return second != std::string_view::npos && piece.substr(second).starts_with(mark);
 }
 
+RdbTarget rdb_target_named(std::string_view name) {
+  if (name == "redis7") return RdbTarget::kRedis7;
+  if (name == "redis8") return RdbTarget::kRedis8;
+  return name == "valkey9" ? RdbTarget::kValkey9 : RdbTarget::kAny;
+}
+
+// Fails if anything is left out, but only after the file has its name.
+Status finish_rdb(RdbExport& rdb, DumpFile& file) {
+  if (Status written = rdb.finish(); !written.ok()) return written;
+  if (Status named = file.finish(); !named.ok()) return named;
+  if (rdb.has_skipped_users()) note("dump", "an RDB file has no users; copy them from ACL LIST");
+  std::string list;
+  for (const auto& [what, count] : rdb.left_out()) {
+    list += (list.empty() ? "" : ", ") + std::to_string(count) + " " + what;
+  }
+  return list.empty() ? Status()
+                      : Status::unavailable("the file is written, but it lacks: " + list);
+}
+
 Status dump(RespClient& node, const DumpFlags& flags) {
   if (flags.stale) {
     if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
@@ -114,14 +137,20 @@ Status dump(RespClient& node, const DumpFlags& flags) {
   if (const auto begun = node.call({"RAM.DUMP", "START"}); !begun.ok()) return begun.status();
   DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
+  std::unique_ptr<RdbExport> rdb;
+  if (flags.format == "rdb") {
+    rdb = std::make_unique<RdbExport>(rdb_target_named(flags.target),
+                                      [&file](std::string_view text) { return file.write(text); });
+  }
   Progress progress("ram dump");
   for (size_t bytes = 0;;) {
     const Result<RespValue> piece = node.call({"RAM.DUMP", "NEXT"});
     if (interrupt_signal() != 0) return Status::unavailable("stopped");
     if (!piece.ok()) return piece.status();
-    if (piece->kind == RespValue::Kind::kNull) return file.finish();
-    if (Status written = file.write(piece->text); !written.ok()) return written;
-    if (bytes == 0 && lacks_users(piece->text)) {
+    if (piece->kind == RespValue::Kind::kNull) return rdb ? finish_rdb(*rdb, file) : file.finish();
+    Status written = rdb ? rdb->take(piece->text) : file.write(piece->text);
+    if (!written.ok()) return written;
+    if (bytes == 0 && !rdb && lacks_users(piece->text)) {
       note("dump",
            "the cluster's users are not in this dump, because this user may not run ACL LIST; to "
            "include them, grant it +acl|list");
@@ -133,8 +162,11 @@ Status dump(RespClient& node, const DumpFlags& flags) {
 
 int run_dump(DumpFlags flags) {
   if (flags.output == "-") flags.output.clear();
-  if (flags.address.ends_with(".ram") || flags.address.starts_with("/") ||
-      flags.address.starts_with("./")) {
+  if (!flags.target.empty() && flags.format != "rdb") {
+    return fail(kWrongUsage, "dump", "--target is only for RDB files; add --format rdb");
+  }
+  if (flags.address.ends_with(".ram") || flags.address.ends_with(".rdb") ||
+      flags.address.starts_with("/") || flags.address.starts_with("./")) {
     return fail(kWrongUsage, "dump",
                 "this is a file, not an address; write --output " + printable(flags.address));
   }
@@ -168,6 +200,17 @@ Verb add_dump(CLI::App& ram) {
   app->add_flag("--stale", flags->stale,
                 "Dump that node's copy, which may be stale. Works without\n"
                 "a quorum");
+  app->add_option("--format", flags->format,
+                  "ram: Redis commands. rdb: a file that Redis 7, Redis 8\n"
+                  "and Valkey 9 start from")
+      ->check(CLI::IsMember({"ram", "rdb"}).description(""))
+      ->type_name("FORMAT")
+      ->capture_default_str();
+  app->add_option("--target", flags->target,
+                  "Write the RDB file for one server: redis7, redis8 or\n"
+                  "valkey9. The last two keep the TTLs of hash fields")
+      ->check(CLI::IsMember({"redis7", "redis8", "valkey9"}).description(""))
+      ->type_name("SERVER");
   app->footer(
       "A dump is a snapshot: it has no writes made after it began. It is a stream of Redis "
       "commands,\n"
@@ -175,6 +218,7 @@ Verb add_dump(CLI::App& ram) {
       "Examples:\n"
       "  ram dump > backup.ram\n"
       "  ram dump 10.0.0.1:6379 --output backup.ram\n"
+      "  ram dump --format rdb --target valkey9 --output dump.rdb\n"
       "  ram load backup.ram 10.0.0.1:6379");
   return {app, [flags] { return run_dump(*flags); }};
 }

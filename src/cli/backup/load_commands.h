@@ -59,6 +59,8 @@ class CommandReader {
   // For a file that a server wrote, in which a line of text is damage. The input begins at byte
   // `offset` of that file. Call it before next().
   void expect_arrays(uint64_t offset);
+  // The same for a connection: next() then never waits for the bytes after a command.
+  void expect_live_arrays() { expects_arrays_ = has_arrays_ = has_gaps_ = true; }
 
  private:
   struct Part {

@@ -1,4 +1,4 @@
-// Keeps keys from expiring while `ram load` replays a log of commands.
+// Keeps keys and hash fields from expiring while `ram load` replays a log of commands.
 //
 // A log is history: a deadline in it that has passed may be extended or removed by a later command,
 // and a later INCR must still find the key. So, as in Redis, nothing expires before the log ends.
@@ -53,6 +53,7 @@ class PostponedDeadlines {
 
   LoadSink& target_;
   std::optional<bool> allowed_;  // asked at the first TTL
+  bool has_fields_ = false;      // some of the deadlines are those of hash fields
   // The keys that may have the offset: recent ones by table, and earlier ones as commands
   // TABLE KEY..., perhaps more than once.
   Tables keys_;
@@ -60,6 +61,7 @@ class PostponedDeadlines {
   resp::SpillBuffer earlier_;
   std::vector<std::string_view> words_;
   std::string time_;
+  std::string payload_;
 };
 
 }  // namespace ram::cli

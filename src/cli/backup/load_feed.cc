@@ -12,7 +12,6 @@
 #include "base/saved_text.h"
 #include "cli/backup/load_logged.h"
 #include "cli/backup/load_tables.h"
-#include "cli/common/wall_clock.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
@@ -43,23 +42,6 @@ std::string shown_name(std::string_view word) {
   return to_upper(word.substr(0, size)) + (size < word.size() ? "..." : "");
 }
 
-// Why `words` cannot be run in `table`; empty: they can.
-std::string why_not(std::string_view table, resp::Words words, SourceCommand::Fault fault) {
-  if (fault == SourceCommand::Fault::kLeftOut) return std::string(words[1]);
-  const std::string name = shown_name(words[0]);
-  if (fault == SourceCommand::Fault::kTooLarge)
-    return name + " (too large, see docs/reference/limits.md)";
-  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
-  const resp::Command* const command = resp::find_command(words);
-  if (command == nullptr) {
-    const std::string_view why = resp::why_missing(name);
-    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
-  }
-  if (name == "RAM.DROP") return name + " (it would delete keys that the cluster had before)";
-  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
-  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
-}
-
 // The line and the key of a typed command. No other argument is shown: it may be a password.
 std::string origin_of(const FileCommand& command) {
   if (command.line == 0) return "";
@@ -77,6 +59,23 @@ std::string origin_of(const FileCommand& command) {
 
 }  // namespace
 
+std::string why_not_loadable(std::string_view table, resp::Words words,
+                             SourceCommand::Fault fault) {
+  if (fault == SourceCommand::Fault::kLeftOut) return std::string(words[1]);
+  const std::string name = shown_name(words[0]);
+  if (fault == SourceCommand::Fault::kTooLarge)
+    return name + " (too large, see docs/reference/limits.md)";
+  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
+  const resp::Command* const command = resp::find_command(words);
+  if (command == nullptr) {
+    const std::string_view why = resp::why_missing(name);
+    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
+  }
+  if (name == "RAM.DROP") return name + " (it would delete keys that the cluster had before)";
+  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
+  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
+}
+
 bool changes_whole_tables(resp::Words words) {
   return is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB") || is_swap(words);
 }
@@ -85,7 +84,6 @@ Feed::Feed(LoadSink& sink, Options options)
     : sink_(sink),
       options_(options),
       is_snapshot_(options.survey != nullptr && !options.survey->source.has_log),
-      began_ms_(wall_ms()),
       deadlines_(sink) {}
 
 Status Feed::take(FileCommand command, bool in_dump) {
@@ -108,19 +106,13 @@ Status Feed::take(FileCommand command, bool in_dump) {
 Status Feed::translate(const FileCommand& command, bool in_dump) {
   // Typed text is no log: its conditions may fail.
   const bool is_logged = command.line == 0 && command.fault == SourceCommand::Fault::kNone;
-  const int64_t final_ms = is_snapshot_ || in_dump ? began_ms_ : 0;
   std::optional<Translation> translation =
-      is_logged ? translate_logged(command.words, final_ms) : std::nullopt;
+      is_logged ? translate_logged(command.words, is_snapshot_ || in_dump) : std::nullopt;
   if (!translation) return send(command, in_dump, command.number + 1);
 
   std::vector<std::vector<std::string>>& commands = translation->commands;
-  if (translation->if_pending_in && command.number >= options_.from) {
-    Status asked = keep_pending_ids(command.table, *translation->if_pending_in, commands.front());
-    if (!asked.ok()) return asked;
-    if (commands.front().size() == 2) commands.erase(commands.begin());
-  }
   if (!translation->left_out.empty() && command.number >= options_.from) {
-    sink_.leave_out(std::string(translation->left_out), translation->left_out_count,
+    sink_.leave_out(std::string(translation->left_out), 1,
                     std::to_string(command.number + (commands.empty() ? 1 : 0)), "");
   }
   for (const std::vector<std::string>& each : commands) {
@@ -133,36 +125,11 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
   return {};
 }
 
-Status Feed::keep_pending_ids(std::string_view table, std::string_view group,
-                              std::vector<std::string>& deletion) {
-  constexpr size_t kReadsAtOnce = 1'000;
-  const std::string& key = deletion[1];
-  // The cluster would refuse the reads. It refuses the XDEL too, and that is reported.
-  if (!resp::is_clients_table(table) || key.size() > kKeyBytesMax) return {};
-  if (Status flushed = sink_.flush(); !flushed.ok()) return flushed;
-  std::vector<std::string> kept = {deletion[0], key};
-  for (size_t first = 2; first < deletion.size(); first += kReadsAtOnce) {
-    LoadSink::Reads reads;
-    for (size_t i = first; i < std::min(first + kReadsAtOnce, deletion.size()); ++i) {
-      std::string& id = deletion[i];
-      if (id.find('-') == std::string::npos) id += "-0";  // a range would take any sequence number
-      reads.push_back({"XPENDING", key, group, id, id, "1"});
-    }
-    const Result<std::vector<bool>> pending = sink_.find(table, reads);
-    if (!pending.ok()) return pending.status();
-    for (size_t i = 0; i < reads.size(); ++i) {
-      if ((*pending)[i]) kept.push_back(deletion[first + i]);
-    }
-  }
-  deletion = std::move(kept);
-  return {};
-}
-
 Status Feed::send(const FileCommand& command, bool in_dump, uint64_t next) {
   std::vector<std::string_view> translated;
   resp::Words words = translate_acl_line(command.words, translated);
   if (is_aside(words[0]) && command.fault != SourceCommand::Fault::kLeftOut) return {};
-  const std::string why = why_not(command.table, words, command.fault);
+  const std::string why = why_not_loadable(command.table, words, command.fault);
   // Also of skipped commands, which an earlier run sent. A dump or a snapshot sets each TTL last.
   if (why.empty() && !in_dump && !is_snapshot_) words = deadlines_.postpone(command.table, words);
   if (command.number < options_.first) return {};

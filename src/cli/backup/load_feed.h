@@ -20,6 +20,8 @@ namespace ram::cli {
 
 // FLUSHALL, FLUSHDB and SWAPDB, which can be loaded only after a survey.
 bool changes_whole_tables(resp::Words words);
+// Why `words` cannot be run in `table`; empty: they can.
+std::string why_not_loadable(std::string_view table, resp::Words words, SourceCommand::Fault fault);
 
 class Feed {
  public:
@@ -46,9 +48,6 @@ class Feed {
  private:
   // `command` has its table in the cluster by now.
   Status translate(const FileCommand& command, bool in_dump);
-  // Removes from an XDEL the ids that are not pending in `group`.
-  Status keep_pending_ids(std::string_view table, std::string_view group,
-                          std::vector<std::string>& deletion);
   // `next`: the number of the command with which a load resumes after this one.
   Status send(const FileCommand& command, bool in_dump, uint64_t next);
   Status flush_temporary_tables(uint64_t number);
@@ -56,7 +55,6 @@ class Feed {
   LoadSink& sink_;
   const Options options_;
   const bool is_snapshot_;  // no command changes a key that an earlier one has finished
-  const int64_t began_ms_;
   PostponedDeadlines deadlines_;
   uint64_t skipped_users_ = 0;
 };

@@ -5,7 +5,6 @@
 // Pure functions.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,22 +14,15 @@
 
 namespace ram::cli {
 
-inline constexpr std::string_view kFieldTtl =
-    "TTL of a hash field (the field itself is loaded, and does not expire)";
-
 struct Translation {
   // Running any but the last of them twice does no harm.
   std::vector<std::vector<std::string>> commands;
-  // The part of the effect that they lack, and how often.
+  // The part of the effect that they lack.
   std::string_view left_out = {};
-  uint64_t left_out_count = 1;
-  // If set, the first command is an XDEL that applies only to the ids that are pending in this
-  // group. They stay pending until the last command.
-  std::optional<std::string> if_pending_in = {};
 };
 
-// Empty if `words` need no translation, or have none. Fields whose deadline is before `final_ms`
-// are deleted; pass 0 if a later command may still extend that deadline.
-std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms);
+// Empty if `words` need no translation, or have none. `is_snapshot`: they come from a dump or an
+// RDB file, not from a log.
+std::optional<Translation> translate_logged(resp::Words words, bool is_snapshot);
 
 }  // namespace ram::cli

@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "cli/backup/load_logged.h"
+#include "base/ascii.h"
 #include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
@@ -126,12 +126,12 @@ Status RedisValues::fetch(std::span<Page> pages) {
       return redis_values::unexpected_reply();
     }
     page.wanted = redis_values::next_page_size(page.wanted, page.elements);
-    page.field_ttls = 0;
+    page.field_deadlines.clear();
   }
-  return has_field_ttls_ ? count_field_ttls(pages) : Status();
+  return has_field_ttls_ ? fetch_field_deadlines(pages) : Status();
 }
 
-Status RedisValues::count_field_ttls(std::span<Page> pages) {
+Status RedisValues::fetch_field_deadlines(std::span<Page> pages) {
   std::string requests;
   std::vector<Page*> asked;
   for (Page& page : pages) {
@@ -147,9 +147,14 @@ Status RedisValues::count_field_ttls(std::span<Page> pages) {
   if (!replies.ok()) return replies.status();
   for (size_t i = 0; i < asked.size(); ++i) {
     const RespValue& reply = (*replies)[i];
-    if (reply.text.starts_with("ERR")) has_field_ttls_ = false;
-    if (reply.text.starts_with("NOPERM")) commands_.left_out(unreadable_because(reply));
-    for (const RespValue& time : reply.items) asked[i]->field_ttls += time.integer >= 0 ? 1 : 0;
+    const std::string error = to_lower(reply.text);
+    // A proxy may call the command unsupported instead.
+    if (error.find("unknown") != std::string::npos || error.find("support") != std::string::npos) {
+      has_field_ttls_ = false;
+    } else if (reply.kind == RespValue::Kind::kError) {
+      commands_.left_out(unreadable_because(reply));
+    }
+    asked[i]->field_deadlines = reply.items;
   }
   return {};
 }
@@ -178,7 +183,11 @@ void RedisValues::add_elements(const Page& page) {
   const size_t step = type == "hash" || type == "zset" ? 2 : 1;
   for (size_t i = 0; i + step <= items.size(); i += step) {
     if (type == "hash") {
-      commands_.hash_field(items[i].text, items[i + 1].text);
+      const int64_t time =
+          i / 2 < page.field_deadlines.size() ? page.field_deadlines[i / 2].integer : -1;
+      if (time == -2) continue;  // it has expired since the scan
+      commands_.hash_field_with_ttl(items[i].text, items[i + 1].text,
+                                    time < 0 ? std::nullopt : std::optional(time));
     } else if (type == "zset") {
       commands_.scored_member(items[i].text, std::strtod(items[i + 1].text.c_str(), nullptr));
     } else if (type == "set") {
@@ -187,7 +196,6 @@ void RedisValues::add_elements(const Page& page) {
       commands_.list_element(items[i].text);
     }
   }
-  for (size_t i = 0; i < page.field_ttls; ++i) commands_.left_out(kFieldTtl);
 }
 
 // ---- streams ----
@@ -278,9 +286,12 @@ Status RedisValues::copy_group(std::string_view key, const RespValue& group, Pro
     for (size_t i = 0; i < entries->size(); ++i) {
       const std::vector<RespValue>& pending = page->items[i].items;  // id, consumer, idle, count
       const int64_t idle = pending[2].integer;                       // -1 after XNACK
-      const std::string_view consumer =
-          idle < 0 ? resp::rdb::kConsumerOfReleased : std::string_view(pending[1].text);
-      if (owner != consumer) commands_.stream_consumer(owner.emplace(consumer));
+      if (idle < 0) {
+        commands_.stream_released();
+        owner.reset();
+      } else if (owner != pending[1].text) {
+        commands_.stream_consumer(owner.emplace(pending[1].text));
+      }
       commands_.stream_pending({.id = redis_values::id_in(pending[0].text),
                                 .delivered_ms = idle < 0 ? 0 : now - idle,
                                 .deliveries = count_in(pending[3]).value_or(0),

@@ -44,15 +44,15 @@ class RedisValues {
   // One page of a hash, set, sorted set or list.
   struct Page {
     const RedisKey* key = nullptr;
-    std::string cursor = "0";  // of the next page; "0" again after the last
-    size_t wanted = 0;         // elements
-    RespValue elements = {};   // an array, or an error
-    size_t field_ttls = 0;
+    std::string cursor = "0";                     // of the next page; "0" again after the last
+    size_t wanted = 0;                            // elements
+    RespValue elements = {};                      // an array, or an error
+    std::vector<RespValue> field_deadlines = {};  // the reply to HPEXPIRETIME
   };
 
   // Fetches the next page of each, in one round trip.
   Status fetch(std::span<Page> pages);
-  Status count_field_ttls(std::span<Page> pages);
+  Status fetch_field_deadlines(std::span<Page> pages);
   // `page` is the first.
   Status copy_pages(Page& page, Proceed proceed);
   void add_elements(const Page& page);

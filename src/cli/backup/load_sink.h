@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/client/reply_reader.h"
 #include "ram/status.h"
 #include "resp/protocol/args.h"
 
@@ -34,11 +35,10 @@ class LoadSink {
   // The reply to PEXPIRETIME for each of `keys`. Writes that are not flushed may be missing.
   virtual Result<std::vector<int64_t>> deadlines(std::string_view table,
                                                  const std::vector<std::string_view>& keys) = 0;
-  // Runs reads whose replies are arrays, and tells for each whether it has found anything. A
-  // missing group or a key of another type counts as nothing. Writes that are not flushed may be
-  // missing.
+  // Runs reads, and returns their replies. WRONGTYPE is a reply, not a failure. Writes that are not
+  // flushed may be missing.
   using Reads = std::vector<std::vector<std::string_view>>;
-  virtual Result<std::vector<bool>> find(std::string_view table, const Reads& reads) = 0;
+  virtual Result<std::vector<RespValue>> read_all(std::string_view table, const Reads& reads) = 0;
 
  protected:
   ~LoadSink() = default;

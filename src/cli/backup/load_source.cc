@@ -151,6 +151,12 @@ Status in_part(const std::string& name, const Status& status) {
 
 }  // namespace
 
+Result<resp::rdb::FileInfo> visit_rdb(resp::rdb::Input::Source bytes, LoadSource::Visitor visit) {
+  resp::rdb::Input input(std::move(bytes));
+  RdbVisit sink(input, visit);
+  return resp::rdb::read_file(input, sink);
+}
+
 Result<LoadSource> LoadSource::open(const std::string& path, bool copies_text) {
   Result<std::vector<std::filesystem::path>> parts = std::vector<std::filesystem::path>();
   if (path != "-") parts = find_aof_parts(path);
@@ -219,9 +225,7 @@ Status LoadSource::read_part(const Part& part, bool is_last, Visitor visit, Sour
   info.is_of_redis = is_of_redis;
   if (part.begins_with_rdb) {
     if (Status visited = visit({.words = kSelectFirst}); !visited.ok()) return visited;
-    resp::rdb::Input input(next_bytes);
-    RdbVisit sink(input, visit);
-    const Result<resp::rdb::FileInfo> file = resp::rdb::read_file(input, sink);
+    const Result<resp::rdb::FileInfo> file = visit_rdb(next_bytes, visit);
     if (!file.ok()) return file.status();
     offset = file->bytes;
     info.created_seconds = file->created_seconds;

@@ -22,6 +22,7 @@
 #include "base/function_ref.h"
 #include "ram/status.h"
 #include "resp/protocol/args.h"
+#include "resp/rdb/rdb_file.h"
 
 namespace ram::cli {
 
@@ -74,5 +75,8 @@ class LoadSource {
   bool can_be_read_twice_ = true;
   bool is_pipe_ = false;
 };
+
+// Calls `visit` for the commands of one RDB file. Errors: as LoadSource::read().
+Result<resp::rdb::FileInfo> visit_rdb(resp::rdb::Input::Source bytes, LoadSource::Visitor visit);
 
 }  // namespace ram::cli

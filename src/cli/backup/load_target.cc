@@ -28,6 +28,9 @@ constexpr size_t kWritesAtOnce = 1'000;
 constexpr size_t kBytesAtOnce = size_t{1} << 20;
 // Each element of a collection is work for every node, during which other clients wait.
 constexpr size_t kWordsAtOnce = 8'000;
+// A larger group is split. One more value still fits into the transaction.
+constexpr size_t kGroupBytesMax = kTransactionBytesMax - kValueBytesMax - kBytesAtOnce;
+constexpr size_t kGroupWritesMax = 50'000;
 constexpr size_t kExamplesMax = 20;
 constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
@@ -58,6 +61,7 @@ Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
     const auto waited = steady_clock::now() - begun;
     const auto patience = answered_ ? patience_ : std::min(patience_, kPatienceWithStrangers);
     if (verdict == Verdict::kOver || interrupt_signal() != 0 || waited >= patience) return why_;
+    if (imports_) node_.reset();  // it may be cut off from the others
     if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
     std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
   }
@@ -85,8 +89,10 @@ LoadTarget::Verdict LoadTarget::lose_node(const Status& why) {
   node_.reset();
   why_ = why;
   if (answered_) {  // the address was right, so the client's advice does not fit
-    why_ = Status(why.code(), why.message().substr(0, why.message().find(';')) +
-                                  "; if that node is gone, resume the load at another member");
+    why_ =
+        Status(why.code(),
+               why.message().substr(0, why.message().find(';')) +
+                   (imports_ ? "" : "; if that node is gone, resume the load at another member"));
   }
   return Verdict::kAgain;
 }
@@ -94,7 +100,8 @@ LoadTarget::Verdict LoadTarget::lose_node(const Status& why) {
 LoadTarget::Verdict LoadTarget::judge(const RespValue& reply) {
   if (reply.kind != Kind::kError) return Verdict::kDone;
   why_ = Status::unavailable(reply.text);
-  if (begins_with_word(reply.text, {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT"})) {
+  if (begins_with_word(reply.text,
+                       {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT", "MISCONF"})) {
     return Verdict::kAgain;
   }
   const bool is_over = begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS"});
@@ -118,16 +125,20 @@ Status LoadTarget::run(std::string_view table, resp::Words words, RespValue& rep
 
 // ---- from the first to the last ----
 
-Status LoadTarget::begin(const std::string& source, const std::string& from,
-                         const std::string& first) {
-  key_ = source;
+Status LoadTarget::read_mark(RespValue& found) {
   // An address where nobody is may be wrong, and is not waited for.
   Result<RespClient> node = connect_();
   if (!node.ok()) return node.status();
   node_ = std::make_unique<RespClient>(std::move(*node));
-  RespValue found;
   const std::array<std::string_view, 2> get = {"GET", key_};
-  if (Status asked = run(kPlaces, get, found); !asked.ok()) return asked;
+  return run(places_, get, found);
+}
+
+Status LoadTarget::begin(const std::string& source, const std::string& from,
+                         const std::string& first) {
+  key_ = source;
+  RespValue found;
+  if (Status asked = read_mark(found); !asked.ok()) return asked;
   if (from.empty() && found.kind == Kind::kText) {
     go_on_from(std::move(found.text));
     return {};
@@ -163,13 +174,14 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
               .origin = std::move(origin),
               .words = words.size()};
   resp::append_command(write.bytes, words);
-  if (goes_alone(command, write.bytes.size())) {
+  if (goes_alone(command, imports_ ? 0 : write.bytes.size())) {
     if (Status done = flush(); !done.ok()) return done;
     RespValue reply;
     if (Status done = run(table, words, reply); !done.ok()) return done;
-    count(write, reply);
+    // An earlier try may have deleted it.
+    if (!imports_ || reply.text != "ERR Library not found") count(write, reply);
     reached_ = std::move(place);
-    return {};
+    return imports_ ? flush() : Status();
   }
   reached_ = std::move(place);
   return enqueue(std::move(write));
@@ -190,9 +202,13 @@ Status LoadTarget::enqueue(Write write) {
   waiting_words_ += write.words;
   write.place = reached_;
   waiting_.push_back(std::move(write));
-  const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce ||
-                    waiting_words_ >= kWordsAtOnce;
-  return full ? flush() : Status();
+  const bool must_split = waiting_bytes_ >= kGroupBytesMax || waiting_.size() >= kGroupWritesMax;
+  return (imports_ ? must_split : is_full()) ? flush() : Status();
+}
+
+bool LoadTarget::is_full() const {
+  return waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce ||
+         waiting_words_ >= kWordsAtOnce;
 }
 
 void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place,
@@ -203,7 +219,7 @@ void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string 
 
 Status LoadTarget::flush() {
   // What the node refuses is known only afterwards: a transaction without writes says it then.
-  for (bool is_due = !waiting_.empty(); is_due;) {
+  for (bool is_due = !waiting_.empty() || (imports_ && reached_ != place()); is_due;) {
     const Counts said = not_taken_;
     const std::string next_mark = new_mark();
     if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) {
@@ -225,7 +241,13 @@ Status LoadTarget::flush_in_halves() {
     waiting_bytes_ = waiting_words_ = 0;
     return {};
   }
-  const auto middle = waiting_.begin() + std::ssize(waiting_) / 2;
+  auto middle = waiting_.begin() + std::ssize(waiting_) / 2;
+  // Between two groups, if there are several: the first end after the middle, or else the last.
+  for (auto next = waiting_.begin() + 1, half = middle; next != waiting_.end(); ++next) {
+    if (!std::prev(next)->ends_group) continue;
+    middle = next;
+    if (next >= half) break;
+  }
   std::vector<Write> later(std::make_move_iterator(middle),
                            std::make_move_iterator(waiting_.end()));
   waiting_.erase(middle, waiting_.end());
@@ -240,7 +262,7 @@ Status LoadTarget::end() {
   if (Status done = flush(); !done.ok()) return done;
   RespValue reply;
   const std::array<std::string_view, 2> forget = {"DEL", key_};
-  return run(kPlaces, forget, reply);
+  return run(places_, forget, reply);
 }
 
 Result<LoadTarget::Counts> LoadTarget::table_sizes() {
@@ -276,14 +298,6 @@ Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
   return times;
 }
 
-Result<std::vector<bool>> LoadTarget::find(std::string_view table, const Reads& reads) {
-  const Result<Replies> replies = read_all(table, reads);
-  if (!replies.ok()) return replies.status();
-  std::vector<bool> found;
-  for (const RespValue& reply : *replies) found.push_back(!reply.items.empty());
-  return found;
-}
-
 Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const Reads& reads) {
   std::string requests;
   resp::append_command(requests, {"SELECT", table});
@@ -293,7 +307,7 @@ Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const R
     const Verdict sent = send(requests, reads.size() + 1, replies);
     if (sent != Verdict::kDone) return sent;
     const auto error = std::ranges::find_if(replies, [](const RespValue& reply) {
-      return reply.kind == Kind::kError && !begins_with_word(reply.text, {"NOGROUP", "WRONGTYPE"});
+      return reply.kind == Kind::kError && !begins_with_word(reply.text, {"WRONGTYPE"});
     });
     if (error == replies.end()) return Verdict::kDone;
     return judge(*error) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
@@ -301,6 +315,73 @@ Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const R
   if (!asked.ok()) return asked;
   replies.erase(replies.begin());
   return replies;
+}
+
+// ---- live migration ----
+
+Status LoadTarget::begin_import() {
+  imports_ = true;
+  places_ = kImportPlaces;
+  key_ = kImportPlaceKey;
+  RespValue found;
+  if (Status asked = read_mark(found); !asked.ok()) return asked;
+  if (found.kind == Kind::kError) return why_;
+  go_on_from(std::move(found.text));
+  return {};
+}
+
+Status LoadTarget::take_over() {
+  // A compare-and-set could lose to a busy loader for ever. An empty line in a mark means nothing.
+  std::string requests;
+  resp::append_command(requests, {"SELECT", places_});
+  resp::append_command(requests, {"MULTI"});
+  resp::append_command(requests, {"RAM.IMPORT", "WRITE"});
+  resp::append_command(requests, {"APPEND", key_, "\n"});
+  resp::append_command(requests, {"GET", key_});
+  resp::append_command(requests, {"EXEC"});
+  return insist([&] {
+    Replies replies;
+    if (const Verdict sent = send(requests, 6, replies); sent != Verdict::kDone) return sent;
+    why_ = Status::unavailable("the node did not answer with the position");
+    for (const RespValue& each : replies) {
+      if (const Verdict verdict = judge(each); verdict != Verdict::kDone) return verdict;
+    }
+    if (replies.back().items.empty()) return Verdict::kOver;
+    not_taken_.clear();
+    go_on_from(replies.back().items.back().text);
+    return Verdict::kDone;
+  });
+}
+
+Status LoadTarget::end_group(std::string place) {
+  reached_ = std::move(place);
+  if (!waiting_.empty()) waiting_.back().ends_group = true;
+  return is_full() ? flush() : Status();
+}
+
+Status LoadTarget::transact(const std::vector<TableCommand>& commands, const std::string& place) {
+  std::vector<Write> later = std::exchange(waiting_, {});
+  std::string reached = std::exchange(reached_, place);
+  for (const TableCommand& command : commands) {
+    Write& write = waiting_.emplace_back();
+    write.table = command.table;
+    write.name = command.words[0];
+    write.is_counted = false;
+    resp::append_command(write.bytes, command.words);
+  }
+  const std::string next_mark = new_mark();
+  Status done = insist([&] { return commit(next_mark); });
+  is_refused_ = false;
+  if (done.ok()) mark_ = next_mark;
+  if (!later.empty()) reached_ = std::move(reached);
+  waiting_ = std::move(later);
+  return done;
+}
+
+void LoadTarget::start_over() {
+  waiting_.clear();
+  waiting_bytes_ = waiting_words_ = 0;
+  not_taken_.clear();
 }
 
 // ---- the mark ----
@@ -342,7 +423,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
     resp::append_command(requests, words);
     return sent++;
   };
-  add({"SELECT", kPlaces});
+  add({"SELECT", places_});
   add({"WATCH", key_});
   const size_t get = add({"GET", key_});
   Replies replies;
@@ -359,6 +440,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
     return Verdict::kDone;
   }
   if (there != mark_) {
+    is_replaced_ = true;
     why_ = Status::unavailable(
         "the cluster no longer has this load's position; it was flushed, or another process is "
         "loading the same source");
@@ -368,7 +450,8 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
   requests.clear();
   sent = 0;
   add({"MULTI"});
-  std::string_view table = kPlaces;
+  if (imports_) add({"RAM.IMPORT", "WRITE"});
+  std::string_view table = places_;
   std::vector<size_t> places;  // of the writes, among the replies
   for (const Write& write : waiting_) {
     if (write.table != table) add({"SELECT", write.table});
@@ -376,7 +459,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
     requests += write.bytes;
     places.push_back(sent++);
   }
-  add({"SELECT", kPlaces});
+  add({"SELECT", places_});
   add({"SET", key_, next_mark});
   const size_t exec = add({"EXEC"});
   if (const Verdict verdict = send(requests, sent, replies); verdict != Verdict::kDone) {

@@ -35,6 +35,9 @@ namespace ram::cli {
 // The table of resume positions. They have no TTL, because a cache would evict them first and lose
 // the progress.
 inline constexpr std::string_view kPlaces = "ram.load";
+// The position of a live migration. A cluster has one at a time.
+inline constexpr std::string_view kImportPlaces = "ram.import";
+inline constexpr std::string_view kImportPlaceKey = "position";
 
 class LoadTarget final : public LoadSink {
  public:
@@ -64,7 +67,27 @@ class LoadTarget final : public LoadSink {
   bool may_change_deadline(std::string_view table, std::string_view key) override;
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys) override;
-  Result<std::vector<bool>> find(std::string_view table, const Reads& reads) override;
+  Result<std::vector<RespValue>> read_all(std::string_view table, const Reads& reads) override;
+
+  // For a live migration, in place of begin(). It writes nothing, and place() is empty if none is
+  // stored. Batches then write to tables in import mode, and end between groups of writes unless a
+  // group is too large. After any temporary failure, `connect` is called again.
+  Status begin_import();
+  // Makes the next batch of any other loader fail, and reads the place again. Requires: it exists.
+  Status take_over();
+  // The writes since the last call belong together, and `place` follows them.
+  Status end_group(std::string place);
+  // Commits `commands` with `place`, all or nothing, ahead of the waiting writes. If there are
+  // some, `place` must be place().
+  struct TableCommand {
+    std::string_view table;
+    std::vector<std::string_view> words;
+  };
+  Status transact(const std::vector<TableCommand>& commands, const std::string& place);
+  // Forgets the waiting writes, and what was not taken.
+  void start_over();
+  // Whether a batch has failed because another process had changed the place.
+  bool is_replaced() const { return is_replaced_; }
 
   // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
@@ -83,6 +106,7 @@ class LoadTarget final : public LoadSink {
     std::string place;  // where to resume after it
     size_t words = 0;
     bool is_counted = true;
+    bool ends_group = false;
   };
   using Replies = std::vector<RespValue>;
   // kAgain is a temporary failure, and kOver a permanent one. why_ has the reason.
@@ -97,12 +121,12 @@ class LoadTarget final : public LoadSink {
   // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
   // and `reply` has the error.
   Status run(std::string_view table, resp::Words words, RespValue& reply);
-  // Returns a reply for each read. Of errors, only NOGROUP and WRONGTYPE are among them.
-  Result<Replies> read_all(std::string_view table, const Reads& reads);
 
   // Removes FORCE from an XSETID if the node runs version 0.3, which lacks it.
   Status drop_unknown_force(std::string_view table, resp::Words& words);
+  Status read_mark(RespValue& found);
   Status enqueue(Write write);
+  bool is_full() const;
   // After the node has refused the transaction as a whole, probably for its size.
   Status flush_in_halves();
   Verdict commit(const std::string& next_mark);
@@ -120,6 +144,9 @@ class LoadTarget final : public LoadSink {
   bool answered_ = false;    // until then, the address may not be a ram node
   std::optional<bool> knows_force_;
   Status why_;
+  bool imports_ = false;
+  bool is_replaced_ = false;
+  std::string_view places_ = kPlaces;  // the table of key_
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a
   // line "COUNT WHAT" for each kind of item that was not loaded before that place.

@@ -16,6 +16,7 @@ enum ExitCode : int {
   kDone = 0,
   kFailed = 1,
   kWrongUsage = 2,
+  kIoError = 74,   // EX_IOERR, in the data directory
   kTryAgain = 75,  // EX_TEMPFAIL; only for systemd, as scripts expect kFailed
 };
 

@@ -36,8 +36,8 @@ class DryRun final : public LoadSink {
                                          const std::vector<std::string_view>& keys) override {
     return std::vector<int64_t>(keys.size(), resp::kKeyHasNoTtl);
   }
-  Result<std::vector<bool>> find(std::string_view /*table*/, const Reads& reads) override {
-    return std::vector<bool>(reads.size(), true);
+  Result<std::vector<RespValue>> read_all(std::string_view /*table*/, const Reads& reads) override {
+    return std::vector<RespValue>(reads.size());
   }
 
   const Counts& left_out() const { return left_out_; }

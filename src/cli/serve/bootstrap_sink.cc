@@ -66,7 +66,11 @@ Status add_write(const resp::Command& command, std::string_view table, resp::Wor
   return status_of(command, error);
 }
 
-std::string run_update(const resp::Command& command, resp::UpdateCall& call) {
+std::string run_update(const resp::Command& command, Node& node, Attempt& attempt,
+                       std::string_view table, resp::Words words) {
+  const SystemClock clock;
+  const resp::RequestContext context{.node = &node, .clock = &clock};
+  resp::UpdateCall call{.context = context, .attempt = attempt, .table = table, .words = words};
   if (command.is_data_command()) return resp::reply_on_attempt(command, call, resp::Version::k2);
   std::string encoded;
   resp::Reply reply(encoded, resp::Version::k2);
@@ -167,7 +171,6 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
     return Status::invalid(why);
   }
   if (Status flushed = flush(); !flushed.ok()) return flushed;
-  const bootstrap_sink::SystemClock clock;
   CallTime time;
   RetryPolicy policy;
   for (;;) {
@@ -181,10 +184,7 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
       if (!guards.ok()) return guards.status();
       guards_hold = guards->outcome == Outcome::kApplied;
       if (guards_hold) {
-        const resp::RequestContext context{.node = &node_, .clock = &clock};
-        resp::UpdateCall call{
-            .context = context, .attempt = attempt, .table = table, .words = words};
-        const std::string reply = bootstrap_sink::run_update(command, call);
+        const std::string reply = bootstrap_sink::run_update(command, node_, attempt, table, words);
         if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok()) return ran;
         std::optional<Batch> removals = policy.prepare(attempt, time);
         step = policy.on_run({.changes = true, .needs_preparation = removals.has_value()});
@@ -222,18 +222,20 @@ Result<std::vector<int64_t>> BootstrapSink::deadlines(std::string_view table,
   return times;
 }
 
-Result<std::vector<bool>> BootstrapSink::find(std::string_view table, const Reads& reads) {
-  const bootstrap_sink::SystemClock clock;
-  const resp::RequestContext context{.node = &node_, .clock = &clock};
+Result<std::vector<RespValue>> BootstrapSink::read_all(std::string_view table, const Reads& reads) {
   Attempt attempt = node_.attempt();
-  std::vector<bool> found;
+  std::vector<RespValue> found;
   for (const resp::Words words : reads) {
     const resp::Command& command = *resp::find_command(words);
-    resp::UpdateCall call{.context = context, .attempt = attempt, .table = table, .words = words};
-    const std::string reply = bootstrap_sink::run_update(command, call);
-    const bool is_absent = reply.starts_with("-NOGROUP") || reply.starts_with("-WRONGTYPE");
+    const std::string reply = bootstrap_sink::run_update(command, node_, attempt, table, words);
+    const bool is_absent = reply.starts_with("-WRONGTYPE");
     if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok() && !is_absent) return ran;
-    found.push_back(!is_absent && !reply.starts_with("*0"));
+    ReplyReader reader(ReplyReader::Mode::kBuildValues);
+    std::string_view bytes = reply;
+    if (reader.next(bytes) != ReplyReader::Next::kReply) {
+      return Status::invalid("a reply is too large");
+    }
+    found.push_back(reader.take_value());
   }
   return found;
 }

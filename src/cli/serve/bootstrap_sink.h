@@ -42,7 +42,7 @@ class BootstrapSink final : public LoadSink {
   bool may_change_deadline(std::string_view, std::string_view) override { return true; }
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys) override;
-  Result<std::vector<bool>> find(std::string_view table, const Reads& reads) override;
+  Result<std::vector<RespValue>> read_all(std::string_view table, const Reads& reads) override;
 
   // Call it last. It deletes both keys, so that the nodes begin to serve.
   Status finish();

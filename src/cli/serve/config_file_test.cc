@@ -128,13 +128,16 @@ TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
       {"maxmemory 1GB", R"(write max-memory = "1gb")"},  // a power of 1024 in Redis
       {"maxmemory 0", "it cannot be 0; leave it out"},
       {"maxmemory-policy volatile-ttl", R"(write when-full = "volatile-ttl")"},
-      {"maxmemory-policy allkeys-lru", "write refuse or expire-first or evict-oldest"},
+      {"maxmemory-policy allkeys-random",
+       "write refuse or expire-first or evict-oldest or allkeys-lru or allkeys-lfu or "
+       "volatile-lru or volatile-lfu"},
       {"port 6380", R"(write listen = "127.0.0.1:6380")"},
       {"bind 127.0.0.1 -::1", R"(write listen = "HOST:PORT")"},
       {"requirepass hunter2", R"(write password-file = "FILE")"},
       {"loglevel notice", R"(write log-level = "notice")"},
       {"tls-cert-file /etc/r.pem", R"(write tls-cert = "/etc/r.pem")"},
       {"tls-auth-clients yes", R"(write tls-auth-clients = "yes")"},
+      {"dir /var/lib/ram", R"(write data-dir = "/var/lib/ram")"},
       {"save 3600 1", "back up with ram dump"},
       {"appendonly = true", "back up with ram dump"}};
   for (const auto& [line, advice] : lines) {

@@ -129,7 +129,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
       return Step::kOver;
     }
   }
-  takes_part_ = true;
+  if (!std::exchange(takes_part_, true) && options_.file.time.empty()) check_file();
   if (status->level == 0) {
     options_.give_up(
         "a cluster cannot bootstrap from a dump with --hold-level; start all nodes without that "
@@ -146,6 +146,15 @@ DumpBootstrap::Step DumpBootstrap::step() {
   if (state->loader != 0) return take_over(std::move(*state), revision, *members);
   if (!state->dumps.contains(self_)) return say_dump(std::move(*state), revision);
   return choose(std::move(*state), revision, *members);
+}
+
+void DumpBootstrap::check_file() {
+  Result<BootstrapFile> file = check_bootstrap_file(options_.file.path);
+  if (file.ok()) {
+    options_.file = std::move(*file);
+  } else {
+    say(Severity::kError, "--found-from: " + options_.file.path + ": " + file.status().message());
+  }
 }
 
 DumpBootstrap::Step DumpBootstrap::say_dump(BootstrapState state, uint64_t revision) {
@@ -196,6 +205,13 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   if (is_there && state.loader != self_) return Step::kAgain;
   // It was not known yet that nobody else had written: then nothing is to be cleared.
   if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
+  if (options_.file.time < state.time && state.loader == self_) {
+    // The other members do not take over while this one runs.
+    options_.give_up("this node had not finished loading " + describe_dump(state.time) +
+                     ", and the file is now unreadable or older; put that dump back, or empty the "
+                     "data directories of all nodes");
+    return Step::kOver;
+  }
   if (options_.file.time < state.time) {
     say(Severity::kWarning, "the node that was loading " + describe_dump(state.time) +
                                 " is unreachable, and this node's dump is older; restart that "
@@ -227,9 +243,10 @@ DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t rev
 }
 
 DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
-  say(Severity::kWarning,
-      "a client wrote to this cluster before it was bootstrapped from " + options_.file.path +
-          ", so the dump is not loaded; use ram load, or stop all nodes and start them again");
+  say(Severity::kWarning, "a client wrote to this cluster before it was bootstrapped from " +
+                              options_.file.path +
+                              ", so the dump is not loaded; use ram load, or stop all nodes and "
+                              "start them again without data");
   Batch away;
   away.erase(kBootstrapTable, kBootstrapKey);
   return commit(away, revision) == Committed::kFailed ? Committed::kFailed : Committed::kChanged;

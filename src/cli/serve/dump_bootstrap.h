@@ -10,6 +10,7 @@
 //   its writes were the only ones.
 // - If the loader dies, a member with an equally recent dump clears the data and starts over. A
 //   loader that was only partitioned finds the key changed, and its writes no longer apply.
+// - A loader that resumes from its disk finds its own id in the key, and starts over too.
 // - If the key is absent and anything was ever written, the cluster exists and nothing happens.
 //
 // Runs on its own thread until the cluster exists. Thread-safe.
@@ -67,6 +68,7 @@ class DumpBootstrap {
 
   void run();
   Step step();
+  void check_file();
   Step say_dump(BootstrapState state, uint64_t revision);
   Step choose(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step take_over(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
@@ -90,7 +92,7 @@ class DumpBootstrap {
   bool pause(std::chrono::milliseconds time);
 
   Node& node_;
-  const Options options_;
+  Options options_;
   uint64_t self_ = 0;
   bool takes_part_ = false;                              // it has seen the bootstrap
   std::chrono::steady_clock::time_point waits_since_{};  // for other members' dumps, if set

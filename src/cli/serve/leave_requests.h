@@ -1,4 +1,4 @@
-// The RAM.LEAVE requests that wait for this node to leave its cluster.
+// The RAM.LEAVE or SHUTDOWN requests that wait for this node to stop.
 //
 // Thread-safe.
 #pragma once

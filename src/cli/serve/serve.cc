@@ -18,6 +18,8 @@
 #include "base/log_format.h"
 #include "base/memory_room.h"
 #include "base/stderr_log.h"
+#include "base/timeouts.h"
+#include "base/watchdog.h"
 #include "cli/client/client_address.h"
 #include "cli/common/verb.h"
 #include "cli/serve/allocator.h"
@@ -43,6 +45,8 @@
 namespace ram::cli {
 namespace {
 
+constexpr std::string_view kAskedToLeave = "command=RAM.LEAVE";
+
 // The same as fail(), of a process whose log may be blocked, and which ends all the same.
 int fail_within(ExitCode code, std::string_view message) {
   write_to_stderr(failure_line("serve", message));
@@ -51,8 +55,10 @@ int fail_within(ExitCode code, std::string_view message) {
 }
 
 int fail_to_start(const Status& status, const OptionSources& sources) {
-  return fail_within(status.code() == Code::kInvalid ? kWrongUsage : kFailed,
-                     sources.attributed(status.message()));
+  // Like a port that is taken, an unusable data directory is no mistake in the command line.
+  const bool is_usage =
+      status.code() == Code::kInvalid && !status.message().starts_with("data-dir: ");
+  return fail_within(is_usage ? kWrongUsage : kFailed, sources.attributed(status.message()));
 }
 
 // What each option says by itself. The node and its front check the rest.
@@ -108,6 +114,10 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
 Result<BootstrapFile> check_found_from(const ServeOptions& options) {
   const BootstrapFile missing{.path = options.found_from};
   if (options.found_from.empty()) return missing;
+  // A directory in use needs the file only to repeat an unfinished load, and it is checked then.
+  if (!options.data_dir.empty() && ::access((options.data_dir + "/manifest").c_str(), F_OK) == 0) {
+    return missing;
+  }
   Result<BootstrapFile> file = check_bootstrap_file(options.found_from);
   if (file.ok()) return file;
   const std::string why = "--found-from: " + options.found_from + ": " + file.status().message();
@@ -164,7 +174,16 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
 int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& file,
         const OptionSources& sources, const std::vector<std::string>& unknown,
         StopSignals& signals) {
-  LeaveRequests leave_requests([&signals] { signals.stop("command=RAM.LEAVE"); });
+  std::atomic<ExitCode> failure_code = kFailed;
+  plan.options.on_failure = [&failure_code, &signals](const Status& why) {
+    if (why.code() == Code::kUnavailable) failure_code = kIoError;
+    signals.stop("reason=--data-dir");
+  };
+  LeaveRequests shutdown_requests([&signals] { signals.stop("command=SHUTDOWN"); });
+  plan.front.limits.shut_down = [&shutdown_requests](Callback<Status> stopped) {
+    shutdown_requests.add(std::move(stopped));
+  };
+  LeaveRequests leave_requests([&signals] { signals.stop(kAskedToLeave); });
   plan.front.limits.leave = [&leave_requests](Callback<Status> left) {
     leave_requests.add(std::move(left));
   };
@@ -192,18 +211,24 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
                     "; they are named after the flags, as RAM_MAX_MEMORY is after --max-memory");
   }
 
-  options.log(Severity::kInfo, "stopping " + signals.wait());
+  const std::string reason = signals.wait();
+  options.log(Severity::kInfo, "stopping " + reason);
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
-  const Status left = node.stop();
+  const auto deadline = std::chrono::steady_clock::now() + options.leave_timeout;
+  const Status left = reason == kAskedToLeave ? node.leave() : node.stop();
+  // The others still count on the lease of a node that ran out of time, until they get its notice.
+  if (left.ok() && std::chrono::steady_clock::now() < deadline) watchdog::dismiss();
   founding.reset();
-  leave_requests.answer(outcome_of_leaving(left, options));
+  // leave() fails if the node has stopped as a member, because a signal came first.
+  leave_requests.answer(outcome_of_leaving(node.leave(), options));
+  shutdown_requests.answer(left);
   // This sends these answers. The web server stays until the process ends, to report the departure.
   front.stop();
-  const int code = left.ok() ? kDone : fail_within(kFailed, left.message());
+  const int code = left.ok() ? kDone : fail_within(failure_code, left.message());
   flush_stderr();
   // Without destructors: a name server that is silent would be waited for (net/resolver.h).
-  std::_Exit(gave_up ? kFailed : code);
+  std::_Exit(gave_up && code == kDone ? kFailed : code);
 }
 
 int run_serve(const OptionSources& sources, const std::vector<std::string>& unknown) {
@@ -211,11 +236,19 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   if (Status small = check_address_space(room); !small.ok()) {
     return fail(kFailed, "serve", small.message());
   }
+  // Before the allocator starts the first thread.
+  const Status watched =
+      watchdog::start(Timeouts(sources.options().failover_after).short_pace.lease);
   const std::string allocator = settle_allocator();
   let_orphans_go();
   set_log_level(sources.options().log_from);
   StopSignals signals(log_to_stderr());
   const ServeOptions options = fit_to_machine(sources, room);
+  if (!watched.ok()) {
+    options.log(Severity::kWarning,
+                "cannot start the watchdog process (" + watched.message() +
+                    "): if this node crashes, writes pause until its lease ends");
+  }
   const Result<BootstrapFile> dump = check_found_from(options);
   if (!dump.ok()) return fail_to_start(dump.status(), sources);
   Result<server::Plan> plan = plan_of(options, allocator);
@@ -241,7 +274,9 @@ int run_with_all_options(OptionSources& sources) {
   if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
   if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
-  return run_serve(sources, unknown);
+  const int code = run_serve(sources, unknown);
+  watchdog::dismiss();
+  return code;
 }
 
 }  // namespace

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <iterator>
 #include <ostream>
+#include <variant>
+
+#include "consensus/testing/sim_storage.h"
 
 namespace ram::consensus {
 namespace {
@@ -51,6 +54,7 @@ class ReplicaSim::Node final : public Transport, public StateMachine {
   void on_install(const SnapshotToken& token, NodeId) override {
     installing = true;
     wanted = token.index;
+    wanted_token = token;
     checked = token.index;
     ++sim_.report_.installs;
     Random& random = sim_.random_;
@@ -70,6 +74,13 @@ class ReplicaSim::Node final : public Transport, public StateMachine {
   Instant paused_until{};
   uint64_t tick_plan = 0;
   Instant tick_at{};
+  SnapshotToken wanted_token;
+  std::unique_ptr<SimStorage> disk;
+  Ticket syncing = 0;  // the last batch that was begun
+  Ticket synced = 0;
+  Instant stalled_until{};
+  Instant full_until{};
+  std::string description;  // of a restarted node; the leader puts it into the configuration
 
  private:
   ReplicaSim& sim_;
@@ -79,21 +90,22 @@ ReplicaSim::Report& ReplicaSim::Report::operator+=(const Report& other) {
   committed += other.committed;
   elections += other.elections;
   crashes += other.crashes;
+  restarts += other.restarts;
   installs += other.installs;
   compactions += other.compactions;
   transfers += other.transfers;
   changes += other.changes;
   messages += other.messages;
-  for (size_t i = 0; i < 16; ++i) guarded[i] += other.guarded[i];
+  for (size_t i = 0; i < 20; ++i) guarded[i] += other.guarded[i];
   return *this;
 }
 
 std::ostream& operator<<(std::ostream& out, const ReplicaSim::Report& report) {
   out << report.committed << " committed, " << report.elections << " elections, " << report.crashes
-      << " crashes, " << report.installs << " installs, " << report.compactions << " compactions, "
-      << report.transfers << " transfers, " << report.changes << " changes, " << report.messages
-      << " messages; safeguards acted:";
-  for (size_t i = 1; i < 16; ++i) out << " F" << i << ' ' << report.guarded[i];
+      << " crashes, " << report.restarts << " restarts, " << report.installs << " installs, "
+      << report.compactions << " compactions, " << report.transfers << " transfers, "
+      << report.changes << " changes, " << report.messages << " messages; safeguards acted:";
+  for (size_t i = 1; i < 20; ++i) out << " F" << i << ' ' << report.guarded[i];
   return out;
 }
 
@@ -101,7 +113,7 @@ uint64_t ReplicaSim::from_slot(const Node& node) {
   return node.slot;
 }
 
-ReplicaSim::ReplicaSim(uint64_t seed, SafeguardSet safeguards)
+ReplicaSim::ReplicaSim(uint64_t seed, SafeguardSet safeguards, Disks disks)
     : random_(seed), safeguards_(safeguards) {
   constexpr size_t kWindows[] = {4, 32, 256, 16'384};
   size_ = random_.chance(0.6) ? 3 : 5;
@@ -117,10 +129,16 @@ ReplicaSim::ReplicaSim(uint64_t seed, SafeguardSet safeguards)
   lazy_flush_ = random_.chance(0.5);
   promote_first_ = random_.chance(0.5);
   delay_max_ = random_.chance(0.5) ? 3ms : between(random_, 1ms, 40ms);
+  voters_ = size_;
+  if (disks == Disks::kYes) {
+    sync_max_ = random_.chance(0.5) ? 2ms : 60ms;
+    if (random_.one_in(5)) voters_ = 1;
+  }
 
   Configuration founders;
   for (size_t i = 0; i < size_; ++i) {
-    founders.servers.push_back({NodeId(next_id_++), "founder", Role::kVoter});
+    founders.servers.push_back(
+        {NodeId(next_id_++), "founder", i < voters_ ? Role::kVoter : Role::kStandby});
   }
   for (size_t i = 0; i < size_; ++i) {
     const NodeId id = founders.servers[i].id;
@@ -149,6 +167,7 @@ ReplicaSim::Report ReplicaSim::run(Duration busy) {
   faults_ = false;
   loss_ = repeats_ = stragglers_ = 0;
   delay_max_ = 3ms;
+  sync_max_ = std::min<Duration>(sync_max_, 2ms);  // or a small window could never catch up
   cut_.clear();
   for (auto& [id, node] : nodes_) node->paused_until = Instant{};
   const size_t mark = committed_.size();
@@ -160,7 +179,7 @@ ReplicaSim::Report ReplicaSim::run(Duration busy) {
   }
   if (report_.violation.empty() && !healed) report_.violation = "not whole 60 s after healing";
   for (auto& [id, node] : nodes_) {
-    for (size_t i = 0; i < 16; ++i) report_.guarded[i] += node->replica.counters().guarded[i];
+    for (size_t i = 0; i < 20; ++i) report_.guarded[i] += node->replica.counters().guarded[i];
   }
   report_.committed = committed_.size() - 1;
   return report_;
@@ -185,6 +204,7 @@ void ReplicaSim::handle(const Event& event) {
     case What::kFault:
       if (!faults_) return;
       fault();
+      if (sync_max_ > Duration{}) disk_fault();
       return plan(between(random_, 20ms, 700ms), What::kFault);
     case What::kBoot:
       if (!boot(event.token, event.node)) plan(50ms, What::kBoot, event.node, event.token);
@@ -207,12 +227,18 @@ void ReplicaSim::handle(const Event& event) {
     node->replica.on_time(node->clock());
   }
   if (event.what == What::kInstall) install(*node);
+  if (event.what == What::kSync && event.token > node->synced) {
+    node->disk->write(event.token);
+    node->synced = event.token;
+    node->replica.synced(node->clock(), event.token);
+  }
   after(*node);
 }
 
 // What is between `from` and `to` at the moment decides.
 void ReplicaSim::carry(Node& from, NodeId to, Message message) {
   ++report_.messages;
+  if (from.disk) check_promise(from, to, message);
   Node* node = find(to);
   const unsigned copies = random_.chance(loss_) ? 0 : random_.chance(repeats_) ? 2 : 1;
   if (node == nullptr || is_cut(from, *node)) return;
@@ -275,7 +301,78 @@ void ReplicaSim::install(Node& node) {
   if (!in_hand) return plan(20ms, What::kInstall, node.replica.id());
   node.installing = false;
   node.told_commit = std::max(node.told_commit, node.wanted);
+  if (node.disk) node.disk->save_snapshot(node.wanted_token);
   node.replica.installed(node.clock());
+}
+
+void ReplicaSim::attach(Node& node) {
+  Replica& replica = node.replica;
+  const LogIndex index = replica.commit();
+  if (node.installing || replica.committed_configuration_index() > index) return;
+  node.disk = std::make_unique<SimStorage>(
+      SnapshotToken{.index = index,
+                    .term = replica.term_at(index),
+                    .configuration = replica.committed(),
+                    .configuration_index = replica.committed_configuration_index()});
+  replica.attach(node.clock(), node.disk.get(), index.next());
+  node.disk->write(node.disk->queued());  // a node may keep its id only after this
+  after(node);
+}
+
+void ReplicaSim::restart(Node& old) {
+  if (!old.disk) return;
+  const NodeId id = old.replica.id();
+  auto fresh = std::make_unique<Node>(*this, old.slot, id);
+  fresh->disk = std::move(old.disk);
+  Node& node = *(nodes_[id] = std::move(fresh));
+  if (random_.chance(0.3))
+    node.disk->write(random_.between(node.disk->written(), node.disk->queued()));
+  SavedState state = node.disk->reload();
+  if (random_.chance(0.5)) state.log.forget_up_to(state.token.index);
+  node.syncing = node.synced = node.disk->queued();
+  node.applied = node.told_commit = state.token.index;
+  node.digest = committed_.at(node.applied.value).digest;
+  node.description = "start " + std::to_string(++report_.restarts);
+  node.replica.restart(node.clock(), std::move(state), node.disk.get());
+  if (random_.chance(0.3)) node.paused_until = now_ + between(random_, 1ms, 1000ms);
+  after(node);
+}
+
+void ReplicaSim::disk_fault() {
+  for (auto& [id, node] : nodes_) {
+    if (!node->disk && random_.chance(0.7)) attach(*node);
+  }
+  Node* const leader = newest_leader();
+  Node& victim = leader != nullptr && random_.chance(0.5) ? *leader : *any();
+  switch (random_.below(12)) {
+    case 0:
+      for (auto& [id, node] : nodes_) restart(*node);
+      break;
+    case 1:
+    case 2:
+      restart(victim);
+      break;
+    case 3:
+    case 4:
+    case 5:
+      victim.stalled_until = now_ + between(random_, 10ms, 2000ms);
+      break;
+    case 6:
+      victim.full_until = now_ + between(random_, 10ms, 1500ms);
+      break;
+    default:
+      break;
+  }
+}
+
+// One batch at a time, of all that is queued.
+void ReplicaSim::plan_sync(Node& node) {
+  node.disk->set_full(now_ < node.full_until);
+  if (node.synced < node.syncing || node.synced == node.disk->queued()) return;
+  node.disk->save_applied(node.replica.commit());
+  node.syncing = node.disk->queued();
+  const Duration stall = std::max(node.stalled_until, now_) - now_;
+  plan(stall + between(random_, 100us, sync_max_), What::kSync, node.replica.id(), node.syncing);
 }
 
 void ReplicaSim::clients() {
@@ -295,7 +392,7 @@ void ReplicaSim::clients() {
 // current.
 void ReplicaSim::operate() {
   // Never so many that what was committed could be gone.
-  if (crash_wanted_ && faults_ && whole()) {
+  if (crash_wanted_ && faults_ && voters_ > 1 && whole()) {
     crash_wanted_ = false;
     for (unsigned count = size_ == 5 && random_.chance(0.4) ? 2 : 1; count > 0; --count) {
       Node* leader = newest_leader();
@@ -318,11 +415,15 @@ void ReplicaSim::operate_as(Node& leader) {
                                  [&](const Server& s) { return find(s.id) == nullptr; });
   const auto current = std::find_if(servers.begin(), servers.end(), [&](const Server& s) {
     const LogIndex match = replica.match(s.id);
-    return s.role == Role::kStandby && find(s.id) != nullptr && match &&
+    return voters_ > 1 && s.role == Role::kStandby && find(s.id) != nullptr && match &&
            match + 100 >= replica.last();
   });
   const auto unknown = std::find_if(nodes_.begin(), nodes_.end(), [&](const auto& entry) {
     return next.find(entry.first) == nullptr;
+  });
+  const auto restarted = std::ranges::find_if(servers, [&](const Server& s) {
+    const Node* node = find(s.id);
+    return node != nullptr && !node->description.empty() && node->description != s.description;
   });
   if (dead != servers.end() && !(promote_first_ && current != servers.end())) {
     servers.erase(dead);
@@ -330,6 +431,8 @@ void ReplicaSim::operate_as(Node& leader) {
     current->role = Role::kVoter;
   } else if (unknown != nodes_.end()) {
     servers.push_back({unknown->first, "joiner", Role::kStandby});
+  } else if (restarted != servers.end()) {
+    restarted->description = find(restarted->id)->description;
   } else {
     return;
   }
@@ -401,14 +504,47 @@ void ReplicaSim::after(Node& node) {
     replica.compact(node.clock(), node.applied, trailing_);
     if (replica.log().offset() > before) ++report_.compactions;
   }
+  if (node.disk) {
+    check_disk(node);
+    plan_sync(node);
+  }
   const Instant at = std::max(replica.next_deadline() - node.clock_offset, now_ + 1us);
   if (at == node.tick_at) return;
   node.tick_at = at;
   plan(at - now_ + between(random_, 0us, 1500us), What::kTick, replica.id(), ++node.tick_plan);
 }
 
+void ReplicaSim::check_promise(const Node& node, NodeId to, const Message& message) {
+  const SimStorage& disk = *node.disk;
+  if (disk.term() < node.replica.term()) violate(node, "spoke in an unsynced term");
+  const auto* vote = std::get_if<RequestVoteResult>(&message);
+  if (vote != nullptr && vote->granted && !vote->pre_vote && disk.voted_for() != to) {
+    violate(node, "sent an unsynced vote");
+  }
+  const auto* result = std::get_if<AppendEntriesResult>(&message);
+  if (result != nullptr && !result->rejected &&
+      !disk.has(result->last, node.replica.term_at(result->last))) {
+    violate(node, "acknowledged an unsynced entry");
+  }
+}
+
+void ReplicaSim::check_disk(const Node& node) {
+  const Replica& replica = node.replica;
+  const auto is_on_disk = [&](LogIndex index) {
+    return node.disk->has(index, replica.term_at(index));
+  };
+  if (!is_on_disk(replica.match(replica.id()))) violate(node, "counted its own unsynced entry");
+  if (!is_on_disk(replica.synced_index())) violate(node, "took a replaced entry for synced");
+  if (!node.installing && replica.log().offset() > replica.synced_index()) {
+    violate(node, "forgot an unsynced entry");
+  }
+}
+
 // Log matching: an index and a term name one entry, and one history before it.
 void ReplicaSim::check_log(Node& node) {
+  // A sole voter may use a term again that it never synced, because nothing of it has left the
+  // node.
+  if (node.disk && node.replica.is_leader() && node.disk->term() < node.replica.term()) return;
   const EntryLog& log = node.replica.log();
   for (LogIndex i = std::max(node.checked, log.offset()).next(); i <= log.last(); ++i) {
     const LogEntry& entry = log.at(i);
@@ -441,6 +577,9 @@ void ReplicaSim::check_commit(Node& node) {
         (committed_[i.value].term != seen.term || committed_[i.value].digest != seen.digest)) {
       violate(node, "state machine safety");
     }
+    if (entry.kind == EntryKind::kChange && replica.committed_configuration_index() < i) {
+      violate(node, "a committed change stays pending");
+    }
     node.digest = seen.digest;
     node.applied = i;
   }
@@ -470,6 +609,7 @@ void ReplicaSim::check_verified(Node& node) {
   if (!verified || at == leaders_.end()) return;
   const Node* leader = find(at->second);
   if (leader == nullptr || leader->replica.term() != replica.term()) return;
+  if (!leader->description.empty() && !leader->replica.is_leader()) return;  // it lost entries
   const Term theirs = leader->replica.term_at(verified);
   const Term ours = replica.term_at(verified);
   if (leader->replica.last() < verified || (theirs && ours && theirs != ours)) {
@@ -491,7 +631,7 @@ bool ReplicaSim::whole() const {
   for (const auto& [id, node] : nodes_) {
     const Replica& replica = node->replica;
     const Configuration& latest = replica.latest();
-    if (node->installing || replica.changing() || latest.voters() != size_) return false;
+    if (node->installing || replica.changing() || latest.voters() != voters_) return false;
     for (const Server& server : latest.servers) {
       if (!nodes_.contains(server.id)) return false;
     }

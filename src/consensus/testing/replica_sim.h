@@ -3,6 +3,9 @@
 // with a state of others; leaders compact, hand over, and change the configuration. Raft's
 // invariants are checked after every call of every replica, convergence once everything is healed.
 //
+// With disks, running replicas get a storage that stalls and fills, and any number of them lose
+// power and restart under their ids. Each promise is checked against what the disk holds.
+//
 // The seed also draws the options of the run (swarm testing), so that edges come early.
 //
 // Source of the invariants: Ongaro and Ousterhout, "In Search of an Understandable Consensus
@@ -33,27 +36,38 @@ class ReplicaSim {
   struct Report {
     std::string violation;  // empty: none
     uint64_t committed = 0, elections = 0, crashes = 0, installs = 0, compactions = 0,
-             transfers = 0, changes = 0, messages = 0;
-    uint64_t guarded[16] = {};
+             transfers = 0, changes = 0, messages = 0, restarts = 0;
+    uint64_t guarded[20] = {};
     uint64_t digest = 0;  // of everything that happened
 
     Report& operator+=(const Report& other);
     friend std::ostream& operator<<(std::ostream& out, const Report& report);
   };
 
-  explicit ReplicaSim(uint64_t seed, SafeguardSet safeguards = {});
+  enum class Disks : uint8_t { kNo, kYes };
+
+  explicit ReplicaSim(uint64_t seed, SafeguardSet safeguards = {}, Disks disks = Disks::kNo);
   ~ReplicaSim();
   // `busy` of virtual time with faults, then healing.
   Report run(Duration busy);
 
  private:
-  enum class What : uint8_t { kDeliver, kTick, kClients, kOperator, kFault, kInstall, kBoot };
+  enum class What : uint8_t {
+    kDeliver,
+    kTick,
+    kClients,
+    kOperator,
+    kFault,
+    kInstall,
+    kBoot,
+    kSync
+  };
   struct Event {
     Instant at;
     uint64_t number;  // ties are broken by the order of planning
     What what;
     NodeId node;
-    uint64_t token = 0;  // kTick: which plan; kBoot: the slot
+    uint64_t token = 0;  // kTick: which plan; kBoot: the slot; kSync: the ticket
     NodeId from;
     std::shared_ptr<const Message> message;
     bool operator<(const Event& other) const {
@@ -81,6 +95,13 @@ class ReplicaSim {
   void after(Node& node);
   bool whole() const;
 
+  void attach(Node& node);
+  void restart(Node& old);
+  void disk_fault();
+  void plan_sync(Node& node);
+
+  void check_promise(const Node& node, NodeId to, const Message& message);
+  void check_disk(const Node& node);
   void check_log(Node& node);
   void check_commit(Node& node);
   void check_leader(Node& node);
@@ -103,6 +124,8 @@ class ReplicaSim {
   std::priority_queue<Event> events_;
   std::map<NodeId, std::unique_ptr<Node>> nodes_;  // those that run
   size_t size_ = 0;
+  size_t voters_ = 0;    // all, or one
+  Duration sync_max_{};  // zero: no disks
   uint64_t next_id_ = 1;
 
   // The network of this run, and of the moment.

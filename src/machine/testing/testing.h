@@ -67,6 +67,8 @@ inline std::string text_of(value::Outcome outcome) {
       return "no group";
     case value::Outcome::kExists:
       return "exists";
+    case value::Outcome::kReadOnly:
+      return "read-only";
   }
   return "applied";
 }

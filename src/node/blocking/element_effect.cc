@@ -15,7 +15,7 @@ namespace {
 constexpr std::array kLeaveElements = {value::OperationKind::kDropEnd, value::kStreamCreateGroup,
                                        value::kStreamCreateConsumer,   value::kStreamEraseConsumer,
                                        value::kStreamAcknowledge,      value::kStreamClaim,
-                                       value::kStreamAutoClaim};
+                                       value::kStreamAutoClaim,        value::kStreamRelease};
 constexpr std::array kOnlyRemove = {value::OperationKind::kErase,
                                     value::OperationKind::kTake,
                                     value::OperationKind::kClear,
@@ -31,6 +31,7 @@ constexpr std::array kOnlyRemove = {value::OperationKind::kErase,
                                     value::kSortedSetEraseByMember,
                                     value::kSortedSetPop,
                                     value::kStreamErase,
+                                    value::kStreamDelete,
                                     value::kStreamDeliver};
 
 uint64_t kept_by_list_trim(const value::Operation& trim) {
@@ -62,7 +63,7 @@ ElementEffect element_effect(const value::Operation& operation, const value::Ope
   if (kind == value::kListPushHand || kind == value::kStreamAdd) return {.adds = 1, .keeps = kAll};
   if (kind == value::kSortedSetAdd) return {.adds = operation.count / 2};
   if (kind == value::kListTrim) return {.adds = 0, .keeps = kept_by_list_trim(operation)};
-  if (kind == value::kStreamTrim) {
+  if (kind == value::kStreamTrim || kind == value::kStreamTrimByGroups) {
     return {.adds = 0, .keeps = kept_by_stream_trim(operation, previous)};
   }
   if (kind == value::OperationKind::kSetEnd) {

@@ -113,7 +113,11 @@ void EphemeralKeys::end_owners() {
 
 // Whether this node is to end what the owners at another have, if it leads as of `now`.
 bool EphemeralKeys::is_given_up(Instant now, NodeId origin, const Surroundings& node) const {
-  const Instant silent_since = std::min(node.admission.last_heard(origin), marks_.since(origin));
+  if (rules_.counts_stalls && node.admission.stalled_for(now, origin) >= rules_.timeout) {
+    return node.leads_in && origin != self_;
+  }
+  const Instant silent_since =
+      std::min(node.admission.last_heard_from(origin), marks_.since(origin));
   return node.leads_in && origin != self_ && now - silent_since >= rules_.timeout;
 }
 

@@ -45,6 +45,7 @@ class EphemeralKeys {
     bool ignores_mark =
         false;  // an injected bug: this node goes on as if it were not marked silent
     bool ignores_losses = false;  // another: owners are not told of the loss of single keys
+    bool counts_stalls = false;   // a mistake, for tests
   };
   // This node is a member of a cluster that has these.
   void enter(const Rules& rules) { rules_ = rules; }

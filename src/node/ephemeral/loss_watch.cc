@@ -39,6 +39,7 @@ void LossWatch::on_portion(uint32_t number) {
 void LossWatch::on_changed(Revision revision, std::string_view table, std::string_view key,
                            const value::Cell& cell) {
   if (next_ != nullptr) next_->on_changed(revision, table, key, cell);
+  if (cell.has_only_lost_fields()) return;
   const uint64_t before = forget(table, key);
   const uint64_t after = is_local_ ? cell.owner() : 0;
   if (after != 0) tables_[std::string(table)].emplace(key, after);

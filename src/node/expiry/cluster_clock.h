@@ -30,6 +30,8 @@ namespace ram::node {
 class ClusterClock {
  public:
   static constexpr std::chrono::milliseconds kStampEvery = std::chrono::seconds(2);
+  // With --count-downtime, a new leader adds a longer gap since the last stamp, by its wall clock.
+  static constexpr std::chrono::milliseconds kDowntimeMin = std::chrono::seconds(10);
 
   // The leader of `term` said so. Words of one term may overtake one another.
   void hear(Term term, ElapsedMs time) {

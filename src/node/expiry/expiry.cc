@@ -2,71 +2,75 @@
 
 #include <algorithm>
 #include <chrono>
-#include <limits>
 
-#include "base/level.h"
-#include "base/limits.h"
-#include "value/transaction_codec.h"
+#include "machine/hash_view.h"
+#include "node/expiry/removal_records.h"
+#include "value/collections/field_ttl.h"
 
 namespace ram::node {
 namespace {
 
 using std::chrono::milliseconds;
 
-constexpr ElapsedMs kEver{std::numeric_limits<int64_t>::max()};
 // What the clocks of leader and loop may differ by in this time does not matter.
 constexpr milliseconds kLookAgain = std::chrono::minutes(1);
 
 // Of keys that end by `until`, nearest first: as many as one record holds, and `more`.
-std::vector<std::string> removals_of(const store::Store& store, ElapsedMs until, size_t per_record,
-                                     size_t more) {
-  std::vector<std::string> removals;
-  std::string operations;
-  size_t count = 0;
-  Level level{};
-  const auto close = [&] {
-    removals.push_back(value::encode_transaction(0, {}, count, operations, level));
-    operations.clear();
-    count = 0;
-  };
-  const auto add = [&](const store::Table& table, const store::Entry& entry) {
-    if (!removals.empty()) {  // the first is full early if keys are long
+void add_due_keys(RemovalRecords& removals, const store::Store& store, ElapsedMs until,
+                  size_t per_record, size_t more) {
+  store.due(until, per_record + more, [&](const store::Table& table, const store::Entry& entry) {
+    if (removals.has_full_record()) {  // the first is full early if keys are long
       if (more == 0) return;
       --more;
     }
-    level = value::encode(
-        operations,
+    removals.add(
         {.kind = value::OperationKind::kExpire, .table = table.name(), .key = entry.key()});
-    if (++count == per_record || operations.size() >= kRecordBytesWanted) close();
-  };
-  store.due(until, per_record + more, add);
-  if (count > 0) close();
-  return removals;
+  });
+}
+
+// The same for fields whose deadlines are before `time`.
+void add_due_fields(RemovalRecords& removals, const store::Store& store, ElapsedMs time,
+                    size_t per_record, size_t more) {
+  constexpr size_t kKeyBytesPerField = 256;  // a long key counts as several fields
+  size_t budget = per_record + more;
+  store.for_each_due_hash(time, [&](const store::Table& table, const store::Entry& entry) {
+    size_t due = value::due_ranks(machine::hash_view(entry), time, budget).size();
+    budget -= std::min(budget, due + entry.key().size() / kKeyBytesPerField);
+    while (due > 0) {
+      const size_t some = std::min(due, per_record);
+      removals.add(value::removal_of_due_fields(table.name(), entry.key(), some), some);
+      due -= some;
+    }
+    return budget > 0;
+  });
 }
 
 }  // namespace
 
 std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t expired,
-                                            Instant now, ElapsedMs time) {
+                                            uint64_t field_ttls_set, Instant now, ElapsedMs time) {
   next_look_ = kNever;
   if (under_way_ > 0) return {};
   const uint64_t ends = store.ending() + expired;
   const uint64_t added = ends - std::min(ends, ends_at_round_.value_or(ends));
+  const uint64_t added_fields = ends_at_round_ ? field_ttls_set - field_ttls_at_round_ : 0;
   ends_at_round_.reset();
-  if (store.ending() == 0) return {};
+  if (!store.has_deadlines()) return {};
   // Whole milliseconds: what began late in one lasts until that much into another.
   const ElapsedMs passed{static_cast<int64_t>(time) - 1};
-  std::vector<std::string> removals = removals_of(store, passed, round_keys_, added);
-  if (!removals.empty()) {
-    under_way_ = removals.size();
-    ends_at_round_ = ends;
-    return removals;
+  if (const ElapsedMs next = store.next_deadline(); next > passed) {
+    const int64_t left = static_cast<int64_t>(next) - static_cast<int64_t>(time);
+    next_look_ = now + milliseconds(std::min<int64_t>(left, kLookAgain.count() - 1) + 1);
+    return {};
   }
-  store.due(kEver, 1, [&](const store::Table&, const store::Entry& entry) {
-    const int64_t left = static_cast<int64_t>(entry.end()->at) - static_cast<int64_t>(passed);
-    next_look_ = now + milliseconds(std::min<int64_t>(left, kLookAgain.count()));
-  });
-  return {};
+  RemovalRecords records(round_keys_);
+  add_due_keys(records, store, passed, round_keys_, added);
+  add_due_fields(records, store, time, round_keys_, added_fields);
+  std::vector<std::string> removals = records.take();
+  under_way_ = removals.size();
+  ends_at_round_ = ends;
+  field_ttls_at_round_ = field_ttls_set;
+  return removals;
 }
 
 }  // namespace ram::node

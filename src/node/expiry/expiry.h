@@ -7,7 +7,8 @@
 //
 // A round takes kExpiredPerRecordMax keys, and as many more as writes added to those that end while
 // the round before was under way. So rounds gain on writes at any rate, and what they cost others
-// grows with what was just written, not with what is due.
+// grows with what was just written, not with what is due. Hash fields have a second budget, by the
+// same rule.
 //
 // One thread.
 #pragma once
@@ -31,9 +32,10 @@ class Expiry {
 
   // Transactions, each for a record of its own, that remove what is due at `time`, cluster time as
   // of `now`; none: nothing is, or a round is under way. The end of each is to be told.
-  // `expired`: how many keys removals have erased from `store` so far.
-  std::vector<std::string> next_round(const store::Store& store, uint64_t expired, Instant now,
-                                      ElapsedMs time);
+  // `expired`: how many keys removals have erased from `store` so far. `field_ttls_set`: how many
+  // fields have got a TTL.
+  std::vector<std::string> next_round(const store::Store& store, uint64_t expired,
+                                      uint64_t field_ttls_set, Instant now, ElapsedMs time);
   void ended() { --under_way_; }
   // When something may be due again; kNever: nobody knows of anything.
   Instant next_look() const { return next_look_; }
@@ -47,6 +49,7 @@ class Expiry {
   size_t under_way_ = 0;
   // Keys that had an end or had expired when the last round began; none: nothing was due since.
   std::optional<uint64_t> ends_at_round_;
+  uint64_t field_ttls_at_round_ = 0;  // valid with ends_at_round_
   Instant next_look_ = kNever;
 };
 

@@ -5,42 +5,63 @@
 // The removal is the usual `expire` operation, which the leader's stamp decides. A wrong estimate
 // of the time here costs a log entry, and never removes a key early.
 //
+// The same goes for hash fields. A command that names fields has only those removed. One that reads
+// a whole hash gets one bounded removal, and its caller checks again after that.
+//
 // Any thread. It holds a Reading, so keep it short. Use it only if StoreSlot::is_expiry_near().
 #pragma once
 
-#include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/cluster_time.h"
-#include "base/level.h"
+#include "node/expiry/removal_records.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
+#include "value/overdue_fields.h"
 
 namespace ram::node {
 
 class OverdueKeys {
  public:
-  explicit OverdueKeys(const store::StoreSlot& slot) : reading_(slot), now_(slot.time_now()) {}
+  // `age`: how long ago the command began. What has become due since then may stay.
+  explicit OverdueKeys(const store::StoreSlot& slot, Duration age = {});
 
-  void check(std::string_view table, std::string_view key);
+  // For a read. Returns whether the key is overdue, or one of `fields` if it holds a hash.
+  bool check(std::string_view table, std::string_view key, ReadFields fields = std::nullopt);
+  // Whether the last check has found a hash with any overdue field.
+  bool has_found_overdue_hash() const { return has_found_overdue_hash_; }
   // Checks each key that the transaction names, unless it only expires that key.
   void check_transaction(std::string_view transaction);
 
-  // Transactions that remove the overdue keys. Empty: there are none.
-  std::vector<std::string> take_removals();
+  // Transactions that remove what is overdue. Empty: there are none.
+  std::vector<std::string> take_removals() { return removals_.take(); }
+
+  // Other removals are under way, so check() adds none that could not finish with its hash. Many
+  // readers of one large hash would otherwise fill the log together.
+  bool skips_backlogs = false;
+  // An injected bug: the removal of a named field does not spare it if it was written again.
+  bool deletes_fields = false;
 
  private:
-  void finish_transaction();
+  // Null if neither the key nor a field is overdue. Adds the removal of an overdue key.
+  const store::Entry* check_key(std::string_view table, std::string_view key);
+  bool is_overdue(const store::Entry& entry) const {
+    return entry.ends() && entry.end()->at < now_;
+  }
+  // For what depends only on whether the key exists.
+  void check_existence(std::string_view table, std::string_view key);
+  void check_operation(const value::Operation& operation);
+  bool check_fields(std::string_view table, const store::Entry& hash,
+                    std::span<const std::string_view> fields);
 
   const store::Reading reading_;
   const ElapsedMs now_;
   const store::Entry* last_ = nullptr;  // a key's condition and its edit often follow each other
-  std::string operations_;
-  size_t count_ = 0;
-  Level level_{};
-  std::vector<std::string> removals_;
+  bool has_found_overdue_hash_ = false;
+  RemovalRecords removals_;
 };
 
 }  // namespace ram::node

@@ -86,6 +86,7 @@ void Listeners::end() {
 
 void Listeners::tell() {
   if (deeds_.empty()) return;
+  if (is_replaying_) return deeds_.clear();
   const value::KeyEvents events = machine_->key_events();
   for (const value::KeyEffect& deed : deeds_) {
     const value::Operation& done = deed.operation;

@@ -52,6 +52,8 @@ class Listeners final : public machine::ChangeSink {
 
   // `record` is about to be applied by `machine`. Who is to hear of it meanwhile; null: nobody is.
   machine::ChangeSink* begin(const SharedBytes& record, const machine::Machine& machine);
+  // While the log is replayed from the disk, subscribers are told nothing.
+  void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
   // It was applied.
   void end();
   // And is visible. `record` is still there.
@@ -76,6 +78,7 @@ class Listeners final : public machine::ChangeSink {
   Waiters& waiters_;
   const Mistakes mistakes_;
   PagedHistory paged_;
+  bool is_replaying_ = false;
   const machine::Machine* machine_ = nullptr;  // of the record at hand
   std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet
 };

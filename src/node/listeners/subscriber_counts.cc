@@ -89,4 +89,10 @@ void SubscriberCounts::on_message(const Context& context, NodeId from,
   if (question.after < audience_.last()) context.peers.post_to(from, news_after(question.after));
 }
 
+void SubscriberCounts::forget(NodeId member) {
+  audience_.forget(member);
+  heard_.erase(member);
+  receivers_.erase(member);
+}
+
 }  // namespace ram::node

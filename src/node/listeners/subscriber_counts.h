@@ -38,6 +38,8 @@ class SubscriberCounts {
   // From a member.
   void on_message(const Context& context, NodeId from, Subscribers&& told);
   void on_message(const Context& context, NodeId from, const SubscribersQuestion& question);
+  // `member` has restarted, and numbers its changes anew.
+  void forget(NodeId member);
 
  private:
   struct Waiter {

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "node/membership/levels.h"
+#include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
 
@@ -54,13 +55,30 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
   return next;
 }
 
+// One voter fewer: the newest, and one without a disk if possible. A durable cluster stays so.
+std::optional<Configuration> without_spare_vote(const Configuration& members, NodeId leader) {
+  for (const bool with_disk : {false, true}) {
+    for (size_t i = members.servers.size(); i > 0; --i) {
+      const Server& server = members.servers[i - 1];
+      if (server.role != Role::kVoter || server.id == leader) continue;
+      if (has_disk(server.description) != with_disk) continue;
+      Configuration next = with_role(members, server.id, Role::kStandby);
+      if (is_durable(next) || !is_durable(members)) return next;
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 void Admission::restart(Instant now) {
   since_ = now;
   heard_.clear();
+  incarnations_heard_.clear();
+  stalled_for_.clear();
   joiners_.clear();
   evicted_.clear();
+  long_silent_.clear();
   newcomers_.clear();
   last_before_ = last_now_ = LogIndex();
 }
@@ -68,6 +86,23 @@ void Admission::restart(Instant now) {
 Instant Admission::last_heard(NodeId member) const {
   const auto found = heard_.find(member);
   return found == heard_.end() ? since_ : std::max(since_, found->second);
+}
+
+// The first incarnation has the member's id, and needs an entry only once it has a successor.
+void Admission::heard_incarnation(Instant now, NodeId member, NodeId incarnation) {
+  if (incarnation != member) incarnations_heard_.try_emplace(member, last_heard(member));
+  if (incarnations_heard_.contains(member)) incarnations_heard_[incarnation] = now;
+}
+
+Instant Admission::last_heard_from(NodeId incarnation) const {
+  const auto found = incarnations_heard_.find(incarnation);
+  return found == incarnations_heard_.end() ? last_heard(incarnation) : found->second;
+}
+
+Duration Admission::stalled_for(Instant now, NodeId member) const {
+  const auto found = stalled_for_.find(member);
+  return std::max(now - last_heard(member),
+                  found == stalled_for_.end() ? Duration() : found->second);
 }
 
 void Admission::leave(Instant now, NodeId node, Leaving when) {
@@ -88,7 +123,7 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
   if (member == replica.id()) {
     return name + " leads the cluster; `ram leave` at that node removes it";
   }
-  if (!silent(now, member)) {
+  if (!stalled(now, member)) {
     // Who leads since a moment ago does not know yet; it is asked again.
     if (!heard_.contains(member)) return {};
     return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
@@ -185,7 +220,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
   // Not the leader if another will do, and another each time, in case one cannot.
   std::vector<std::string> sources;
   for (const Server& server : replica.committed().servers) {
-    if (server.id == replica.id() || silent(now, server.id) || leaving(server.id)) continue;
+    if (server.id == replica.id() || stalled(now, server.id) || leaving(server.id)) continue;
     if (replica.match(server.id) < replica.barrier()) continue;
     sources.push_back(described_address(server.description));
   }
@@ -213,9 +248,11 @@ void Admission::beat(Instant now, const Replica& replica) {
   // Whoever is not known here counts as silent since this node leads: one that was removed must
   // not, while its owners may have keys; and somewhat longer, by when a leader knows that it was
   // deposed.
-  std::erase_if(heard_, [&](const auto& sender) {
+  const auto is_forgotten = [&](const auto& sender) {
     return gone(sender.first) && stale(sender.second + rules_.owner_timeout);
-  });
+  };
+  std::erase_if(heard_, is_forgotten);
+  std::erase_if(incarnations_heard_, is_forgotten);
   for (const auto& [id, joiner] : joiners_) {
     if (!gone(id)) newcomers_.insert(id);
   }
@@ -224,9 +261,10 @@ void Admission::beat(Instant now, const Replica& replica) {
   std::erase_if(joiners_, [&](const auto& joiner) {
     return stale(joiner.second.asked) || !gone(joiner.first);
   });
+  std::erase_if(stalled_for_, [&](const auto& member) { return gone(member.first); });
   std::erase_if(leaving_, [&](const auto& leaver) { return stale(leaver.second.asked); });
   std::erase_if(evicted_, [&](const auto& evicted) {
-    return stale(evicted.second) || gone(evicted.first) || !silent(now, evicted.first);
+    return stale(evicted.second) || gone(evicted.first) || !stalled(now, evicted.first);
   });
 }
 
@@ -238,7 +276,17 @@ std::optional<Configuration> Admission::next_change(Instant now, const Replica& 
   if (auto next = add_joiner(replica)) return next;
   if (auto next = promote(now, replica)) return next;
   if (auto next = give_up(now, replica)) return next;
-  return demote(now, replica);
+  if (auto next = demote(now, replica)) return next;
+
+  // A leaving voter got a successor, and then crashed and resumed as an ordinary member.
+  const Configuration& members = replica.latest();
+  if (level_ < kLevelThree || members.voters() <= rules_.voters_max) return {};
+  const bool all_stay = std::ranges::all_of(members.servers, [&](const Server& server) {
+    if (server.role != Role::kVoter) return true;
+    return !leaving(server.id) && may_vote(server.description) &&
+           (server.id == replica.id() || (was_heard(server.id) && !stalled(now, server.id)));
+  });
+  return all_stay ? without_spare_vote(members, replica.id()) : std::nullopt;
 }
 
 // The change is committed by those that remain: a majority of them must be there, heard within
@@ -255,17 +303,16 @@ std::optional<Configuration> Admission::without(Instant now, NodeId member,
 
 bool Admission::has_live_majority(Instant now, const Configuration& members, NodeId leader) const {
   const auto there = std::ranges::count_if(members.servers, [&](const Server& s) {
-    const auto heard = heard_.find(s.id);
     return s.role == Role::kVoter &&
            (s.id == leader ||
-            (heard != heard_.end() && now - heard->second <= rules_.timeouts.missed_heartbeats));
+            (was_heard(s.id) && stalled_for(now, s.id) <= rules_.timeouts.missed_heartbeats));
   });
   return static_cast<size_t>(there) >= members.majority();
 }
 
 // A standby that gets a vote when one is free and it has caught up.
 bool Admission::could_vote(Instant now, const Server& server) const {
-  return server.role == Role::kStandby && !silent(now, server.id) && !leaving(server.id) &&
+  return server.role == Role::kStandby && !stalled(now, server.id) && !leaving(server.id) &&
          (may_vote(server.description) || rules_.promotes_non_voting);
 }
 
@@ -275,7 +322,28 @@ std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& repl
     if (!could_vote(now, server)) continue;
     if (last_before_ && replica.match(server.id) >= last_before_) current.push_back(server.id);
   }
+  std::ranges::stable_partition(
+      current, [&](NodeId id) { return has_disk(replica.latest().find(id)->description); });
   return current;
+}
+
+NodeId Admission::next_voter(Instant now, const Replica& replica, const Configuration& members,
+                             bool replaces_last_voter) const {
+  for (const NodeId id : current_standbys(now, replica)) {
+    const Server& server = *members.find(id);
+    if (server.role == Role::kVoter) continue;
+    if (disks_allow_promotion(members, server, level_, replaces_last_voter)) return id;
+  }
+  return {};
+}
+
+bool Admission::may_lose_vote_unasked(Instant now, const Server& server,
+                                      const Replica& replica) const {
+  const Configuration& members = replica.latest();
+  const std::vector<NodeId> standbys = current_standbys(now, replica);
+  const bool has_successor = !standbys.empty() && members.voters() <= rules_.voters_max &&
+                             has_disk(members.find(standbys.front())->description);
+  return rules_.demotes_disks || disks_allow_demotion(members, server, has_successor);
 }
 
 // A voter is let go when another has taken its place, if one can. (A leader that leaves is never
@@ -290,8 +358,8 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
     if (server == nullptr) continue;
     if (leaver.when != Leaving::kNow && (id != replica.id() || staying > 0)) continue;
     if (server->role == Role::kVoter && static_cast<size_t>(staying) < rules_.voters_max) {
-      const std::vector<NodeId> standbys = current_standbys(now, replica);
-      if (!standbys.empty()) return with_role(members, standbys.front(), Role::kVoter);
+      const NodeId successor = next_voter(now, replica, members, staying == 0);
+      if (successor) return with_role(members, successor, Role::kVoter);
       // One that is alive may become current yet; but nobody is held up for it for long.
       const bool coming =
           std::ranges::any_of(members.servers, [&](const Server& s) { return could_vote(now, s); });
@@ -303,11 +371,14 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
 }
 
 bool Admission::is_given_up(Instant now, const Server& server, const Replica& replica) const {
-  if (server.id == replica.id() || !silent(now, server.id)) return false;
+  if (server.id == replica.id() || !stalled(now, server.id)) return false;
   if (evicted_.contains(server.id)) return true;
-  const Duration silence = now - last_heard(server.id);
-  if (silence >= rules_.evict_after) return true;
-  return newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner;
+  const Duration silence = stalled_for(now, server.id);
+  const bool is_overdue =
+      silence >= rules_.evict_after ||
+      (long_silent_.contains(server.id) && !was_heard(server.id)) ||
+      (newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner);
+  return is_overdue && may_lose_vote_unasked(now, server, replica);
 }
 
 std::optional<Configuration> Admission::give_up(Instant now, const Replica& replica) const {
@@ -345,9 +416,13 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
   const bool needs_successor =
       members.voters() == 1 && self != nullptr && !may_vote(self->description);
   if (members.voters() >= rules_.voters_max && !needs_successor) return {};
-  const std::vector<NodeId> current = current_standbys(now, replica);
+  const NodeId standby = next_voter(now, replica, members, needs_successor);
+  if (!standby) return {};
+  Configuration next = with_role(members, standby, Role::kVoter);
   // With two voters the loss of either stops the cluster: from one, go on to three.
-  if (current.size() < (members.voters() == 1 && !needs_successor ? 2U : 1U)) return {};
+  if (members.voters() == 1 && !needs_successor &&
+      !next_voter(now, replica, next, /*replaces_last_voter=*/false))
+    return {};
   // With an even number it takes one more to decide, and nothing is won: not while one of them is
   // away, or receives a state, and cannot.
   const bool takes_one_more = members.voters() % 2 == 1;
@@ -356,20 +431,37 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
            (last_before_ && replica.match(server.id) >= last_before_);
   });
   if (takes_one_more && !all_can) return {};
-  return with_role(members, current.front(), Role::kVoter);
+  return next;
 }
 
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an
 // answer from more of the reachable nodes than before: three voters and then two both need two,
-// whereas four would need three. Without a standby, only an even number of voters gains by it.
+// whereas four would need three. Without a standby, an odd number of voters gains only if two of
+// them lose their votes: five with two dead tolerate no failure, and three tolerate one.
 std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
   if (level_ < kLevelTwo) return {};
   const Configuration& members = replica.latest();
+  // A voter that is leaving may have to wait for this, and has little time.
+  const bool is_urgent = std::ranges::any_of(leaving_, [&](const auto& leaver) {
+    const Server* server = members.find(leaver.first);
+    return leaver.second.when == Leaving::kNow && server != nullptr && server->role == Role::kVoter;
+  });
+  const auto is_dead_voter = [&](const Server& server) {
+    return server.role == Role::kVoter && server.id != replica.id() &&
+           (stalled_for(now, server.id) >= rules_.demote_after ||
+            (is_urgent && stalled(now, server.id)));
+  };
+  const auto gains_without = [&](const Server& server) {
+    return members.voters() % 2 == 0 ||
+           std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
+           next_voter(now, replica, with_role(members, server.id, Role::kStandby),
+                      /*replaces_last_voter=*/false);
+  };
   for (const Server& server : members.servers) {
     if (server.role != Role::kVoter || server.id == replica.id()) continue;
     if (may_vote(server.description) || rules_.promotes_non_voting) {
-      if (now - last_heard(server.id) < rules_.demote_after || members.voters() < 3) continue;
-      if (members.voters() % 2 == 1 && current_standbys(now, replica).empty()) continue;
+      if (!is_dead_voter(server) || members.voters() < 3 || !gains_without(server)) continue;
+      if (!may_lose_vote_unasked(now, server, replica)) continue;
     }
     Configuration next = with_role(members, server.id, Role::kStandby);
     if (has_live_majority(now, next, replica.id())) return next;

@@ -37,6 +37,7 @@ class Admission {
     Duration demote_after =
         Duration::max();               // a voter that is silent for so long may lose its vote
     bool promotes_non_voting = false;  // a mistake, for tests
+    bool demotes_disks = false;        // a mistake, for tests
   };
 
   explicit Admission(Rules rules) : rules_(rules) {}
@@ -49,14 +50,38 @@ class Admission {
     level_ = level;
     memory_bytes_ = memory_bytes;
   }
+  bool has_crashed(NodeId member) const { return crashed_.contains(member); }
   // Something came from `member`.
   void heard(Instant now, NodeId member) { heard_[member] = now; }
   // Also of who was one, for as long as its owners may have keys.
   Instant last_heard(NodeId member) const;
+  // The same by incarnation, for the owner timeout: a successor keeps no ephemeral key alive.
+  void heard(Instant now, NodeId member, NodeId incarnation) {
+    if (incarnation != member || !incarnations_heard_.empty())
+      heard_incarnation(now, member, incarnation);
+    heard(now, member);
+  }
+  Instant last_heard_from(NodeId incarnation) const;
+  // `member` has a new incarnation, which has not crashed and is not leaving.
+  void on_restart(NodeId member) {
+    crashed_.erase(member);
+    leaving_.erase(member);
+  }
   // Since this node leads.
   bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
-    return now - last_heard(member) >= rules_.timeouts.silence;
+    return now - last_heard(member) >= rules_.timeouts.silence || crashed_.contains(member);
+  }
+  // One of `members` has crashed, and counts as silent in every term. last_heard() stays as it is.
+  void on_crash(NodeId member, const consensus::Configuration& members) {
+    std::erase_if(crashed_, [&](NodeId earlier) { return members.find(earlier) == nullptr; });
+    crashed_.insert(member);
+  }
+  // For how long `member` has made no progress (progress/member_progress.h). Silence counts too.
+  void set_stalled_for(NodeId member, Duration time) { stalled_for_[member] = time; }
+  Duration stalled_for(Instant now, NodeId member) const;
+  bool stalled(Instant now, NodeId member) const {
+    return silent(now, member) || stalled_for(now, member) >= rules_.timeouts.silence;
   }
 
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let
@@ -66,6 +91,8 @@ class Admission {
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);
+  // `member` has been silent for --evict-after, counting the terms of earlier leaders.
+  void on_long_silence(NodeId member) { long_silent_.insert(member); }
 
   // What to answer a node that wants in. Requires: `replica` leads.
   JoinAnswer on_request(Instant now, NodeId joiner, const JoinRequest& request,
@@ -101,6 +128,7 @@ class Admission {
     Leaving when = Leaving::kSoon;
   };
 
+  void heard_incarnation(Instant now, NodeId member, NodeId incarnation);
   std::optional<consensus::Configuration> remove_replaced(Instant now,
                                                           const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> let_go(Instant now,
@@ -114,8 +142,13 @@ class Admission {
                                                   const consensus::Replica& replica) const;
   bool has_live_majority(Instant now, const consensus::Configuration& members, NodeId leader) const;
   bool could_vote(Instant now, const consensus::Server& server) const;
-  // Standbys that follow at the speed of writing, stay, and may vote.
+  // Standbys that follow at the speed of writing, stay, and may vote. Those with disks are first.
   std::vector<NodeId> current_standbys(Instant now, const consensus::Replica& replica) const;
+  // The first of them that may get a vote in `members` (voter_rules.h); none if there is none.
+  NodeId next_voter(Instant now, const consensus::Replica& replica,
+                    const consensus::Configuration& members, bool replaces_last_voter) const;
+  bool may_lose_vote_unasked(Instant now, const consensus::Server& server,
+                             const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> add_joiner(const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> promote(Instant now,
                                                   const consensus::Replica& replica) const;
@@ -129,8 +162,12 @@ class Admission {
   size_t memory_bytes_ = 0;
   Instant since_{};
   std::map<NodeId, Instant> heard_;
+  std::map<NodeId, Instant> incarnations_heard_;  // only of members that have resumed
+  std::map<NodeId, Duration> stalled_for_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
+  std::set<NodeId> crashed_;
+  std::set<NodeId> long_silent_;
   std::set<NodeId> newcomers_;  // members that joined under this leader, and were never current
   std::map<NodeId, Instant> evicted_;  // by operators; when that was last asked for
   // Our last index at the previous two heartbeats: a standby that has reached the older one follows

@@ -49,9 +49,25 @@ void ClusterLevel::raise_to(Instant now, Level level) {
   if (!node_.replica().barrier_committed() || node_.replica().changing() ||
       level <= node_.level_in_log())
     return;
+  const bool chooses_pace = level >= kLevelThree && node_.level_in_log() < kLevelThree;
+  const auto is_unmeasured = [&](const consensus::Server& server) {
+    return server.id != node_.id() &&
+           !node_.round_trips().is_measured(node_.context(now), server.id,
+                                            node_.leases().times()) &&
+           !membership_.admission().silent(now, server.id);
+  };
+  if (chooses_pace && std::ranges::any_of(node_.replica().latest().servers, is_unmeasured)) return;
+  const bool keeps_long_pace =
+      chooses_pace && !node_.round_trips().allow_short_lease(node_.leases().times());
+  if (keeps_long_pace) {
+    node_.log().info(
+        "the links are too slow for a shorter read lease: the cluster keeps the lease and the "
+        "failover times of ram 0.3");
+  }
   node_.log().info("all nodes understand " + first_version_of(level) +
                    ": the upgrade is finalized, and no older version can join");
-  SharedBytes record(machine::encode_raise(node_.id(), level, node_.slot().current().hash_seed()));
+  SharedBytes record(machine::encode_raise(node_.id(), level, node_.slot().current().hash_seed(),
+                                           keeps_long_pace));
   submit_(now, record);
 }
 

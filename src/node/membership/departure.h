@@ -18,8 +18,24 @@ namespace ram::node {
 
 class Departure {
  public:
+  enum class Kind : uint8_t {
+    kLeave,         // the node is removed, and then deletes its files
+    kLeaveForNow,   // it is removed, and keeps any files
+    kStopAsMember,  // it will resume from its disk
+  };
+
   // False: it has begun already.
-  bool begin() { return !std::exchange(begun_, true); }
+  bool begin(Kind how) {
+    if (!begun_) kind_ = how;
+    return !std::exchange(begun_, true);
+  }
+  Kind kind() const { return kind_; }
+  bool stays_member() const { return kind_ == Kind::kStopAsMember; }
+  // Whether a node that stops as a member has waited long enough for its writes and a successor.
+  bool is_overdue(Instant now, const Timeouts& timeouts) {
+    stop_at_ = std::min(stop_at_, now + timeouts.no_quorum);
+    return now >= stop_at_;
+  }
   bool begun() const { return begun_; }
 
   void close() { closed_ = true; }
@@ -64,6 +80,8 @@ class Departure {
   }
 
  private:
+  Kind kind_ = Kind::kLeave;
+  Instant stop_at_ = kNever;
   bool begun_ = false;
   bool closed_ = false;
   bool over_ = false;

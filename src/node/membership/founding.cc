@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "node/membership/levels.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
 
@@ -24,6 +25,15 @@ MemberDescription described(const std::string& description) {
   return *std::move(decoded);
 }
 
+// Below level 3 no node writes its id to a disk.
+std::string as_founder_at(Level level, const std::string& description) {
+  if (level >= kLevelThree || !has_disk(description)) return description;
+  MemberDescription founder = described(description);
+  founder.disk = false;
+  founder.disk_pending = true;
+  return encode_description(founder);
+}
+
 }  // namespace
 
 bool Founding::same_members(const std::vector<std::string>& a, const std::vector<std::string>& b) {
@@ -36,6 +46,26 @@ Founding::Founding(Self self, Random random, Post post, Log& log)
 void Founding::start(Instant now) {
   if (!alone() || !resolved()) ask(now);
   if (self_.expect == 0) propose_if_all_fresh(now);
+}
+
+void Founding::add_known(const std::vector<std::string>& addresses) {
+  for (const std::string& address : addresses) {
+    if (address != self_.address && !has(self_.known, address)) self_.known.push_back(address);
+  }
+}
+
+void Founding::resume(Instant now, NodeId member, const std::optional<FoundingNote>& step) {
+  self_.id = member;
+  if (!step) {
+    abandoned_ = true;
+    return;
+  }
+  phase_ = step->phase;
+  proposal_ = step->proposal;
+  accepted_.insert(member);
+  ask(now);
+  tell_members();
+  decide();
 }
 
 void Founding::on_time(Instant now) {
@@ -102,11 +132,11 @@ void Founding::ask(Instant now) {
   next_ask_ = now + self_.ask_every + Duration(static_cast<int64_t>(jitter));
 }
 
-Standing Founding::standing(Nonce answer, const std::string& leader) const {
+Standing Founding::standing(Nonce answer, const std::string& leader, Level asker) const {
   Standing standing;
   standing.answer = answer;
-  standing.phase = phase_;
-  standing.description = self_.description;
+  standing.phase = has_data_ && phase_ == Phase::kFresh ? Phase::kWithdrawn : phase_;
+  standing.description = as_founder_at(asker, self_.description);
   standing.list = self_.list;
   standing.expect = self_.expect;
   standing.leader = leader;
@@ -148,6 +178,8 @@ void Founding::on_standing(Instant now, NodeId source, ClusterId cluster,
     start_proposal();
     return;
   }
+  // It may be one of our members, and still be reading its directory.
+  if (standing.phase == Phase::kMember && !cluster && has_disk(standing.description)) return;
   // It never accepted ours: who accepts once joins nothing. (Of no cluster: it is about to say.)
   if (standing.phase == Phase::kMember && cluster && proposal_->members.find(source) != nullptr) {
     withdrawn_.insert(source);
@@ -157,11 +189,20 @@ void Founding::on_standing(Instant now, NodeId source, ClusterId cluster,
     return;
   }
   for (const consensus::Server& server : proposal_->members.servers) {
-    if (described(server.description).address == address && server.id != source) {
-      replaced_.insert(server.id);
-    }
+    if (replaces(source, standing, server)) replaced_.insert(server.id);
   }
   decide();
+}
+
+// A member with a disk may resume at another address, even at that of another member.
+bool Founding::replaces(NodeId source, const Standing& standing,
+                        const consensus::Server& member) const {
+  if (source == member.id) return false;
+  const MemberDescription before = described(member.description);
+  const MemberDescription other = described(standing.description);
+  if (!before.disk) return other.address == before.address;
+  return proposal_ && proposal_->members.find(source) == nullptr &&
+         (other.address == before.address || other.name == before.name);
 }
 
 bool Founding::alone() const {
@@ -175,7 +216,7 @@ bool Founding::resolved() const {
 }
 
 void Founding::propose_if_all_fresh(Instant now) {
-  if (phase_ != Phase::kFresh || !may_vote(self_.description)) return;
+  if (phase_ != Phase::kFresh || has_data_ || !may_vote(self_.description)) return;
   if (!resolved() || unheard(now)) return;
   std::optional<consensus::Configuration> members;
   if (self_.expect != 0) {
@@ -264,6 +305,10 @@ std::optional<consensus::Configuration> Founding::expected_founders() const {
 }
 
 void Founding::propose(consensus::Configuration members) {
+  const Level level = common_level(members);
+  for (consensus::Server& server : members.servers) {
+    server.description = as_founder_at(level, server.description);
+  }
   const ClusterId cluster{random_.next(), random_.next()};
   std::string parameters = self_.parameters(cluster, members);
   accept({cluster, std::move(parameters), std::move(members)});
@@ -275,7 +320,8 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
   if (members.find(source) == nullptr) return;
   if (phase_ == Phase::kFresh) {
     const consensus::Server* self = members.find(self_.id);
-    if (self == nullptr || self->description != self_.description) return;
+    if (self == nullptr || has_data_) return;
+    if (self->description != as_founder_at(common_level(members), self_.description)) return;
     if (!may_vote(self_.description)) return;  // ram 0.2 proposes it like any other node
     std::vector<std::string> addresses;
     for (const consensus::Server& server : members.servers) {
@@ -326,8 +372,8 @@ void Founding::accept(const Proposal& proposal) {
   RAM_CHECK(phase_ == Phase::kFresh && !proposal_);
   proposal_ = proposal;
   proposal_question_ = question_;
-  phase_ = Phase::kAccepted;
   accepted_.insert(self_.id);
+  take_step(Phase::kAccepted);
   decide();
   if (phase_ == Phase::kAccepted) tell_members();
 }
@@ -337,7 +383,7 @@ void Founding::decide() {
   const auto& members = proposal_->members.servers;
   auto all = [&](auto holds) { return std::all_of(members.begin(), members.end(), holds); };
   if (phase_ == Phase::kAccepted && (!replaced_.empty() || !withdrawn_.empty())) {
-    phase_ = Phase::kWithdrawn;
+    take_step(Phase::kWithdrawn);
     tell_members();
   }
   if (phase_ == Phase::kAccepted) {
@@ -354,8 +400,20 @@ void Founding::decide() {
   }
 }
 
+void Founding::take_step(Phase phase) {
+  phase_ = phase;
+  if (!self_.save || common_level(proposal().members) < kLevelThree) return;
+  is_saving_ = true;
+  self_.save(own_note());
+}
+
+void Founding::on_saved() {
+  is_saving_ = false;
+  tell_members();
+}
+
 void Founding::start_proposal() {
-  phase_ = Phase::kMember;
+  take_step(Phase::kMember);
   next_ask_ = kNever;
   tell_members();
 }
@@ -367,11 +425,16 @@ void Founding::tell_members() {
 }
 
 void Founding::tell(const consensus::Server& server) {
-  FoundingNote note;
-  note.phase = phase_;
-  note.proposal = *proposal_;
-  note.accepted.assign(accepted_.begin(), accepted_.end());
-  post_(described(server.description).address, note);
+  if (is_saving_) return;
+  std::string address = described(server.description).address;
+  for (const auto& [advertised, answer] : answers_) {
+    if (answer.id == server.id) address = advertised;  // it may have resumed elsewhere
+  }
+  post_(address, own_note());
+}
+
+FoundingNote Founding::own_note() const {
+  return {phase_, proposal(), {accepted_.begin(), accepted_.end()}};
 }
 
 }  // namespace ram::node

@@ -27,6 +27,10 @@
 // A list may lead to two clusters that serve, as after a mishap. Which one is meant nobody here can
 // know, and the other's data may be wrong, or none: neither is joined, and nothing is founded.
 //
+// A node with a disk saves each step before it announces it, and resumes the proposal after a
+// restart. A node whose directory has other data neither proposes nor accepts, and answers as one
+// that has withdrawn.
+//
 // Invariants: a node accepts one proposal in its life; a node that withdrew is never the first to
 // start. So no cluster of one list comes to be while a node of another can be reached: proposing
 // needs everyone of the list fresh.
@@ -43,6 +47,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/level.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "node/peer/peer_message.h"
@@ -67,6 +72,8 @@ class Founding {
     Duration ask_every{};
     Duration complain_every{};
     Duration dead_after{};  // silence of an address that is no founder's, or of a leader, any more
+    // Null without a disk. Queues a step for the disk; on_saved() follows.
+    std::function<void(const FoundingNote&)> save = nullptr;
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;
@@ -88,9 +95,24 @@ class Founding {
   // A state was received instead: this node is fresh no more, and founds nothing.
   void joined();
 
+  // ---- with a disk ----
+
+  // True at first, because the directory has not been read.
+  void set_has_data(bool has_data) { has_data_ = has_data; }
+  void add_known(const std::vector<std::string>& addresses);
+  // In place of start(): continues as `member` from the last saved step. Without one, nothing was
+  // announced, and the id is abandoned.
+  void resume(Instant now, NodeId member, const std::optional<FoundingNote>& step);
+  bool is_saving() const { return is_saving_; }
+  void on_saved();
+
+  // ---- state ----
+
+  std::set<std::string> addresses_to_ask() const;
+  bool resolved() const;
   Phase phase() const { return phase_; }
   // True once the accepted proposal is to be started.
-  bool started() const { return phase_ == Phase::kMember && proposal_.has_value(); }
+  bool started() const { return phase_ == Phase::kMember && proposal_.has_value() && !is_saving_; }
   const Proposal& proposal() const { return *proposal_; }
   // True: this incarnation is to be given up.
   bool abandoned() const { return abandoned_; }
@@ -105,7 +127,7 @@ class Founding {
   // Why nothing has happened yet; one line for people.
   std::string waiting_for(Instant now) const;
   // Our answer to whoever asks.
-  Standing standing(Nonce answer, const std::string& leader) const;
+  Standing standing(Nonce answer, const std::string& leader, Level asker = kLevelOfThis) const;
 
  private:
   // What the latest answer from an address said.
@@ -129,12 +151,10 @@ class Founding {
   };
 
   void ask(Instant now);
-  std::set<std::string> addresses_to_ask() const;
   bool lately(Nonce question) const { return question >= round_before_; }
   // It said lately that it is a member of a cluster.
   bool is_member(const Answer& answer, Instant now) const;
   void propose_if_all_fresh(Instant now);
-  bool resolved() const;
   bool alone() const;
   // True: somebody who may be of a cluster has neither answered lately nor been silent for long.
   bool unheard(Instant now) const;
@@ -150,7 +170,9 @@ class Founding {
   bool add_founder(const Answer& answer, consensus::Configuration& members) const;
   void propose(consensus::Configuration members);
   void accept(const Proposal& proposal);
-  void withdraw();
+  void take_step(Phase phase);
+  bool replaces(NodeId source, const Standing& standing, const consensus::Server& member) const;
+  FoundingNote own_note() const;
   void start_proposal();
   // Acts on what is known of the accepted proposal's members.
   void decide();
@@ -165,13 +187,15 @@ class Founding {
   // A name that stands for several; empty: none.
   std::string shared_name() const;
 
-  const Self self_;
+  Self self_;
   Random random_;
   const Post post_;
   Log& log_;
 
   Phase phase_ = Phase::kFresh;
   bool abandoned_ = false;
+  bool has_data_ = self_.save != nullptr;
+  bool is_saving_ = false;
   std::optional<Proposal> proposal_;
   std::set<NodeId> accepted_;   // members known to have accepted
   std::set<NodeId> withdrawn_;  // members that said so, or that accepted another proposal

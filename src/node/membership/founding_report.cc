@@ -177,6 +177,11 @@ std::string Founding::waiting_for(Instant now) const {
     return "a cluster to join" + (self_.list.empty() ? "" : " at " + as_line(self_.list)) +
            ": this node is non-voting, and does not bootstrap one";
   }
+  for (const auto& [address, answer] : answers_) {
+    if (answer.phase != Phase::kWithdrawn || !has_disk(answer.description)) continue;
+    return "the node at " + address +
+           ", whose data directory is not empty; `ram status` there says what it needs";
+  }
   if (const std::string lists = differing(); !lists.empty()) return lists;
   std::vector<std::string> unknown;
   for (const std::string& name : self_.names) {

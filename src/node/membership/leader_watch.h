@@ -35,6 +35,11 @@ class LeaderWatch {
     if (replica.is_leader()) return Duration::zero();
     return now - std::max(contact_, replica.leader_heard());
   }
+  // Any member can send a snapshot, so its arrival does not show that the leader is alive.
+  void on_snapshot(Instant now) { installed_ = now; }
+  bool is_heard_since_snapshot(const consensus::Replica& replica) const {
+    return replica.leader_heard() > installed_;
+  }
   // Whether there is no quorum. True: that is new.
   bool on_quorum(bool lost) { return std::exchange(lost_, lost) != lost; }
 
@@ -71,6 +76,7 @@ class LeaderWatch {
 
  private:
   Instant contact_{};
+  Instant installed_ = Instant::min();
   bool lost_ = false;
   Term term_;
   NodeId leader_;

@@ -12,8 +12,8 @@
 #include "machine/parameters.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 #include "node/report/text.h"
-#include "ram/version.h"
 
 namespace ram::node {
 
@@ -69,14 +69,28 @@ void Membership::enter(const machine::Parameters& parameters) {
        .owner_timeout = parameters.owner_timeout,
        .early = options.mistakes.lease.earlycfg,
        .demote_after = options.mistakes.keeps_dead_voters ? Duration::max() : demote_after,
-       .promotes_non_voting = options.mistakes.promotes_non_voting});
+       .promotes_non_voting = options.mistakes.promotes_non_voting,
+       .demotes_disks = options.mistakes.persistence.demotedisk});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
-  seek_membership(now);
+  if (!restart_.is_over()) restart_.beat(now, snapshots_.is_fetching());
+  if (!restart_.is_starting() && !restart_.is_survivor()) seek_membership(now);
   if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
   seek_word(now);
+  descriptions_.ask(now);
+}
+
+bool Membership::turn_disk(Instant now) {
+  Persistence& disk = *node_.persistence();
+  if (founding_.is_saving() && disk.is_synced()) founding_.on_saved();
+  const bool starts_replica = !spent() && !restart_.is_over() && restart_.turn(now);
+  // The files of an abandoned bootstrap hold nothing but its steps.
+  if (founding_.abandoned() && !std::exchange(has_closed_disk_, true) && disk.is_resumable()) {
+    disk.remove_files();
+  }
+  return starts_replica;
 }
 
 // The proposal that we accepted runs: join in with the next pass. What came is sent again.
@@ -98,23 +112,22 @@ bool Membership::wants_snapshot(Instant now) const {
 }
 
 std::string Membership::description() const {
-  return encode_description({.name = node_.options().name,
-                             .address = node_.options().address,
-                             .client = node_.options().client,
-                             .version = std::string(kVersion),
-                             .level = node_.options().level,
-                             .holds = node_.options().level < kLevelOfThis,
-                             .memory_bytes_max = node_.options().memory_bytes_max == SIZE_MAX
-                                                     ? 0
-                                                     : node_.options().memory_bytes_max,
-                             .non_voting = node_.options().non_voting});
+  return encode_description(own_description(node_));
 }
 
 Founding::Self Membership::founding_self() const {
   Founding::Self self;
   self.id = node_.id();
   self.address = node_.options().address;
-  self.description = description();
+  MemberDescription founder = own_description(node_);
+  founder.disk = node_.options().disk != nullptr;
+  self.description = encode_description(founder);
+  if (founder.disk) {
+    self.save = [&node = node_](const FoundingNote& step) {
+      node.persistence()->save_bootstrap(step);
+      node.set_has_disk(true);
+    };
+  }
   self.list = node_.options().join;
   self.names = node_.options().names;
   self.expect = node_.options().expect;
@@ -144,8 +157,15 @@ Founding::Self Membership::founding_self() const {
 void Membership::resolved(Instant now, const std::string& name,
                           std::vector<std::string> addresses) {
   if (spent()) return;
+  descriptions_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));
   node_.wake();
+}
+
+void Membership::suggest_addresses(const std::vector<std::string>& addresses) {
+  descriptions_.suggest(addresses);
+  const bool resumes_bootstrap = node_.starts() != 0 && !node_.has_replica();
+  if (!restart_.is_over() || resumes_bootstrap) founding_.add_known(addresses);
 }
 
 void Membership::seek_membership(Instant now) {
@@ -181,6 +201,8 @@ void Membership::seek_membership(Instant now) {
   ClusterId meant = whom->cluster;
   if (node_.has_replica()) {
     meant = node_.cluster();
+  } else if (restart_.own_cluster()) {
+    meant = restart_.own_cluster();
   } else if (whom->was_seen) {
     // Where others lived another cluster may be by now; one that our list leads to is meant.
     meant = founding_.is_listed(whom->address) ? ClusterId() : node_.options().former.cluster;
@@ -200,8 +222,9 @@ bool Membership::may_join(ClusterId cluster) const {
 }
 
 Former Membership::former() const {
-  return departure_.expelled() ? Former{node_.cluster(), addresses_of_members()}
-                               : node_.options().former;
+  return departure_.expelled() && node_.has_replica()
+             ? Former{node_.cluster(), addresses_of_members()}
+             : node_.options().former;
 }
 
 std::vector<std::string> Membership::addresses_of_members() const {
@@ -224,18 +247,23 @@ std::vector<std::string> Membership::where_members_may_be() const {
 
 void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
                             const Standing& standing) {
-  if (standing.question) {
+  if (standing.question && node_.has_replica() &&
+      node_.machine().parameters().goes_on_from(heading.cluster)) {
+    // Only a node that restarts from its disk names a cluster when it asks.
+    node_.peers().post(from.address, from.id, Refounded{heading.cluster});
+  } else if (standing.question) {
     const std::string leader_address =
         node_.has_replica() && node_.leader() && !node_.no_quorum(now)
             ? node_.peers().address_of(node_.leader())
             : "";
-    node_.peers().post(from.address, from.id,
-                       founding_.standing(standing.question, leader_address));
+    node_.peers().post(
+        from.address, from.id,
+        founding_.standing(standing.question, leader_address, level_of(standing.description)));
   }
   if (standing.answer && heading.destination == node_.id()) {
     founding_.on_standing(now, from.id, heading.cluster, standing);
     // Where others lived another cluster may be by now; one that our list leads to is meant.
-    if (standing.phase == Phase::kMember && !standing.leader.empty() &&
+    if (standing.phase == Phase::kMember && !standing.leader.empty() && !restart_.own_cluster() &&
         founding_.is_listed(from.address)) {
       joining_.on_leader(heading.cluster, standing.leader);
     }

@@ -14,10 +14,12 @@
 #include "node/local_node.h"
 #include "node/membership/admission.h"
 #include "node/membership/departure.h"
+#include "node/membership/description_changes.h"
 #include "node/membership/founding.h"
 #include "node/membership/hand_over.h"
 #include "node/membership/joining.h"
 #include "node/membership/removal.h"
+#include "node/membership/restart.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
@@ -40,12 +42,19 @@ class Membership {
   const Joining& joining() const { return joining_; }
   const Departure& departure() const { return departure_; }
   const Admission& admission() const { return admission_; }
+  Restart& restart() { return restart_; }
+  const Restart& restart() const { return restart_; }
 
   // ---- bootstrap and joining ----
 
-  void start(Instant now) { founding_.start(now); }
+  void start(Instant now) {
+    if (restart_.is_over()) founding_.start(now);
+  }
+  // In each pass of a node with a disk, even if it is spent. As Restart::turn().
+  bool turn_disk(Instant now);
   void on_time(Instant now) { founding_.on_time(now); }
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  void suggest_addresses(const std::vector<std::string>& addresses);
   // With each heartbeat. `waiting_for` describes the node's state for the log.
   void beat(Instant now, FunctionRef<std::string()> waiting_for);
   // Sees each message that arrives before this node has a replica.
@@ -58,24 +67,41 @@ class Membership {
   // This node's entry in the Raft configuration.
   std::string description() const;
   bool uncommitted() const {
-    return founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
+    return restart_.is_over() && founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
   }
 
   // ---- leaving ----
 
   void leave();
+  void stop();
   void turn_leaving(Instant now);
   Leaving how_far_gone() const;
-  // Ends this incarnation. The next one asks the node at `address` to admit it.
-  void rejoin_at(const std::string& address);
-  bool spent() const { return founding_.abandoned() || departure_.expelled(); }
+  // Ends this incarnation. The next one asks the node at `address`, of `heir`, to admit it.
+  void rejoin_at(const std::string& address, ClusterId heir);
+  // Ends this incarnation, which may not use its member id for the reason `why`.
+  void on_refused(const std::string& why);
+  // This incarnation does nothing more.
+  bool spent() const { return founding_.abandoned() || departure_.expelled() || has_closed_disk_; }
+  // These also wait for the last write to the disk.
+  bool needs_successor() const { return spent() && !departure_.over() && is_disk_settled(); }
+  bool has_left() const { return departure_.over() && is_disk_settled(); }
   Former former() const;
 
   // ---- as the leader ----
 
   // The leader or the term has changed. `begins`: this node is the new leader.
   void on_leader_change(Instant now, bool begins);
-  void heard(Instant now, NodeId node) { admission_.heard(now, node); }
+  void heard(Instant now, NodeId member, NodeId incarnation) {
+    admission_.heard(now, member, incarnation);
+  }
+  // Another incarnation speaks for `member`. Also on a follower.
+  void on_restart(NodeId member) {
+    admission_.on_restart(member);
+    descriptions_.forget(member);
+  }
+  // Also on a follower, which may lead next.
+  void on_crash(NodeId member) { admission_.on_crash(member, node_.replica().latest()); }
+  void set_stalled_for(NodeId member, Duration time) { admission_.set_stalled_for(member, time); }
   // A member has echoed a round, which a removal may be waiting for.
   void on_echo() { removal_.on_answer(); }
   // With each heartbeat, and in each pass: makes the next membership change, if one is due.
@@ -103,6 +129,10 @@ class Membership {
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const MembershipQuery& query);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Removed& removed);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const DescriptionRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const MemberAddresses& told);
 
  private:
   Founding::Self founding_self() const;
@@ -118,6 +148,12 @@ class Membership {
   void say_farewell(Instant now, Leaving when);
   void seek_word(Instant now);
   void be_removed();
+  void turn_stopping(Instant now);
+  bool is_idle() const;
+  void release_lease(Instant now);
+  void end_as_removed();
+  void give_up_id(const Former& next);
+  bool is_disk_settled() const;
 
   void set_entry_terms();
   void mark_silent_nodes(Instant now, Submit submit);
@@ -138,8 +174,11 @@ class Membership {
   Founding founding_;
   Joining joining_;
   Departure departure_;
+  Restart restart_{node_, founding_, joining_, departure_};
+  bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;
   Removal removal_;
+  DescriptionChanges descriptions_{node_};
   HandOver hand_over_;
   ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };

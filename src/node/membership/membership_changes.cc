@@ -16,6 +16,7 @@ using consensus::Server;
 void Membership::on_leader_change(Instant now, bool begins) {
   if (begins) admission_.restart(now);
   if (!node_.leads()) hand_over_.end();
+  descriptions_.on_leader_change();
   removal_.drop();
 }
 
@@ -33,6 +34,23 @@ std::string Membership::evict(Instant now, NodeId member) {
   return refused;
 }
 
+void Membership::on_message(Instant, const Peer& from, const Heading& heading,
+                            const DescriptionRequest& request) {
+  if (!node_.has_replica() || heading.cluster != node_.cluster() || from.id == node_.id()) return;
+  if (!heading.destination)
+    node_.peers().post_to(from.id, MemberAddresses{node_.peers().addresses_of_members()});
+  const consensus::Server wanted{from.id, request.description, Role::kStandby};
+  if (node_.replica().latest().find(from.id) != nullptr &&
+      incarnation_of(wanted) == heading.sender()) {
+    descriptions_.on_request(from.id, request.description);
+  }
+}
+
+void Membership::on_message(Instant /*now*/, const Peer& from, const Heading& heading,
+                            const MemberAddresses& told) {
+  if (node_.accepts(heading)) descriptions_.on_addresses(from.id, told.addresses);
+}
+
 // What it takes to be let in.
 void Membership::set_entry_terms() {
   admission_.expect(node_.level_in_log(), std::min(node_.state_bytes(), memory_.limit().bytes));
@@ -41,12 +59,14 @@ void Membership::set_entry_terms() {
 // Makes the next change of the members, if one is due and may be made. Requires: we lead, and the
 // turn took note of it.
 void Membership::manage(Instant now) {
-  if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way()) {
+  if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way() ||
+      descriptions_.replace_incarnation(now)) {
     removal_.drop();
     return;
   }
   set_entry_terms();
   auto next = admission_.next_change(now, node_.replica());
+  if (!next) next = descriptions_.next_addition();
   NodeId removed;
   NodeId demoted;
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -80,15 +100,22 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
     const consensus::Server* then = next.find(server.id);
     if (then != nullptr && then->role != server.role) {
       if (then->role == Role::kVoter) return who(server) + " gets a vote";
+      if (may_vote(server.description) && !admission_.stalled(now, server.id)) {
+        return who(server) + " becomes a standby, because of --max-voters";
+      }
       return who(server) + " becomes a standby, because it is " +
              (may_vote(server.description) ? "unreachable" : "non-voting");
+    }
+    if (then != nullptr && then->description != server.description) {
+      const bool adds_disk = has_disk(then->description) && !has_disk(server.description);
+      return who(server) + (adds_disk ? " registers its disk" : " registers its watchdog");
     }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
     return who(server) + " is removed, unreachable for " +
            std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
                               now - std::min(admission_.last_heard(server.id),
-                                             silence_marks_.since(server.id)))
+                                             silence_marks_.since(incarnation_of(server))))
                               .count()) +
            " ms";
   }
@@ -104,17 +131,18 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
       hand_over_.under_way())
     return;
   const auto mark = [&](NodeId node) {
-    if (node == node_.id() || !silence_marks_.begin_marking(node, node_.replica().term())) return;
+    if (node == node_.incarnation() || !silence_marks_.begin_marking(node, node_.replica().term()))
+      return;
     SharedBytes record(machine::encode_silence(node));
     submit(record);
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (admission_.silent(now, server.id)) mark(server.id);
+    if (server.id != node_.id() && admission_.stalled(now, server.id)) mark(incarnation_of(server));
   }
   // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
   const Duration patience = node_.timeouts().missed_heartbeats;
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
-    if (now - admission_.last_heard(origin) >= patience &&
+    if (now - admission_.last_heard_from(origin) >= patience &&
         rows_of(node_.slot().current(), origin) > 0) {
       mark(origin);
     }
@@ -124,8 +152,8 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
 // Admission counts --evict-after within one term. These members were silent under earlier leaders.
 void Membership::evict_marked_members(Instant now) {
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (silence_marks_.since(server.id) > now - node_.options().evict_after) continue;
-    if (!admission_.was_heard(server.id)) (void)admission_.evict(now, server.id, node_.replica());
+    if (silence_marks_.since(incarnation_of(server)) > now - node_.options().evict_after) continue;
+    admission_.on_long_silence(server.id);
   }
 }
 
@@ -144,6 +172,7 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
     if (admission_.silent(now, member)) {
       return name + " is unreachable: it has not answered for an election timeout";
     }
+    if (admission_.stalled(now, member)) return name + " receives no log entries";
     if (admission_.leaving(member)) return name + " is leaving";
     if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";
   } else if (node_.replica().latest().voters() == 1) {
@@ -158,7 +187,7 @@ bool Membership::may_lead(Instant now, const Server& server) const {
   const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
                                 node_.leases().leader().wants_lease(server.id);
   return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
-         !admission_.silent(now, server.id) && !admission_.leaving(server.id) &&
+         !admission_.stalled(now, server.id) && !admission_.leaving(server.id) &&
          may_vote(server.description);
 }
 

@@ -6,6 +6,7 @@
 #include "node/ephemeral/sweep.h"
 #include "node/membership/membership.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -30,9 +31,52 @@ void warn_of_stranded_members(LocalNode& node, const Admission& admission, Insta
 // ---- leaving ----
 
 void Membership::leave() {
-  if (!departure_.begin()) return;
+  if (!departure_.begin(Departure::Kind::kLeave)) return;
   if (node_.has_replica()) node_.log().info("leaving the cluster");
   node_.wake();
+}
+
+void Membership::stop() {
+  const Persistence* const disk = node_.persistence();
+  const bool stays = disk != nullptr && (!restart_.is_over() || disk->is_resumable());
+  if (!departure_.begin(stays ? Departure::Kind::kStopAsMember : Departure::Kind::kLeaveForNow)) {
+    return;
+  }
+  if (!stays && node_.has_replica()) node_.log().info("leaving the cluster");
+  if (stays && !node_.is_member()) {
+    has_closed_disk_ = true;
+    departure_.end();
+  }
+  node_.wake();
+}
+
+// The others hear Leaving::kSoon at most: they hand this node nothing, and do not remove it.
+void Membership::turn_stopping(Instant now) {
+  const auto could_lead = [&](const Server& server) { return may_lead(now, server); };
+  const bool hands_over =
+      node_.leads() && std::ranges::any_of(node_.replica().latest().servers, could_lead);
+  if (hands_over) {
+    begin_hand_over(now, NodeId());
+  } else {
+    departure_.close();
+  }
+  if (departure_.says_so(now, node_.timeouts())) say_farewell(now, Leaving::kSoon);
+  const bool is_done = !hands_over && node_.leader() && is_idle();
+  const bool lacks_leader = node_.silence(now) >= node_.timeouts().silence;
+  if (!departure_.is_overdue(now, node_.timeouts()) && !is_done && !lacks_leader) return;
+  snapshots_.stop_sending("this node stops");
+  release_lease(now);
+  node_.peers().flush();
+  node_.persistence()->flush();
+  has_closed_disk_ = true;
+  departure_.end();
+}
+
+bool Membership::is_disk_settled() const {
+  const Persistence* const disk = node_.persistence();
+  // A node that is starting has promised nothing, and may be waiting for room.
+  if (disk == nullptr || restart_.is_starting()) return true;
+  return (has_closed_disk_ || !founding_.abandoned()) && disk->is_synced();
 }
 
 // True if anybody is there to go on when this node, which leads, has gone.
@@ -45,7 +89,19 @@ bool Membership::someone_stays(Instant now) const {
 }
 
 void Membership::turn_leaving(Instant now) {
-  if (!departure_.under_way()) return;
+  if (!departure_.under_way() || restart_.is_starting()) return;
+  if (!restart_.is_over()) {
+    node_.log().warning(
+        "this node has no member id with which to leave, and keeps its files; `ram evict` at "
+        "another node removes its former member");
+    departure_ = Departure();
+    stop();
+    return;
+  }
+  if (departure_.stays_member()) {
+    turn_stopping(now);
+    return;
+  }
   if (!node_.is_member()) {
     withdraw(now);
     return;
@@ -55,6 +111,11 @@ void Membership::turn_leaving(Instant now) {
       begin_hand_over(now, NodeId());
     } else if (nobody_else_is_there(now)) {
       warn_of_stranded_members(node_, admission_, now);
+      if (node_.has_disk()) {
+        node_.log().warning("this node is the last voter, so it keeps its data directory");
+        node_.persistence()->flush();
+        has_closed_disk_ = true;
+      }
       departure_.end();
     }
   } else {
@@ -74,21 +135,29 @@ void Membership::withdraw(Instant now) {
 
 Leaving Membership::how_far_gone() const {
   if (!departure_.begun()) return Leaving::kNo;
-  const bool idle =
-      own_.waiting() + own_.in_flight() + rows_of(node_.slot().current(), node_.id()) == 0;
-  return departure_.closed() && !node_.leads() && idle ? Leaving::kNow : Leaving::kSoon;
+  if (departure_.stays_member()) return Leaving::kSoon;
+  return departure_.closed() && !node_.leads() && is_idle() ? Leaving::kNow : Leaving::kSoon;
+}
+
+bool Membership::is_idle() const {
+  return own_.waiting() + own_.in_flight() + rows_of(node_.slot().current(), node_.incarnation()) ==
+         0;
+}
+
+void Membership::release_lease(Instant now) {
+  node_.leases().release(now);
+  // A leader that hears of the release need not wait for the lease to end.
+  if (!node_.leader() || node_.leads()) return;
+  node_.peers().post_to(node_.leader(), Pong{node_.replica().term(),
+                                             node_.leases().member_news(now, node_.replica())});
 }
 
 // Tells all members, so that nobody hands anything over to this node; the leader takes it out.
 void Membership::say_farewell(Instant now, Leaving when) {
-  admission_.leave(now, node_.id(), when);
+  if (!departure_.stays_member()) admission_.leave(now, node_.id(), when);
   if (when == Leaving::kNow) {
     if (!snapshots_.gives_out_states(now)) snapshots_.stop_sending("this node leaves");
-    node_.leases().release(now);
-    if (node_.leader()) {  // who hears of the release first need not wait for our lease to end
-      node_.peers().post_to(node_.leader(), Pong{node_.replica().term(),
-                                                 node_.leases().member_news(now, node_.replica())});
-    }
+    release_lease(now);
   }
   const consensus::Configuration members = node_.replica().latest();
   for (const Server& server : members.servers) {
@@ -164,7 +233,7 @@ void Membership::on_message(Instant, const Peer& from, const Heading& heading,
                             const Removed& removed) {
   if (!node_.accepts(heading)) return;
   if (!node_.is_member()) {
-    if (departure_.begun()) departure_.end();  // nor will it become one
+    if (departure_.begun()) end_as_removed();  // nor will it become one
     return;
   }
   if (removed.index <= node_.replica().committed_configuration_index()) return;
@@ -175,16 +244,41 @@ void Membership::on_message(Instant, const Peer& from, const Heading& heading,
 // Never to be added again under this id.
 void Membership::be_removed() {
   if (departure_.begun()) {
-    departure_.end();
+    end_as_removed();
     return;
   }
   node_.log().warning("this incarnation was removed from the cluster; joining as a new one");
   departure_.expel();
+  give_up_id(former());
 }
 
-void Membership::rejoin_at(const std::string& address) {
+// The remaining members have committed the removal, so they have all the data.
+void Membership::end_as_removed() {
+  departure_.end();
+  if (departure_.kind() != Departure::Kind::kLeave) {
+    give_up_id({node_.cluster(), addresses_of_members()});
+  } else if (node_.persistence() != nullptr && !std::exchange(has_closed_disk_, true)) {
+    node_.persistence()->remove_files();
+  }
+}
+
+void Membership::give_up_id(const Former& next) {
+  Persistence* const disk = node_.persistence();
+  if (disk == nullptr || std::exchange(has_closed_disk_, true)) return;
+  // A survivor's damage may pass. It must not then resume in the cluster that was given up.
+  if (disk->is_resumable() || restart_.is_survivor()) disk->give_up_id(next);
+}
+
+void Membership::on_refused(const std::string& why) {
+  node_.log().warning("this node gives up its member id: " + why);
+  give_up_id({node_.cluster(), addresses_of_members()});
+  be_removed();
+}
+
+void Membership::rejoin_at(const std::string& address, ClusterId heir) {
   joining_.turn_to(address);
   departure_.expel();
+  if (!node_.options().mistakes.persistence.forgetheir) give_up_id({heir, addresses_of_members()});
 }
 
 }  // namespace ram::node

@@ -3,18 +3,31 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
 namespace ram::node {
 
 using consensus::Server;
 
+namespace {
+
+// A survivor without its id has waited for a leader before it started its replica.
+bool is_cluster_lost(const LocalNode& node, const Membership& membership, Instant now) {
+  return node.no_quorum(now) || membership.restart().is_survivor();
+}
+
+}  // namespace
+
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
-  if (!node_.has_replica()) {
+  const std::string awaited = membership_.restart().waiting_for(now);
+  if (!node_.has_replica() && !awaited.empty()) {
+    done(Status::invalid("this node cannot recover now; it waits for " + awaited));
+  } else if (!node_.has_replica()) {
     done(
         Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
                         "`ram recover` on a node that survived"));
-  } else if (!node_.no_quorum(now)) {
+  } else if (!is_cluster_lost(node_, membership_, now)) {
     done(
         Status::invalid("this node is not in state no-quorum: its cluster is not lost, or not for "
                         "long enough (four election timeouts) to know it"));
@@ -26,7 +39,10 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
 }
 
 void QuorumRecovery::stop() {
-  if (recovery_) end_recovery(Status::unavailable("the node stopped"));
+  if (!recovery_) return;
+  end_recovery(report_.empty()
+                   ? Status::unavailable("the node stopped")
+                   : Status::unknown_outcome("the node stopped while it saved the recovery"));
 }
 
 void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
@@ -73,7 +89,7 @@ std::vector<std::string> QuorumRecovery::known_addresses() const {
 void QuorumRecovery::beat(Instant now) {
   if (recovery_) {
     ask_survivors();
-  } else if (node_.no_quorum(now) && now >= next_greeting_) {
+  } else if (is_cluster_lost(node_, membership_, now) && now >= next_greeting_) {
     // A question that belongs to no survey. A member that does not know this node will now ask it.
     next_greeting_ = now + node_.timeouts().recovery_greeting_interval;
     for (const Server& server : node_.replica().latest().servers) {
@@ -102,7 +118,8 @@ void QuorumRecovery::ask_survivors() {
 
 void QuorumRecovery::turn(Instant now) {
   if (!recovery_) return;
-  if (!node_.no_quorum(now)) {
+  if (!report_.empty()) return report_recovery();
+  if (!is_cluster_lost(node_, membership_, now)) {
     end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
   }
@@ -143,15 +160,25 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
                        node_.peers(), survivors);
   found_anew_(now);
-  const std::string report =
-      "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
-      text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
-      std::to_string(node_.machine().revision().value) + " on; without " +
-      recovery_->missing(self) +
-      (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
-      (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
-  node_.log().warning(report);
-  end_recovery(report);
+  const std::string missing = recovery_->missing(self);
+  report_ = "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
+            text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
+            std::to_string(node_.machine().revision().value) + " on" +
+            (missing.empty() ? "" : "; without " + missing) +
+            (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
+            (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
+  if (const std::string with_disks = recovery_->missing(self, /*only_with_disk=*/true);
+      !with_disks.empty()) {
+    report_ += "; empty the data directory of " + with_disks + " before a restart";
+  }
+  report_recovery();
+}
+
+void QuorumRecovery::report_recovery() {
+  const bool is_saved = node_.persistence() == nullptr || node_.persistence()->is_synced();
+  if (!is_saved && !node_.options().mistakes.persistence.recoverearly) return;
+  node_.log().warning(report_);
+  end_recovery(std::exchange(report_, {}));
 }
 
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -159,7 +186,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   if (!node_.has_replica() || from.id == node_.id() || !question.nonce) return;
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == node_.cluster()) {
-    answer.quorum = !node_.no_quorum(now);
+    answer.quorum = !is_cluster_lost(node_, membership_, now);
     answer.recovering = recovery_ && recovery_->request().others_are_dead &&
                         !recovery_->delegate() && !membership_.departure().begun();
     const LocalNode::LogEnd known = node_.log_end();
@@ -229,6 +256,10 @@ void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& headin
 // What comes from another cluster is dropped, and people are told; who says Refounded is told of
 // where that is taken in.
 void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
+  if (const auto* standing = recovery_ ? std::get_if<Standing>(&frame.message) : nullptr;
+      standing != nullptr && recovery_ && standing->answer == recovery_->nonce()) {
+    recovery_->on_starting(from.address);
+  }
   const ClusterId other = frame.heading.cluster;
   if (!node_.is_member() || !other || other == node_.cluster()) return;
   if (std::holds_alternative<Refounded>(frame.message)) return;
@@ -238,7 +269,8 @@ void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
                         text_of(other) + ", and not of this one, " + text_of(node_.cluster()) +
                         "; each may have data that the other lacks: ram status shows how much. To "
                         "discard one, stop its nodes, and start them again with --join naming a "
-                        "node of the other; else correct the addresses in --join");
+                        "node of the other; else correct the addresses in --join" +
+                        (node_.has_disk() ? ". Only an empty data directory can join" : ""));
     // So that it says so as well. It has no other reason to call.
     node_.peers().post(from.address, from.id, membership_.founding().standing(Nonce(), ""));
     return;
@@ -273,7 +305,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   if (!node_.has_replica() || heading.destination != node_.id()) return;
   // Who has a quorum is the cluster, whatever somebody far away was told.
   if (refounded.ancestor != node_.cluster() || heading.cluster == node_.cluster()) return;
-  if (!node_.no_quorum(now) && !node_.options().mistakes.heeds_heirs) {
+  if (!is_cluster_lost(node_, membership_, now) && !node_.options().mistakes.heeds_heirs) {
     if (!others_.may_tell_of(now, from.address)) return;
     node_.log().warning(
         "the node at " + from.address + " was recovered from this cluster, " +
@@ -293,7 +325,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
                                               " goes on from " + text_of(node_.cluster()))
                  : Status::invalid(where + " was recovered already; this node joins it by itself"));
   }
-  membership_.rejoin_at(from.address);
+  membership_.rejoin_at(from.address, heading.cluster);
 }
 
 }  // namespace ram::node

@@ -60,6 +60,7 @@ class QuorumRecovery {
   void ask_survivors();
   void hear_survivor(const Peer& from, Recovery::Survivor survivor);
   void continue_alone(Instant now, const Recovery::Self& self);
+  void report_recovery();
   void tell_refounded(Instant now, const Peer& to, ClusterId ancestor);
 
   LocalNode& node_;
@@ -67,6 +68,7 @@ class QuorumRecovery {
   const FoundAnew found_anew_;
   std::optional<Recovery> recovery_;  // under way
   RecoveryResult last_result_;        // of a delegated request, in case that is repeated
+  std::string report_;                // of a recovery that waits for the disk
   Instant next_greeting_{};
   OtherClusters others_;
 };

@@ -1,5 +1,6 @@
 #include "node/membership/recovery.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
@@ -57,11 +58,18 @@ std::string Recovery::name_of(NodeId id, const Self& self) const {
   return survivor.legacy ? "the node at " + survivor.address : survivor.report.name;
 }
 
-std::string Recovery::missing(const Self& self) const {
+std::string Recovery::missing(const Self& self, bool only_with_disk) const {
   std::string names;
   for (const Server& server : self.members.servers) {
     if (server.id == self.id || survivors_.contains(server.id)) continue;
-    names += (names.empty() ? "" : ", ") + name_of(server.id, self);
+    const std::string name = name_of(server.id, self);
+    // A node with a damaged directory answers under another id.
+    const bool has_new_id =
+        name == self.name || std::ranges::any_of(survivors_, [&](const auto& one) {
+          return one.second.report.name == name;
+        });
+    if (has_disk(server.description) ? has_new_id : only_with_disk) continue;
+    names += (names.empty() ? "" : ", ") + name;
   }
   return names;
 }
@@ -110,6 +118,11 @@ std::optional<std::string> Recovery::why_not_lost(const Self& self) const {
 Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
   if (surveying(now)) return {};
   if (auto why = why_not_lost(self)) return refuse_recovery(std::move(*why));
+  if (!starting_.empty()) {
+    return refuse_recovery("the node at " + starting_ +
+                           " is starting from its data directory, and may have more data; run "
+                           "`ram recover` again when it has started");
+  }
   if (request_.delegated_by) {
     // A request that was delayed in the network may be about an earlier outage.
     const auto asker = survivors_.find(request_.delegated_by);
@@ -168,7 +181,8 @@ Recovery::Verdict Recovery::decide_as_best(Instant now, const Self& self) const 
 }
 
 std::string Recovery::what_is_at_stake(const Self& self) const {
-  std::string text = "missing: " + missing(self) + "; survivors: " + self.name;
+  const std::string absent = missing(self);
+  std::string text = "missing: " + (absent.empty() ? "none" : absent) + "; survivors: " + self.name;
   for (const auto& [id, survivor] : survivors_) text += ", " + name_of(id, self);
   const std::string subject = request_.delegated_by ? self.name : "this node";
   text += self.complete_until.empty()
@@ -176,6 +190,16 @@ std::string Recovery::what_is_at_stake(const Self& self) const {
               : "; " + subject + " has every write that was acknowledged until " +
                     self.complete_until + ", and perhaps later ones";
   if (self.was_receiving) text += "; it was receiving a snapshot, and has only its earlier data";
+  if (absent.empty()) {
+    return text +
+           ". Too few voters have an intact data directory. To continue with the readable data, "
+           "run ram recover --others-are-dead (RAM.RECOVER OTHERS-ARE-DEAD); later writes are lost";
+  }
+  if (const std::string with_disks = missing(self, /*only_with_disk=*/true); !with_disks.empty()) {
+    text += ". If you can, start " + with_disks +
+            " instead: nodes with a data directory resume, and lose nothing. Otherwise empty those "
+            "directories, or the old cluster may form again";
+  }
   return text +
          ". If the missing nodes are dead, and not just unreachable, run ram recover "
          "--others-are-dead (RAM.RECOVER OTHERS-ARE-DEAD); writes that only they had are lost";

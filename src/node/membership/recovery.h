@@ -74,6 +74,8 @@ class Recovery {
   void add_addresses(const std::vector<std::string>& addresses);
   const std::set<std::string>& addresses() const { return addresses_; }
   void on_answer(NodeId from, Survivor survivor);
+  // The node at `address` is starting from its disk, and cannot answer yet.
+  void on_starting(const std::string& address) { starting_ = address; }
   const std::map<NodeId, Survivor>& survivors() const { return survivors_; }
 
   // True until the survey has lasted long enough for a decision.
@@ -81,7 +83,7 @@ class Recovery {
   // Requires: the request has not been delegated.
   Verdict decide(Instant now, const Self& self) const;
   // The members that did not answer: "n2, n3".
-  std::string missing(const Self& self) const;
+  std::string missing(const Self& self, bool only_with_disk = false) const;
 
   // ---- delegation ----
 
@@ -109,6 +111,7 @@ class Recovery {
   const Instant deadline_;
   std::set<std::string> addresses_;
   std::map<NodeId, Survivor> survivors_;
+  std::string starting_;
   NodeId delegate_;
   std::string why_delegated_;
 };

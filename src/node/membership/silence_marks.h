@@ -11,6 +11,7 @@
 
 #include <map>
 #include <set>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -20,12 +21,18 @@ namespace ram::node {
 
 class SilenceMarks {
  public:
+  // Whether `record` clears the mark of its origin.
+  static bool clears(const machine::RecordHeader& record) {
+    return record.kind != machine::RecordKind::kSilence &&
+           record.kind != machine::RecordKind::kRaise;
+  }
+
   // A record was applied, and is visible.
   void on_applied(const machine::RecordHeader& record, const Clock& clock) {
     if (record.kind == machine::RecordKind::kSilence) {
       marked_.try_emplace(record.origin, clock.now());
       proposed_.erase(record.origin);
-    } else if (!marked_.empty() && record.kind != machine::RecordKind::kRaise) {
+    } else if (!marked_.empty() && clears(record)) {
       marked_.erase(record.origin);
     }
   }
@@ -34,6 +41,13 @@ class SilenceMarks {
   void on_snapshot(NodeId self, Instant now) { marked_ = {{self, now}}; }
 
   bool is_marked(NodeId node) const { return marked_.contains(node); }
+  size_t count() const { return marked_.size(); }
+  std::vector<NodeId> all() const {
+    std::vector<NodeId> nodes;
+    nodes.reserve(marked_.size());
+    for (const auto& mark : marked_) nodes.push_back(mark.first);
+    return nodes;
+  }
   // kNever: it is not marked.
   Instant since(NodeId node) const {
     const auto found = marked_.find(node);

@@ -42,7 +42,8 @@ int64_t overhead_of(const value::Operation& operation) {
 // Other claims are limited by the stream's entries, and must work when memory is full.
 bool claims_any_id(const value::Operation& operation) {
   constexpr uint32_t kBoth = value::kStreamForce | value::kStreamEvenDeleted;
-  return operation.kind == value::kStreamClaim && (operation.flags & kBoth) == kBoth;
+  return (operation.kind == value::kStreamClaim || operation.kind == value::kStreamRelease) &&
+         (operation.flags & kBoth) == kBoth;
 }
 
 // The sizes of the values that a transaction leaves, on top of the store.

@@ -1,13 +1,19 @@
 #include "node/memory/memory_budget.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "base/eviction_policy.h"
 #include "base/level.h"
 #include "base/limits.h"
+#include "node/memory/eviction_rules.h"
 #include "node/memory/growth.h"
+#include "value/keys/key_events.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
+#include "value/tables/staged_table.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -72,15 +78,6 @@ void add_expiring_keys(const store::Store& store, Eviction& eviction) {
   }
 }
 
-// The bytes that eviction keeps within the limit. A cache can be full to the byte, so not even the
-// headers of the staged table and its trees may count, which table_bytes() leaves out.
-size_t bytes_to_fit(const store::Store& store) {
-  constexpr size_t kStagedHeadersBytes = size_t{64} << 10;
-  const size_t bytes = data_bytes(store);
-  const bool has_staged = bytes < store.memory_bytes() - store.limbo_bytes();
-  return has_staged ? bytes - std::min(bytes, kStagedHeadersBytes) : bytes;
-}
-
 uint64_t scripts_in(const store::Store& store, std::string_view name) {
   const store::Table* const table = store.find_table(name);
   if (table == nullptr) return 0;
@@ -97,11 +94,13 @@ void MemoryBudget::look(const consensus::Configuration& members, const store::St
                         Log& log) {
   follow(members, store, log);
   warn(data_bytes(store), log);
-  if (when_full_ == WhenFull::kEvictOldest && store.revision() != sampled_at_) sample(store, 0);
+  if (evicts_by_sampling(when_full_) && store.revision() != sampled_at_) sample(store, 0);
 }
 
 OldestKeys MemoryBudget::sample(const store::Store& store, size_t bytes) {
-  OldestKeys oldest = oldest_keys(store, bytes, random_, !faults_.evicts_ephemeral_keys);
+  OldestKeys oldest = oldest_keys(store, bytes, random_,
+                                  {.only_expiring = evicts_only_expiring(when_full_),
+                                   .spares_ephemeral = !faults_.evicts_ephemeral_keys});
   pinned_bytes_ = data_bytes(store) - std::min(oldest.evictable_bytes, data_bytes(store));
   sampled_at_ = store.revision();
   return oldest;
@@ -110,6 +109,7 @@ OldestKeys MemoryBudget::sample(const store::Store& store, size_t bytes) {
 void MemoryBudget::follow(const consensus::Configuration& members, const store::Store& store,
                           Log& log) {
   limits_changed_at_ = limits_changed_at(store);
+  follow_policy(store, log);
   members_ = std::max<size_t>(members.servers.size(), 1);
   MemoryLimit limit = least_memory(members, store, self_, own_limit(store));
   if (limit == limit_) return;
@@ -122,6 +122,20 @@ void MemoryBudget::follow(const consensus::Configuration& members, const store::
   }
   limit_ = std::move(limit);
   may_have_to_evict_ = true;
+}
+
+void MemoryBudget::follow_policy(const store::Store& store, Log& log) {
+  const store::Table* const settings = store.find_table(value::kSettingsTable);
+  if (settings == nullptr) return;
+  const store::Entry* const row = store.find(*settings, store.key(kEvictionPolicySetting));
+  if (row == nullptr || row->is_tree()) return;
+  const std::optional<size_t> policy = find_eviction_policy(row->value());
+  if (!policy || static_cast<WhenFull>(*policy) == when_full_) return;
+  when_full_ = static_cast<WhenFull>(*policy);
+  log.info("the eviction policy is " + std::string(row->value()) +
+           ", as set for the cluster by CONFIG SET maxmemory-policy; it replaces --when-full");
+  may_have_to_evict_ = true;
+  if (evicts_by_sampling(when_full_)) sample(store, 0);
 }
 
 // Once, and again only if there was room in between. Caches are full as a rule.
@@ -165,24 +179,28 @@ MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const sto
 
 std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {
   may_evict_ = writes.level > kLevelZero;
-  if (when_full_ == WhenFull::kRefuse || !may_evict_) return {};
+  if (when_full_ == WhenFull::kRefuse) return {};
+  may_evict_ = may_evict_ && table_bytes(store, value::kImportsTable) == 0;
+  if (!may_evict_) return {};
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;
   if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};
-  const size_t bytes =
-      bytes_to_fit(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  if (faults_.evicts_for_staged_values) bytes = store.memory_bytes() - store.limbo_bytes();
   const size_t excess = bytes - std::min(bytes, limit_.bytes);
-  const bool samples = when_full_ == WhenFull::kEvictOldest && excess > 0;
+  const bool samples = evicts_by_sampling(when_full_) && excess > 0;
   const size_t share = samples ? (excess + members_ - 1) / members_ : excess;
   Eviction eviction(share);
   if (!samples) {
     add_expiring_keys(store, eviction);
   } else if (store.revision() != found_nothing_at_) {
-    for (const auto& [table, entry] : sample(store, share).keys) eviction.add(*table, *entry);
+    for (const auto& key : sample(store, share).keys) eviction.add(*key.table, *key.entry);
     if (eviction.count() == 0) found_nothing_at_ = store.revision();
   }
   evicting_bytes_ = eviction.bytes();
-  if (eviction.count() == 0) may_have_to_evict_ = is_writing || bytes < data_bytes(store);
+  if (eviction.count() == 0) {
+    may_have_to_evict_ = is_writing || table_bytes(store, value::kStagedTable) > 0;
+  }
   return eviction.transaction();
 }
 

@@ -4,8 +4,8 @@
 // data fits again. It evicts for what was applied, never for what was requested. Each removal is
 // conditional on the revision of its key, so it never takes a key that was written meanwhile.
 //
-// With expire-first all nodes choose the same keys, which does no harm. With evict-oldest their
-// samples differ, so each node evicts only its share of the excess at a time.
+// With expire-first all nodes choose the same keys, which does no harm. With the other policies
+// their samples differ, so each node evicts only its share of the excess at a time.
 //
 // Loop thread only.
 #pragma once
@@ -44,6 +44,8 @@ class MemoryBudget {
   // Call with each heartbeat.
   void look(const consensus::Configuration& members, const store::Store& store, Log& log);
   const MemoryLimit& limit() const { return limit_; }
+  // The one that was set for the cluster at run time, or else the one that this node started with.
+  WhenFull policy() const { return when_full_; }
   // This node's own limit, which may be higher than the cluster's.
   size_t own_limit(const store::Store& store) const {
     return limit_set_by(self_, store).value_or(started_with_);
@@ -74,13 +76,14 @@ class MemoryBudget {
 
  private:
   void follow(const consensus::Configuration& members, const store::Store& store, Log& log);
+  void follow_policy(const store::Store& store, Log& log);
   void warn(size_t bytes, Log& log);
   // Samples the store, which also updates pinned_bytes_.
   OldestKeys sample(const store::Store& store, size_t bytes);
 
   const NodeId self_;
   const size_t started_with_;
-  const WhenFull when_full_;
+  WhenFull when_full_;
   const MemoryFaults faults_;
   MemoryLimit limit_;
   Revision limits_changed_at_;  // as of limit_
@@ -91,7 +94,7 @@ class MemoryBudget {
   uint64_t evicted_keys_ = 0;
   size_t members_ = 1;
   bool may_evict_ = true;  // nodes of 0.1.0 cannot read an eviction
-  // For evict-oldest: the data that cannot be evicted, as estimated at that revision.
+  // For policies that sample: the data that cannot be evicted, as estimated at that revision.
   size_t pinned_bytes_ = 0;
   Revision sampled_at_;
   Revision found_nothing_at_;  // so that refused writes do not repeat a futile search

@@ -5,8 +5,10 @@
 
 #include "base/limits.h"
 #include "base/table_name.h"
+#include "node/memory/eviction_rules.h"
 #include "node/memory/growth.h"
 #include "value/tables/function_tables.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
 #include "value/tables/staged_table.h"
@@ -39,6 +41,14 @@ Footprint footprint_of(const Growth& growth, int64_t bound) {
           .frees = std::max<int64_t>(-net, 0)};
 }
 
+int64_t evictable(const store::Store& store, const MemoryGate::Rules& rules) {
+  const int64_t expiring = signed_bytes(store.ending_bytes());
+  if (!evicts_by_sampling(rules.when_full)) return expiring;
+  const int64_t unpinned =
+      std::max<int64_t>(signed_bytes(data_bytes(store)) - signed_bytes(rules.pinned_bytes), 0);
+  return evicts_only_expiring(rules.when_full) ? std::min(unpinned, expiring) : unpinned;
+}
+
 // There are few system tables: one for each member, and some more.
 bool has_keys_of_clients(const store::Store& store) {
   if (store.table_count() > 2 * kMembersMax) return true;
@@ -61,11 +71,7 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
   const int64_t most = signed_bytes(limit.bytes);
   const int64_t members = std::max<int64_t>(signed_bytes(rules.members), 1);
   ceiling_ = most;
-  if (rules.when_full == WhenFull::kExpireFirst) ceiling_ += signed_bytes(store.ending_bytes());
-  if (rules.when_full == WhenFull::kEvictOldest && rules.may_evict) {
-    ceiling_ +=
-        std::max<int64_t>(signed_bytes(data_bytes(store)) - signed_bytes(rules.pinned_bytes), 0);
-  }
+  if (rules.when_full != WhenFull::kRefuse && rules.may_evict) ceiling_ += evictable(store, rules);
   window_ = most / (kWindowsDivisor * members);
   // All nodes may be evicting the same keys.
   window_when_over_ = signed_bytes(rules.evicting_bytes) / (2 * members);
@@ -97,11 +103,18 @@ MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, int64_t boun
     }
     return {Action::kSend, {.bound = bound, .grows = bound}};
   }
-  return judge_by_growth(transaction, bound, allow_oom, in_flight);
+  return judge_by_growth(transaction, bound, allow_oom, in_flight, /*may_dry_run=*/false);
+}
+
+MemoryGate::Verdict MemoryGate::judge_by_dry_run(std::string_view transaction,
+                                                 Footprint in_flight) const {
+  return judge_by_growth(transaction, growth_bound_of(store_, transaction), /*allow_oom=*/false,
+                         in_flight, /*may_dry_run=*/true);
 }
 
 MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, int64_t bound,
-                                                bool allow_oom, const Footprint& in_flight) const {
+                                                bool allow_oom, const Footprint& in_flight,
+                                                bool may_dry_run) const {
   Growth growth = growth_of(store_, transaction);
   if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
   if (allow_oom || !growth.stores) return {Action::kSend, footprint_of(growth, bound)};
@@ -116,7 +129,8 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
     if (!growth.removes_elements) return {Action::kDataIsFull};
-    if (++dry_runs_wanted_ > 1) return {Action::kWait};
+    if (rules_.faults.skips_dry_runs) return {Action::kSend, footprint_of(growth, bound)};
+    if (!may_dry_run) return {Action::kNeedsDryRun};
     growth.data = measure_growth(store_, transaction).value_or(growth.data);
     if (net_of(growth) > room) return {Action::kDataIsFull};
   }
@@ -160,10 +174,15 @@ Status MemoryGate::refusal(Action action) const {
 
 std::string_view MemoryGate::why_nothing_is_evicted() const {
   if (rules_.when_full == WhenFull::kRefuse) return "Eviction is off (--when-full refuse)";
+  if (table_bytes(store_, value::kImportsTable) > 0) return "Eviction is off in import mode";
   if (!rules_.may_evict) return "Eviction needs ram 0.2 on all nodes";
-  if (rules_.when_full == WhenFull::kEvictOldest) {
+  if (!evicts_only_expiring(rules_.when_full)) {
     return "Eviction cannot make room: the write is too large, or the rest is ephemeral keys and "
            "system data, which are never evicted";
+  }
+  if (evicts_by_sampling(rules_.when_full)) {
+    return "Eviction cannot make room: volatile-lru and volatile-lfu evict only keys with a TTL, "
+           "and allkeys-lru and allkeys-lfu also the others";
   }
   return "Eviction cannot make room: --when-full expire-first evicts only keys with a TTL, and "
          "evict-oldest also the others";

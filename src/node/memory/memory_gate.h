@@ -46,11 +46,18 @@ class MemoryGate {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
     bool may_evict = true;      // false: the cluster level is too low
-    size_t pinned_bytes = 0;    // with evict-oldest: the data that cannot be evicted
+    size_t pinned_bytes = 0;    // if it samples: the data that cannot be evicted
     size_t evicting_bytes = 0;  // that this node's eviction in flight frees
     MemoryFaults faults = {};
   };
-  enum class Action : uint8_t { kSend, kWait, kDataIsFull, kRepliesAreFull, kOldVersionsAreFull };
+  enum class Action : uint8_t {
+    kSend,
+    kWait,
+    kNeedsDryRun,
+    kDataIsFull,
+    kRepliesAreFull,
+    kOldVersionsAreFull
+  };
   struct Verdict {
     Action action = Action::kSend;
     Footprint footprint = {};
@@ -65,15 +72,14 @@ class MemoryGate {
   // The same for a caller that knows growth_bound_of() the transaction.
   Verdict judge(std::string_view transaction, int64_t bound, bool allow_oom,
                 Footprint in_flight) const;
-  // Requires: `action` is neither kSend nor kWait.
+  // Decides on a write that got kNeedsDryRun. Cost: as much as applying it.
+  Verdict judge_by_dry_run(std::string_view transaction, Footprint in_flight) const;
+  // Requires: `action` says what is full.
   Status refusal(Action action) const;
-  // A gate tries out only one write, because that can take long. True: another one waits for the
-  // next gate.
-  bool has_deferred() const { return dry_runs_wanted_ > 1; }
 
  private:
   Verdict judge_by_growth(std::string_view transaction, int64_t bound, bool allow_oom,
-                          const Footprint& in_flight) const;
+                          const Footprint& in_flight, bool may_dry_run) const;
   std::string_view why_nothing_is_evicted() const;
 
   const store::Store& store_;
@@ -86,7 +92,6 @@ class MemoryGate {
   int64_t replies_room_;
   bool is_far_over_;  // the limit, by more than the windows explain
   bool has_too_many_old_versions_;
-  mutable uint32_t dry_runs_wanted_ = 0;
 };
 
 }  // namespace ram::node

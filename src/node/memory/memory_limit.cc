@@ -17,8 +17,8 @@ const store::Entry* limits_row(const store::Store& store, std::string_view key) 
 
 }  // namespace
 
-std::optional<size_t> limit_set_by(NodeId member, const store::Store& store) {
-  const store::Entry* const row = limits_row(store, hex_of(member.value));
+std::optional<size_t> limit_set_by(NodeId incarnation, const store::Store& store) {
+  const store::Entry* const row = limits_row(store, hex_of(incarnation.value));
   if (row == nullptr) return std::nullopt;
   const std::string_view text = row->value();
   size_t bytes = 0;
@@ -36,8 +36,9 @@ MemoryLimit least_memory(const consensus::Configuration& members, const store::S
   MemoryLimit least{.bytes = own, .whose = {}};
   for (const consensus::Server& server : members.servers) {
     const auto description = decode_description(server.description);
-    if (!description || server.id == self) continue;
-    const size_t bytes = limit_set_by(server.id, store).value_or(description->memory_bytes_max);
+    if (!description || incarnation_of(server) == self) continue;
+    const size_t bytes =
+        limit_set_by(incarnation_of(server), store).value_or(description->memory_bytes_max);
     if (bytes != 0 && bytes < least.bytes) least = {.bytes = bytes, .whose = description->name};
   }
   return least;

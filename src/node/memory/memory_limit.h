@@ -26,12 +26,12 @@ struct MemoryLimit {
   bool operator==(const MemoryLimit&) const = default;
 };
 
-// The limit that `member` has set at run time, if any. SIZE_MAX means no limit.
-std::optional<size_t> limit_set_by(NodeId member, const store::Store& store);
+// The limit that `incarnation` has set at run time, if any. SIZE_MAX means no limit.
+std::optional<size_t> limit_set_by(NodeId incarnation, const store::Store& store);
 // The revision at which a member last set its limit.
 Revision limits_changed_at(const store::Store& store);
 
-// `own`: the limit of `self`, this node. Members of level 0 do not announce a limit.
+// `own`: the limit of `self`, this incarnation. Members of level 0 do not announce a limit.
 MemoryLimit least_memory(const consensus::Configuration& members, const store::Store& store,
                          NodeId self, size_t own);
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/limits.h"
@@ -19,18 +20,25 @@ struct Population {
   std::vector<const store::Table*> owned;   // value/tables/owned_rows.h
   size_t keys = 0;
   size_t bytes = 0;
+  bool only_expiring = false;
+
+  size_t size_of(const store::Store& store, const store::Table& table) const {
+    return only_expiring ? store.expiry_heap(table).size() : store.size(table);
+  }
 };
 
-Population population_of(const store::Store& store) {
+Population population_of(const store::Store& store, bool only_expiring) {
   Population all;
+  all.only_expiring = only_expiring;
   store.for_each_table([&](const store::Table& table) {
     if (store.size(table) == 0) return;
     if (value::is_owned_table(table.name())) all.owned.push_back(&table);
     if (is_system_table(table.name())) return;
     all.tables.push_back(&table);
-    all.keys += store.size(table);
+    all.keys += all.size_of(store, table);
     all.bytes += store.bytes(table);
   });
+  if (only_expiring) all.bytes = store.ending_bytes();
   return all;
 }
 
@@ -58,16 +66,30 @@ void sample_table(const store::Store& store, const store::Table& table, size_t c
   }
 }
 
+// The same from the keys with a TTL: one from each of `count` equal parts of their heap.
+void sample_expiring(const store::Store& store, const store::Table& table, size_t count,
+                     Random& random, std::vector<OldestKeys::Key>& sample) {
+  const auto& heap = store.expiry_heap(table);
+  for (size_t i = 0; i < count; ++i) {
+    const size_t begin = i * heap.size() / count;
+    const size_t end = (i + 1) * heap.size() / count;
+    const store::Entry* const entry =
+        heap.at(static_cast<uint32_t>(begin + random.below(end - begin))).what;
+    if (entry->ends()) sample.push_back({&table, entry});
+  }
+}
+
 // Systematic sampling: each table gets its share of `count`, randomly rounded.
 // Requires: 0 < count <= all.keys.
 std::vector<OldestKeys::Key> sample_of(const store::Store& store, const Population& all,
                                        size_t count, Random& random) {
   std::vector<OldestKeys::Key> sample;
   sample.reserve(count);
+  const auto add = all.only_expiring ? sample_expiring : sample_table;
   uint64_t carried = random.below(all.keys);
   for (const store::Table* const table : all.tables) {
-    carried += count * store.size(*table);
-    if (carried >= all.keys) sample_table(store, *table, carried / all.keys, random, sample);
+    carried += count * all.size_of(store, *table);
+    if (carried >= all.keys) add(store, *table, carried / all.keys, random, sample);
     carried %= all.keys;
   }
   return sample;
@@ -83,12 +105,13 @@ double cost_of(const std::vector<OldestKeys::Key>& keys) {
 }  // namespace
 
 OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
-                       bool spares_ephemeral) {
-  key_sampling::Population all = key_sampling::population_of(store);
-  if (!spares_ephemeral) all.owned.clear();
-  if (all.keys == 0) return {};
+                       EvictableKeys which) {
+  key_sampling::Population all = key_sampling::population_of(store, which.only_expiring);
+  if (!which.spares_ephemeral) all.owned.clear();
+  if (all.keys == 0 || all.bytes == 0) return {};
+  const size_t mean_bytes = std::max<size_t>(all.bytes / all.keys, 1);
   const size_t most = std::min(all.keys, key_sampling::kSampleMax);
-  const size_t wanted = std::min(most, kSamplesPerEviction * (1 + bytes / (all.bytes / all.keys)));
+  const size_t wanted = std::min(most, kSamplesPerEviction * (1 + bytes / mean_bytes));
   OldestKeys oldest;
   size_t count = wanted;
   for (;; count = std::min(4 * count, most)) {
@@ -97,7 +120,7 @@ OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
     std::erase_if(oldest.keys, [&](const OldestKeys::Key& key) {
       return key_sampling::is_ephemeral(store, all, key);
     });
-    const double share = key_sampling::cost_of(oldest.keys) / sampled;
+    const double share = key_sampling::cost_of(oldest.keys) / std::max(sampled, 1.0);
     oldest.evictable_bytes = static_cast<size_t>(share * static_cast<double>(all.bytes));
     if (2 * oldest.keys.size() >= wanted || count == most) break;
   }
@@ -106,8 +129,13 @@ OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
                             ? oldest.keys.size()
                             : (oldest.keys.size() + kSamplesPerEviction - 1) / kSamplesPerEviction;
   const size_t kept = std::min(usable, kExpiredPerRecordMax);
-  std::ranges::partial_sort(oldest.keys, oldest.keys.begin() + static_cast<ptrdiff_t>(kept), {},
-                            [](const OldestKeys::Key& key) { return key.entry->revision(); });
+  const store::KeyUsage& usage = store.usage();
+  for (OldestKeys::Key& key : oldest.keys) {
+    const uint64_t hash = usage.is_on() ? store.key(key.entry->key()).hash : 0;
+    key.rank = usage.rank(store::KeyUsage::id_of(key.table->name(), hash), key.entry->revision());
+  }
+  std::ranges::partial_sort(oldest.keys, oldest.keys.begin() + static_cast<ptrdiff_t>(kept),
+                            std::less(), &OldestKeys::Key::rank);
   oldest.keys.resize(kept);
   return oldest;
 }

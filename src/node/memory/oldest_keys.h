@@ -1,4 +1,5 @@
-// Finds the least recently written keys by sampling, for --when-full evict-oldest.
+// Finds the keys to evict by sampling: those that rank lowest in store/key_usage.h. While that is
+// off, they are the least recently written.
 //
 // Every key of the clients' tables has the same chance to be in a sample. Ephemeral keys are left
 // out: their owners rely on them.
@@ -21,16 +22,22 @@ struct OldestKeys {
   struct Key {
     const store::Table* table;
     const store::Entry* entry;
+    store::KeyUsage::Rank rank = {};
   };
-  // Oldest first. Valid until the store changes.
+  // Lowest rank first. Valid until the store changes.
   std::vector<Key> keys;
   // An estimate of what evicting every key that can be evicted would free.
   size_t evictable_bytes = 0;
 };
 
+struct EvictableKeys {
+  bool only_expiring = false;
+  bool spares_ephemeral = true;
+};
+
 // Chooses keys that take about `bytes`, at most kExpiredPerRecordMax. They may take less, but there
 // is at least one unless the sample has only ephemeral keys. Cost: O(tables + sample).
 OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
-                       bool spares_ephemeral = true);
+                       EvictableKeys which);
 
 }  // namespace ram::node

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/limits.h"
 
 namespace ram::node {
@@ -12,11 +13,39 @@ namespace {
 
 constexpr char kSeparator = '\x1f';
 constexpr size_t kVersionBytesMax = 64;
+constexpr size_t kTokenHashDigits = 64;
 constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemoryMark = ".memory.";
 constexpr std::string_view kNonVotingMark = "+non-voting";
+constexpr std::string_view kDiskMark = "+disk";
+constexpr std::string_view kPendingMark = "+pending";
+
+// A resumed member's description ends with this separator, its incarnation and its start counter.
+constexpr char kResumedSeparator = '\x1e';
+constexpr size_t kNumberDigits = 16;
+constexpr size_t kResumedBytes = 1 + 2 * kNumberDigits;
+
+bool describes_resumed(std::string_view bytes) {
+  return bytes.size() > kResumedBytes && bytes[bytes.size() - kResumedBytes] == kResumedSeparator;
+}
+
+// The hexadecimal number that begins `from_end` bytes before the end; 0 if it is malformed.
+uint64_t trailing_number(std::string_view bytes, size_t from_end) {
+  const std::string_view digits = bytes.substr(bytes.size() - from_end, kNumberDigits);
+  const char* const end = digits.data() + digits.size();
+  uint64_t number = 0;
+  return std::from_chars(digits.data(), end, number, 16).ptr == end ? number : 0;
+}
+
+bool take_suffix(std::string_view suffix, std::string& text) {
+  if (!text.ends_with(suffix)) return false;
+  text.resize(text.size() - suffix.size());
+  return true;
+}
 
 std::string version_text(const MemberDescription& description) {
   std::string text = description.version;
+  if (description.disk) text += kDiskMark;
+  if (description.disk_pending && !description.disk) text += kPendingMark;
   if (description.non_voting) text += kNonVotingMark;
   if (description.level == kLevelZero && !description.holds) return text;
   text += description.holds ? kHoldMark : kLevelMark;
@@ -68,35 +97,73 @@ std::string encode_description(const MemberDescription& description) {
     bytes += kSeparator;
     bytes += *field;
   }
+  if (!description.token_hash.empty()) bytes += kSeparator + description.token_hash;
+  if (description.incarnation) {
+    bytes += kResumedSeparator + hex_of(description.incarnation.value) + hex_of(description.starts);
+  }
   return bytes;
 }
 
 std::optional<MemberDescription> decode_description(std::string_view bytes) {
-  std::string_view fields[4];
-  for (size_t i = 0; i < 4; ++i) {
-    const size_t end = bytes.find(kSeparator);
-    if ((end == std::string_view::npos) != (i == 3)) return std::nullopt;
-    fields[i] = bytes.substr(0, end);
-    bytes.remove_prefix(i == 3 ? bytes.size() : end + 1);
+  NodeId incarnation;
+  uint64_t starts = 0;
+  if (describes_resumed(bytes)) {
+    incarnation = NodeId(trailing_number(bytes, 2 * kNumberDigits));
+    starts = trailing_number(bytes, kNumberDigits);
+    if (!incarnation || starts == 0) return std::nullopt;
+    bytes.remove_suffix(kResumedBytes);
   }
-  const auto [name, address, client, version] = fields;
+  std::string_view fields[5];
+  size_t found = 0;
+  for (size_t end = 0; end != std::string_view::npos; ++found) {
+    if (found == 5) return std::nullopt;
+    end = bytes.find(kSeparator);
+    fields[found] = bytes.substr(0, end);
+    if (end != std::string_view::npos) bytes.remove_prefix(end + 1);
+  }
+  const auto [name, address, client, version, token_hash] = fields;
+  if (found != 4 && token_hash.size() != kTokenHashDigits) return std::nullopt;
+  if (!valid_text(token_hash, kTokenHashDigits)) return std::nullopt;
   if (name.empty() || !valid_text(name, kNodeNameBytesMax)) return std::nullopt;
   if (address.empty() || !valid_text(address, kAddressBytesMax)) return std::nullopt;
   if (!valid_text(client, kAddressBytesMax)) return std::nullopt;
   if (!valid_text(version, kVersionBytesMax)) return std::nullopt;
   MemberDescription description{std::string(name), std::string(address), std::string(client),
                                 std::string(version)};
+  description.token_hash = token_hash;
   split_version(description);
-  description.non_voting = description.version.ends_with(kNonVotingMark);
-  if (description.non_voting) {
-    description.version.resize(description.version.size() - kNonVotingMark.size());
-  }
+  description.non_voting = take_suffix(kNonVotingMark, description.version);
+  description.disk = take_suffix(kDiskMark, description.version);
+  description.disk_pending = !description.disk && take_suffix(kPendingMark, description.version);
+  description.incarnation = incarnation;
+  description.starts = starts;
   return description;
 }
 
 bool may_vote(std::string_view description) {
   const auto decoded = decode_description(description);
   return !decoded || !decoded->non_voting;
+}
+
+bool has_disk(std::string_view description) {
+  const auto decoded = decode_description(description);
+  return decoded && decoded->disk;
+}
+
+NodeId incarnation_of(const consensus::Server& server) {
+  if (!describes_resumed(server.description)) return server.id;
+  return NodeId(trailing_number(server.description, 2 * kNumberDigits));
+}
+
+uint64_t starts_of(const consensus::Server& server) {
+  if (!describes_resumed(server.description)) return 0;
+  return trailing_number(server.description, kNumberDigits);
+}
+
+const consensus::Server* find_incarnation(const consensus::Configuration& members,
+                                          NodeId incarnation) {
+  const auto found = std::ranges::find(members.servers, incarnation, incarnation_of);
+  return found == members.servers.end() ? nullptr : &*found;
 }
 
 }  // namespace ram::node

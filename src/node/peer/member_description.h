@@ -4,17 +4,21 @@
 // What a member understands stands behind its version: `0.2.0+level.1`, or `0.2.0+hold.0` if it was
 // told to hold back; and then how much data it may take: `0.2.0+level.1.memory.4294967296`. Nodes
 // of level 0 say nothing, and take what others say for text. A non-voting node says so before its
-// level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`.
+// level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`. Before
+// that comes `+disk`, if the member's id is on its disk, or `+pending` if it is not there yet.
 //
 // Values; pure functions.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/ids.h"
 #include "base/level.h"
+#include "consensus/configuration.h"
 
 namespace ram::node {
 
@@ -27,6 +31,15 @@ struct MemberDescription {
   bool holds = false;           // it would understand more
   size_t memory_bytes_max = 0;  // of data; 0: it did not say, or has no limit
   bool non_voting = false;
+  // The SHA-256 of its watchdog's token, in hexadecimal; empty: none. It is a fifth field, which
+  // only nodes of level 3 parse (membership/description_changes.h).
+  std::string token_hash = {};
+  bool disk = false;  // its manifest has its id, so it can resume
+  // Of a member that has resumed; none and 0 for the first incarnation, which has the member's id.
+  // They end the description, and only nodes of level 3 parse them.
+  NodeId incarnation = {};
+  uint64_t starts = 0;
+  bool disk_pending = false;  // it has a data directory, but not yet `disk`
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -34,11 +47,21 @@ struct MemberDescription {
 // The fields, separated by the ASCII unit separator.
 // Requires: none of them contains it (valid_text).
 std::string encode_description(const MemberDescription& description);
-// Total: nothing unless there are four fields within their limits and a name and an address.
+// Total: nothing unless there are four or five fields within their limits and a name and an
+// address.
 std::optional<MemberDescription> decode_description(std::string_view bytes);
 
 // False for the description of a non-voting node.
 bool may_vote(std::string_view description);
+
+bool has_disk(std::string_view description);
+
+// The described incarnation of `server`, and its start counter. They allocate nothing.
+NodeId incarnation_of(const consensus::Server& server);
+uint64_t starts_of(const consensus::Server& server);
+// The member whose described incarnation is `incarnation`; null if there is none.
+const consensus::Server* find_incarnation(const consensus::Configuration& members,
+                                          NodeId incarnation);
 
 // Printable: no control characters, at most `bytes_max`.
 bool valid_text(std::string_view text, size_t bytes_max);

@@ -1,6 +1,7 @@
 #include "node/peer/peer_message.h"
 
 #include "base/codec.h"
+#include "base/crash_notice.h"
 #include "base/limits.h"
 #include "consensus/message_codec.h"
 #include "node/peer/membership_codec.h"
@@ -20,6 +21,8 @@ using wire::read_membership;
 using wire::text;
 using wire::write;
 
+constexpr uint8_t kVersionWithIncarnations = kWireVersion | 0x80U;
+
 template <class... Handlers>
 struct Overloaded : Handlers... {
   using Handlers::operator()...;
@@ -27,7 +30,7 @@ struct Overloaded : Handlers... {
 template <class... Handlers>
 Overloaded(Handlers...) -> Overloaded<Handlers...>;  // clang needs it before version 17
 
-void write(Writer& out, const LeaderNews& news) {
+[[gnu::flatten]] void write(Writer& out, const LeaderNews& news) {
   write(out, news.sent);
   out.varint(news.round.value);
   out.varint(news.stable.value);
@@ -50,7 +53,7 @@ LeaderNews read_leader_news(Reader& in) {
   return news;
 }
 
-void write(Writer& out, const MemberNews& news) {
+[[gnu::flatten]] void write(Writer& out, const MemberNews& news) {
   write(out, news.lease.echo);
   out.varint(news.round.value);
   write(out, news.lease.time);
@@ -98,6 +101,43 @@ Subscribers read_subscribers(Reader& in) {
     }
   }
   return {std::move(news)};
+}
+
+void write(Writer& out, const KeyTouches& message) {
+  out.varint(message.touches.size());
+  for (const store::KeyUsage::Touch& touch : message.touches) {
+    out.u32(touch.id);
+    out.u8(touch.count);
+  }
+}
+KeyTouches read_key_touches(Reader& in) {
+  KeyTouches message;
+  for (size_t left = count(in, store::KeyUsage::kQueuedMax); left > 0 && in.ok(); --left) {
+    message.touches.push_back({in.u32(), in.u8()});
+  }
+  return message;
+}
+
+IncarnationRefused read_incarnation_refused(Reader& in) {
+  const uint8_t reason = in.u8();
+  if (reason > static_cast<uint8_t>(IncarnationRefused::Reason::kOutdated)) in.fail();
+  return {static_cast<IncarnationRefused::Reason>(reason)};
+}
+
+MemberAddresses read_member_addresses(Reader& in) {
+  MemberAddresses message;
+  for (size_t left = count(in, kMembersMax); left > 0 && in.ok(); --left) {
+    message.addresses.push_back(text(in, kAddressBytesMax));
+  }
+  return message;
+}
+
+void read_incarnations(Reader& in, Heading& heading) {
+  heading.source_incarnation = NodeId(in.u64());
+  heading.source_starts = in.varint();
+  heading.destination_incarnation = NodeId(in.u64());
+  if (!heading.source_incarnation != (heading.source_starts == 0)) in.fail();
+  if (!heading.source_incarnation && !heading.destination_incarnation) in.fail();
 }
 
 void write_body(PieceWriter& frame, const PeerMessage& message) {
@@ -185,6 +225,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.term.value);
                    out.varint(m.stable.value);
                  },
+                 [&](const KeyTouches& m) { write(out, m); },
                  [&](const Subscribers& m) { write(out, m.news); },
                  [&](const SubscribersQuestion& m) { out.varint(m.after); },
                  [&](const Deferral& m) {
@@ -201,10 +242,33 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.index.value);
                  },
                  [&](const ReservationRenewal& m) { out.varint(m.id.value); },
+                 [&](const SlowLink& m) {
+                   out.u64(m.member.value);
+                   out.u32(static_cast<uint32_t>(m.round_trip / std::chrono::microseconds(1)));
+                 },
                  [&](const ReservationRelease& m) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
                  },
+                 [&](const DescriptionRequest& m) {
+                   out.bytes(m.description);
+                   out.varint(m.term.value);
+                   out.varint(m.last.value);
+                 },
+                 [&](const IncarnationRefused& m) { out.u8(static_cast<uint8_t>(m.reason)); },
+                 [&](const MemberAddresses& m) {
+                   out.varint(m.addresses.size());
+                   for (const std::string& address : m.addresses) out.bytes(address);
+                 },
+                 [&](const SyncQuery& m) {
+                   out.varint(m.index.value);
+                   out.varint(m.term.value);
+                 },
+                 [&](const DiskReport& m) {
+                   out.varint(m.synced.value);
+                   out.u8(m.is_full ? 1 : 0);
+                 },
+                 [&](const CrashNotice& m) { out.bytes(m.token); },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -323,6 +387,30 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return ReservationRelease{Nonce(in.varint()), Sequence(in.varint())};
     case 40:
       return ReservationRenewal{Nonce(in.varint())};
+    case 41:
+      return DescriptionRequest{wire::description(in), Term(in.varint()), LogIndex(in.varint())};
+    case 42:
+      return CrashNotice{text(in, kCrashTokenBytes)};
+    case 43:
+      return SlowLink{NodeId(in.u64()), std::chrono::microseconds(in.u32())};
+    case 44:
+      return ProgressQuery{Term(in.varint()), read_instant(in)};
+    case 45:
+      return wire::read_progress_answer(in);
+    case 46:
+      return wire::read_impairment_report(in);
+    case 47:
+      return RelayLoss{NodeId(in.u64())};
+    case 48:
+      return read_key_touches(in);
+    case 49:
+      return read_incarnation_refused(in);
+    case 50:
+      return read_member_addresses(in);
+    case 51:
+      return SyncQuery{LogIndex(in.varint()), Term(in.varint())};
+    case 52:
+      return DiskReport{LogIndex(in.varint()), in.flag()};
     default:
       return read_membership(kind, in);
   }
@@ -335,7 +423,13 @@ Lane lane_of(const PeerMessage& message) {
       std::holds_alternative<StateRefusal>(message)) {
     return Lane::kBulk;
   }
-  if (std::holds_alternative<RecordForward>(message)) return Lane::kLog;
+  if (std::holds_alternative<RecordForward>(message) ||
+      std::holds_alternative<KeyTouches>(message)) {
+    return Lane::kLog;
+  }
+  if (const auto* answer = std::get_if<ProgressAnswer>(&message)) {
+    return answer->counts == ProgressAnswer::Counts::kPadding ? Lane::kBulk : Lane::kControl;
+  }
   if (const auto* relay = std::get_if<Relay>(&message)) {
     return bytes_of(relay->frame) > kBytesBeforeHeartbeatMax / 4 ? Lane::kLog : Lane::kControl;
   }
@@ -354,10 +448,16 @@ size_t bytes_of(const Pieces& frame) {
 Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
   PieceWriter frame;
   Writer out = frame.end();
-  out.u8(kWireVersion);
+  const bool has_incarnations = heading.source_incarnation || heading.destination_incarnation;
+  out.u8(has_incarnations ? kVersionWithIncarnations : kWireVersion);
   write(out, heading.cluster);
   out.u64(heading.source.value);
   out.u64(heading.destination.value);
+  if (has_incarnations) {
+    out.u64(heading.source_incarnation.value);
+    out.varint(heading.source_starts);
+    out.u64(heading.destination_incarnation.value);
+  }
   out.u8(static_cast<uint8_t>(message.index() + 1));
   write_body(frame, message);
   return std::move(frame).finish();
@@ -365,11 +465,13 @@ Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
 
 std::optional<Frame> decode_frame(const SharedBytes& bytes) {
   Reader in(bytes.view());
-  if (in.u8() != kWireVersion) return std::nullopt;
+  const uint8_t version = in.u8();
+  if (version != kWireVersion && version != kVersionWithIncarnations) return std::nullopt;
   Heading heading;
   heading.cluster = read_cluster(in);
   heading.source = NodeId(in.u64());
   heading.destination = NodeId(in.u64());
+  if (version == kVersionWithIncarnations) read_incarnations(in, heading);
   const uint8_t kind = in.u8();
   if (!in.ok()) return std::nullopt;
   std::optional<PeerMessage> message = read_body(kind, in, bytes);

@@ -1,7 +1,11 @@
 // What nodes say to each other: one struct per message, a closed variant, and their bytes.
 //
 //   frame    := heading kind:u8 body
-//   heading  := version:u8 cluster:u64,u64 source:u64 destination:u64
+//   heading  := version:u8 cluster:u64,u64 source:u64 destination:u64 incarnations?
+//   incarnations := source:u64 starts destination:u64
+//
+// source and destination are member ids. If either node has resumed from its disk, the highest bit
+// of version is set, and their incarnations follow.
 //
 // version is kWireVersion, cluster 0,0 while the sender has none, destination 0 where the sender
 // does not know who lives at the address. The bodies are written beside the structs; numbers are
@@ -27,7 +31,9 @@
 #include "lease/leader_lease.h"
 #include "node/membership/admin_kind.h"
 #include "node/network.h"
+#include "node/peer/progress_messages.h"
 #include "node/peer/status_report.h"
+#include "store/key_usage.h"
 
 namespace ram::node {
 
@@ -35,6 +41,16 @@ struct Heading {
   ClusterId cluster;
   NodeId source;
   NodeId destination;
+  // None and 0 for a member's first incarnation, which has the member's id.
+  NodeId source_incarnation = {};
+  uint64_t source_starts = 0;
+  NodeId destination_incarnation = {};
+
+  // The incarnations at both ends.
+  NodeId sender() const { return source_incarnation ? source_incarnation : source; }
+  NodeId addressee() const {
+    return destination_incarnation ? destination_incarnation : destination;
+  }
 };
 
 // What a leader says to a member with each AppendEntries, InstallSnapshot and Ping
@@ -393,13 +409,75 @@ struct ReservationRenewal {
   Nonce id;
 };
 
+// 41 Asks the leader to change the sender's description. Repeated until the log has the change.
+//    `term` and `last` are the sender's term and last log index. Without a destination it also asks
+//    for kind 50. From level 3 on. body := description:text term last
+struct DescriptionRequest {
+  std::string description;
+  Term term = {};
+  LogIndex last = {};
+};
+
+// 42 Forwards the token of a member that has crashed. From level 3 on. body := token:text
+struct CrashNotice {
+  std::string token;
+};
+
+// 43 From the leader to all members: its round trip to `member` is too long for a lease without
+//    gaps. From level 3 on. body := member:u64 microseconds:u32
+struct SlowLink {
+  NodeId member;
+  Duration round_trip{};
+};
+
+// 44 to 47: progress_messages.h.
+
+// 48 Keys that were read at the sender, for LRU and LFU. From level 3 on.
+//    body := count (id:u32 uses:u8)*
+struct KeyTouches {
+  std::vector<store::KeyUsage::Touch> touches;
+};
+
+// 49 The addressed incarnation may not use its member id. From level 3 on. body := reason:u8
+struct IncarnationRefused {
+  enum class Reason : uint8_t {
+    kSuperseded = 0,   // another one had the same or a later start counter
+    kLostEntries = 1,  // another one acknowledged more entries
+    kClone = 2,        // another one is running
+    kOutdated = 3,     // it does not understand the cluster's level
+  };
+  Reason reason = Reason::kSuperseded;
+};
+
+// 50 Where the sender reaches the members. From level 3 on. body := count address:text*
+struct MemberAddresses {
+  std::vector<std::string> addresses;
+};
+
+// 51 Asks for kind 52 once the receiver has synced this committed entry. From level 3 on.
+//    body := index term
+struct SyncQuery {
+  LogIndex index;
+  Term term;
+};
+
+// 52 The answer. With `synced` 0, it goes to all members with each heartbeat while the sender's
+// disk
+//    is full. From level 3 on. body := synced full:u8
+struct DiskReport {
+  LogIndex synced;
+  bool is_full = false;
+};
+
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
     MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
     Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
     Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal>;
+    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
+    DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
+    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -129,7 +129,20 @@ std::vector<PeerMessage> all_kinds() {
           ReservationRequest{Nonce(7), 250ms},
           ReservationGrant{Nonce(7), LogIndex(9)},
           ReservationRelease{Nonce(7), Sequence(300)},
-          ReservationRenewal{Nonce(7)}};
+          ReservationRenewal{Nonce(7)},
+          DescriptionRequest{encode_description({"a", "h:1", "", "1"}), Term(3), LogIndex(9)},
+          CrashNotice{"token"},
+          SlowLink{NodeId(3), std::chrono::milliseconds(120)},
+          ProgressQuery{Term(3), Instant(Duration(9))},
+          ProgressAnswer{Term(3), Instant(Duration(9)), ProgressAnswer::Counts::kLog, 300, true},
+          ImpairmentReport{
+              Term(3), {{Impairment::Kind::kSlow, NodeId(2), "n1"}}, {{"n1", 250ms, Duration(5)}}},
+          RelayLoss{NodeId(2)},
+          KeyTouches{{{0x01020304, 5}, {6, 255}}},
+          IncarnationRefused{IncarnationRefused::Reason::kClone},
+          MemberAddresses{{"a:1", "b:2"}},
+          SyncQuery{LogIndex(9), Term(3)},
+          DiskReport{LogIndex(9), true}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -196,8 +209,8 @@ TEST(PeerMessage, GoldenBytes) {
 }
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
-TEST(PeerMessage, GoldenBytesOfKinds33To40) {
-  static_assert(std::variant_size_v<PeerMessage> == 40, "a new kind needs golden bytes");
+TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
+  static_assert(std::variant_size_v<PeerMessage> == 52, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -212,9 +225,38 @@ TEST(PeerMessage, GoldenBytesOfKinds33To40) {
       "25 07 80e59a77",
       "26 07 09",
       "27 07 ac02",
-      "28 07"};
+      "28 07",
+      "29 08 611f683a311f1f31 03 09",
+      "2a 05 746f6b656e",
+      "2b 0300000000000000 c0d40100",
+      "2c 03 0900000000000000",
+      "2d 03 0900000000000000 01 ac02 01",
+      "2e 03 01 01 0200000000000000 026e31 01 026e31 80e59a77 05",
+      "2f 0200000000000000",
+      "30 02 04030201 05 06000000 ff",
+      "31 02",
+      "32 02 03613a31 03623a32",
+      "33 09 03",
+      "34 09 01"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
+}
+
+TEST(PeerMessage, TheHeadingOfAResumedNodeNamesIncarnations) {
+  const Heading heading{{}, NodeId(1), NodeId(2), NodeId(7), 300, NodeId()};
+  const SharedBytes bytes = flat(encode_frame(heading, CopiesRequest{LogIndex(9)}));
+  EXPECT_EQ(hex(bytes.view()),
+            "83"
+            "00000000000000000000000000000000"
+            "01000000000000000200000000000000"
+            "0700000000000000ac020000000000000000"
+            "0e09");
+  const Heading decoded = decode_frame(bytes).value_or(Frame()).heading;
+  EXPECT_EQ(decoded.sender(), NodeId(7));
+  EXPECT_EQ(decoded.source_starts, 300U);
+  EXPECT_EQ(decoded.addressee(), NodeId(2));
+  const Heading uncounted{{}, NodeId(1), NodeId(2), NodeId(7), 0, NodeId()};
+  EXPECT_FALSE(decode_frame(flat(encode_frame(uncounted, CopiesRequest{}))));
 }
 
 TEST(PeerMessage, EveryPrefixAndEveryOtherVersionIsRefused) {
@@ -267,6 +309,26 @@ TEST(MemberDescription, RefusesWhatIsNoDescription) {
   }
 }
 
+TEST(MemberDescription, NamesADiskAndAResumedIncarnation) {
+  MemberDescription described{"a", "h:1", "", "v", kLevelThree};
+  described.disk = described.non_voting = true;
+  consensus::Server server{NodeId(5), encode_description(described), consensus::Role::kStandby};
+  EXPECT_EQ(server.description, "a\x1fh:1\x1f\x1fv+disk+non-voting+level.3");
+  EXPECT_EQ(incarnation_of(server), NodeId(5));
+  described.incarnation = NodeId(0xab);
+  described.starts = 2;
+  EXPECT_EQ(encode_description(described),
+            server.description + '\x1e' + "00000000000000ab0000000000000002");
+  server.description = encode_description(described);
+  EXPECT_EQ(decode_description(server.description), described);
+  EXPECT_EQ(incarnation_of(server), NodeId(0xab));
+  EXPECT_EQ(starts_of(server), 2U);
+  for (const char last : {'0', 'x'}) {
+    server.description.back() = last;
+    EXPECT_FALSE(decode_description(server.description));
+  }
+}
+
 TEST(MemberDescription, ALevelStandsBehindTheVersion) {
   MemberDescription described{"a", "h:1", "", "0.2.0", Level{1}};
   EXPECT_EQ(encode_description(described),
@@ -294,6 +356,17 @@ TEST(MemberDescription, ANonVotingNodeSaysSoBeforeItsLevel) {
             "0.3.0+non-voting+level.2.memory.5");
   EXPECT_EQ(decode_description(bytes), described);
   EXPECT_FALSE(may_vote(bytes));
+}
+
+TEST(MemberDescription, TheTokenHashIsAFifthField) {
+  MemberDescription described{"a", "h:1", "", "0.4.0", kLevelThree};
+  const std::string without = encode_description(described);
+  described.token_hash = std::string(64, 'f');
+  const std::string bytes = encode_description(described);
+  EXPECT_EQ(bytes, without + '\x1f' + described.token_hash);
+  EXPECT_EQ(decode_description(bytes), described);
+  EXPECT_FALSE(decode_description(bytes + 'f'));
+  EXPECT_FALSE(decode_description(bytes + '\x1f'));
 }
 
 TEST(MemberDescription, WhatIsNoLevelIsText) {

@@ -17,6 +17,16 @@ bool is_said_by_strangers(const PeerMessage& message) {
          std::holds_alternative<MembershipQuery>(message);
 }
 
+bool says_level_below_three(const PeerMessage& message) {
+  std::optional<MemberDescription> sender;
+  if (const auto* standing = std::get_if<Standing>(&message)) {
+    sender = decode_description(standing->description);
+  } else if (const auto* request = std::get_if<JoinRequest>(&message)) {
+    sender = decode_description(request->description);
+  }
+  return sender && sender->level < kLevelThree;
+}
+
 }  // namespace
 
 bool is_said_to_strangers(const PeerMessage& message) {
@@ -37,9 +47,9 @@ void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration
 // ---- what arrives ----
 
 void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message) {
-  if (replica_ == nullptr) return;
-  if (!is_member(from.id)) {
-    note_stranger(now, from);
+  if (replica_ == nullptr && !resumed_incarnation_) return;
+  if (replica_ == nullptr || !is_member(from.id)) {
+    note_stranger(now, from, message);
     return;
   }
   heard_[from.id] = now;
@@ -49,13 +59,13 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
 // Senders that are in no configuration here: candidates that a voter with an old configuration must
 // answer, a new leader, joiners. There are no more of them than links, so who was just heard is not
 // forgotten, whoever else there is.
-void Peers::note_stranger(Instant now, const Peer& from) {
+void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& message) {
   if (strangers_.size() >= kPeerLinksMax && !strangers_.contains(from.id)) {
     strangers_.erase(std::min_element(
         strangers_.begin(), strangers_.end(),
         [](const auto& a, const auto& b) { return a.second.heard < b.second.heard; }));
   }
-  strangers_[from.id] = {from.address, now};
+  strangers_[from.id] = {from.address, now, says_level_below_three(message)};
 }
 
 // Whether `message`, which came straight, shows that the straight way is open. A leader has to be
@@ -71,12 +81,14 @@ bool Peers::shows_an_open_way(const PeerMessage& message) const {
 
 std::optional<Peer> Peers::on_carried(Instant now, const Peer& by, const Frame& frame,
                                       Relay&& relay) {
-  const auto& [cluster, source, destination] = frame.heading;
-  if (!is_member(by.id) || cluster != cluster_) return std::nullopt;
+  const NodeId source = frame.heading.source;
+  const NodeId destination = frame.heading.destination;
+  if (!is_member(by.id) || frame.heading.cluster != cluster_) return std::nullopt;
   if (destination != self_) {
     const bool to_stranger =
         is_said_to_strangers(frame.message) && strangers_.contains(destination);
     if (source == by.id && (is_member(destination) || to_stranger)) {
+      relayed_.emplace(source, destination);
       post(address_of(destination), destination, std::move(relay));
     }
     return std::nullopt;
@@ -105,6 +117,9 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   std::erase_if(heard_, is_stranger);
   std::erase_if(straight_, is_stranger);
   std::erase_if(decoded_, is_stranger);
+  std::erase_if(relayed_, [&](const auto& ends) {
+    return !is_member(ends.first) || !is_member(ends.second);
+  });
   std::erase_if(carried_, [&](const auto& entry) { return now - entry.second.at >= silence_; });
   for (const auto& [source, carried] : carried_) answer_through(now, source, carried.by);
   std::vector<NodeId> near, far;
@@ -146,7 +161,27 @@ void Peers::post(const std::string& address, NodeId to, const PeerMessage& messa
 
 void Peers::post_as(ClusterId cluster, const std::string& address, NodeId to,
                     const PeerMessage& message) {
-  network_.send(address, lane_of(message), encode_frame({cluster, self_, to}, message));
+  network_.send(address, lane_of(message), encode_frame(heading_to(cluster, to), message));
+}
+
+void Peers::reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
+                     const PeerMessage& message) {
+  Heading back = heading_to(cluster, heading.source);
+  back.destination_incarnation = heading.source_incarnation;
+  network_.send(address, lane_of(message), encode_frame(back, message));
+}
+
+void Peers::fit_to_destination(Heading& heading) const {
+  const NodeId to = heading.destination;
+  if (const NodeId heard = incarnations_.incarnation_of(to); heard != to) {
+    heading.destination_incarnation = heard;
+    return;
+  }
+  // An older version cannot read incarnations, and is still to learn why it cannot join.
+  const auto stranger = strangers_.find(to);
+  if (stranger != strangers_.end() && stranger->second.is_below_level_three) {
+    heading = {heading.cluster, heading.sender(), to};
+  }
 }
 
 void Peers::post_to(NodeId node, const PeerMessage& message) {
@@ -154,7 +189,7 @@ void Peers::post_to(NodeId node, const PeerMessage& message) {
   const auto way = ways_.find(node);
   if (address.empty() && way == ways_.end()) return;
   const bool alone = way != ways_.end() && way->second.alone;
-  Pieces frame = encode_frame({cluster_, self_, node}, message);
+  Pieces frame = encode_frame(heading_to(cluster_, node), message);
   const bool relayed = way != ways_.end() && relay(node, message, frame);
   if (address.empty() || (relayed && alone)) return;
   network_.send(address, lane_of(message), std::move(frame));
@@ -175,10 +210,35 @@ bool Peers::relay(NodeId node, const PeerMessage& message, Pieces frame) {
   return true;
 }
 
+void Peers::report_relay_losses(const std::string& address) {
+  std::erase_if(relayed_, [&](const auto& ends) {
+    if (address_of(ends.second) != address) return false;
+    post_to(ends.first, RelayLoss{ends.second});
+    return true;
+  });
+}
+
 void Peers::carry_to_leader(NodeId source, const PeerMessage& message) {
   const NodeId leader = replica_->leader();
   if (replica_->is_leader() || !leader) return;
-  post_to(leader, Relay{encode_frame({cluster_, source, leader}, message)});
+  Heading heading{cluster_, source, leader};
+  if (const auto* heard = incarnations_.find(source); heard != nullptr && heard->starts != 0) {
+    heading.source_incarnation = heard->incarnation;
+    heading.source_starts = heard->starts;
+  }
+  post_to(leader, Relay{encode_frame(heading, message)});
+}
+
+void Peers::connect_voters() {
+  const Server* const self = replica_->latest().find(self_);
+  if (self == nullptr || self->role != consensus::Role::kVoter) return;
+  for (const Server& server : replica_->latest().servers) {
+    if (server.id == self_ || server.role != consensus::Role::kVoter) continue;
+    const std::string& address = address_in(server);
+    if (address.empty()) continue;
+    network_.connect(address, Lane::kControl);
+    network_.connect(address, Lane::kLog);
+  }
 }
 
 // ---- what is known ----
@@ -195,12 +255,25 @@ std::string Peers::address_of(NodeId node) const {
 
 // Asked for with each message, and decoded once.
 const std::string& Peers::address_in(const Server& server) const {
+  // Until a resumed member is described, its handshake overrides the configuration.
+  if (const auto* heard = incarnations_.find(server.id);
+      heard != nullptr && !heard->address.empty() && heard->starts > starts_of(server)) {
+    return heard->address;
+  }
   Decoded& decoded = decoded_[server.id];
   if (decoded.description != server.description) {
     const auto description = decode_description(server.description);
     decoded = {server.description, description ? description->address : std::string()};
   }
   return decoded.address;
+}
+
+std::vector<std::string> Peers::addresses_of_members() const {
+  std::vector<std::string> addresses;
+  for (const Server& server : replica_->latest().servers) {
+    if (server.id != self_) addresses.push_back(address_in(server));
+  }
+  return addresses;
 }
 
 std::vector<std::string> Peers::addresses_of_strangers() const {

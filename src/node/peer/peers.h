@@ -17,13 +17,16 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
 #include "consensus/replica.h"
 #include "node/node_core.h"
+#include "node/peer/heard_incarnations.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
@@ -31,6 +34,12 @@ namespace ram::node {
 class Peers {
  public:
   Peers(NodeId self, Network& network) : self_(self), network_(network) {}
+
+  // This incarnation speaks for `member` from now on. At most once.
+  void resume_as(NodeId member, uint64_t starts) {
+    resumed_incarnation_ = std::exchange(self_, member);
+    starts_ = starts;
+  }
 
   // This node is a member of `cluster` from now on, by `replica`, which outlives its part in this.
   void enter(ClusterId cluster, const consensus::Replica& replica, Duration silence);
@@ -54,17 +63,29 @@ class Peers {
   // The same, as one of `cluster`.
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
+  // To the very incarnation that sent a frame with `heading`, although another may be heard.
+  void reply(const std::string& address, const Heading& heading, const PeerMessage& message) {
+    reply_as(cluster_, address, heading, message);
+  }
+  void reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
+                const PeerMessage& message);
   // The rest requires that we entered a cluster.
   // Also to one who is no member, if it was heard.
   void post_to(NodeId node, const PeerMessage& message);
   // See Network::flush().
   void flush() { network_.flush(); }
+  // The connection to `address` is new: tells the members for which this node has relayed there.
+  void report_relay_losses(const std::string& address);
   // What `source`, which may not reach the leader, says to it.
   void carry_to_leader(NodeId source, const PeerMessage& message);
+  // Opens the links that this node would need after an election, so that no handshake delays it.
+  void connect_voters();
 
   // ---- what is known ----
 
-  std::string address_of(NodeId node) const;  // empty: not known
+  HeardIncarnations& incarnations() { return incarnations_; }
+  std::string address_of(NodeId node) const;              // empty: not known
+  std::vector<std::string> addresses_of_members() const;  // of the others
   std::vector<std::string> addresses_of_strangers() const;
   // Nothing: not since we are a member.
   std::optional<Instant> last_heard(NodeId member) const;
@@ -76,6 +97,7 @@ class Peers {
   struct Stranger {
     std::string address;
     Instant heard;
+    bool is_below_level_three = false;
   };
   struct Carried {
     NodeId by;
@@ -95,7 +117,13 @@ class Peers {
 
   bool is_member(NodeId node) const { return replica_->latest().find(node) != nullptr; }
   const std::string& address_in(const consensus::Server& server) const;
-  void note_stranger(Instant now, const Peer& from);
+  void note_stranger(Instant now, const Peer& from, const PeerMessage& message);
+  Heading heading_to(ClusterId cluster, NodeId to) const {
+    Heading heading{cluster, self_, to, resumed_incarnation_, starts_};
+    if (resumed_incarnation_ || !incarnations_.empty()) fit_to_destination(heading);
+    return heading;
+  }
+  void fit_to_destination(Heading& heading) const;
   bool shows_an_open_way(const PeerMessage& message) const;
   void answer_through(Instant now, NodeId source, NodeId by);
   // Updates carriers_ from ways_, and returns the members that have a new carrier.
@@ -103,17 +131,21 @@ class Peers {
   // False: it does not go that way.
   bool relay(NodeId node, const PeerMessage& message, Pieces frame);
 
-  const NodeId self_;
+  NodeId self_;
+  NodeId resumed_incarnation_;  // none: this node has not resumed
+  uint64_t starts_ = 0;
+  HeardIncarnations incarnations_;
   Network& network_;
   ClusterId cluster_;
   const consensus::Replica* replica_ = nullptr;  // null: no member yet
   Duration silence_{};
-  std::map<NodeId, Stranger> strangers_;  // senders that our configuration does not have
-  std::map<NodeId, Instant> heard_;       // of members, when last, straight
-  std::map<NodeId, Instant> straight_;    // the same, by what shows that the way is open
-  std::map<NodeId, Carried> carried_;     // by source: what came through another
-  std::map<NodeId, Way> ways_;            // by destination
-  std::map<NodeId, NodeId> carriers_;     // of members with a relay, at the last heartbeat
+  std::map<NodeId, Stranger> strangers_;         // senders that our configuration does not have
+  std::map<NodeId, Instant> heard_;              // of members, when last, straight
+  std::map<NodeId, Instant> straight_;           // the same, by what shows that the way is open
+  std::map<NodeId, Carried> carried_;            // by source: what came through another
+  std::map<NodeId, Way> ways_;                   // by destination
+  std::map<NodeId, NodeId> carriers_;            // of members with a relay, at the last heartbeat
+  std::set<std::pair<NodeId, NodeId>> relayed_;  // sources and destinations, by this node
   uint64_t turn_ = 0;
   mutable std::map<NodeId, Decoded> decoded_;
 };

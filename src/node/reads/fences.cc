@@ -111,6 +111,12 @@ void FenceRounds::add(Question question) {
   if (waiting_.size() < kFenceQuestionsMax * kMembersMax) waiting_.push_back(question);
 }
 
+void FenceRounds::forget(NodeId asker) {
+  const auto is_its = [asker](const Question& question) { return question.asker == asker; };
+  std::erase_if(waiting_, is_its);
+  for (Begun& begun : begun_) std::erase_if(begun.questions, is_its);
+}
+
 void FenceRounds::add_notice(NodeId whom) {
   const auto is_notice = [](const Question& question) { return !question.nonce; };
   // Reads go first: who is not told now asks again.

@@ -94,6 +94,8 @@ class FenceRounds {
   // A new term, or none of ours: what was asked is forgotten; who asked will ask again.
   void restart();
   void add(Question question);
+  // Drops the questions of `asker`, whose next incarnation uses the same nonces.
+  void forget(NodeId asker);
   // Something is to be said to `whom` as soon as a majority has confirmed us.
   void add_notice(NodeId whom);
   // The leader's lease holds now: answers what waits and may be answered so.

@@ -53,6 +53,17 @@ Leases::~Leases() {
 
 // ---- what happened ----
 
+void Leases::resume(Instant now) {
+  is_described_ = false;
+  // Its predecessor may have answered a leader until now.
+  if (!faults_.forgetquiet) quiet_.answered(now);
+}
+
+void Leases::on_described(Instant now) {
+  is_described_ = true;
+  publish(now);
+}
+
 void Leases::follow(Instant now, const consensus::Replica& replica) {
   const bool leads = replica.is_leader();
   const bool installing = replica.installing();
@@ -72,15 +83,18 @@ void Leases::follow(Instant now, const consensus::Replica& replica) {
   if (elected) {
     const std::vector<NodeId> voters = ids_of(replica.latest(), /*voters_only=*/true);
     leader_.begin(election_.end(now, term_, self_, quiet_, voters), election_.entered(term_));
+    // No wait would help against a running twin of the only voter.
+    if (!is_described_ && voters.size() > 1) leader_.wait_for_predecessor();
     membership_ = {};
   }
   publish(now);
 }
 
 void Leases::on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result,
-                     Duration quiet) {
+                     Duration quiet, bool is_described) {
   if (result.pre_vote && !faults_.prevote) return;
-  election_.on_vote(now, result.term, from, result.granted && !result.pre_vote, quiet);
+  election_.on_vote(now, result.term, from, result.granted && !result.pre_vote, quiet,
+                    is_described);
 }
 
 void Leases::on_leader_news(Instant now, Term term, const LeaderNews& news) {
@@ -88,7 +102,7 @@ void Leases::on_leader_news(Instant now, Term term, const LeaderNews& news) {
     echo_ = std::max(echo_, news.sent);
     round_ = std::max(round_, news.round);
   }
-  if (!news.grant || !trusted_ || (released_ && !faults_.norel) || led_) return;
+  if (!news.grant || !trusted_ || (released_ && !faults_.norel) || led_ || is_marked()) return;
   if (installing_ && !faults_.instgrant && !faults_.installv) return;
   if (follower_.accept(now, term, *news.grant)) publish(now);
 }
@@ -124,6 +138,12 @@ void Leases::release(Instant now) {
   publish(now);
 }
 
+void Leases::set_marked(Instant now, bool is_marked) {
+  marked_ = is_marked;
+  if (marked_ && !faults_.markkeep) follower_.drop();
+  publish(now);
+}
+
 // ---- a pass ----
 
 LogIndex Leases::turn(Instant now, const consensus::Replica& replica, LogIndex stable) {
@@ -143,7 +163,7 @@ LogIndex Leases::turn(Instant now, const consensus::Replica& replica, LogIndex s
 }
 
 bool Leases::wants_word(Instant now, NodeId member) const {
-  return times_.on && leader_.grant_due(now, member);
+  return times_.on && !is_marked() && leader_.grant_due(now, member);
 }
 
 MemberNews Leases::member_news(Instant now, const consensus::Replica& replica) {
@@ -158,7 +178,7 @@ MemberNews Leases::member_news(Instant now, const consensus::Replica& replica) {
   kept_ = std::min(std::max(kept_, news.lease.verified), replica.last());
   if (faults_.keptv) news.lease.verified = kept_;
   news.lease.epoch = follower_.epoch();
-  news.lease.wants_lease = times_.on && trusted_ && !released_ &&
+  news.lease.wants_lease = times_.on && trusted_ && !released_ && !is_marked() &&
                            (!replica.installing() || faults_.instgrant || faults_.installv);
   return news;
 }
@@ -172,7 +192,7 @@ bool Leases::may_remove(Instant now, NodeId member) {
 
 void Leases::publish(Instant now) {
   Instant end = led_ ? leader_.ready_until() : follower_.end();
-  if (!trusted_) end = lease::kNoLease;
+  if (!trusted_ || is_marked()) end = lease::kNoLease;
   if (end == published_) return;
   if (end < published_) complete_ = std::max(complete_, std::min(published_, now));
   published_ = end;
@@ -181,6 +201,7 @@ void Leases::publish(Instant now) {
 
 Instant Leases::complete_until(Instant now) const {
   if (installing_ && !faults_.recsnap) return lease::kNoLease;
+  if (gate_.is_revoked() && !faults_.noterecover) return lease::kNoLease;
   return std::max(complete_, std::min(published_, now));
 }
 

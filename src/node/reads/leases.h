@@ -8,6 +8,8 @@
 #pragma once
 
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/clock_reading.h"
@@ -31,10 +33,13 @@ class Leases {
 
   // ---- what happened ----
 
+  // This node has resumed from its disk, and counts as marked until it is described (R12).
+  void resume(Instant now);
+  void on_described(Instant now);
   // The engine was called: its term, its state and the log's installing may be others.
   void follow(Instant now, const consensus::Replica& replica);
-  void on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result,
-               Duration quiet);
+  void on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result, Duration quiet,
+               bool is_described);
   // From the leader of `term`, which is the engine's.
   void on_leader_news(Instant now, Term term, const LeaderNews& news);
   // Requires: the engine leads, and `from` says it of our term.
@@ -46,6 +51,11 @@ class Leases {
   bool clock_trusted() const { return trusted_; }
   // We are about to leave: gives our lease back, and takes none again (R5.4).
   void release(Instant now);
+  // A marked node holds no lease, and is not ready as leader (R5.7).
+  void set_marked(Instant now, bool is_marked);
+  void skip_wait_for(std::vector<NodeId> marked) { leader_.skip_wait_for(std::move(marked)); }
+  void grant_short_leases(bool is_short) { leader_.grant_short_leases(is_short); }
+  void on_short_pace(Instant now) { election_.on_short_pace(now); }
 
   // ---- a pass ----
 
@@ -53,12 +63,16 @@ class Leases {
   LogIndex turn(Instant now, const consensus::Replica& replica, LogIndex stable);
   // True: the leader should write to `member` though nothing else is new.
   bool wants_word(Instant now, NodeId member) const;
-  std::optional<lease::Grant> grant(NodeId member) { return leader_.grant(member); }
+  std::optional<lease::Grant> grant(NodeId member) {
+    return is_marked() ? std::nullopt : leader_.grant(member);
+  }
   // Requires: the engine follows in the term of the message that this rides on.
   MemberNews member_news(Instant now, const consensus::Replica& replica);
   Duration quiet(Instant now) const { return trusted_ ? quiet_.since(now) : Duration::zero(); }
   // The leader may take a fallback's question now.
-  bool ready(Instant now) const { return led_ && leader_.ready(now); }
+  bool ready(Instant now) const {
+    return led_ && !is_marked() && leader_.ready(now) && (!gate_.is_revoked() || faults_.noteready);
+  }
   // True once nothing is promised to `member`, which is to be removed; no more is (R7).
   bool may_remove(Instant now, NodeId member);
   Instant next_deadline() const { return led_ ? leader_.next_change() : kNever; }
@@ -67,13 +81,18 @@ class Leases {
 
   const lease::Times& times() const { return times_; }
   const lease::LeaderLease& leader() const { return leader_; }
-  Instant lease_end() const { return published_; }
+  lease::LeaderLease& leader() { return leader_; }
+  Instant lease_end() const { return gate_.lease_end(); }
   // Until when this node has every acknowledged write in memory (R11); kNoLease: not known.
   Instant complete_until(Instant now) const;
 
  private:
   void doubt_clock(Instant sound_until, Instant now);
   void publish(Instant now);
+  bool is_marked() const {
+    if (!is_described_) return !(led_ && faults_.resumedready);
+    return marked_ && !(led_ ? faults_.markleader : faults_.markkeep);
+  }
 
   const NodeId self_;
   const lease::Times times_;
@@ -90,6 +109,8 @@ class Leases {
   bool installing_ = false;
   bool trusted_;
   bool released_ = false;
+  bool marked_ = false;
+  bool is_described_ = true;
   Instant echo_ = Instant::min();  // latest of the leader's times, of term_
   Round round_;                    // latest round, of term_
   Instant published_ = lease::kNoLease;

@@ -43,8 +43,15 @@ class ReadGate {
 
   // The lease holds while a clock reading taken afterwards is less.
   Instant lease_end() const {
+    if (is_revoked()) [[unlikely]]
+      return Instant::min();
     // acquire: whatever is read next is read after it.
     return Instant(Duration(lease_end_.load(std::memory_order_acquire)));
+  }
+  // The watchdog has reported this process as crashed, so no lease is valid (R8.6).
+  bool is_revoked() const {
+    // acquire: pairs with the watchdog's store, which precedes its notice.
+    return revoked_->load(std::memory_order_acquire);
   }
   LogIndex pending(uint64_t key_hash) const {
     // acquire: applied() is read after them.
@@ -75,6 +82,8 @@ class ReadGate {
 
   // ---- the loop ----
 
+  // Requires: no reader has begun, and `flag` outlives this object.
+  void set_revoked_flag(const std::atomic<bool>& flag) { revoked_ = &flag; }
   // Messages that follow must leave after a barrier(): readers have seen it by then.
   void set_lease_end(Instant end) {
     lease_end_.store(end.time_since_epoch().count(), std::memory_order_release);
@@ -125,6 +134,8 @@ class ReadGate {
 
   alignas(kLine) std::atomic<int64_t> lease_end_;
   std::atomic<uint64_t> all_{0};
+  const std::atomic<bool> never_revoked_{false};
+  const std::atomic<bool>* revoked_ = &never_revoked_;
   alignas(kLine) std::atomic<uint64_t> applied_{0};
   alignas(kLine) std::atomic<uint64_t> newest_{0};
   ClusterId cluster_;

@@ -13,7 +13,7 @@ bool answers_leader(const PeerMessage& message) {
   if (const auto* const report = std::get_if<StatusReport>(&message)) {
     return report->kind == StatusReport::Kind::kAnswer;
   }
-  return std::holds_alternative<Pong>(message);
+  return std::holds_alternative<Pong>(message) || std::holds_alternative<ProgressAnswer>(message);
 }
 
 // ---- what arrives ----
@@ -28,6 +28,17 @@ void ClusterView::on_contact(const Context& context, NodeId from, const PeerMess
   if (context.now >= leaders_report_until_ || from == context.replica.leader()) {
     known.unreachable_since.reset();
   }
+}
+
+void ClusterView::on_crash(Instant now, NodeId member) {
+  Known& known = members_[member];
+  known.has_crashed = true;
+  if (!known.unreachable_since) known.unreachable_since = now;
+}
+
+void ClusterView::on_no_crash(NodeId member) {
+  const auto found = members_.find(member);
+  if (found != members_.end()) found->second.has_crashed = false;
 }
 
 void ClusterView::on_report(const Context& context, NodeId from, const StatusReport& report,
@@ -54,7 +65,7 @@ void ClusterView::on_report(const Context& context, NodeId from, const StatusRep
     }
     known.status = status;
     known.from_leader = true;
-    if (status.state != MemberState::kSilent) {
+    if (status.state != MemberState::kSilent && !known.has_crashed) {
       known.unreachable_since.reset();
     } else if (!known.unreachable_since) {
       known.unreachable_since = context.now - context.timeouts.silence;

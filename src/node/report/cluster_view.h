@@ -34,6 +34,9 @@ class ClusterView {
  public:
   // Any message of this cluster from `from`, direct or relayed.
   void on_contact(const Context& context, NodeId from, const PeerMessage& message);
+  // After its crash notice, `member` is unreachable until it has a new incarnation.
+  void on_crash(Instant now, NodeId member);
+  void on_no_crash(NodeId member);
   // Requires: `from` is a member. `own` is sent back unless `report` is an answer.
   void on_report(const Context& context, NodeId from, const StatusReport& report,
                  const MemberStatus& own);
@@ -61,6 +64,7 @@ class ClusterView {
     bool from_leader = false;  // `status` was in the leader's last report
     std::optional<Instant> unreachable_since;
     std::optional<MemberStatus> status;
+    bool has_crashed = false;
   };
 
   void follow_members(const Context& context);

@@ -20,6 +20,36 @@ std::string_view state_name(NodeState state) {
   return "unknown";
 }
 
+std::string_view disk_state_name(DiskState state) {
+  switch (state) {
+    case DiskState::kOff:
+      return "off";
+    case DiskState::kPending:
+      return "pending";
+    case DiskState::kOk:
+      return "ok";
+    case DiskState::kFull:
+      return "full";
+  }
+  return "unknown";
+}
+
+std::string_view disk_start_name(DiskStart start) {
+  switch (start) {
+    case DiskStart::kNone:
+      return "none";
+    case DiskStart::kEmpty:
+      return "empty";
+    case DiskStart::kResumed:
+      return "resumed";
+    case DiskStart::kDamaged:
+      return "damaged";
+    case DiskStart::kStale:
+      return "stale";
+  }
+  return "unknown";
+}
+
 std::string_view role_name(NodeRole role) {
   switch (role) {
     case NodeRole::kJoining:

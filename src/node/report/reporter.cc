@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "node/membership/voter_rules.h"
 #include "node/memory/growth.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/disk_reports.h"
 #include "node/report/text.h"
 #include "ram/version.h"
 
@@ -34,6 +36,36 @@ std::optional<Member> describe(NodeId id, const std::string& description) {
   return member;
 }
 
+void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
+  const DiskStatus own = disk_status_of(node, now);
+  status.durable = own.is_durable;
+  status.disk = {.state = own.state,
+                 .start = own.is_loading ? DiskStart::kNone : own.start,
+                 .loading = own.is_loading,
+                 .bytes = own.bytes,
+                 .syncs = own.syncs,
+                 .saving = own.is_saving,
+                 .last_save_failed = own.has_last_save_failed,
+                 .last_save_ms = static_cast<int64_t>(own.last_save),
+                 .changes_since_save = own.changes_since_save};
+  if (!node.has_replica()) return;
+  bool is_wanted = false;
+  for (const consensus::Server& server : node.replica().latest().servers) {
+    if (server.role != consensus::Role::kVoter) continue;
+    const DiskState state = disk_state_of(node, server, now);
+    is_wanted = is_wanted || state != DiskState::kOff;
+    if (state != DiskState::kFull) continue;
+    if (const auto description = decode_description(server.description)) {
+      status.impairments.push_back(std::string(kDisksFull) + description->name);
+    }
+  }
+  if (!is_wanted || own.is_durable) return;
+  status.impairments.emplace_back(
+      node.machine().level() < kLevelThree
+          ? "the cluster is not durable until the upgrade is finalized"
+          : "the cluster is not durable, because no majority of the voters has its data on disk");
+}
+
 }  // namespace
 
 NodeStatus Reporter::status(Instant now) const {
@@ -50,6 +82,7 @@ NodeStatus Reporter::status(Instant now) const {
   status.reads_asked = reads_.counts().asked;
   status.reads_refused = reads_.counts().refused;
   status.writes = writes_done_;
+  report_disks(node_, now, status);
   status.lease_reason = why_no_lease(now);
   if (!node_.has_replica()) {
     status.waiting_for = membership_.joining().refusal().empty()
@@ -62,7 +95,12 @@ NodeStatus Reporter::status(Instant now) const {
                            " to let this node in; if that node is in state no-quorum, run "
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
+    if (std::string awaited = membership_.restart().waiting_for(now); !awaited.empty()) {
+      status.waiting_for = std::move(awaited);
+    }
+    if (membership_.restart().lacks_quorum(now)) status.state = NodeState::kNoQuorum;
     if (snapshots_.is_fetching()) status.waiting_for = snapshots_.describe_fetch();
+    availability_.report(now, status);
     return status;
   }
   status.cluster = text_of(node_.cluster());
@@ -110,8 +148,13 @@ NodeStatus Reporter::status(Instant now) const {
   }
   if (membership_.departure().begun()) {
     status.state = NodeState::kLeaving;
-    status.waiting_for =
-        node_.leads() ? "another member to take over" : "the leader to remove this node";
+    status.waiting_for = node_.leads() ? "another member to take over"
+                         : membership_.departure().stays_member()
+                             ? "its last writes"
+                             : "the leader to remove this node";
+  } else if (membership_.restart().is_survivor()) {
+    status.state = NodeState::kNoQuorum;
+    status.waiting_for = membership_.restart().waiting_for(now);
   } else if (node_.no_quorum(now) && node_.is_member()) {
     status.state = NodeState::kNoQuorum;
     status.waiting_for = "a leader: " + why_no_quorum(now);
@@ -130,7 +173,8 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "promotion: the leader lets this node in"
                              : membership_.joining().refusal();
-  } else if (!node_.leader() || (node_.leads() && !node_.replica().barrier_committed())) {
+  } else if (!node_.leader() || !node_.leader_watch().is_heard_since_snapshot(node_.replica()) ||
+             (node_.leads() && !node_.replica().barrier_committed())) {
     status.waiting_for = "a leader";
   } else if (node_.replica().installing()) {
     status.waiting_for =
@@ -139,12 +183,16 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().missed_up_to() - node_.applied()) +
                          " entries of the log";
+  } else if (!node_.is_described()) {
+    status.waiting_for = "the leader to register this node's restart";
   } else {
     status.state = NodeState::kOk;
+    status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
     if (members.voters() == 2) {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
   }
+  availability_.report(now, status);
   return status;
 }
 
@@ -201,6 +249,12 @@ bool Reporter::promotion_is_near(const consensus::Server& member) const {
       members.voters() >= node_.machine().parameters().voters_max) {
     return false;
   }
+  // A pending disk is about to be ready.
+  const auto described = decode_description(member.description);
+  if (described && !described->disk_pending &&
+      !disks_allow_promotion(members, member, node_.machine().level())) {
+    return false;
+  }
   size_t standbys = 0;
   bool voter_is_unreachable = false;
   for (const consensus::Server& server : members.servers) {
@@ -228,6 +282,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
     return applies ? reported->state : MemberState::kUp;
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
+  if (availability_.is_stalled(now, member.id)) return MemberState::kCatchingUp;
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
   return has_all && !promotion_is_near(member) ? MemberState::kUp : MemberState::kCatchingUp;
 }
@@ -281,6 +336,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
     line += "; this node has every write that was acknowledged until " + text_of(complete);
   }
+  if (node_.has_disk()) line += "; start the missing nodes on their data directories";
   return line + "; if they do not come back, run `ram recover` at a survivor";
 }
 
@@ -291,12 +347,16 @@ Instant Reporter::last_heard(NodeId member) const {
 void Reporter::look_at_members(Instant now) {
   view_.update(node_.context(now), node_.silence(now), node_.no_quorum(now));
   memory_pressure_.update(now, {data_bytes(node_.slot().current()), memory_.limit().bytes},
-                          node_.options().when_full != WhenFull::kRefuse,
-                          own_.refused_for_memory());
+                          memory_.policy() != WhenFull::kRefuse, own_.refused_for_memory());
   const consensus::Server* self = node_.replica().latest().find(node_.id());
   has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (membership_.admission().has_crashed(server.id)) {
+      view_.on_crash(now, server.id);
+    } else {
+      view_.on_no_crash(server.id);
+    }
     states.emplace(server.id, state_of(now, server));
   }
   const bool changed = state_times_.look(now, states);
@@ -335,12 +395,14 @@ std::vector<Member> Reporter::members(Instant now) const {
     std::optional<Member> described = describe(server.id, server.description);
     if (!described) continue;
     Member& member = *described;
-    if (const std::optional<size_t> set = limit_set_by(server.id, node_.slot().current())) {
+    if (const std::optional<size_t> set =
+            limit_set_by(incarnation_of(server), node_.slot().current())) {
       member.memory_bytes_max = *set == SIZE_MAX ? 0 : *set;
     }
     member.voter = server.role == consensus::Role::kVoter;
     member.leader = server.id == node_.leader() && !node_.no_quorum(now);
     member.state = state_of(now, server);
+    member.disk = disk_state_of(node_, server, now);
     member.since_ms =
         whole_milliseconds(now - view_.unreachable_since(server.id).value_or(
                                      state_times_.since(now, server.id, member.state)));

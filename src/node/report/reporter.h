@@ -10,6 +10,7 @@
 #include "node/local_node.h"
 #include "node/membership/cluster_level.h"
 #include "node/membership/membership.h"
+#include "node/progress/availability.h"
 #include "node/reads/waiting_reads.h"
 #include "node/report/cluster_view.h"
 #include "node/report/memory_pressure.h"
@@ -21,11 +22,13 @@ namespace ram::node {
 class Reporter {
  public:
   // All references outlive this object.
-  Reporter(LocalNode& node, const Membership& membership, const SnapshotTransfer& snapshots,
-           const ClusterLevel& level, const ReadGate& gate, const WaitingReads& reads,
-           const OwnRecords& own, const ReservationGrants& grants, const MemoryBudget& memory)
+  Reporter(LocalNode& node, const Membership& membership, const Availability& availability,
+           const SnapshotTransfer& snapshots, const ClusterLevel& level, const ReadGate& gate,
+           const WaitingReads& reads, const OwnRecords& own, const ReservationGrants& grants,
+           const MemoryBudget& memory)
       : node_(node),
         membership_(membership),
+        availability_(availability),
         snapshots_(snapshots),
         level_(level),
         gate_(gate),
@@ -37,6 +40,7 @@ class Reporter {
   NodeStatus status(Instant now) const;
   std::vector<Member> members(Instant now) const;
   Digest digest() const;
+  bool is_reachable(NodeId member) const { return !view_.unreachable_since(member); }
   // Requires: a replica. For people: who is missing, and what is here.
   std::string why_no_quorum(Instant now) const;
 
@@ -65,6 +69,7 @@ class Reporter {
 
   LocalNode& node_;
   const Membership& membership_;
+  const Availability& availability_;
   const SnapshotTransfer& snapshots_;
   const ClusterLevel& level_;
   const ReadGate& gate_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/slowest_link.h"
 #include "consensus/entry_log.h"
 
 namespace ram::node {
@@ -93,6 +94,13 @@ void Backpressure::on_pace(const Context& context, const Pace& pace) {
 size_t Backpressure::window(const Context& context) const {
   if (context.replica.is_leader()) return claims_.window();
   return context.now < paced_until_ ? paced_window_ : kRecordsInFlightMax;
+}
+
+void Backpressure::on_trickle(const Context& context, size_t bytes) {
+  if (bytes == 0) return;
+  const Duration gap = carried_in(bytes * context.replica.latest().servers.size());
+  next_trickle_ = context.now + std::clamp(gap, context.timeouts.trickle_gap_min,
+                                           context.timeouts.trickle_gap_max);
 }
 
 LogIndex Backpressure::keep_log_from(const Context& context, bool leads) const {

@@ -55,6 +55,9 @@ class Backpressure {
   void on_pace(const Context& context, const Pace& pace);
   // Records of our own that may be on their way.
   size_t window(const Context& context) const;
+  // A closed window still lets a record through now and then, so that no write times out.
+  bool may_trickle(Instant now) const { return now >= next_trickle_; }
+  void on_trickle(const Context& context, size_t bytes);
   // Beyond the usual, the log is to be kept from this entry on; LogClaims::kNobody: it is not.
   // `leads`: this node does, and took note of it.
   LogIndex keep_log_from(const Context& context, bool leads) const;
@@ -68,6 +71,7 @@ class Backpressure {
   Instant paced_until_ = Instant::min();
   LogIndex kept_from_ = LogClaims::kNobody;  // for claims that the last leader knew
   Instant kept_until_ = Instant::min();
+  Instant next_trickle_ = Instant::min();
 };
 
 }  // namespace ram::node

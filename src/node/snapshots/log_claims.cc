@@ -100,7 +100,8 @@ void LogClaims::turn(Instant now, const Replica& replica, const Surroundings& su
     if (is_over(now, claim, replica)) continue;
     const Room room = room_of(claim, replica.log());
     const bool gone =
-        surroundings.silent(key.receiver) && now - claim.moved >= rules_.timeouts.silence;
+        (surroundings.silent(key.receiver) && now - claim.moved >= rules_.timeouts.silence) ||
+        (surroundings.outpaced != nullptr && surroundings.outpaced->contains(key.receiver));
     claim.lost = is_stuck(now, gone, claim, room, replica, surroundings.state_bytes);
     if (claim.lost || gone || !key.receiver) continue;
     const size_t window = window_of(claim, room, replica.latest().servers.size());

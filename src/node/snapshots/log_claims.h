@@ -21,6 +21,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "base/clock.h"
 #include "base/function_ref.h"
@@ -44,6 +45,7 @@ class LogClaims {
   struct Surroundings {
     size_t state_bytes = 0;  // that a state takes now
     FunctionRef<bool(NodeId)> silent;
+    const std::set<NodeId>* outpaced = nullptr;  // receivers for which no writer waits
   };
 
   explicit LogClaims(Rules rules) : rules_(rules) {}

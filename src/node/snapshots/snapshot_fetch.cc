@@ -22,11 +22,13 @@ std::string SnapshotFetch::next_of(const std::vector<std::string>& sources) {
 
 // ---- what arrives ----
 
-bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& piece) {
+bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& piece,
+                             const StateReceiver::Take& loaded) {
   if (!fetch_ || complete()) return true;
   Status status;
-  const bool ask = fetch_->receiver.on_piece(now, piece, [&](std::string_view bytes) {
-    if (status.ok()) status = fetch_->loader->add(bytes);
+  const bool ask = fetch_->receiver.on_piece(now, piece, [&](const StatePiece& next) {
+    if (status.ok()) status = fetch_->loader->add(next.bytes.view());
+    if (status.ok()) loaded(next);
   });
   if (!status.ok()) {
     log_.error("the snapshot from " + from.address + " is bad: " + status.message());

@@ -53,8 +53,9 @@ class SnapshotFetch {
 
   // ---- what arrives ----
 
-  // False: it is to be given up.
-  bool on_piece(Instant now, const Peer& from, const StatePiece& piece);
+  // False: it is to be given up. `loaded` sees each piece that was taken in, in order.
+  bool on_piece(Instant now, const Peer& from, const StatePiece& piece,
+                const StateReceiver::Take& loaded);
   void on_word(Instant now, Nonce transfer);
   bool is(Nonce transfer) const { return fetch_ && fetch_->receiver.nonce() == transfer; }
   // With each heartbeat. False: it does not come, and is to be given up.

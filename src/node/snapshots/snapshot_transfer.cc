@@ -9,6 +9,7 @@
 #include "consensus/message_codec.h"
 #include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -82,12 +83,20 @@ StateSource::Frozen SnapshotTransfer::freeze() const {
 void SnapshotTransfer::turn_fetching(Instant now) {
   if (const auto wanted = fetch_.take_wanted()) {
     if (node_.applied() >= wanted->token.index) {
-      node_.replica().installed(now);
+      finish_install(now);
     } else {
       const std::string source = next_source(now);
       ask_for_state(now, source.empty() ? node_.peers().address_of(wanted->from) : source,
                     wanted->token.index);
     }
+  }
+}
+
+void SnapshotTransfer::finish_install(Instant now) {
+  if (node_.persistence() != nullptr && node_.persistence()->is_logging()) {
+    give_up_fetching();
+  } else {
+    node_.replica().installed(now);
   }
 }
 
@@ -163,6 +172,7 @@ bool SnapshotTransfer::gives_out_states(Instant now) const {
 void SnapshotTransfer::keep_fetching(Instant now) {
   if (!fetch_.under_way()) {
     if (!node_.has_replica() || !node_.replica().installing()) return;
+    if (node_.applied() >= node_.replica().log().offset()) return;  // it waits for its disk
     // An installing node never gives up: it tries every member in turn.
     if (const std::string source = next_source(now); !source.empty()) {
       ask_for_state(now, source, node_.replica().log().offset());
@@ -196,7 +206,7 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
 // ---- to receivers ----
 
 void SnapshotTransfer::keep_sending(Instant now) {
-  if (const auto limit = limit_set_by(node_.id(), node_.slot().current())) {
+  if (const auto limit = limit_set_by(node_.incarnation(), node_.slot().current())) {
     source_.set_memory_limit(*limit);
   }
   source_.on_time(now, node_.state_bytes(), to_receivers());
@@ -283,7 +293,10 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
 
 void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading&,
                                   const StatePiece& piece) {
-  if (!fetch_.on_piece(now, from, piece)) give_up_fetching();
+  const auto save = [disk = node_.persistence()](const StatePiece& next) {
+    if (disk != nullptr) disk->snapshots().on_piece(next);
+  };
+  if (!fetch_.on_piece(now, from, piece, save)) give_up_fetching();
 }
 
 void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading&,

@@ -63,6 +63,9 @@ class SnapshotTransfer {
   // Requires: has_arrived(). Returns nothing if it is invalid, too old or not `wanted`.
   std::optional<Snapshot> take(bool wanted);
 
+  // The state is as new as the replica's token. With a disk, the install ends once that is saved.
+  void finish_install(Instant now);
+
   // ---- sending ----
 
   // In each pass. True: there is more to do at once.

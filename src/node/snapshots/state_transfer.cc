@@ -181,7 +181,7 @@ bool StateReceiver::on_piece(Instant now, const StatePiece& piece, const Take& t
   const uint64_t before = next_;
   for (auto it = early_.begin(); it != early_.end() && it->first == next_; ++next_) {
     if (next_ == 0) origin_ = it->second.origin;
-    take(it->second.bytes.view());
+    take(it->second);
     it = early_.erase(it);
   }
   return next_ != before;

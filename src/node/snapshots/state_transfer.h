@@ -128,7 +128,7 @@ class StateReceiver {
 
   StateRequest request(bool again) const;
   // Takes a piece in; true if more is to be asked for now. Pieces go to `take` in order.
-  using Take = std::function<void(std::string_view piece)>;
+  using Take = std::function<void(const StatePiece& piece)>;
   bool on_piece(Instant now, const StatePiece& piece, const Take& take);
   // More is on its way; the source says so when it begins, too.
   void on_word(Instant now) { heard_ = now; }

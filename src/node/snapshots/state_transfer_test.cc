@@ -111,8 +111,8 @@ std::unique_ptr<machine::Machine> fetch(Source& source, Random& random, double l
     if (random.chance(loss)) continue;
     const auto* piece = std::get_if<StatePiece>(&message);
     if (piece == nullptr) continue;
-    const bool ask = receiver.on_piece(now, *piece, [&](std::string_view bytes) {
-      const Status added = loader.add(bytes);
+    const bool ask = receiver.on_piece(now, *piece, [&](const StatePiece& next) {
+      const Status added = loader.add(next.bytes.view());
       EXPECT_TRUE(added.ok()) << added.message();
     });
     if (ask && !random.chance(loss)) source.request(now, receiver.request(false));
@@ -169,8 +169,9 @@ TEST(StateTransfer, OfLargePiecesOneIsOnItsWayAtATime) {
     most = std::max(most, bytes);
     const auto piece = std::get<StatePiece>(source.out_.front());
     source.out_.pop_front();
-    const bool ask = receiver.on_piece(
-        at(0s), piece, [&](std::string_view taken) { EXPECT_TRUE(loader.add(taken).ok()); });
+    const bool ask = receiver.on_piece(at(0s), piece, [&](const StatePiece& taken) {
+      EXPECT_TRUE(loader.add(taken.bytes.view()).ok());
+    });
     if (ask) source.request(at(0s), receiver.request(false));
   }
   ASSERT_TRUE(loader.complete());

@@ -69,12 +69,12 @@ bool OwnRecords::has_waiting(uint64_t arrival) const {
 }
 
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     bool is_reserved, Queueing queueing) {
+                     bool is_reserved, Queueing queueing, const WriteSurvey& survey) {
   const std::shared_ptr<WriteGroup> write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
   write->queueing = queueing;
-  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, {});
+  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, survey);
 }
 
 bool OwnRecords::note_log(LogIndex applied, LogIndex last) {
@@ -95,6 +95,7 @@ bool OwnRecords::has_room(size_t records_max) const {
 void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate,
                       Waiters* waiters) {
   merge_ahead();
+  dry_runs_wanted_ = 0;
   while (!waiting_.empty() && has_room(records_max)) {
     Footprint first;
     if (!admit_next(gate, waiters, first)) return;
@@ -134,10 +135,14 @@ bool OwnRecords::admit_next(const MemoryGate* gate, Waiters* waiters, Footprint&
     if (gate == nullptr) return true;
     const bool allow_oom = run.group->allow_oom;
     const int64_t overhead = run.survey.growth_overhead;
-    const MemoryGate::Verdict verdict =
+    MemoryGate::Verdict verdict =
         overhead == 0 ? gate->judge(next.transaction, allow_oom, footprint_)
                       : gate->judge(next.transaction, std::ssize(next.transaction) + overhead,
                                     allow_oom, footprint_);
+    if (verdict.action == MemoryGate::Action::kNeedsDryRun) [[unlikely]] {
+      if (++dry_runs_wanted_ > 1) break;
+      verdict = gate->judge_by_dry_run(next.transaction, footprint_);
+    }
     if (verdict.action == MemoryGate::Action::kSend) {
       footprint = verdict.footprint;
       return true;
@@ -321,7 +326,7 @@ void OwnRecords::on_reply_lost() {
 
 Instant OwnRecords::deadline_of(const WriteGroup& group) const {
   const Duration patience = group.queueing.patience;
-  if (patience <= Duration::zero()) return group.deadline;
+  if (patience <= Duration::zero() || mistakes_.ignores_progress) return group.deadline;
   return std::max(group.deadline, std::min(progress_at_, kNever - patience) + patience);
 }
 

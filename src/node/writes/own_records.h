@@ -55,9 +55,9 @@ class OwnRecords {
   // Requires: the writes of a group are added in order, and with the same `is_reserved`.
   void add(const std::shared_ptr<WriteGroup>& group, uint32_t index, std::string_view transaction,
            bool is_reserved, const WriteSurvey& survey);
-  // The same for a single write that costs little work.
+  // The same for a single write.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           bool is_reserved = false, Queueing queueing = {});
+           bool is_reserved = false, Queueing queueing = {}, const WriteSurvey& survey = {});
   // Ordinary writes are numbered as they arrive; neighbours in a group may share a number.
   uint64_t last_arrival() const { return last_arrival_; }
   // Whether one of those up to `arrival` has not been packed.
@@ -78,6 +78,9 @@ class OwnRecords {
   // behind it, or refuse it; null: there is no memory limit. `waiters` may hold a write back, too.
   void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr,
             Waiters* waiters = nullptr);
+  // pack() makes only one dry run, because that can take long. True: another write waits for the
+  // next pack().
+  bool has_deferred_dry_run() const { return dry_runs_wanted_ > 1; }
   // Sends `transaction` at once, before all that waits.
   void send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send);
   // What is in flight may be lost.
@@ -117,6 +120,7 @@ class OwnRecords {
   size_t waiting_bytes() const { return waiting_bytes_; }
   uint64_t refused_for_memory() const { return refused_for_memory_; }  // writes, so far
   size_t in_flight_bytes() const { return record_bytes_; }
+  size_t in_flight_work() const { return work_; }
   size_t in_flight() const { return in_flight_; }
   // Of the writes in flight that a gate has judged.
   const Footprint& footprint() const { return footprint_; }
@@ -199,8 +203,9 @@ class OwnRecords {
   std::vector<Piece> pieces_;
   std::deque<Record> records_;
   size_t record_bytes_ = 0;
-  size_t work_ = 0;      // of records_, as estimated
-  Footprint footprint_;  // of records_
+  size_t work_ = 0;               // of records_, as estimated
+  Footprint footprint_;           // of records_
+  uint32_t dry_runs_wanted_ = 0;  // in the last pack()
   bool doubted_ = false;
   bool is_paused_ = false;
   bool awaits_log_ = false;  // the first waiting write, before it is refused

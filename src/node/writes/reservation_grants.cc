@@ -30,6 +30,11 @@ void ReservationGrants::on_release(NodeId node, Nonce id, Sequence last) {
   if (is_current(node, id) && !current_->released_at) current_->released_at = last;
 }
 
+void ReservationGrants::on_crash(NodeId node) {
+  std::erase_if(queue_, [node](const Request& request) { return request.node == node; });
+  if (current_ && current_->grant.holder == node) current_->released_at = Sequence();
+}
+
 bool ReservationGrants::hold(NodeId origin, const SharedBytes& record) {
   if (!current_ || current_->grant.holder == origin) return false;
   held_bytes_ += record.size();

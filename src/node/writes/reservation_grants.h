@@ -49,6 +49,8 @@ class ReservationGrants {
   bool on_renewal(Instant now, NodeId node, Nonce id, Duration length);
   // The reservation ends once the log has the holder's writes up to number `last`.
   void on_release(NodeId node, Nonce id, Sequence last);
+  // Releases the reservation of `node`, and drops its request.
+  void on_crash(NodeId node);
 
   // Returns false if `record` may be submitted now. Otherwise it keeps a copy.
   bool hold(NodeId origin, const SharedBytes& record);

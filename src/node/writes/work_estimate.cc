@@ -7,6 +7,7 @@
 #include "node/memory/growth.h"
 #include "tree/draft.h"
 #include "value/arguments.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
@@ -38,9 +39,14 @@ constexpr uint64_t kStreamOperation = 16'000;
 constexpr uint64_t kPart = 1'200;      // as kTransactionParts counts them
 constexpr uint64_t kStoredByte = 2;    // it is copied and hashed
 constexpr uint64_t kAnsweredByte = 2;  // it is copied to the session, and to the caller
+// Beyond this size, each copy of an answer also faults in fresh pages, which no instruction count
+// shows.
+constexpr uint64_t kLongAnswerBytes = uint64_t{2} << 20;
+constexpr uint64_t kFaultedByte = 8;
 constexpr uint64_t kVisitedElement = 128;
 constexpr uint64_t kSearchedElement = 192;  // and perhaps removed
 constexpr uint64_t kErasedMember = 2'400;
+constexpr uint64_t kExpiredField = 4'800;
 constexpr uint64_t kListCut = 24'000;  // a leaf is hashed again
 constexpr uint64_t kPendingEntry = 10'000;
 constexpr uint64_t kExaminedEntry = 6'000;
@@ -57,6 +63,10 @@ constexpr bool is_on_stream(OperationKind kind) {
 
 uint64_t at_most(int64_t wanted, uint64_t most) {
   return std::min(static_cast<uint64_t>(wanted), most);
+}
+
+uint64_t answer_work(uint64_t bytes) {
+  return bytes * (kAnsweredByte + (bytes > kLongAnswerBytes ? kFaultedByte : 0));
 }
 
 // The work of an operation as far as its own bytes show it.
@@ -92,7 +102,7 @@ class KeyWork {
       case OperationKind::kGet:
       case OperationKind::kTake:
       case OperationKind::kExchange:
-        return string_bytes() * kAnsweredByte;
+        return answer_work(string_bytes());
       case OperationKind::kAppend:
         return of_string_edit(string_bytes() + operation_.value.size(), 1);
       case OperationKind::kSetEnd:  // a large value is shared once it has a TTL
@@ -117,7 +127,7 @@ class KeyWork {
       return (is_dense ? kDenseRegisters : kSparseRegisters) + operation_.value.size() * 16;
     }
     if (kind == value::kIfValue) return string_bytes() * kStoredByte;
-    if (kind == value::kCapture) return contiguous_bytes() * kAnsweredByte;
+    if (kind == value::kCapture) return answer_work(contiguous_bytes());
     if (kind == value::kLift) {
       hand_ = {elements(), std::max(string_bytes(), element_bytes())};
       return contiguous_bytes() * kStoredByte;
@@ -135,7 +145,9 @@ class KeyWork {
 
   uint64_t of_removal_or_search() {
     const OperationKind kind = operation_.kind;
-    if (kind == value::kHashTake) return of_answer(operation_.count);
+    if (kind == value::kHashTake || kind == value::kSetFieldTtls)
+      return of_answer(operation_.count);
+    if (kind == value::kExpireFields) return at_most(operation_.delta, elements()) * kExpiredField;
     if (kind == value::kListPop || kind == value::kSetPop || kind == value::kSortedSetPop) {
       const uint64_t count = at_most(operation_.delta, elements());
       if (kind == value::kListPop) return of_answer(count) + (count > 1 ? kListCut : 0);
@@ -171,15 +183,41 @@ class KeyWork {
     if (kind == value::kStreamSetGroup || kind == value::kStreamCreateGroup) {
       added.elements = stored_elements();
     }
-    if (kind == value::kStreamDeliver) return of_delivery(at_most(operation_.delta, deliverable()));
-    if (kind == value::kStreamClaim) return of_delivery(operation_.count);
+    if (kind == value::kStreamDeliver || kind == value::kStreamClaim) {
+      added.pending =
+          kind == value::kStreamClaim ? operation_.count : at_most(operation_.delta, deliverable());
+      return of_delivery(added.pending);
+    }
     if (kind == value::kStreamEraseConsumer) {
       return std::min(elements(), tree::Draft::kEagerCutMax) * kErasedMember;
     }
+    if (kind == value::kStreamDelete || kind == value::kStreamTrimByGroups) return of_groups();
     if (kind != value::kStreamAutoClaim) return 0;
     const uint64_t pending = std::min(elements(), kMost);
     const uint64_t claimed = at_most(operation_.second, pending);
     return of_delivery(claimed) + std::min(10 * claimed, pending) * kExaminedEntry;
+  }
+
+  // What a deletion does in the stream's groups.
+  uint64_t of_groups() {
+    const bool drops = (operation_.flags & value::kStreamDropsPending) != 0;
+    if (!drops && (operation_.flags & value::kStreamOnlyAcknowledged) == 0) return 0;
+    if (view().kind() != Kind::kStream) {
+      return operation_.kind == value::kStreamDelete ? operation_.count * kExaminedEntry
+                                                     : unapplied_.elements * kPart;
+    }
+    const value::StreamView stream(view());
+    const uint64_t groups = std::max<uint64_t>(stream.groups().count, 1);  // one may be unapplied
+    if (operation_.kind == value::kStreamDelete) return groups * operation_.count * kExaminedEntry;
+    const value::RowRange all = stream.entries();
+    // Each has two rows, which precede the entries.
+    const uint64_t pending = all.first / 2 + unapplied_.pending;
+    const uint64_t excess =
+        stream.excess_entries(all, static_cast<uint64_t>(operation_.delta),
+                              value::id_in(value::ArgumentReader(operation_).next()));
+    const uint64_t met = std::min(pending, groups * at_most(operation_.second, excess));
+    const uint64_t skipped = drops ? 0 : std::min(pending, value::kStreamTrimSkippedMax);
+    return (groups + met) * kPendingEntry + skipped * kPart;
   }
 
   // Consumers often ask for all new entries of a long stream, and get a few.
@@ -200,7 +238,7 @@ class KeyWork {
 
   uint64_t of_answer(uint64_t count) {
     const uint64_t bytes = std::min<uint64_t>(count * element_bytes(), kTransactionBytesMax);
-    return count * kVisitedElement + bytes * kAnsweredByte;
+    return count * kVisitedElement + answer_work(bytes);
   }
 
   // What is not in pages yet is copied, and so is a page for each edit.
@@ -262,6 +300,7 @@ class KeyWork {
 
 void add(Additions& sum, const Additions& more) {
   sum.elements = std::min<uint64_t>(sum.elements + more.elements, UINT32_MAX);
+  sum.pending += more.pending;
   sum.longest_bytes = std::max(sum.longest_bytes, more.longest_bytes);
 }
 

@@ -40,6 +40,7 @@ struct WriteSurvey {
 struct Additions {
   uint64_t elements = 0;
   uint64_t longest_bytes = 0;  // of the string, or of an element
+  uint64_t pending = 0;        // entries of a stream that are delivered to a group
 };
 
 class WorkEstimator {

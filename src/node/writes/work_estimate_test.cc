@@ -15,6 +15,7 @@
 #include "value/cell.h"
 #include "value/collections/list.h"
 #include "value/collections/sorted_set.h"
+#include "value/streams/stream.h"
 #include "value/strings/patch.h"
 #include "value/transaction_codec.h"
 
@@ -58,6 +59,37 @@ TEST(WorkEstimate, CountsWhatEarlierWritesAddUntilTheyAreApplied) {
   // The queue never becomes empty.
   for (int i = 0; i < 5; ++i) work_of(last - 1, peek("b"));
   EXPECT_LT(work_of(last - 1, peek("b")), kBytes);
+}
+
+TEST(WorkEstimate, ATrimSkipsTheEntriesOfUnappliedDeliveries) {
+  const auto on_stream = [](const std::vector<std::string>& words, value::Operation operation) {
+    value::ArgumentWriter arguments;
+    for (const std::string& word : words) arguments.add(word);
+    operation.table = "t";
+    operation.key = "k";
+    return value::testing::Transaction().operation(arguments.in(operation)).bytes();
+  };
+  const std::string zero = value::id_bytes({});
+  machine::testing::Node node;
+  const std::string record = machine::testing::record_of(
+      NodeId(7), 1, 0,
+      {on_stream({"g", zero},
+                 {.kind = value::kStreamCreateGroup, .flags = value::kStreamCreatesKey})});
+  ASSERT_TRUE(node.machine().apply(node.machine().applied().next(), record, nullptr, NodeId()));
+  WorkEstimator estimator;
+  const auto work_of = [&](const std::string& transaction) {
+    return estimator.survey(node.store(), transaction).work;
+  };
+  for (int i = 0; i < 1'000; ++i) {
+    work_of(on_stream({"f", "v"}, {.kind = value::kStreamAdd, .flags = value::kStreamAutoId}));
+  }
+  const std::string trim = on_stream(
+      {zero},
+      {.kind = value::kStreamTrimByGroups, .flags = value::kStreamOnlyAcknowledged, .second = 1});
+  const size_t before = work_of(trim);
+  work_of(on_stream({"g", "c", zero},
+                    {.kind = value::kStreamDeliver, .delta = 1'000, .second = INT32_MAX}));
+  EXPECT_GT(work_of(trim), 10 * before);
 }
 
 TEST(WorkEstimate, TakesAnyOperationOnAKeyOfAnyKind) {

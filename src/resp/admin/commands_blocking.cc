@@ -160,7 +160,7 @@ class WaitingPop final : public BlockingCommand {
     return fails;
   }
   uint64_t available(const Moment& moment, string_view key) const override {
-    const View view = moment.find(table_, key);
+    const View view = moment.peek(table_, key);
     return view.kind() == pop_.kind ? view.size() : 0;
   }
   Batch take(const Moment& moment, Words offered) override {
@@ -206,7 +206,7 @@ class WaitingPop final : public BlockingCommand {
 
  private:
   bool is_other_kind(const Moment& moment, string_view key) const {
-    const View view = moment.find(table_, key);
+    const View view = moment.peek(table_, key);
     return view.exists() && view.kind() != pop_.kind;
   }
 

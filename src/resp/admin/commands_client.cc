@@ -93,6 +93,7 @@ std::string client_line(const Connection& connection, Instant now) {
     return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(now - since).count());
   };
   std::string flags;
+  if (client.is_monitor) flags.push_back('O');
   if (connection.is_blocked()) flags.push_back('b');
   if (connection.closing()) flags.push_back('c');
   if (client.no_evict) flags.push_back('e');
@@ -358,8 +359,9 @@ const Command kRows[] = {
         "Accepted, but has no effect. The limits on unread replies apply to every client.", "OK",
         client_no_evict),
     row("client|no-touch", "ON|OFF", 3, kAboutUs, "O(1)",
-        "Accepted, but has no effect. Ram does not record when a key was last used.", "OK",
-        client_no_touch),
+        "With ON, the reads of this connection do not count for LRU and LFU eviction, except "
+        "TOUCH.",
+        "OK", client_no_touch),
     row("client|reply", "ON|OFF|SKIP", 3, kAboutUs, "O(1)",
         "Turns the replies of this connection on or off, or skips the next one.",
         "OK for ON, otherwise none", client_reply),

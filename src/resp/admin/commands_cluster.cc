@@ -64,7 +64,8 @@ const Command kRows[] = {
         "OK, once the member is removed", evict),
     row("ram.leave", "", 1, kByOperators, {}, "O(1)",
         "Makes this node leave the cluster and stop, as SIGTERM does. Other nodes take over first, "
-        "so no client has to wait.",
+        "so no client has to wait. Unlike SIGTERM, it also removes a node with `--data-dir`, and "
+        "deletes its files unless it is the last voter.",
         "OK once the node has left, or an error if it could not leave in time. Either way it "
         "stops, and the connection closes",
         leave),

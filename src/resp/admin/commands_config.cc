@@ -9,9 +9,12 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/eviction_policy.h"
 #include "base/glob.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "base/redis_size.h"
+#include "ram/detail.h"
 #include "resp/admin/encoding_settings.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/numbers.h"
@@ -24,6 +27,7 @@
 #include "resp/session/front.h"
 #include "resp/session/program_options.h"
 #include "value/keys/key_events.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {
@@ -62,7 +66,8 @@ std::string own_memory_limit(const Front& front) {
   return std::to_string(front.server().memory()->own_limit());
 }
 
-constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
+constexpr std::string_view kSetByDataDir =
+    "only --data-dir controls persistence; `ram dump` makes a backup";
 constexpr std::string_view kScriptsEnd =
     "a script is stopped after script-timeout; set that on each node, with a unit, as in 9s";
 
@@ -78,6 +83,7 @@ struct Parameter {
   // Of what is kept: it is a number, at least `least`, and does this.
   void (*apply)(SlowLog& slow_log, FrontOptions& options, int64_t number) = nullptr;
   int64_t least = 0;
+  bool needs_disk = false;  // a memory-only node does not have it
 };
 
 // The cluster has one for all nodes.
@@ -87,17 +93,30 @@ constexpr std::string_view kOutputLimitName = "client-output-buffer-limit";
 
 // The option behind maxmemory. It is changed through the log, since all nodes must know it.
 constexpr std::string_view kMemoryOption = "max-memory";
+// The option behind maxmemory-policy. A change applies to all nodes.
+constexpr std::string_view kPolicyOption = "when-full";
 
 constexpr Parameter kParameters[] = {
+    {.name = "appendfsync",
+     .value = [](const Front& /*front*/) { return std::string("always"); },
+     .fixed = kSetByDataDir,
+     .needs_disk = true},
     {.name = "appendonly",
-     .value = [](const Front&) { return std::string("no"); },
-     .fixed = kNoDisk},
+     .value =
+         [](const Front& front) {
+           return std::string(front.options().data_dir.empty() ? "no" : "yes");
+         },
+     .fixed = kSetByDataDir},
     {.name = "busy-reply-threshold", .value = script_timeout_ms, .fixed = kScriptsEnd},
     {.name = kOutputLimitName,
      .value = [](const Front& front) { return front.options().output_limits.text(); }},
     {.name = "databases",
      .value = [](const Front&) { return std::string("16"); },
      .fixed = "SELECT takes any name"},
+    {.name = "dir",
+     .value = [](const Front& front) { return front.options().data_dir; },
+     .fixed = kSetByDataDir,
+     .needs_disk = true},
     {.name = "io-threads",
      .value = [](const Front& front) { return std::to_string(front.server().front_count()); },
      .fixed = "start the node again with --io-threads"},
@@ -111,8 +130,8 @@ constexpr Parameter kParameters[] = {
      .option = "max-clients"},
     {.name = "maxmemory", .value = own_memory_limit, .option = kMemoryOption},
     {.name = "maxmemory-policy",
-     .value = [](const Front& front) { return std::string(policy_of(front.options())); },
-     .fixed = "start the node again with --when-full"},
+     .value = [](const Front& front) { return std::string(policy_of(front)); },
+     .option = kPolicyOption},
     {.name = kEventsName, .value = [](const Front& front) { return front.key_events().text(); }},
     {.name = "port",
      .value = [](const Front& front) { return std::to_string(front.options().port); },
@@ -121,7 +140,7 @@ constexpr Parameter kParameters[] = {
      .value =
          [](const Front& front) { return std::to_string(front.options().parser.bulk_bytes_max); },
      .fixed = "this is the largest size of a value"},
-    {.name = "save", .value = [](const Front&) { return std::string(); }, .fixed = kNoDisk},
+    {.name = "save", .value = [](const Front&) { return std::string(); }, .fixed = kSetByDataDir},
     {.name = "slowlog-log-slower-than",
      .value = [](const Front&) { return std::string("10000"); },
      .apply = [](SlowLog& log, FrontOptions&, int64_t number) { log.set_slower_than(number); },
@@ -132,7 +151,7 @@ constexpr Parameter kParameters[] = {
                  int64_t number) { log.set_max(static_cast<size_t>(number)); }},
     {.name = "stop-writes-on-bgsave-error",
      .value = [](const Front&) { return std::string("no"); },
-     .fixed = kNoDisk},
+     .fixed = kSetByDataDir},
     {.name = "timeout",
      .value = [](const Front&) { return std::string("0"); },
      .fixed = "idle clients stay connected"},
@@ -146,6 +165,7 @@ constexpr Parameter kParameters[] = {
 std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   std::vector<std::pair<std::string, std::string>> all;
   for (const Parameter& parameter : kParameters) {
+    if (parameter.needs_disk && front.options().data_dir.empty()) continue;
     const auto kept = front.options().settings.find(parameter.name);
     all.emplace_back(parameter.name, kept != front.options().settings.end()
                                          ? kept->second
@@ -162,6 +182,9 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
       front.server().memory()->own_limit() != front.options().memory_bytes_max;
   for (auto& option : front.server().program_options()) {
     if (option.first == kMemoryOption && has_new_limit) option.second = own_memory_limit(front);
+    if (option.first == kPolicyOption) {
+      option.second = kEvictionPolicies.at(find_eviction_policy(policy_of(front)).value_or(0));
+    }
     // A parameter of the same name has the current value, and the option only the first.
     if (std::ranges::find(kParameters, option.first, &Parameter::name) == std::end(kParameters)) {
       all.push_back(std::move(option));
@@ -229,6 +252,7 @@ void keep(const std::map<std::string, std::string>& kept, SlowLog& slow_log,
 struct SharedSettings {
   std::optional<uint64_t> memory_limit;  // 0: no limit
   std::optional<std::string> event_letters;
+  std::string_view policy;  // one of kRedisEvictionPolicies; empty: no change
 };
 
 // Empty: it is one.
@@ -238,11 +262,48 @@ std::string why_no_memory_limit(std::optional<uint64_t> bytes) {
   return "argument must be at least 1mb, or 0 for no limit";
 }
 
-void set_key_events(Node& node, const std::string& letters, const WriteOptions& options,
-                    Callback<Status> done) {
+// Returns why it cannot be set; empty: it can.
+std::string choose_policy(const Front& front, std::string_view name, SharedSettings& shared) {
+  const std::optional<size_t> policy = find_eviction_policy(name);
+  if (!policy) {
+    if (is_word(name, "allkeys-random") || is_word(name, "volatile-random")) {
+      return "ram has no random eviction, because allkeys-lru and volatile-lru miss less often";
+    }
+    std::string why = "argument(s) must be one of the following: ";
+    for (const std::string_view each : kRedisEvictionPolicies) why.append(each).append(", ");
+    return why.substr(0, why.size() - 2);
+  }
+  if (Level{Detail::level(front.node().moment())} >= kLevelThree) {
+    shared.policy = kRedisEvictionPolicies.at(*policy);
+  } else if (kRedisEvictionPolicies.at(*policy) != policy_of(front)) {
+    return "changing the eviction policy needs ram 0.4 on all nodes; finish the upgrade, or start "
+           "the nodes again with --when-full";
+  }
+  return {};
+}
+
+// Makes each node look at its memory settings before its next write.
+Batch memory_settings_changed() {
   Batch batch;
-  letters.empty() ? batch.erase(value::kSettingsTable, kEventsName)
-                  : batch.put(value::kSettingsTable, kEventsName, letters);
+  batch.put(value::kLimitsTable, value::kLimitsChangedKey, "");
+  batch.allow_oom();
+  return batch;
+}
+
+Batch settings_change(const SharedSettings& shared) {
+  Batch batch;
+  if (!shared.policy.empty()) {
+    batch = memory_settings_changed();
+    batch.put(value::kSettingsTable, kEvictionPolicySetting, shared.policy);
+  }
+  if (const std::optional<std::string>& letters = shared.event_letters) {
+    letters->empty() ? batch.erase(value::kSettingsTable, kEventsName)
+                     : batch.put(value::kSettingsTable, kEventsName, *letters);
+  }
+  return batch;
+}
+
+void commit_settings(Node& node, Batch batch, const WriteOptions& options, Callback<Status> done) {
   std::vector<Node::Call> commits;
   commits.push_back({std::move(batch), [done = std::move(done)](const Result<BatchResult>& result) {
                        done(result.ok() ? Status() : result.status());
@@ -251,7 +312,7 @@ void set_key_events(Node& node, const std::string& letters, const WriteOptions& 
   node.commit(std::move(commits), options);
 }
 
-// The events first, and the limit only if they were set.
+// The events and the policy first, and the limit only if they were set.
 void set_shared(ControlCall& call, const SharedSettings& shared) {
   const WriteOptions options{.timeout = call.read_options().timeout};
   const std::optional<uint64_t> limit = shared.memory_limit;
@@ -265,8 +326,16 @@ void set_shared(ControlCall& call, const SharedSettings& shared) {
     if (!so_far.ok() || !limit) return answer(so_far);
     node.set_memory_limit(*limit == 0 ? SIZE_MAX : *limit, options, answer);
   };
-  if (!shared.event_letters) return set_limit(Status());
-  set_key_events(call.node(), *shared.event_letters, options, set_limit);
+  const bool sets_policy = !shared.policy.empty();
+  if (!shared.event_letters && !sets_policy) return set_limit(Status());
+  const auto spread = [&node = call.node(), sets_policy, options, set_limit](const Status& so_far) {
+    if (!so_far.ok() || !sets_policy) return set_limit(so_far);
+    // The other nodes apply the change as they acknowledge a later write. The policy is set even if
+    // that one fails.
+    commit_settings(node, memory_settings_changed(), options,
+                    [set_limit](const Status& /*status*/) { set_limit(Status()); });
+  };
+  commit_settings(call.node(), settings_change(shared), options, spread);
 }
 
 // All of it or nothing; but what is this node's own stays changed if the cluster cannot be reached
@@ -307,6 +376,11 @@ void config_set(ControlCall& call, Reply& reply) {
       if (!why.empty()) return refuse(reply, typed, why);
       continue;
     }
+    if (option == kPolicyOption) {
+      const std::string why = choose_policy(call.front(), value, shared);
+      if (!why.empty()) return refuse(reply, typed, why);
+      continue;
+    }
     if (value == current && name != kEventsName) continue;
     if (value.size() > kKeptBytesMax) return refuse(reply, typed, "its value is too long");
     const std::string why = is_option ? "" : why_wrong(*parameter, value);
@@ -330,7 +404,7 @@ void config_set(ControlCall& call, Reply& reply) {
     return refuse(reply, why.substr(0, name), why.substr(std::min(name + 2, why.size())));
   }
   if (!events.empty()) shared.event_letters = value::KeyEvents::read(events.mapped())->letters();
-  if (!shared.memory_limit && !shared.event_letters) return reply.ok();
+  if (!shared.memory_limit && !shared.event_letters && shared.policy.empty()) return reply.ok();
   set_shared(call, shared);
 }
 
@@ -363,14 +437,15 @@ const Command kRows[] = {
         "Resets this node's counters of clients and commands (`INFO stats`).", "OK",
         config_resetstat, "0.2.0"),
     row("config|rewrite", "", 2, kAlways, "O(1)",
-        "Fails. A node writes no files, and CONFIG SET lasts until the node stops.", "error",
-        config_rewrite, "0.2.0"),
+        "Fails. A node writes no configuration file, and CONFIG SET lasts until the node stops.",
+        "error", config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes settings of this node until it stops: `loglevel`, `maxclients`, `maxmemory`, "
         "`request-timeout`, `script-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
         "`tracking-table-max-keys`. The lowest `maxmemory` of all nodes limits the data on every "
         "node. `notify-keyspace-events` takes Redis' letters, and applies to the tables 0 to 15 on "
-        "all nodes. Setting `maxmemory` or `notify-keyspace-events` needs a quorum. Redis' "
+        "all nodes. `maxmemory-policy` also applies to all nodes, and replaces their `--when-full` "
+        "for as long as the cluster lives. Setting one of these three needs a quorum. Redis' "
         "encoding thresholds, such as `hash-max-listpack-entries`, are remembered but have no "
         "effect. Any other "
         "setting accepts only its current value. If one value is invalid, nothing changes.",

@@ -27,7 +27,7 @@ void usage(ReadCall& call, Reply& reply) {
   while (args.option("SAMPLES")) args.integer_in(0, INT64_MAX, kSyntaxError);
   if (!args.finish()) return;
   const std::string_view key = call.words[2];
-  const View found = call.find(key);
+  const View found = call.peek(key);
   call.count_lookup(found.exists());
   found.exists() ? reply.integer(kBytesPerKey + key.size() + found.memory_bytes()) : reply.null();
 }

@@ -225,7 +225,7 @@ const Command kRows[] = {
         "the other members' state, lag and lease from its leader's last report.",
         "array of maps: name id address client role state leader lag lease version since_ms "
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
-        "own_order http commands_per_second clients",
+        "own_order http commands_per_second clients disk",
         members),
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",

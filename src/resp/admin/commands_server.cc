@@ -1,4 +1,4 @@
-// INFO ROLE TIME WAIT MODULE.
+// INFO ROLE TIME WAIT WAITAOF MODULE.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -92,21 +92,21 @@ void time(ControlCall& call, Reply& reply) {
   reply.bulk(std::to_string(now_us % kSecondUs));
 }
 
-void wait(ControlCall& call, Reply& error) {
+int64_t wait_timeout(Args& args) {
   constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
   constexpr std::string_view kBadTimeout = "ERR timeout is not an integer or out of range";
-  Args args(call.words, error);
-  const int64_t wanted = args.integer();
   const int64_t timeout = args.integer(kBadTimeout);
   args.require(timeout <= kYearMs, kBadTimeout);
   args.require(timeout >= 0, "ERR timeout is negative");
-  if (!args.finish()) return;
+  return timeout;
+}
+
+void start_wait(ControlCall& call, ReplicaWait::Goal goal, SyncedNodes wanted, int64_t timeout) {
   std::optional<Duration> most;  // 0 is for ever
   if (timeout != 0) most = std::chrono::milliseconds(timeout);
   if (!call.may_wait()) most = Duration::zero();
-  const auto waiting = std::make_shared<ReplicaWait>(
-      call.node(), call.front().clock(), static_cast<size_t>(std::max<int64_t>(wanted, 0)), most,
-      call.later());
+  const auto waiting = std::make_shared<ReplicaWait>(call.node(), call.front().clock(), goal,
+                                                     wanted, most, call.later());
   waiting->start();
   if (call.may_wait()) {
     call.connection().pipeline().block(std::make_unique<BlockedCommand>(
@@ -115,6 +115,28 @@ void wait(ControlCall& call, Reply& error) {
             .interrupt = [waiting](std::string_view why) { waiting->interrupt(why); }},
         most));
   }
+}
+
+void wait(ControlCall& call, Reply& error) {
+  Args args(call.words, error);
+  const auto others = static_cast<size_t>(std::max<int64_t>(args.integer(), 0));
+  const int64_t timeout = wait_timeout(args);
+  if (args.finish()) start_wait(call, ReplicaWait::Goal::kReceived, {.others = others}, timeout);
+}
+
+void waitaof(ControlCall& call, Reply& error) {
+  constexpr std::string_view kNegative = "ERR value is out of range, must be positive";
+  Args args(call.words, error);
+  const bool local =
+      args.integer_in(0, 1, "ERR value is out of range, value must between 0 and 1") == 1;
+  const int64_t others = args.integer(kNegative);
+  args.require(others >= 0, kNegative);
+  const int64_t timeout = wait_timeout(args);
+  args.require(!local || !call.front().options().data_dir.empty(),
+               "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled. Start "
+               "this node with --data-dir");
+  if (!args.finish()) return;
+  start_wait(call, ReplicaWait::Goal::kSynced, {local, static_cast<size_t>(others)}, timeout);
 }
 
 void module_list(ControlCall&, Reply& reply) {
@@ -152,6 +174,14 @@ const Command kRows[] = {
         "the timeout in milliseconds (0: none). An acknowledged write is on a quorum even without "
         "WAIT.",
         "integer: how many other nodes have the writes", wait)
+        .also_in("connection"),
+    row("waitaof", "numlocal numreplicas timeout", 4, kBlocks, "O(1)",
+        "Waits until this node (if `numlocal` is 1) and the given number of other nodes have "
+        "synced all writes of this connection to disk, or until the timeout in milliseconds (0: "
+        "none). In a durable cluster, an acknowledged write survives a power loss even without "
+        "WAITAOF.",
+        "array: 1 if this node has synced the writes, otherwise 0; how many other nodes have",
+        waitaof, "0.4.0")
         .also_in("connection"),
 };
 

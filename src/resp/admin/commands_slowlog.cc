@@ -1,4 +1,4 @@
-// SLOWLOG.
+// MONITOR and SLOWLOG.
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -6,6 +6,7 @@
 #include "resp/protocol/numbers.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
+#include "resp/session/front.h"
 #include "resp/session/server_state.h"
 #include "resp/stats/slow_log.h"
 
@@ -47,9 +48,20 @@ void reset(ControlCall& call, Reply& reply) {
   reply.ok();
 }
 
+void monitor(ControlCall& call, Reply& reply) {
+  if (!call.may_wait()) return reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+  call.front().monitors().add(call.connection());
+  reply.ok();
+}
+
 constexpr uint32_t kAlways = kAdmin | kLoading | kStale;
 
 const Command kRows[] = {
+    row("monitor", "", 1, kAlways, "O(1)",
+        "Streams the commands that clients send to this node, until RESET. Administrative commands "
+        "are left out, and credentials are redacted. A monitor that falls behind is closed by the "
+        "`pubsub` class of `client-output-buffer-limit`.",
+        "OK, then a simple string for each command", monitor, "0.4.0"),
     row("slowlog", "subcommand ...", -2, kContainer, "", "The recent slow commands on this node.",
         "", {}, "0.2.0"),
     row("slowlog|get", "[count]", -2, kAlways, "O(n), n: entries",

@@ -21,7 +21,7 @@ constexpr Failure kFailures[] = {
     {"CLUSTERDOWN", "kUnavailable", "no",
      "there is no quorum, the node is leaving, or the write could not be sent before its deadline",
      "retry later, or on another node"},
-    {"LOADING", "kJoining", "no", "the node is not part of a cluster yet",
+    {"LOADING", "kJoining", "no", "the node is loading its data, or is not part of a cluster yet",
      "retry later, or on another node"},
     {"TRYAGAIN", "kOverloaded", "no", "a queue is full", "retry after a pause"},
     {"TRYAGAIN", "kUnavailable", "no",
@@ -32,6 +32,9 @@ constexpr Failure kFailures[] = {
     {"OOM", "kOutOfMemory", "no",
      "the [memory limit](../operating/memory.md#when-memory-is-full) is reached",
      "delete keys, or raise the limit"},
+    {"MISCONF", "kUnavailable", "no",
+     "too many voters have a [full disk](../operating/persistence.md#bad-disks)",
+     "free space on the nodes that the message names"},
     {"INDOUBT", "kUnknownOutcome", "**perhaps**",
      "the write was sent, but its outcome did not become known in time", "see below"},
 };
@@ -58,6 +61,7 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"NOPERM",
      "the user lacks the [right](../operating/users.md) to the command, table, key or channel"},
     {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
+    {"READONLY", "the table is in [import mode](../operating/migrate-from-redis.md#import-mode)"},
     {"NOQUORUM", "`SENTINEL CKQUORUM` found that this node cannot reach a majority"},
     {"NOSCRIPT",
      "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},
@@ -65,7 +69,7 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"UNBLOCKED",
      "`CLIENT UNBLOCK ... ERROR` ended a [blocked command](../concepts/lists.md#blocking-pops), "
      "the stream of a blocked `XREADGROUP` is gone, or the client closed its sending side during "
-     "`WAIT`"},
+     "`WAIT` or `WAITAOF`"},
     {"WRONGPASS", "the user or password is wrong, or the user is disabled"},
     {"WRONGTYPE",
      "the key holds another [data type](../concepts/data-types.md) than the command needs"},

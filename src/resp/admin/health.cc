@@ -16,6 +16,7 @@ std::string_view state_reason(const NodeStatus& status) {
     case NodeState::kJoining:
       break;
   }
+  if (status.disk.loading) return "this node is loading its data";
   if (status.role == NodeRole::kJoining) return "this node is joining";
   const bool elects = status.leader.empty() || status.role == NodeRole::kLeader;
   return elects ? "an election is in progress" : "this node is catching up";
@@ -46,6 +47,7 @@ Status why_unwell(const NodeStatus& status) {
     case Health::kServes:
       break;
     case Health::kLoads:
+      if (status.disk.loading) return Status::joining("this node is loading its data");
       return Status::joining("this node is joining the cluster" + why);
     case Health::kCutOff:
       return Status::unavailable("this node cannot reach a quorum" + why);
@@ -78,6 +80,7 @@ std::string cluster_health_reason(const NodeStatus& status) {
     line.append(line.empty() ? "" : "; ").append(reason);
   };
   if (!status.unreachable_voters.empty()) add(unreachable_reason(status.unreachable_voters));
+  for (const std::string& impairment : status.impairments) add(impairment);
   if (status.memory_full) add(kMemoryIsFull);
   return line;
 }

@@ -44,10 +44,16 @@ inline constexpr MetricFamily kRejections{"ram_command_rejections_total", "count
 inline constexpr MetricFamily kDuration{
     "ram_command_duration_seconds", "histogram", "command",
     "Latency from reading a command to sending its reply; a write waits for a quorum."};
+inline constexpr MetricFamily kDisk{
+    "ram_disk_state", "gauge", "state",
+    "1 for the state of this node's data directory: off, pending, ok or full."};
+inline constexpr MetricFamily kSyncDuration{
+    "ram_disk_sync_duration_seconds", "histogram", "",
+    "How long it takes to write and sync a batch of the log."};
 
-inline constexpr std::array kAll{kInfo,        kState,    kHealth,     kRole,
-                                 kKeys,        kTables,   kMemberUp,   kMemberLag,
-                                 kMemberDelay, kFailures, kRejections, kDuration};
+inline constexpr std::array kAll{kInfo,       kState,    kHealth,    kRole,        kKeys,
+                                 kTables,     kMemberUp, kMemberLag, kMemberDelay, kFailures,
+                                 kRejections, kDuration, kDisk,      kSyncDuration};
 
 }  // namespace metric_families
 }  // namespace ram::resp

@@ -42,6 +42,18 @@ Value value_of(Reads reads) {
   return std::string(reads_name(reads));
 }
 
+Value value_of(DiskState state) {
+  return std::string(disk_state_name(state));
+}
+Value value_of(DiskStart start) {
+  return std::string(disk_start_name(start));
+}
+
+template <auto kField>
+Value disk_field(const NodeStatus& node) {
+  return value_of(node.disk.*kField);
+}
+
 template <auto kField>
 Value field(const NodeStatus& node) {
   return value_of(node.*kField);
@@ -121,7 +133,7 @@ constexpr Metric kMetrics[] = {
     {.name = "name", .measure = Measure::kText, .help = "The node's name.",
      .of_node = field<&NodeStatus::name>},
     {.name = "id", .measure = Measure::kText,
-     .help = "The id of this incarnation; it changes with each start.",
+     .help = "The member's id. It changes with each start, unless the node resumes from its disk.",
      .of_node = [](const NodeStatus& node) -> Value { return hex_of(node.id); }},
     {.name = "cluster",
      .measure = Measure::kText, .help = "The cluster's id; empty: none yet.",
@@ -252,7 +264,7 @@ constexpr Metric kMetrics[] = {
      .measure = Measure::kText, .help = "The eviction policy (`--when-full`).",
      .of_server =
          [](const MetricSource& source) -> Value {
-           return std::string(policy_of(source.front.options()));
+           return std::string(policy_of(source.front));
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText, .help = "Resident memory divided by used memory.",
@@ -278,6 +290,9 @@ constexpr Metric kMetrics[] = {
      .help = "Why this node holds no lease: off, clock, joining, installing, no-leader, not-ready, "
              "no-majority, not-granted.",
      .of_node = field<&NodeStatus::lease_reason>},
+    {.name = "impairments",
+     .help = "Problems of members, links or disks. The health reasons name them.",
+     .of_node = [](const NodeStatus& node) -> Value { return uint64_t{node.impairments.size()}; }},
     {.name = "delayed_by", .measure = Measure::kText,
      .help = "On the leader: the member whose read lease delays writes now, or the address of a "
              "node whose snapshot transfer causes backpressure.",
@@ -334,6 +349,22 @@ constexpr Metric kMetrics[] = {
          [](const NodeStatus& node) -> Value { return uint64_t{node.unreachable_voters.size()}; }},
     {.name = "memory_full", .help = "1: memory is full, and writes that need more are refused.",
      .of_node = field<&NodeStatus::memory_full>},
+
+    // ---- persistence ----
+    {.name = "durable", .section = Section::kPersistence,
+     .help = "1: a majority of the voters has the data on disk.",
+     .of_node = field<&NodeStatus::durable>},
+    {.name = "disk", .section = Section::kPersistence, .measure = Measure::kText,
+     .help = "This node's data directory: off, pending (nothing to resume from yet), ok, full.",
+     .of_node = disk_field<&DiskInfo::state>},
+    {.name = "disk_start", .section = Section::kPersistence, .measure = Measure::kText,
+     .help = "What the node found there: none, empty, resumed, damaged, stale (it was removed).",
+     .of_node = disk_field<&DiskInfo::start>},
+    {.name = "disk_bytes", .section = Section::kPersistence, .measure = Measure::kBytes,
+     .help = "The size of the files in the data directory.",
+     .of_node = disk_field<&DiskInfo::bytes>},
+    {.name = "disk_syncs", .section = Section::kPersistence, .measure = Measure::kCount,
+     .help = "Syncs of the log.", .of_node = disk_field<&DiskInfo::syncs>},
 
     // ---- clients ----
     {.section = Section::kClients, .redis = "connected_clients",
@@ -467,6 +498,7 @@ constexpr MemberField kMemberFields[] = {
      [](const Member& member) -> Value { return member.server.value_or(ServerStatus()).http; }},
     {"commands_per_second", server_figure<&ServerStatus::commands_per_second>},
     {"clients", server_figure<&ServerStatus::clients>},
+    {"disk", [](const Member& member) { return value_of(member.disk); }},
 };
 // clang-format on
 

@@ -43,7 +43,10 @@ class MetricTable : public FrontTest {
 };
 
 TEST_F(MetricTable, AreAllThatANodeSaysOfItself) {
-  const auto of_node = [](const Metric& metric) { return !metric.name.empty() && metric.of_node; };
+  const auto of_node = [](const Metric& metric) {
+    // NodeStatus::disk has the row `disk`, and more for its parts.
+    return !metric.name.empty() && !metric.name.starts_with("disk_") && metric.of_node;
+  };
   EXPECT_EQ(std::ranges::count_if(all_metrics(), of_node), fields_of<NodeStatus>())
       << "a field of NodeStatus has no row, or two";
 }

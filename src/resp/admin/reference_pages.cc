@@ -10,6 +10,7 @@
 #include "resp/admin/metrics.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
+#include "resp/registry/missing_options.h"
 
 namespace ram::resp {
 namespace {
@@ -205,6 +206,10 @@ Check the syntax there if you use options that are newer than Redis 7.0.
     missing.for_each_name(
         [&text](std::string_view name) { text.append(" `").append(typed(name)).append("`"); });
     text.append(" | ").append(missing.why.substr(1, missing.why.size() - 2)).append(" |\n");
+  }
+  text += "\n## Unsupported options\n\n| option | reason |\n|---|---|\n";
+  for (const MissingOption& option : kMissingOptions) {
+    text.append("| ").append(option.name).append(" | ").append(option.why).append(" |\n");
   }
   return {"commands/unsupported.md", text};
 }

@@ -1,4 +1,4 @@
-// WAIT, in a form that can be cancelled.
+// WAIT and WAITAOF, in a form that can be cancelled.
 //
 // The node cannot cancel a wait, so a long wait is split into slices, and a cancelled one ends with
 // its current slice. A later slice also waits for later writes, so it never counts too many
@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/clock.h"
 #include "ram/node.h"
@@ -27,17 +28,18 @@ namespace ram::resp {
 
 class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
  public:
+  enum class Goal : uint8_t { kReceived, kSynced };
+
   // An empty `timeout` means no limit. `node` and `clock` live until the reply, or until cancel().
-  ReplicaWait(Node& node, const Clock& clock, size_t wanted, std::optional<Duration> timeout,
-              Finish finish)
-      : node_(node), clock_(clock), wanted_(wanted), left_(timeout), finish_(finish) {}
+  ReplicaWait(Node& node, const Clock& clock, Goal goal, SyncedNodes wanted,
+              std::optional<Duration> timeout, Finish finish)
+      : node_(node), clock_(clock), goal_(goal), wanted_(wanted), left_(timeout), finish_(finish) {}
 
   void start() {
     const Duration slice = std::min(left_.value_or(kSlice), kSlice);
     if (left_) *left_ -= slice;
-    node_.wait_for_copies(
-        wanted_, slice,
-        [self = shared_from_this(), asked = clock_.now()](const Result<size_t>& copies) {
+    ask(slice,
+        [self = shared_from_this(), asked = clock_.now()](const Result<SyncedNodes>& copies) {
           if (copies.ok() && self->continues(*copies, asked)) return;
           self->answer(copies);
         });
@@ -47,9 +49,8 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   void interrupt(std::string_view error) {
     cancel();
     if (error.empty()) {
-      node_.wait_for_copies(
-          wanted_, Duration::zero(),
-          [self = shared_from_this()](const Result<size_t>& copies) { self->answer(copies); });
+      ask(Duration::zero(),
+          [self = shared_from_this()](const Result<SyncedNodes>& copies) { self->answer(copies); });
     } else if (!is_answered_.exchange(true)) {
       finish_([line = std::string(error)](Reply& reply) { reply.error(line); });
     }
@@ -63,14 +64,29 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
  private:
   static constexpr Duration kSlice = std::chrono::seconds(10);
 
-  void answer(const Result<size_t>& copies) {
-    if (is_answered_.exchange(true)) return;
-    answer_with(finish_, [](size_t count, Reply& to) { to.integer(uint64_t{count}); })(copies);
+  void ask(Duration timeout, Callback<Result<SyncedNodes>> done) const {
+    if (goal_ == Goal::kSynced) return node_.wait_for_syncs(wanted_, timeout, std::move(done));
+    node_.wait_for_copies(
+        wanted_.others, timeout, [done = std::move(done)](const Result<size_t>& copies) {
+          copies.ok() ? done(SyncedNodes{.others = *copies}) : done(copies.status());
+        });
   }
 
-  bool continues(size_t copies, Instant asked) {
+  void answer(const Result<SyncedNodes>& copies) {
+    if (is_answered_.exchange(true)) return;
+    answer_with(finish_, [goal = goal_](SyncedNodes reached, Reply& to) {
+      if (goal == Goal::kSynced) {
+        to.array(2);
+        to.integer(static_cast<uint64_t>(reached.local));
+      }
+      to.integer(uint64_t{reached.others});
+    })(copies);
+  }
+
+  bool continues(SyncedNodes copies, Instant asked) {
     const std::lock_guard lock(mutex_);
-    if (is_cancelled_ || copies >= wanted_ || left_ == Duration::zero()) return false;
+    const bool is_enough = copies.others >= wanted_.others && (copies.local || !wanted_.local);
+    if (is_cancelled_ || is_enough || left_ == Duration::zero()) return false;
     // A node that stops, or has too many waits, answers early.
     if (clock_.now() - asked < kSlice / 2) return false;
     start();
@@ -79,7 +95,8 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
   Node& node_;
   const Clock& clock_;
-  const size_t wanted_;
+  const Goal goal_;
+  const SyncedNodes wanted_;
   std::optional<Duration> left_;
   const Finish finish_;
   std::atomic<bool> is_answered_ = false;

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/ascii.h"
+#include "base/eviction_policy.h"
 #include "base/text.h"
 #include "resp/admin/health.h"
 #include "resp/admin/metrics.h"
@@ -17,6 +18,7 @@
 #include "resp/protocol/words.h"
 #include "resp/session/front.h"
 #include "resp/stats/command_stats.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {
@@ -66,16 +68,23 @@ void server(const Told& told, Lines lines) {
       .add("uptime_in_days", up_seconds / 86'400);
 }
 
-// Memory only; but these fields are how clients learn whether to wait.
+// `loading` is how clients learn whether to wait, also for a memory-only node.
 void persistence(const Told& told, Lines lines) {
   const bool loading = health_of(told.source.node) == Health::kLoads;
   lines.add("loading", uint64_t{loading});
   if (loading) lines.add("loading_eta_seconds", 1);
-  lines.add("rdb_changes_since_last_save", 0)
-      .add("rdb_bgsave_in_progress", 0)
-      .add("rdb_last_bgsave_status", "ok")
-      .add("aof_enabled", 0)
-      .add("aof_rewrite_in_progress", 0);
+  const DiskInfo& disk = told.source.node.disk;
+  const bool has_disk = disk.state != DiskState::kOff;
+  const std::string_view last_save = disk.last_save_failed ? "err" : "ok";
+  // Monitors warn of an old snapshot if they find this field.
+  if (has_disk) lines.add("rdb_last_save_time", std::to_string(disk.last_save_ms / 1000));
+  lines.add("rdb_changes_since_last_save", disk.changes_since_save)
+      .add("rdb_bgsave_in_progress", uint64_t{disk.saving})
+      .add("rdb_last_bgsave_status", last_save)
+      .add("aof_enabled", uint64_t{has_disk})
+      .add("aof_rewrite_in_progress", uint64_t{disk.saving})
+      .add("aof_last_bgrewrite_status", last_save)
+      .add("aof_last_write_status", disk.state == DiskState::kFull ? "err" : "ok");
 }
 
 // Every node takes writes, which is what clients call a master. One that can't is what they know as
@@ -252,9 +261,12 @@ bool is_wanted(const Part& part, std::span<const std::string> names) {
 
 }  // namespace
 
-std::string_view policy_of(const FrontOptions& options) {
-  if (options.when_full == WhenFull::kEvictOldest) return "allkeys-lrm";
-  return options.when_full == WhenFull::kRefuse ? "noeviction" : "volatile-ttl";
+std::string_view policy_of(const Front& front) {
+  const Moment now = front.node().moment();
+  const std::optional<Found> set = now.get(value::kSettingsTable, kEvictionPolicySetting);
+  const auto started_with = static_cast<size_t>(front.options().when_full);
+  return kRedisEvictionPolicies.at(
+      find_eviction_policy(set ? set->value : "").value_or(started_with));
 }
 
 std::string human_bytes(uint64_t bytes) {

@@ -27,7 +27,7 @@ std::string info_text(const MetricSource& source, const Topology& topology,
 FrontReport::Detail info_detail(std::span<const std::string> names);
 
 // The eviction policy under its Redis name: "noeviction", "volatile-ttl".
-std::string_view policy_of(const FrontOptions& options);
+std::string_view policy_of(const Front& front);
 
 // A size in Redis' human-readable form: "1.50M".
 std::string human_bytes(uint64_t bytes);

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <cstring>
 
 #include "ram/detail.h"
 #include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
 #include "value/collections/views.h"
+#include "value/strings/byte_kernels.h"
 #include "value/strings/patch.h"
 
 namespace ram::resp {
@@ -21,16 +21,8 @@ uint8_t from_bit(char byte, uint64_t first) {
 uint64_t count_ones_in_piece(std::string_view value, uint64_t first, uint64_t last) {
   const uint64_t end = last + 1;
   // All of the bytes that they begin and end in, but for what is outside of them there.
-  uint64_t count = 0;
   const std::string_view bytes = value.substr(first / 8, (end + 7) / 8 - first / 8);
-  size_t at = 0;
-  for (uint64_t word = 0; at + sizeof word <= bytes.size(); at += sizeof word) {
-    std::memcpy(&word, bytes.data() + at, sizeof word);
-    count += static_cast<uint64_t>(std::popcount(word));
-  }
-  for (; at < bytes.size(); ++at) {
-    count += static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(bytes[at])));
-  }
+  const uint64_t count = value::byte_kernels().count_ones(bytes);
   const auto before = static_cast<uint8_t>(static_cast<uint8_t>(bytes.front()) ^
                                            from_bit(bytes.front(), first % 8));
   const uint8_t behind = end % 8 == 0 ? uint8_t{0} : from_bit(bytes.back(), end % 8);
@@ -43,9 +35,7 @@ std::optional<uint64_t> find_bit_in_piece(std::string_view value, bool wanted, u
   uint64_t at = first;
   while (at <= last) {
     if (value[at / 8] == without) {
-      const size_t next = value.find_first_not_of(without, at / 8);
-      if (next == std::string_view::npos) return std::nullopt;
-      at = std::max<uint64_t>(at, next * 8);
+      at = 8 * (at / 8 + value::byte_kernels().count_leading(value.substr(at / 8), without));
     } else if ((value::bits_at(value, at, 1) != 0) == wanted) {
       return at;
     } else {

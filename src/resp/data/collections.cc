@@ -14,6 +14,7 @@
 #include "resp/data/scan_args.h"
 #include "resp/registry/stream.h"
 #include "value/collections/editor.h"
+#include "value/collections/field_ttl.h"
 #include "value/keys/generic.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
@@ -68,7 +69,7 @@ void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) 
   Args args(call.words, reply, view.exists() ? 3 : call.words.size());
   ScanArgs options;
   while (args.more()) {
-    if (kind == Kind::kHash && args.flag("NOVALUES")) {
+    if (kind != Kind::kSet && args.flag(kind == Kind::kHash ? "NOVALUES" : "NOSCORES")) {
       detail = nullptr;
     } else {
       options.take(args);
@@ -129,6 +130,14 @@ void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64
   stream(call, reply, each_random_element(view, wanted, /*may_repeat=*/count < 0), write, header);
 }
 
+void note_field_ttls_read(const Attempt& attempt, std::string_view table, std::string_view key) {
+  const View hash = attempt.find(table, key);
+  if (hash.kind() != Kind::kHash) return;
+  for (const uint64_t rank : value::due_ranks(hash, ElapsedMs{INT64_MAX}, 1)) {
+    attempt.field_ending(table, key, hash.at(rank).key);
+  }
+}
+
 // ---- Replacement ----
 
 bool Replacement::is_too_large() const {
@@ -137,14 +146,28 @@ bool Replacement::is_too_large() const {
 
 bool Replacement::add(const Element& element) {
   if (is_too_large()) return false;
+  value::add_element(open_chunk(), kind_, element);
+  return count_added(value::parts_of_element(kind_));
+}
+
+bool Replacement::add_with_ttl(const value::HashField& field) {
+  if (is_too_large()) return false;
+  operation_ = value::kFillHashWithTtls;
+  value::add_field(open_chunk(), field);
+  return count_added(value::kPartsOfFieldTtl);
+}
+
+value::ArgumentWriter& Replacement::open_chunk() {
   if (chunks_.empty() || of_last_chunk_.fills_a_part()) {
     chunks_.emplace_back();
     of_last_chunk_ = {};
     of_all_.bytes += key_.size();
   }
-  value::add_element(chunks_.back(), kind_, element);
-  const EditSize added{.parts = value::parts_of_element(kind_),
-                       .bytes = chunks_.back().bytes() - of_last_chunk_.bytes};
+  return chunks_.back();
+}
+
+bool Replacement::count_added(uint64_t parts) {
+  const EditSize added{.parts = parts, .bytes = chunks_.back().bytes() - of_last_chunk_.bytes};
   of_last_chunk_.add(added);
   of_all_.add(added);
   ++size_;
@@ -156,10 +179,10 @@ void Replacement::fill(Batch& batch, std::string_view event) const {
   if (call_.names_events()) batch.publish(value::kCalledChannel, event);
   uint32_t flags = value::kFillReplaces;
   for (const value::ArgumentWriter& chunk : chunks_) {
-    Detail::add(batch, chunk.in({.kind = value::fill_operation(kind_),
-                                 .flags = std::exchange(flags, 0),
-                                 .table = table_,
-                                 .key = key_}));
+    Detail::add(
+        batch,
+        chunk.in(
+            {.kind = operation_, .flags = std::exchange(flags, 0), .table = table_, .key = key_}));
   }
 }
 
@@ -174,9 +197,9 @@ bool Replacement::stage(Batch& batch, std::string_view event) {
   StagedValue staged(call_, /*is_computed=*/!call_.is_last);
   for (value::ArgumentWriter& chunk : chunks_) {
     const value::ArgumentWriter elements = std::move(chunk);  // to free it early
-    Detail::add(staged.part(), elements.in({.kind = value::fill_operation(kind_),
-                                            .table = value::kStagedTable,
-                                            .key = staged.key()}));
+    Detail::add(
+        staged.part(),
+        elements.in({.kind = operation_, .table = value::kStagedTable, .key = staged.key()}));
     if (!staged.finish_part()) return false;
   }
   staged.move_to(batch, table_, key_, event);

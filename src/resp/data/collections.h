@@ -13,6 +13,8 @@
 #include "resp/data/staged_value.h"
 #include "resp/registry/command.h"
 #include "value/arguments.h"
+#include "value/collections/hash_fields.h"
+#include "value/keys/generic.h"
 
 namespace ram::resp {
 
@@ -33,15 +35,24 @@ void reply_random_element(const View& view, Reply& reply);
 void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64_t count,
                            WriteDetail detail);
 
+// Call it before deadlines are copied out of `key`. Those that this attempt has set are then final.
+void note_field_ttls_read(const Attempt& attempt, std::string_view table, std::string_view key);
+
 // A collection that an Update has computed, and that replaces whatever a key holds.
 class Replacement {
  public:
   Replacement(UpdateCall& call, std::string_view table, std::string_view key, Kind kind)
-      : call_(call), table_(table), key_(key), kind_(kind) {}
+      : call_(call),
+        table_(table),
+        key_(key),
+        kind_(kind),
+        operation_(value::fill_operation(kind)) {}
 
   // Copies the element. Returns false once there are too many; store() then
   // fails, and the caller should stop. Requires: its key was not added before.
   bool add(const Element& element);
+  // In place of that, for all fields of a hash that has TTLs.
+  bool add_with_ttl(const value::HashField& field);
   uint64_t size() const { return size_; }
 
   // Replaces the key, with the keyspace event `event`, such as "s sunionstore". Without elements it
@@ -51,6 +62,9 @@ class Replacement {
 
  private:
   bool is_too_large() const;
+  // The arguments for one more element, and what follows once it is in them.
+  value::ArgumentWriter& open_chunk();
+  bool count_added(uint64_t parts);
   // These add the edits that replace the key. The second returns false if it is over a limit.
   void fill(Batch& batch, std::string_view event) const;
   bool stage(Batch& batch, std::string_view event);
@@ -59,6 +73,7 @@ class Replacement {
   const std::string_view table_;
   const std::string_view key_;
   const Kind kind_;
+  value::OperationKind operation_;
   std::vector<value::ArgumentWriter> chunks_;  // each fits into a part of a StagedValue
   EditSize of_last_chunk_;
   EditSize of_all_;

@@ -1,5 +1,6 @@
 // SETBIT GETBIT BITCOUNT BITPOS BITOP.
 #include <algorithm>
+#include <cstring>
 #include <functional>
 #include <optional>
 #include <string>
@@ -126,14 +127,33 @@ void bitpos(ReadCall& call, Reply& reply) {
 
 enum class Operator : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
+// One register of SSE2 or NEON, which every processor of its architecture has.
+using Lanes [[gnu::vector_size(16)]] = uint64_t;
+
+// The bytes from `at` on, padded with zeros.
+inline Lanes lanes_at(std::string_view bytes, size_t at) {
+  Lanes lanes{};
+  if (at + sizeof lanes <= bytes.size()) [[likely]] {
+    std::memcpy(&lanes, bytes.data() + at, sizeof lanes);
+  } else if (at < bytes.size()) {
+    std::memcpy(&lanes, bytes.data() + at, bytes.size() - at);
+  }
+  return lanes;
+}
+
 // value[i] = join(value[i], other[i]), where the shorter one is padded with zeros.
 template <class Join>
 void join_into(std::string& value, std::string_view other, Join join) {
   value.resize(std::max(value.size(), other.size()));
-  for (size_t i = 0; i < value.size(); ++i) {
-    const unsigned byte = i < other.size() ? static_cast<uint8_t>(other[i]) : 0U;
-    value[i] = static_cast<char>(join(unsigned{static_cast<uint8_t>(value[i])}, byte));
+  const std::string_view own = value;
+  char* const out = value.data();
+  size_t at = 0;
+  for (; at + sizeof(Lanes) <= own.size(); at += sizeof(Lanes)) {
+    const Lanes lanes = join(lanes_at(own, at), lanes_at(other, at));
+    std::memcpy(out + at, &lanes, sizeof lanes);
   }
+  const Lanes rest = join(lanes_at(own, at), lanes_at(other, at));
+  std::memcpy(out + at, &rest, own.size() - at);
 }
 
 template <class Join>
@@ -151,9 +171,7 @@ std::string first_and_others(const UpdateCall& call, Words keys, Join join) {
   return value;
 }
 
-unsigned and_not(unsigned a, unsigned b) {
-  return a & ~b;
-}
+constexpr auto and_not = [](Lanes a, Lanes b) { return a & ~b; };
 
 std::string set_exactly_once(const UpdateCall& call, Words keys) {
   std::string once;
@@ -178,13 +196,13 @@ std::string combine(const UpdateCall& call, Operator how, Words keys) {
       return joined(call, keys, std::bit_xor());
     case Operator::kNot: {
       std::string value(value_of(call, keys[0]));
-      for (char& byte : value) byte = static_cast<char>(~static_cast<uint8_t>(byte));
+      join_into(value, {}, [](Lanes a, Lanes) { return ~a; });
       return value;
     }
     case Operator::kDiff:
       return first_and_others(call, keys, and_not);
     case Operator::kDiff1:
-      return first_and_others(call, keys, [](unsigned a, unsigned b) { return and_not(b, a); });
+      return first_and_others(call, keys, [](Lanes a, Lanes b) { return and_not(b, a); });
     case Operator::kAndOr:
       return first_and_others(call, keys, std::bit_and());
     case Operator::kOne:

@@ -43,10 +43,10 @@ Plan plan_of_sets(Call& call, Of of, Words keys) {
 }
 
 Kind kind_of(const ReadCall& call, std::string_view key) {
-  return call.find(key).kind();
+  return call.peek(key).kind();
 }
 Kind kind_of(const UpdateCall& call, std::string_view key) {
-  return call.attempt.find(call.table, key).kind();
+  return call.attempt.peek(call.table, key).kind();
 }
 
 struct Request {

@@ -1,6 +1,5 @@
 // EXPIRE PEXPIRE EXPIREAT PEXPIREAT TTL PTTL EXPIRETIME PEXPIRETIME PERSIST.
 #include <optional>
-#include <string>
 
 #include "resp/data/common_replies.h"
 #include "resp/data/expiry_args.h"
@@ -12,54 +11,20 @@ namespace expiry_family {
 
 // ---- writes ----
 
-struct Rules {
-  bool none = false;     // NX
-  bool some = false;     // XX
-  bool later = false;    // GT
-  bool earlier = false;  // LT
-
-  EndRule rule() const {
-    if (none) return EndRule::kIfNone;
-    if (later) return EndRule::kIfLater;  // which a key without an end never is
-    if (earlier) return some ? EndRule::kIfSomeEarlier : EndRule::kIfEarlier;
-    return some ? EndRule::kIfSome : EndRule::kAlways;
-  }
-};
-
-Rules take_rules(Args& args) {
-  Rules rules;
-  while (args.more()) {
-    if (args.flag("NX")) {
-      rules.none = true;
-    } else if (args.flag("XX")) {
-      rules.some = true;
-    } else if (args.flag("GT")) {
-      rules.later = true;
-    } else if (args.flag("LT")) {
-      rules.earlier = true;
-    } else {
-      args.fail("ERR Unsupported option " + std::string(args.peek()));
-    }
-  }
-  args.require(!rules.none || !(rules.some || rules.later || rules.earlier),
-               "ERR NX and XX, GT or LT options at the same time are not compatible");
-  args.require(!rules.later || !rules.earlier,
-               "ERR GT and LT options at the same time are not compatible");
-  return rules;
-}
-
 void answer_number(const BatchResult& result, Reply& reply) {
   if (!is_beyond(result, reply)) answer_count(result, reply);
 }
 
 void expire_as(WriteCall& call, TimeUnit unit, Reply& error) {
   Args args(call.words, error, 3);
-  const Rules rules = take_rules(args);
+  ExpiryRules rules;
+  while (args.more()) rules.take(args);
+  const EndRule rule = rules.finish(args);
   const int64_t time = args.to_integer(call.words[2]);
   if (!args.finish()) return;
   const std::optional<Until> end = until(time, unit, call.context.clock->wall());
   if (!end) return refuse_time(call.words, error);
-  call.batch.expire(call.table, call.words[1], *end, rules.rule());
+  call.batch.expire(call.table, call.words[1], *end, rule);
   call.answer = answer_number;
 }
 
@@ -82,11 +47,6 @@ void persist(WriteCall& call, Reply&) {
 }
 
 // ---- reads ----
-
-// Rounds to the nearest second. Keeps kKeyHasNoTtl and kKeyIsAbsent.
-int64_t to_seconds(int64_t ms) {
-  return ms < 0 ? ms : ms / 1000 + (ms % 1000 >= 500 ? 1 : 0);
-}
 
 void pttl(ReadCall& call, Reply& reply) {
   reply.integer(call.ttl_ms(call.words[1]));

@@ -14,6 +14,7 @@
 #include "resp/registry/stream.h"
 #include "value/answer.h"
 #include "value/arguments.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 
 namespace ram::resp {
@@ -145,15 +146,20 @@ void hincrbyfloat(UpdateCall& call, Reply& reply) {
   const std::optional<long double> increment = parse_float(call.words[3]);
   if (!increment) return reply.error(kNotAFloat);
   if (std::isinf(*increment)) return reply.error("ERR value is NaN or Infinity");
-  const std::optional<Element> before = call.view(key, Kind::kHash).find(field);
+  const std::optional<value::HashField> before =
+      value::find_field(call.view(key, Kind::kHash), field);
   const std::optional<long double> number = before ? parse_float(before->value) : 0.0L;
   if (!number) return reply.error("ERR hash value is not a float");
   if (!std::isfinite(*number + *increment)) return reply.error(kSumIsNotFinite);
   const std::string sum = float_text(*number + *increment);
   call_it(call, "h hincrbyfloat");
   Batch batch;
-  Detail::add(batch, value::ArgumentWriter().add(field).add(sum).in(
-                         {.kind = value::kHashSet, .table = call.table, .key = key}));
+  value::Operation set{.kind = value::kHashSet, .table = call.table, .key = key};
+  if (before && before->end) {
+    set.kind = value::kHashSetUntil;
+    set.flags = value::kKeepsFieldTtls;
+  }
+  Detail::add(batch, value::ArgumentWriter().add(field).add(sum).in(set));
   if (apply_within_limits(call, std::move(batch), reply)) reply.bulk(sum);
 }
 
@@ -168,9 +174,11 @@ const Command kRows[] = {
         kEachField, "Deletes fields. The key is deleted with its last field.",
         "integer: how many fields existed", hdel, "0.3.0"),
     row("hexists", "key field", 3, kLookup, one_key(use::kMetadata), kOneField,
-        "Whether a hash has a field.", "integer: 1 or 0", hexists, "0.3.0"),
+        "Whether a hash has a field.", "integer: 1 or 0", hexists, "0.3.0")
+        .reading_fields(2),
     row("hget", "key field", 3, kLookup, one_key(use::kRead), kOneField, "The value of a field.",
-        "bulk; null if the field is absent", hget, "0.3.0"),
+        "bulk; null if the field is absent", hget, "0.3.0")
+        .reading_fields(2),
     row("hgetall", "key", 2, kReadonly, one_key(use::kRead), kAllFields,
         "All fields and their values, from one snapshot and in no particular order. Use HSCAN for "
         "a large hash.",
@@ -192,7 +200,8 @@ const Command kRows[] = {
         "integer", hlen, "0.3.0"),
     row("hmget", "key field [field ...]", -3, kLookup, one_key(use::kRead), kEachField,
         "The values of several fields, from one snapshot.", "array of bulks and nulls", hmget,
-        "0.3.0"),
+        "0.3.0")
+        .reading_fields(2),
     row("hmset", "key field value [field value ...]", -4, kGrows, one_key(use::kChange), kEachField,
         "The same as HSET, except for its reply.", "OK", hset<answer_ok>, "0.3.0"),
     row("hrandfield", "key [count [WITHVALUES]]", -2, kReadonly, one_key(use::kRead), kEachField,
@@ -203,16 +212,19 @@ const Command kRows[] = {
         one_key(use::kRead), "O(count)",
         "Returns some fields with their values, and the next cursor, like SCAN. A cursor is valid "
         "on every node. A hash of up to 1 KiB is returned whole.",
-        "array: the cursor as a bulk, an array of bulks", hscan, "0.3.0"),
+        "array: the cursor as a bulk, an array of bulks", hscan, "0.3.0")
+        .reading_fields(Command::kNoFields),
     row("hset", "key field value [field value ...]", -4, kGrows, one_key(use::kChange), kEachField,
-        "Sets fields atomically. Creates the key if it is absent, and keeps its TTL otherwise.",
+        "Sets fields atomically, and removes their TTLs. Creates the key if it is absent, and "
+        "keeps its TTL otherwise.",
         "integer: how many fields are new", hset<answer_count>, "0.3.0"),
     row("hsetnx", "key field value", 4, kGrows, one_key(use::kExtend), kOneField,
         "Sets a field if it is absent.", "integer: 1 if the field was set, otherwise 0", hsetnx,
         "0.3.0"),
     row("hstrlen", "key field", 3, kLookup, one_key(use::kMetadata), kOneField,
         "The length of a field's value in bytes.", "integer; 0 if the field is absent", hstrlen,
-        "0.3.0"),
+        "0.3.0")
+        .reading_fields(2),
     row("hvals", "key", 2, kReadonly, one_key(use::kRead), kAllFields,
         "All values, in the order of HGETALL.", "array of bulks", all_fields<ElementParts::kValue>,
         "0.3.0"),

@@ -10,6 +10,7 @@
 #include "resp/registry/command_table.h"
 #include "value/arguments.h"
 #include "value/strings/hyperloglog.h"
+#include "value/strings/hyperloglog_cache.h"
 
 namespace ram::resp {
 namespace {
@@ -20,15 +21,18 @@ namespace hll = value::hll;
 constexpr std::string_view kNotAHyperLogLog =
     "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr std::string_view kCorrupted = "INVALIDOBJ Corrupted HLL object detected";
-// A dense value takes some tens of microseconds to merge.
+// A value takes up to some tens of microseconds to merge.
 constexpr size_t kKeysPerTurn = 64;
 
-// Returns false if it wrote an error.
-bool merge(hll::Registers& registers, const std::optional<Found>& found, Reply& reply) {
-  const hll::Damage damage = found ? hll::merge_into(registers, found->value) : hll::Damage::kNone;
+// These return false if they wrote an error.
+bool check_damage(hll::Damage damage, Reply& reply) {
   if (damage == hll::Damage::kNone) return true;
   reply.error(damage == hll::Damage::kHeader ? kNotAHyperLogLog : kCorrupted);
   return false;
+}
+
+bool merge(hll::Registers& registers, const std::optional<Found>& found, Reply& reply) {
+  return !found || check_damage(hll::merge_into(registers, found->value), reply);
 }
 
 void answer_pfadd(const BatchResult& result, Reply& reply) {
@@ -63,9 +67,9 @@ void pfadd(WriteCall& call, Reply&) {
 void count_one(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
   if (!found) return reply.integer(uint64_t{0});
-  if (const auto cached = hll::cached_count(found->value)) return reply.integer(*cached);
-  hll::Registers registers{};
-  if (merge(registers, found, reply)) reply.integer(hll::count(registers));
+  thread_local hll::CountCache cache;
+  const hll::CountCache::Count count = cache.count_of(found->value);
+  if (check_damage(count.damage, reply)) reply.integer(count.elements);
 }
 
 void pfcount(ReadCall& call, Reply& reply) {

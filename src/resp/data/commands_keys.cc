@@ -46,8 +46,19 @@ void exists(ReadCall& call, Reply& reply) {
   stream(call, reply, each_of(call.words.subspan(1)), is_there, count_alone);
 }
 
+// As in Redis, it overrides CLIENT NO-TOUCH.
+void touch(ReadCall& call, Reply& reply) {
+  const auto is_there = [&call](Reply&, std::string_view key) {
+    const bool found = call.contains(key);
+    call.count_lookup(found);
+    if (found && call.context.node != nullptr) call.context.node->moment().touch(call.table, key);
+    return found;
+  };
+  stream(call, reply, each_of(call.words.subspan(1)), is_there, count_alone);
+}
+
 void type(ReadCall& call, Reply& reply) {
-  reply.simple(type_name(call.find(call.words[1])));
+  reply.simple(type_name(call.peek(call.words[1])));
 }
 
 // The range of the keys that can match `pattern`. Nothing: all keys have to be examined.
@@ -183,8 +194,8 @@ const Command kRows[] = {
         "returns all matches if the pattern begins with a prefix that at most 1,000 keys have.",
         "array: the cursor as a bulk, an array of bulks", scan),
     row("touch", "key [key ...]", -2, kReadonly | kFast, all_keys(use::kMetadata), "O(n), n: keys",
-        "The same as EXISTS. Ram does not record when a key was last read.", "integer", exists,
-        "0.2.0")
+        "Counts as a read of the keys for LRU and LFU eviction, and returns how many exist.",
+        "integer", touch, "0.2.0")
         .capturing(Capture::kTtl),
     row("type", "key", 2, kReadonly | kFast, one_key(use::kMetadata), "O(1)",
         "The type of a key's value.",

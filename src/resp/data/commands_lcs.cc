@@ -142,8 +142,8 @@ void write_places(std::vector<Run> runs, uint64_t length, const Wanted& wanted, 
 }
 
 void lcs(ReadCall& call, Reply& reply) {
-  if (call.find(call.words[1]).kind() != Kind::kString ||
-      call.find(call.words[2]).kind() != Kind::kString) {
+  if (call.peek(call.words[1]).kind() != Kind::kString ||
+      call.peek(call.words[2]).kind() != Kind::kString) {
     return reply.error("ERR The specified keys must contain string values");
   }
   Args args(call.words, reply, 3);

@@ -26,6 +26,7 @@ ListEdits edits_of(const WriteCall& call) {
 template <uint32_t kFlags>
 void push(WriteCall& call, Reply&) {
   const value::ArgumentWriter elements(call.words.subspan(2));
+  call.note_list_growth(elements.count());
   Detail::add(
       call.batch,
       elements.in(
@@ -73,11 +74,13 @@ void lmove(WriteCall& call, Reply& error) {
   const ListEnd to = parse_list_end(args);
   if (!args.finish()) return;
   edits_of(call).move(from, call.words[2], to);
+  call.note_list_growth(1);
   call.answer = answer_moved_element;
 }
 
 void rpoplpush(WriteCall& call, Reply&) {
   edits_of(call).move(ListEnd::kBack, call.words[2], ListEnd::kFront);
+  call.note_list_growth(1);
   call.answer = answer_moved_element;
 }
 
@@ -109,13 +112,14 @@ void ltrim(WriteCall& call, Reply& error) {
 // ---- by value ----
 
 // Every node repeats a search that is in the log. A long one runs here alone, on a worker thread.
-// The other half of the limit is for elements that arrive before the search is applied.
+// The other half of the limit is for elements that other clients add meanwhile. A pipeline asks
+// again once its earlier writes are answered, so an overestimate of those costs one round trip.
 bool is_long_search(const WriteCall& call, std::string_view wanted) {
   const auto is_long_in = [&](const Moment& now) {
-    const View list = now.find(call.table, call.words[1]);
-    if (list.kind() != Kind::kList) return false;
-    const uint64_t work = list.size() * std::max(value::Work::kElementBytes, wanted.size());
-    return work > kTransactionBytesMax / 2;
+    const View list = now.peek(call.table, call.words[1]);
+    const uint64_t size = (list.kind() == Kind::kList ? list.size() : 0) +
+                          (call.list_growth != nullptr ? *call.list_growth : 0);
+    return size * std::max(value::Work::kElementBytes, wanted.size()) > kTransactionBytesMax / 2;
   };
   if (call.attempt_on_loop != nullptr) return is_long_in(*call.attempt_on_loop);
   return call.node != nullptr && is_long_in(call.node->moment());
@@ -139,6 +143,7 @@ void linsert(WriteCall& call, Reply& error) {
   if (!args.finish()) return;
   call.needs_attempt = is_long_search(call, pivot_and_element[0]);
   if (call.needs_attempt) return;
+  call.note_list_growth(1);
   Detail::add(call.batch, value::ArgumentWriter(pivot_and_element)
                               .in({.kind = value::kListInsert,
                                    .flags = flags,

@@ -48,7 +48,7 @@ std::string_view encoding_of(const View& view) {
 }
 
 View look_up(const ReadCall& call) {
-  const View found = call.find(call.words[2]);
+  const View found = call.peek(call.words[2]);
   call.count_lookup(found.exists());
   return found;
 }
@@ -63,12 +63,16 @@ void refcount(ReadCall& call, Reply& reply) {
 }
 
 void freq(ReadCall& call, Reply& reply) {
-  look_up(call).exists()
-      ? reply.error(
-            "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
-            "note that when switching between policies at runtime LRU and LFU data will take some "
-            "time to adjust.")
-      : reply.null();
+  if (!look_up(call).exists()) return reply.null();
+  if (call.context.node != nullptr) {
+    const std::optional<uint8_t> count =
+        call.context.node->moment().frequency(call.table, call.words[2]);
+    if (count) return reply.integer(int64_t{*count});
+  }
+  reply.error(
+      "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
+      "note that when switching between policies at runtime LRU and LFU data will take some "
+      "time to adjust.");
 }
 
 void idletime(ReadCall& call, Reply& reply) {
@@ -91,12 +95,13 @@ const Command kRows[] = {
                "The encoding that Redis 7.0 would choose for this value, such as `embstr` or "
                "`listpack`. It says nothing about how ram stores the value.",
                "bulk; null if the key is absent", encoding),
-    subcommand("object|freq", "Fails, as it does in Redis without an LFU eviction policy.",
-               "error; null if the key is absent", freq),
+    subcommand("object|freq",
+               "This node's LFU counter of the key, from 0 to 255. It counts the first 8 uses "
+               "exactly, and later ones ever more rarely. Fails without an LFU eviction policy.",
+               "integer; null if the key is absent", freq),
     help_row("object|help"),
     subcommand("object|idletime",
-               "Fails. Ram does not record when a key was last read, because that would be a write "
-               "on every node.",
+               "Fails. For LRU, ram records the order of reads, not their times.",
                "error; null if the key is absent", idletime),
     subcommand("object|refcount", "Always 1, because keys never share a value.",
                "integer; null if the key is absent", refcount),

@@ -73,7 +73,12 @@ bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply
   }
   if (call.moves_to_worker(source.size() + source.bytes() / 1024)) return false;
   Replacement copy(call, to.table, to.key, source.kind());
-  source.for_each([&copy](const Element& element) { return copy.add(element); });
+  if (source.kind() == Kind::kHash && value::earliest_field_deadline(source)) {
+    note_field_ttls_read(call.attempt, call.table, from);
+    value::for_each_field(source, 0, [&](const auto& field) { return copy.add_with_ttl(field); });
+  } else {
+    source.for_each([&copy](const Element& element) { return copy.add(element); });
+  }
   return copy.store(to.event, error, call.attempt.ending(call.table, from));
 }
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "ram/detail.h"
+#include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
 #include "resp/data/staged_value.h"
@@ -15,6 +17,7 @@
 #include "resp/rdb/rdb_format.h"
 #include "resp/rdb/view_export.h"
 #include "resp/registry/command_table.h"
+#include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
 #include "value/staged_values.h"
 #include "value/tables/staged_table.h"
@@ -77,6 +80,7 @@ void dump(ReadCall& call, Reply& reply) {
   if (call.progress == nullptr || call.progress->position == 0) call.count_lookup(view.exists());
   if (!view.exists()) return reply.null();
   if (view.kind() == Kind::kString) return reply.bulk(rdb::string_payload(view.string()));
+  if (call.attempt != nullptr) note_field_ttls_read(*call.attempt, call.table, call.words[1]);
   dump_collection(call, view, reply);
 }
 
@@ -125,6 +129,7 @@ EditSize size_of_command(Words words) {
   const bool is_light = words[0] == "HSET" || words[0] == "RPUSH" || words[0] == "XADD";
   const uint64_t parts_of_word = words[0] == "ZADD" ? 3 : (is_light ? 1 : 2);
   EditSize size{.parts = words.size() * parts_of_word};
+  if (words[0] == "HPEXPIREAT") size.parts = (words.size() - 4) * value::kPartsOfFieldTtl;
   for (const std::string_view word : words) size.bytes += word.size() + sizeof(double);
   return size;
 }
@@ -133,9 +138,7 @@ EditSize size_of_command(Words words) {
 class RestoreCommands final : public rdb::CommandSink {
  public:
   void command(Words words) override {
-    if (words[0] == "HPEXPIREAT") {
-      return refuse("ERR ram has no TTLs on hash fields; remove them with HPERSIST before DUMP");
-    }
+    has_field_ttls |= words[0] == "HPEXPIREAT";
     commands.emplace_back(words.begin(), words.end());
     size.add(size_of_command(words));
   }
@@ -145,6 +148,7 @@ class RestoreCommands final : public rdb::CommandSink {
   }
 
   std::vector<std::vector<std::string>> commands;
+  bool has_field_ttls = false;
   EditSize size;
   std::string refusal;  // empty: none
 
@@ -190,10 +194,22 @@ bool stage_collection(const RestoreCommands& restored, WriteCall& call) {
     inner.table = value::kStagedTable;
     if (!add_command(inner)) return false;
     size.add(size_of_command(words));
+    if (restored.has_field_ttls && words[0] == "DEL") {
+      // This field keeps the hidden key alive even if all others so far have expired.
+      Detail::add(
+          staged.part(),
+          value::ArgumentWriter()
+              .add(staged.key())
+              .add("")
+              .in({.kind = value::kHashSet, .table = value::kStagedTable, .key = staged.key()}));
+    }
   }
   if (!staged.finish_part()) return false;
   staged.move_to(call.batch, call.table, call.words[1], "g restore");
-  return true;
+  if (!restored.has_field_ttls) return true;
+  call_it(call, value::kNoEvent);
+  const std::string_view removal[] = {"HDEL", call.words[1], staged.key()};
+  return add_command(call.nested(removal, call.batch));
 }
 
 // Returns true if the handler is called again on a worker of its own.
@@ -299,14 +315,13 @@ void restore(WriteCall& call, Reply& error) {
 const Command kRows[] = {
     row("dump", "key", 2, kReadonly, one_key(use::kRead), "O(n), n: the size of the value",
         "Serializes a value for RESTORE on ram, Valkey, or Redis from 6.2 on (7.0 for a stream). "
-        "Strings above 1 MiB are not compressed.",
+        "A hash with field TTLs needs ram or Redis 7.4. Strings above 1 MiB are not compressed.",
         "bulk; null if the key is absent", dump, "0.2.0"),
     row("restore",
         "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", -4,
         kWrite | kDenyOom, one_key(use::kOverwrite), "O(n), n: the size of the value",
-        "Sets a key to a value that ram, Redis or Valkey has dumped. It may have up to 256 MiB, "
-        "and no TTLs on hash fields. `ttl` is in milliseconds, or "
-        "with ABSTTL a Unix time in milliseconds; 0 means no TTL.",
+        "Sets a key to a value that ram, Redis or Valkey has dumped. It may have up to 256 MiB. "
+        "`ttl` is in milliseconds, or with ABSTTL a Unix time in milliseconds; 0 means no TTL.",
         "OK; `BUSYKEY` if the key exists and REPLACE is not given", restore, "0.2.0")
         .also_in("dangerous")
         .with_ttl(TtlForm::kMilliseconds),

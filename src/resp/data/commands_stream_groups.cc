@@ -1,4 +1,4 @@
-// The commands that change consumer groups: XGROUP, XACK, XCLAIM and XAUTOCLAIM.
+// The commands that change consumer groups: XGROUP, XACK, XCLAIM, XAUTOCLAIM and XNACK.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -276,6 +276,48 @@ void xautoclaim(WriteCall& call, Reply& error) {
   call.answer = is_just_id ? answer_auto_claimed<true> : answer_auto_claimed<false>;
 }
 
+// ---- XNACK ----
+
+void answer_released(const BatchResult& result, Reply& reply) {
+  if (!write_claim_error(result, reply)) reply.integer(result.answers[0].number);
+}
+
+void xnack(WriteCall& call, Reply&) {
+  LateError late;
+  Args args(call.words, late.reply(), 3);
+  value::Operation release{
+      .kind = value::kStreamRelease, .table = call.table, .key = call.words[1], .second = -1};
+  if (args.flag("SILENT")) {
+    release.flags = value::kStreamUndoesDelivery;
+  } else if (args.flag("FATAL")) {
+    release.second = INT64_MAX;
+  } else {
+    args.require(args.flag("FAIL"), "ERR mode must be SILENT, FAIL, or FATAL");
+  }
+  Words ids;
+  while (args.more()) {
+    if (args.option("IDS")) {
+      ids = take_id_list(call.words, args, "ERR numids must be a positive integer",
+                         "ERR number of IDs doesn't match numids");
+    } else if (args.option("RETRYCOUNT")) {
+      release.second = args.integer_in(0, INT64_MAX, "ERR Invalid RETRYCOUNT value, must be >= 0");
+    } else if (args.flag("FORCE")) {
+      release.flags |= value::kStreamForce;
+    } else if (args.flag("DELETED")) {
+      release.flags |= value::kStreamEvenDeleted;
+    } else {
+      args.fail("ERR Unrecognized XNACK option '" + std::string(args.peek()) + "'");
+    }
+  }
+  args.require(!ids.empty(), "ERR syntax error, expected IDS keyword");
+  value::ArgumentWriter arguments;
+  arguments.add(call.words[2]);
+  for (const string_view id : ids) arguments.add(value::id_bytes(to_stream_id(args, id)));
+  call.answer = answer_released;
+  if (!args.ok()) return refuse_if_group_exists(call, late.line());
+  Detail::add(call.batch, arguments.in(release));
+}
+
 // ---- the rows ----
 
 constexpr string_view kCostOfEach = "O(log n) for each entry, n: the stream's size";
@@ -327,6 +369,15 @@ const Command kRows[] = {
     help_row("xgroup|help"),
     xgroup_row("xgroup|setid", "key group last-id [ENTRIESREAD count]", -5, 0, use::kChange,
                "Sets the id after which a group reads next.", "OK", position_group<false>),
+    row("xnack",
+        "key group SILENT|FAIL|FATAL IDS count entry-id [entry-id ...] [RETRYCOUNT count] [FORCE] "
+        "[DELETED]",
+        -7, kWrite | kFast, one_key(use::kChange), kCostOfEach,
+        "Releases pending entries from their consumer, so that any claim takes them at once. "
+        "SILENT "
+        "lowers the delivery count by 1, FAIL keeps it, and FATAL sets it to the maximum. The "
+        "options are those of XCLAIM.",
+        "integer: the entries released", xnack, "0.4.0"),
 };
 
 }  // namespace stream_group_commands_family

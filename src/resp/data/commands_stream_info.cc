@@ -123,7 +123,7 @@ void pending_list(ReadCall& call, Reply& reply, const StreamView& view, const St
         out.array(4);
         write_stream_id(out, pending.id);
         out.bulk(*name);
-        out.integer(idle);
+        pending.consumer == value::kNoConsumer ? out.integer(int64_t{-1}) : out.integer(idle);
         out.integer(capped_count(pending.deliveries));
         ++found;
         return true;

@@ -7,6 +7,7 @@
 #include "ram/detail.h"
 #include "resp/data/streams.h"
 #include "resp/registry/command_table.h"
+#include "resp/registry/missing_options.h"
 #include "resp/registry/stream.h"
 #include "value/arguments.h"
 #include "value/streams/stream.h"
@@ -19,9 +20,29 @@ namespace stream_entry_family {
 using std::string_view;
 using value::StreamId;
 
+// The options KEEPREF, DELREF and ACKED, which say how a deletion treats consumer groups.
+class GroupPolicy {
+ public:
+  // Returns false if the next argument is none of them, or if one was taken before.
+  bool take_option(Args& args) {
+    if (is_given_) return false;
+    if (args.flag("DELREF")) {
+      flags_ = value::kStreamDropsPending;
+    } else if (args.flag("ACKED")) {
+      flags_ = value::kStreamOnlyAcknowledged;
+    }
+    return is_given_ = flags_ != 0 || args.flag("KEEPREF");
+  }
+  uint32_t flags() const { return flags_; }
+
+ private:
+  bool is_given_ = false;
+  uint32_t flags_ = 0;
+};
+
 // ---- trimming ----
 
-// The options MAXLEN, MINID and LIMIT of XADD and XTRIM.
+// The options that XADD and XTRIM share.
 class Trim {
  public:
   // Returns false if the next argument is none of them.
@@ -35,7 +56,7 @@ class Trim {
     } else if (args.option("LIMIT")) {
       limit_ = args.integer_in(0, INT64_MAX, "ERR The LIMIT argument must be >= 0.");
     } else {
-      return false;
+      return policy_.take_option(args);
     }
     return true;
   }
@@ -54,13 +75,19 @@ class Trim {
     if (!is_given_) return;
     value::ArgumentWriter arguments;
     arguments.add(value::id_bytes(id_min_));
-    Detail::add(call.batch,
-                arguments.in({.kind = value::kStreamTrim,
-                              .flags = is_approximate_ ? value::kStreamTrimInBatches : 0,
-                              .table = call.table,
-                              .key = call.words[1],
-                              .delta = length_max_,
-                              .second = limit_ == 0 ? INT64_MAX : limit_.value_or(kDefaultLimit)}));
+    value::Operation trim =
+        arguments.in({.kind = value::kStreamTrim,
+                      .flags = is_approximate_ ? value::kStreamTrimInBatches : 0,
+                      .table = call.table,
+                      .key = call.words[1],
+                      .delta = length_max_,
+                      .second = limit_ == 0 ? INT64_MAX : limit_.value_or(kDefaultLimit)});
+    if (policy_.flags() != 0) {
+      trim.kind = value::kStreamTrimByGroups;
+      trim.flags = policy_.flags();
+      if (!is_approximate_) trim.second = INT64_MAX;
+    }
+    Detail::add(call.batch, trim);
   }
 
  private:
@@ -77,6 +104,7 @@ class Trim {
   int64_t length_max_ = INT64_MAX;
   StreamId id_min_;
   std::optional<int64_t> limit_;
+  GroupPolicy policy_;
 };
 
 void xtrim(WriteCall& call, Reply& error) {
@@ -111,6 +139,7 @@ void take_new_id(Args& args, value::Operation& add) {
     add.flags |= value::kStreamAutoId;
     return;
   }
+  if (is_word(word, "IDMP") || is_word(word, "IDMPAUTO")) args.fail(kNoIdempotentAdd.error());
   if (word.ends_with("-*") && word.find('-') == word.size() - 2) {
     add.flags |= value::kStreamAutoSequence;
     word.remove_suffix(2);
@@ -150,7 +179,7 @@ void xadd(WriteCall& call, Reply& error) {
   call.answer = answer_added;
 }
 
-// ---- XDEL and XSETID ----
+// ---- XDEL, XDELEX, XACKDEL and XSETID ----
 
 void xdel(WriteCall& call, Reply&) {
   const string_view key = call.words[1];
@@ -165,6 +194,43 @@ void xdel(WriteCall& call, Reply&) {
     ids.add(value::id_bytes(*id));
   }
   Detail::add(call.batch, ids.in({.kind = value::kStreamErase, .table = call.table, .key = key}));
+}
+
+void answer_deleted(const BatchResult& result, Reply& reply) {
+  if (result.outcome != Outcome::kApplied) return reply.error(kInvalidStreamId);
+  value::AnswerReader list = value::AnswerReader::of_list(result.answers[0]);
+  reply.array(list.left());
+  for (value::Answer one; list.next(one);) reply.integer(one.number);
+}
+
+template <bool kAcknowledges>
+void delete_with_policy(WriteCall& call, Reply&) {
+  const string_view key = call.words[1];
+  LateError late;
+  Args args(call.words, late.reply(), 2);
+  value::ArgumentWriter arguments;
+  arguments.add(kAcknowledges ? args.next() : string_view());
+  GroupPolicy policy;
+  Words ids;
+  while (args.more()) {
+    if (policy.take_option(args)) continue;
+    args.require(args.option("IDS"));
+    ids = take_id_list(call.words, args, "ERR Number of IDs must be a positive integer",
+                       "ERR The `numids` parameter must match the number of arguments");
+  }
+  if (!args.ok()) {
+    call.answer = answer_stream_count;
+    return add_stream_check(call.batch, call.table, key, {}, value::kEmptiesHand, late.line());
+  }
+  for (const string_view word : ids) {
+    const std::optional<StreamId> id = parse_stream_id(word);
+    arguments.add(id ? value::id_bytes(*id) : std::string());
+  }
+  const uint32_t flags = policy.flags() | (kAcknowledges ? value::kStreamAcknowledges : 0);
+  Detail::add(call.batch,
+              arguments.in(
+                  {.kind = value::kStreamDelete, .flags = flags, .table = call.table, .key = key}));
+  call.answer = answer_deleted;
 }
 
 void answer_id_set(const BatchResult& result, Reply& reply) {
@@ -243,10 +309,17 @@ void xrange(ReadCall& call, Reply& reply) {
 
 constexpr string_view kRangeCost = "O(log n + m), n: the stream's size, m: entries returned";
 
+constexpr string_view kPolicyCost = "O(log n) for each id, and with DELREF or ACKED for each group";
+
 const Command kRows[] = {
+    row("xackdel", "key group [KEEPREF|DELREF|ACKED] IDS count entry-id [entry-id ...]", -6,
+        kWrite | kFast, one_key(use::kChange | use::kDelete), kPolicyCost,
+        "Acknowledges pending entries, and then removes them as XDELEX does.",
+        "array, for each id: 1 if removed, 2 if only acknowledged, -1 if it was not pending",
+        delete_with_policy<true>, "0.4.0"),
     row("xadd",
-        "key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] entry-id field value "
-        "[field value ...]",
+        "key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [MAXLEN|MINID [=|~] threshold [LIMIT count]] "
+        "entry-id field value [field value ...]",
         -5, kWrite | kDenyOom | kFast, one_key(use::kChange), "O(log n), n: the stream's size",
         "Appends an entry to a stream, and can trim it as XTRIM does. The id `*` is generated from "
         "the time, and `ms-*` gets the next sequence number.",
@@ -254,6 +327,12 @@ const Command kRows[] = {
     row("xdel", "key entry-id [entry-id ...]", -3, kWrite | kFast, one_key(use::kRW | use::kDelete),
         "O(log n) for each id, n: the stream's size", "Removes entries from a stream.",
         "integer: the entries that existed", xdel, "0.3.0"),
+    row("xdelex", "key [KEEPREF|DELREF|ACKED] IDS count entry-id [entry-id ...]", -5,
+        kWrite | kFast, one_key(use::kRW | use::kDelete), kPolicyCost,
+        "Removes entries. Their ids stay pending with KEEPREF (the default), but not with DELREF. "
+        "ACKED keeps the entries that a group has yet to read or to acknowledge.",
+        "array, for each id: 1 if removed, 2 if kept, -1 if absent", delete_with_policy<false>,
+        "0.4.0"),
     row("xlen", "key", 2, kReadonly | kFast, one_key(use::kMetadata),
         "O(log n), n: the stream's size", "The number of entries in a stream.", "integer", xlen,
         "0.3.0"),
@@ -271,10 +350,12 @@ const Command kRows[] = {
         "Sets a stream's last id and its counters. Meant for restoring a backup. FORCE, which "
         "Redis lacks, allows a last id below that of a deleted entry.",
         "OK", xsetid, "0.3.0"),
-    row("xtrim", "key MAXLEN|MINID [=|~] threshold [LIMIT count]", -4, kWrite,
-        one_key(use::kRW | use::kDelete), "O(log n), n: the stream's size",
+    row("xtrim", "key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]", -4,
+        kWrite, one_key(use::kRW | use::kDelete), "O(log n), n: the stream's size",
         "Removes the oldest entries: all but the newest `threshold`, or those with a lower id. "
-        "With `~` it removes a multiple of 100 entries, and at most LIMIT (default 10,000).",
+        "With `~` it removes a multiple of 100 entries, and at most LIMIT (default 10,000). "
+        "DELREF and ACKED work as in XDELEX. They visit each pending entry on the way, and do not "
+        "round to 100.",
         "integer: the entries removed", xtrim, "0.3.0"),
 };
 

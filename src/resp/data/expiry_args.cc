@@ -1,5 +1,6 @@
 #include "resp/data/expiry_args.h"
 
+#include <algorithm>
 #include <chrono>
 #include <limits>
 #include <string>
@@ -23,7 +24,7 @@ std::optional<TtlArgument> find_ttl(const Command& command, Words words) {
   const KeySpec::Positions keys = command.keys.begin()->find(words);
   if (keys.begin == keys.end) return std::nullopt;
   size_t at = keys.end + command.ttl.skipped;
-  if (command.ttl.form != TtlForm::kOption) {
+  if (command.ttl.form < TtlForm::kOption) {
     return TtlArgument{at, command.ttl.form == TtlForm::kSeconds ? 1'000 : 1};
   }
   std::optional<TtlArgument> last;  // an option may be repeated
@@ -32,6 +33,9 @@ std::optional<TtlArgument> find_ttl(const Command& command, Words words) {
       last = TtlArgument{++at, unit->in_seconds ? 1'000 : 1};
     } else if (is_word(words[at], "IFEQ") || is_word(words[at], "IFNE")) {
       ++at;  // a value, which may look like an option
+    } else if (command.ttl.form != TtlForm::kOption && is_word(words[at], "FIELDS")) {
+      const uint64_t count = std::min<uint64_t>(parse_u64(words[at + 1]).value_or(0), words.size());
+      at += 1 + count * (command.ttl.form == TtlForm::kOptionOfPairs ? 2 : 1);
     }
   }
   return last;
@@ -52,6 +56,30 @@ void ExpiryArgs::take(Args& args) {
   args.require(named && (!unit || unit == named));
   unit = named;
   time = args.next();
+}
+
+void ExpiryRules::take(Args& args) {
+  if (args.flag("NX")) {
+    none = true;
+  } else if (args.flag("XX")) {
+    some = true;
+  } else if (args.flag("GT")) {
+    later = true;
+  } else if (args.flag("LT")) {
+    earlier = true;
+  } else {
+    args.fail("ERR Unsupported option " + std::string(args.peek()));
+  }
+}
+
+EndRule ExpiryRules::finish(Args& args) const {
+  args.require(!none || !(some || later || earlier),
+               "ERR NX and XX, GT or LT options at the same time are not compatible");
+  args.require(!later || !earlier, "ERR GT and LT options at the same time are not compatible");
+  if (none) return EndRule::kIfNone;
+  if (later) return EndRule::kIfLater;  // never true without a TTL
+  if (earlier) return some ? EndRule::kIfSomeEarlier : EndRule::kIfEarlier;
+  return some ? EndRule::kIfSome : EndRule::kAlways;
 }
 
 EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& end) {

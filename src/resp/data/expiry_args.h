@@ -45,6 +45,24 @@ struct ExpiryArgs {
   void take(Args& args);
 };
 
+// The conditions of EXPIRE and HEXPIRE.
+struct ExpiryRules {
+  bool none = false;     // NX
+  bool some = false;     // XX
+  bool later = false;    // GT
+  bool earlier = false;  // LT
+
+  // Consumes one of them, or fails.
+  void take(Args& args);
+  // Fails if they contradict each other.
+  EndRule finish(Args& args) const;
+};
+
+// Rounds a TTL or a deadline to the nearest second. Keeps the negative codes.
+inline int64_t to_seconds(int64_t ms) {
+  return ms < 0 ? ms : ms / 1000 + (ms % 1000 >= 500 ? 1 : 0);
+}
+
 enum class EndFault : uint8_t { kNone, kMalformed, kOutOfRange };
 // Parses the expiry for a key that is being set, and stores it in `end`. The time must be positive.
 // Requires: `words.unit` is set.

@@ -7,6 +7,7 @@
 
 #include "ram/detail.h"
 #include "resp/data/streams.h"
+#include "resp/registry/missing_options.h"
 #include "resp/registry/stream.h"
 #include "value/arguments.h"
 #include "value/streams/stream.h"
@@ -102,6 +103,8 @@ std::optional<StreamRead> parse_stream_read(Words words, bool has_group, Reply& 
     } else if (args.flag("NOACK")) {
       if (!has_group) args.fail(stream_reading::only_for_groups("NOACK"));
       read.is_no_ack = true;
+    } else if (args.option("CLAIM")) {
+      args.fail(has_group ? kNoReadGroupClaim.error() : stream_reading::only_for_groups("CLAIM"));
     } else {
       args.fail();
     }

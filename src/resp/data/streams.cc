@@ -65,6 +65,17 @@ value::StreamId to_range_end(Args& args, std::string_view word) {
   return to_range_bound(args, word, /*is_start=*/false);
 }
 
+Words take_id_list(Words words, Args& args, std::string_view not_positive,
+                   std::string_view too_few) {
+  const int64_t count = args.integer(not_positive);
+  args.require(count > 0, not_positive);
+  args.require(static_cast<uint64_t>(count) <= args.left(), too_few);
+  if (!args.ok()) return {};
+  const Words ids = words.last(args.left()).first(static_cast<size_t>(count));
+  for (size_t i = 0; i < ids.size(); ++i) args.next();
+  return ids;
+}
+
 std::string_view take_stream_name(Args& args) {
   const std::string_view name = args.next();
   if (name.size() <= kKeyBytesMax) return name;

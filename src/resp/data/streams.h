@@ -30,6 +30,11 @@ value::StreamId to_stream_id(Args& args, std::string_view word);
 value::StreamId to_range_start(Args& args, std::string_view word);
 value::StreamId to_range_end(Args& args, std::string_view word);
 
+// Takes the number that follows the keyword IDS, and that many words. `args` is a cursor of
+// `words`.
+Words take_id_list(Words words, Args& args, std::string_view not_positive,
+                   std::string_view too_few);
+
 // Takes the name of a group or a consumer.
 std::string_view take_stream_name(Args& args);
 

@@ -1,5 +1,7 @@
 #include "resp/exec/attempt_run.h"
 
+#include "resp/exec/import_transaction.h"
+
 namespace ram::resp {
 
 void CommandReplies::reset(size_t commands) {
@@ -44,7 +46,11 @@ AttemptRun::End AttemptRun::run(MayRun may_run, RunOther run_other) {
     } else if (!run_data_command(one.command())) {
       return End::kPaused;
     }
-    bytes_ += replies_.each[next_].size();
+    const std::string& reply = replies_.each[next_];
+    bytes_ += reply.size();
+    if (reply[0] == '-' && is_import(transaction_)) {
+      call_.over_limit = reply.substr(1, reply.find('\r') - 1);
+    }
     if (!call_.over_limit.empty()) {
       refusal_ = call_.over_limit;
       return End::kTooLarge;

@@ -6,8 +6,10 @@
 
 #include "base/check.h"
 #include "base/level.h"
+#include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/registry/key_words.h"
+#include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
 #include "value/keys/generic.h"
 
@@ -43,6 +45,19 @@ bool is_readable(const BatchResult& step) {
          });
 }
 
+// A logged transaction is preceded by only one removal of due fields. An attempt waits for all.
+[[gnu::noinline]] bool has_many_due_fields(const Deferred& read, const Node& node) {
+  const Moment now = node.moment();
+  bool has_many = false;
+  for_each_key(read.command(), read.words(), [&](std::string_view key) {
+    const View hash = now.peek(read.table(), key);
+    if (hash.kind() != Kind::kHash || hash.size() <= kExpiredPerRecordMax) return;
+    const ElapsedMs time{Detail::cluster_time_ms(now)};
+    has_many |= value::due_ranks(hash, time, kExpiredPerRecordMax).size() == kExpiredPerRecordMax;
+  });
+  return has_many;
+}
+
 // Stands for the answer of a `get` that has failed.
 const Answer& some_collection() {
   static const Answer answer{.value = std::string(), .number = static_cast<int64_t>(Kind::kHash)};
@@ -59,12 +74,14 @@ bool may_capture_tree(const Deferred& read) {
 bool is_worth_capturing(const Deferred& read, const Node& node) {
   const Command& command = read.command();
   if (!command.keys.any() || command.capture == Capture::kNothing) return false;
+  const bool may_read_hash = command.group == Group::kHash || command.group == Group::kGeneric;
+  if (may_read_hash && has_many_due_fields(read, node)) return false;
   const bool copies_for_kind = command.capture == Capture::kKind && !has_kinds(node);
   if (command.capture != Capture::kSmallValue && !copies_for_kind) return true;
   const Moment now = node.moment();
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
-    const View found = now.find(read.table(), key);
+    const View found = now.peek(read.table(), key);
     if (found.kind() == Kind::kString && !value::Views::is_paged(found)) bytes += found.bytes();
   });
   return bytes <= kSmallCaptureBytesMax;

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "ram/detail.h"
 #include "resp/exec/capture.h"
+#include "resp/exec/import_transaction.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_runner.h"
 #include "resp/exec/turn_timer.h"
@@ -122,6 +123,7 @@ bool Executor::try_logged() {
       start_worker();
       return true;
     }
+    if (call.answer == nullptr && is_import(*transaction_)) return false;
     if (call.answer != nullptr)
       steps_.push_back({.command = i, .step = step, .answer = call.answer});
   }

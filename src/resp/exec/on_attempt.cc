@@ -103,7 +103,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked) {
   if (command.has(kNoMissEvents)) return;
   for_each_key(command, call.words, [&](std::string_view key) {
-    const View found = call.find(key);
+    const View found = call.peek(key);
     looked.push_back({std::string(call.table), std::string(key),
                       found.exists() ? std::optional(found.revision()) : std::nullopt});
   });

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/level.h"
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/exec/attempt_run.h"
 #include "resp/exec/function_commands.h"
 #include "resp/exec/function_store.h"
@@ -69,7 +71,7 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
   has_flushed_ = false;
   current_ = nullptr;
   host_.forget_bytes();
-  host_.wake_check().begin(tries.may_yield ? &attempt : nullptr);
+  host_.wake_check().begin(tries.pool != ScriptPool::kReading ? &attempt : nullptr);
   is_first_job_ = true;
 }
 
@@ -408,7 +410,8 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
                           .host = host_,
                           .deadline = run_end(job),
                           .stop = &stop_,
-                          .library = source};
+                          .library = source,
+                          .may_use_server = Level{Detail::level(*attempt_)} >= kLevelThree};
     script::Ending ending = interpreter_.load(run, functions, reply);
     if (stop_.exchange(true)) ending = script::Ending::kStopped;
     if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {

@@ -46,9 +46,8 @@ struct ScriptTries {
   std::string why_not_reserved = {};
   // For this many more runs, progress restarts the timeouts of the jobs.
   uint32_t patient_runs = 8;
-  // Whether scripts yield to blocked clients (wake_check.h). The first one of a group does so only
+  // Scripts yield to blocked clients (wake_check.h). The first one of a group does so only
   // once: it sets `awaits_pops`, and its attempt is void.
-  bool may_yield = false;
   bool awaits_pops = false;
   bool has_awaited_pops = false;
 };

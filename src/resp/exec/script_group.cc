@@ -136,13 +136,13 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   // Not if it ended at a limit only for what somebody did who has left.
   const bool is_told = is_clean_ && end == End::kRefused;
   is_clean_ &= !commands_.has_begun();
-  if (is_row) {
+  if (end == End::kWrites) {
+    pass_on_(std::move(job), PoolReason::kWrites);
+  } else if (is_row) {
     pass_on_(std::move(job), PoolReason::kMustSplit);
   } else if (end == End::kDone || (end == End::kRefused && has_others && commands_.is_too_much())) {
     // It may fit when it is the first of a group.
     later.push_back(std::move(job));
-  } else if (end == End::kWrites) {
-    pass_on_(std::move(job), PoolReason::kWrites);
   } else if (is_told) {
     job.answer();
   } else {

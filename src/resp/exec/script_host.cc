@@ -8,17 +8,21 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "resp/data/staged_parts.h"
 #include "resp/exec/loop_link.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/missing_commands.h"
+#include "resp/registry/monitor_line.h"
 
 namespace ram::resp {
 namespace {
 
 // What an attempt remembers of a command, beside its words.
 constexpr size_t kCommandBytes = 64;
+// The edits of a script near the limit are counted once for this many bytes of commands.
+constexpr size_t kRecountBytes = size_t{1} << 20;
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 
 class ScriptCall final : public ControlCall {
@@ -53,6 +57,20 @@ class ScriptCall final : public ControlCall {
   const int64_t began_us_;
   std::future<std::optional<std::string>> deferred_;
 };
+
+// A script can run commands without end, so only the first ones are kept.
+[[gnu::noinline]] void note_for_monitors(std::vector<char>& lines, const MonitorSource& source,
+                                         const Command& command, Words words) {
+  constexpr size_t kLinesBytesMax = size_t{4} << 20;
+  if (lines.size() >= kLinesBytesMax) return;
+  std::string line;
+  append_monitor_line(line, source, command, words);
+  if (lines.size() + line.size() >= kLinesBytesMax) {
+    const std::string_view note[] = {"... (further commands are not shown)"};
+    append_monitor_line(line, source, command, note);
+  }
+  lines.insert(lines.end(), line.begin(), line.end());
+}
 
 }  // namespace
 
@@ -89,6 +107,10 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   const access::Verdict verdict =
       request_.check(job_->context.user->rights, *command, words, table_);
   if (verdict.denial != access::Denial::kNone) return refuse(verdict, *command, to);
+  if (job_->context.is_monitored) [[unlikely]] {
+    note_for_monitors(job_->replies.monitor_lines, {clock_.wall_us(), table_, "lua"}, *command,
+                      words);
+  }
   if (command->has(kInScripts)) return run_control(*command, words, to);
   if (!command->is_data_command()) return to.error(kNotAllowed);
   // As Redis has it, who publishes does.
@@ -104,7 +126,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
   }
   if (shares_revision_ && command->has(kReadsRevision)) {
-    const View found = outer_->attempt.find(table_, words[1]);
+    const View found = outer_->attempt.peek(table_, words[1]);
     if (found.exists() && found.revision() == 0) {
       wants_to_be_alone_ = true;
       return to.error("ERR the revision is told elsewhere");  // as above
@@ -114,6 +136,12 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   for (const std::string_view word : words) bytes += word.size();
   bytes_ += bytes;
   (writes ? written_bytes_ : read_bytes_) += bytes;
+  // A write that changes nothing, such as a DEL of absent keys, counts as a read.
+  if (written_bytes_ > kTransactionBytesMax && !is_too_much_ &&
+      StagedParts::has_room(outer_->attempt, 0, bytes + kRecountBytes)) [[unlikely]] {
+    written_bytes_ -= bytes + kRecountBytes;
+    read_bytes_ += bytes + kRecountBytes;
+  }
   // Of what is read only the names are kept, and once.
   is_too_much_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > 4 * kTransactionBytesMax;
   if (is_too_much_) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "base/check.h"
 #include "resp/exec/loop_link.h"
@@ -23,6 +24,14 @@ void answer_all(std::span<ScriptJob> jobs) {
   for (LoopLink* const loop : loops) loop->wake();
 }
 
+std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs) {
+  std::vector<ScriptJob> readers;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    (job.writes || job.awaits_expiry ? jobs : readers).push_back(std::move(job));
+  }
+  return readers;
+}
+
 void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count,
                     Version version) {
   for (size_t i = 0; i < count; ++i) {
@@ -36,6 +45,7 @@ void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t coun
   to.lookups += part.lookups;
   std::ranges::copy(part.revisions, std::back_inserter(to.revisions));
   std::ranges::move(part.looked, std::back_inserter(to.looked));
+  if (!part.is_refused) std::ranges::copy(part.monitor_lines, std::back_inserter(to.monitor_lines));
   if (to.denied.empty()) {
     to.denied = part.denied;
     to.denied_object = std::move(part.denied_object);

@@ -36,6 +36,7 @@ inline bool is_script(const Command& command) {
 // The context of a request, and what a worker cannot look up at the front.
 struct JobContext : RequestContext {
   bool asks_for_looks = false;
+  bool is_monitored = false;
   // For CLIENT TRACKING NOLOOP. The jobs of a group are not told which revision is whose.
   bool needs_own_revision = false;
   Duration script_timeout = std::chrono::hours(1);  // for each run
@@ -59,6 +60,7 @@ struct ScriptJob {
     Lookups lookups;
     std::vector<Looked> looked;       // only with asks_for_looks
     std::vector<uint64_t> revisions;  // of its commits; only with needs_own_revision
+    std::vector<char> monitor_lines;  // only with is_monitored; cheaper to move than a string
   };
 
   // Marks the job as not applied. `why` becomes Replies::refusal.
@@ -90,6 +92,7 @@ struct ScriptJob {
   bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read a key that it had not declared
   bool is_outrun = false;             // it has conflicted at least once
+  bool awaits_expiry = false;         // it has left the reading pool to remove an expired key
   uint64_t revision = 0;              // of its commit
   // The clients that were blocked when it arrived. Later ones are concurrent with it.
   const BlockedKeys* blocked_keys = nullptr;
@@ -99,6 +102,9 @@ struct ScriptJob {
 // Answers each job, and then wakes each of their loops once. A loop that is woken for the first
 // reply often preempts this thread, and would send the replies in as many turns.
 void answer_all(std::span<ScriptJob> jobs);
+
+// Removes and returns the jobs that may need no commit. Both parts keep their order.
+std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs);
 
 // Gives up a job that cannot finish in its pool.
 using PassOn = std::function<void(ScriptJob job, PoolReason why)>;

@@ -38,7 +38,7 @@ inline std::string thread_name_of(PoolId pool) {
 // Why a job needs a pool.
 enum class PoolReason : uint8_t {
   kWrites,
-  kOnlyReads,  // so far, and its group is late or has failed
+  kOnlyReads,  // so far, and its group is late, has stalled or has failed
   kIsSlow,     // or it must run alone for another reason
   kConflicts,
   kMustSplit,  // into its commands, which were merely pipelined together
@@ -47,7 +47,7 @@ enum class PoolReason : uint8_t {
 
 struct JobTraits {
   bool has_scripts = false;
-  // Guesses from earlier jobs. They matter only for a new job.
+  // Guesses from earlier jobs. The first matters only for a new job.
   bool only_reads = false;
   bool names_contended_key = false;
 };
@@ -58,9 +58,9 @@ constexpr std::optional<PoolId> choose_pool(JobTraits job, PoolReason reason) {
   switch (reason) {
     case PoolReason::kIsNew:
       if (job.only_reads) return pool(ScriptPool::kReading);
-      return pool(job.names_contended_key ? ScriptPool::kContended : ScriptPool::kWriting);
+      [[fallthrough]];
     case PoolReason::kWrites:
-      return pool(ScriptPool::kWriting);
+      return pool(job.names_contended_key ? ScriptPool::kContended : ScriptPool::kWriting);
     case PoolReason::kOnlyReads:
       return pool(ScriptPool::kReading);
     case PoolReason::kIsSlow:

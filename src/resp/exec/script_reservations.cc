@@ -57,25 +57,26 @@ bool ScriptReservations::is_needed(std::span<const ScriptJob> jobs, const Script
 }
 
 bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& tries,
-                                 Duration patience) {
+                                 Duration patience, OnStall on_stall) {
   if (!is_needed(jobs, tries, patience)) return false;
   const bool is_contended = tries.pool == ScriptPool::kContended;
   // Jobs of the contended pool come with conflicts from another pool, or of earlier jobs.
   const uint32_t conflicts = policy_.conflicts() + (is_contended ? kConflictsBeforeReservation : 0);
   const Duration timeout =
       is_contended ? patience : slow_request_timeout(jobs[0], policy_.run_time(), patience);
+  const bool starts_asking = is_contended && has_conflicted(jobs);
   Waiter<Result<Reservation>> answer;
   Reservation::request(node_,
                        {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = timeout},
                        answer.callback());
-  Result<Reservation> reserved = answer.wait();
+  Result<Reservation> reserved = answer.wait(kStall, on_stall);
   const bool is_unavailable = reserved.status().code() == Code::kUnavailable;
   unavailable_until_.reset();
   tries.why_not_reserved.clear();
   if (asks_in_advance()) --groups_in_advance_;
   if (reserved.ok()) {
     held_.emplace(std::move(*reserved));
-    if (is_contended && has_conflicted(jobs)) groups_in_advance_ = kGroupsInAdvance;
+    if (starts_asking) groups_in_advance_ = kGroupsInAdvance;
   } else if (is_unavailable) {
     unavailable_until_ = clock_.now() + kUnavailableFor;
   } else {
@@ -112,22 +113,22 @@ void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& 
   if (std::ranges::any_of(jobs, is_contended)) groups_in_advance_ = kGroupsInAdvance;
 }
 
-Status ScriptReservations::commit_preparation(Batch batch, Duration timeout) {
+Status ScriptReservations::commit_preparation(Batch batch, Duration timeout, OnStall on_stall) {
   Status done;
-  run([&] { done = committed(node_, std::move(batch), timeout).status(); });
+  run([&] { done = committed(node_, std::move(batch), timeout, on_stall).status(); });
   if (!done.ok()) release();
   return done;
 }
 
-Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout) {
+Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout, OnStall on_stall) {
   const auto commit_reserved = [&] {
     Waiter<Result<BatchResult>> answer;
     std::exchange(held_, std::nullopt)
         ->commit(std::move(batch), {.timeout = timeout}, answer.callback());
-    return answer.wait();
+    return answer.wait(kStall, on_stall);
   };
   Result<BatchResult> done =
-      held_ ? commit_reserved() : committed(node_, std::move(batch), timeout);
+      held_ ? commit_reserved() : committed(node_, std::move(batch), timeout, on_stall);
   if (done.ok() && done->outcome == ram::Outcome::kApplied) turns_.on_done();
   if (done.ok()) last_revision_ = std::max(last_revision_, done->revision);
   return done;

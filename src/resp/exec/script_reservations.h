@@ -20,6 +20,7 @@
 #include "ram/attempt.h"
 #include "ram/node.h"
 #include "ram/reservation.h"
+#include "resp/exec/await.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_turns.h"
@@ -33,8 +34,10 @@ class ScriptReservations {
       : node_(node), clock_(clock), policy_(policy), turns_(node, clock, name) {}
 
   // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason. Returns
-  // whether it has waited for the reservations of others, or has got one.
-  bool reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience);
+  // whether it has waited for the reservations of others, or has got one. `on_stall` may invalidate
+  // `jobs`.
+  bool reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience,
+               OnStall on_stall);
   void release() { held_.reset(); }
   // Call these around each attempt. The third may add a write to it.
   void before_run(const ScriptTries& tries);
@@ -47,8 +50,8 @@ class ScriptReservations {
     held_ ? held_->run(function) : function();
   }
   // Both commit within the reservation, if there is one. The second ends it.
-  Status commit_preparation(Batch batch, Duration timeout);
-  Result<BatchResult> commit(Batch batch, Duration timeout);
+  Status commit_preparation(Batch batch, Duration timeout, OnStall on_stall);
+  Result<BatchResult> commit(Batch batch, Duration timeout, OnStall on_stall);
 
   bool is_held() const { return held_.has_value(); }
   bool asks_in_advance() const { return groups_in_advance_ > 0; }

@@ -176,17 +176,32 @@ bool ScriptRunner::only_reads(const Deferred& said) {
 }
 
 void ScriptRunner::pass_on(ScriptJob job, PoolReason why) {
-  const std::optional<PoolId> to = choose_pool({.has_scripts = has_scripts(*job.said)}, why);
+  JobTraits traits{.has_scripts = has_scripts(*job.said)};
+  std::unique_lock lock(mutex_);
+  traits.names_contended_key = is_contended(job);
+  const std::optional<PoolId> to = choose_pool(traits, why);
   if (!to) {
+    lock.unlock();
     job.replies = {};
     return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
   }
   Pool& pool = pool_at(*to);
-  const std::lock_guard lock(mutex_);
   if (why == PoolReason::kConflicts) note_contended(job, clock_.now());
   pool.jobs.push(std::move(job));
   add_threads(pool);
   pool.changed.notify_all();
+}
+
+// Without a script, a job's commands say whether it writes.
+ScriptWorker::TakeReaders ScriptRunner::readers_of(Pool& pool) {
+  if (!pool.id.has_scripts || !writes_together(pool.id.kind)) return nullptr;
+  return [this, &pool] {
+    const std::lock_guard lock(mutex_);
+    std::vector<ScriptJob> queued = pool.jobs.take(pool.jobs.size());
+    std::vector<ScriptJob> readers = take_possible_readers(queued);
+    pool.jobs.put_back(std::move(queued));
+    return readers;
+  };
 }
 
 void ScriptRunner::add_threads(Pool& pool) {
@@ -195,7 +210,8 @@ void ScriptRunner::add_threads(Pool& pool) {
        ++free) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
-        [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); }));
+        [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); },
+        readers_of(pool)));
     threads_.emplace_back(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
       const CLocale locale;
       work(pool, worker);

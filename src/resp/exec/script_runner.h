@@ -87,6 +87,7 @@ class ScriptRunner {
   void note_contended(const ScriptJob& job, Instant now);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, PoolReason why);
+  ScriptWorker::TakeReaders readers_of(Pool& pool);
   // Both require that mutex_ is held.
   void add_threads(Pool& pool);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);

@@ -89,7 +89,7 @@ void note_own_write(ScriptJob& job, const Node& node) {
   job.replies.revisions.push_back(job.revision);
   const Moment now = node.moment();
   for (Looked& looked : job.replies.looked) {
-    const View found = now.find(looked.table, looked.key);
+    const View found = now.peek(looked.table, looked.key);
     if (found.exists() && found.revision() == job.revision) looked.revision = job.revision;
   }
 }
@@ -101,11 +101,12 @@ TimeBudget budget_of(const ScriptJob& job, Instant now) {
 }  // namespace
 
 ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources,
-                           PassOn pass_on)
+                           PassOn pass_on, TakeReaders take_readers)
     : node_(node),
       clock_(clock),
       sources_(sources),
       pass_on_(pass_on),
+      take_readers_(std::move(take_readers)),
       group_(clock, log, sources, std::move(pass_on)),
       policy_({.seed = seed_of(this, clock), .needs_reservation = needs_reservation}),
       reservations_(node, clock, policy_, seed_of(this, clock)) {}
@@ -121,7 +122,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
   }
   drop_late(jobs, tries);
-  reserve(jobs, tries);
+  reserve(jobs, tries, later);
   if (reservations_.is_held() && take_more) {
     std::ranges::move(take_more(jobs.size()), std::back_inserter(jobs));
     on_progress(jobs, tries);
@@ -139,8 +140,12 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     const Step step = run(jobs, batch, tries, later);
     if (std::exchange(tries.awaits_pops, false)) {
       // The node sends its pops ahead of this write. If it fails, so will what follows.
-      if (committed(node_, Batch(), patience_of(jobs)).ok()) on_progress(jobs, tries);
+      const auto on_stall = [&] { pass_on_readers(jobs, later); };
+      if (committed(node_, Batch(), patience_of(jobs), on_stall).ok()) on_progress(jobs, tries);
       tries.has_awaited_pops = true;
+    } else if (step == Step::kPrepare && only_reads &&
+               std::ranges::none_of(jobs, &ScriptJob::awaits_expiry)) {
+      sort_out(jobs, tries, later);
     } else if (step == Step::kPrepare) {
       commit_preparation(jobs, *std::move(batch), tries, later);
     } else if (step == Step::kCommit) {
@@ -150,7 +155,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
         break;
       upload_.reset();
       drop_late(jobs, tries);
-      reserve(jobs, tries);
+      reserve(jobs, tries, later);
     } else {
       reservations_.release();
       if (jobs.empty() || step == Step::kDone || !fence(jobs, tries)) break;
@@ -174,10 +179,9 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
-  // A reservation pauses the pops.
-  tries.may_yield = tries.pool != ScriptPool::kReading && !reservations_.is_held();
+  // A reservation starts after the pops in flight, and pauses further ones.
+  tries.has_awaited_pops |= reservations_.is_held();
   group_.run(jobs, attempt, tries, later);
-  tries.may_yield = false;
   if (tries.awaits_pops) {
     if (tries.pool == ScriptPool::kSlow) on_progress(jobs, tries);
     return Step::kRun;
@@ -201,8 +205,22 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   return policy_.on_run({attempt.changes(), needs_preparation, took});
 }
 
-void ScriptWorker::reserve(Jobs& jobs, ScriptTries& tries) {
-  if (reservations_.reserve(jobs, tries, patience_of(jobs))) on_progress(jobs, tries);
+void ScriptWorker::reserve(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const auto on_stall = [&] { pass_on_readers(jobs, later); };
+  if (reservations_.reserve(jobs, tries, patience_of(jobs), on_stall)) on_progress(jobs, tries);
+}
+
+void ScriptWorker::pass_on_readers(Jobs& jobs, Jobs& later) {
+  if (!take_readers_) return;
+  const auto pass_on_all = [this](Jobs readers) {
+    for (ScriptJob& job : readers) {
+      job.restart_timeout(last_progress_);
+      pass_on_(std::move(job), PoolReason::kOnlyReads);
+    }
+  };
+  pass_on_all(take_possible_readers(jobs));
+  pass_on_all(take_possible_readers(later));
+  pass_on_all(take_readers_());
 }
 
 void ScriptWorker::on_progress(Jobs& jobs, const ScriptTries& tries) {
@@ -218,11 +236,17 @@ std::optional<Batch> ScriptWorker::prepare(Attempt& attempt, const Jobs& jobs,
   return policy_.prepare(attempt, tries.time);
 }
 
-// Each is a transaction of its own, all in one round trip. None of them is left.
+// Each is a transaction of its own, all in one round trip. None of them is left. In the reading
+// pool, this separates the jobs that have read an expired key.
 // Requires: policy_.is_fresh().
 void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const bool only_reads = tries.pool == ScriptPool::kReading;
+  const auto give_up = [&](ScriptJob& job) {
+    job.awaits_expiry |= only_reads;
+    pass_on_(std::move(job), only_reads ? PoolReason::kWrites : PoolReason::kConflicts);
+  };
   if (jobs.size() == 1) {
-    pass_on_(std::move(jobs[0]), PoolReason::kConflicts);
+    give_up(jobs[0]);
     jobs.clear();
     return;
   }
@@ -233,10 +257,12 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     Jobs alone;
     alone.push_back(std::move(job));
     Attempt attempt = node_.attempt();
+    tries.has_awaited_pops = false;
     group_.run(alone, attempt, tries, later);
     if (alone.empty()) continue;
-    if (prepare(attempt, alone, tries) || StagedUpload::is_needed(attempt)) {
-      pass_on_(std::move(alone[0]), PoolReason::kConflicts);
+    if (std::exchange(tries.awaits_pops, false) || prepare(attempt, alone, tries) ||
+        StagedUpload::is_needed(attempt)) {
+      give_up(alone[0]);
       continue;
     }
     if (!attempt.changes()) {
@@ -250,13 +276,13 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   if (calls.empty()) return;
   node_.commit(std::move(calls), {.timeout = patience});
   for (auto& [alone, answer] : sent) {
-    const Result<BatchResult> done = answer.wait();
+    const Result<BatchResult> done = answer.wait(kStall, [&] { pass_on_readers(jobs, later); });
     if (done.ok()) on_progress(alone, tries);
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
       // What is invalid may not be without what was added to it: that is found out there, too.
-      pass_on_(std::move(alone[0]), PoolReason::kConflicts);
+      give_up(alone[0]);
     } else {
       work_apart(alone, done.status(), tries, later);
     }
@@ -265,7 +291,8 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 
 // What Attempt::prepare() asked for. The jobs that are left run again.
 void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
-  const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs));
+  const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs),
+                                                       [&] { pass_on_readers(jobs, later); });
   if (done.ok()) on_progress(jobs, tries);
   if (policy_.on_prepared(done) == Step::kGiveUp) {
     work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
@@ -276,7 +303,8 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
   Instant sent = clock_.now();
-  const Result<BatchResult> done = commit(std::move(batch), patience, sent);
+  const Result<BatchResult> done =
+      commit(std::move(batch), patience, sent, [&] { pass_on_readers(jobs, later); });
   const Duration round_trip = clock_.now() - sent;
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
@@ -313,7 +341,8 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
 }
 
 // Commits the parts of large values first. That is no round trip, so it advances `sent`.
-Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant& sent) {
+Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant& sent,
+                                         OnStall on_stall) {
   const std::unique_ptr<StagedUpload> upload = std::move(upload_);
   if (upload != nullptr) {
     Result<BatchResult> uploaded = BatchResult();
@@ -324,7 +353,7 @@ Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant
       return uploaded;
     }
   }
-  return reservations_.commit(std::move(batch), patience);
+  return reservations_.commit(std::move(batch), patience, on_stall);
 }
 
 // They were refused, perhaps for what one of them did: each is told by itself.

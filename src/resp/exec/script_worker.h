@@ -12,6 +12,10 @@
 // A job's timeout counts from the worker's last progress: a commit, a reservation, or a slow run
 // that has finished. So a job does not fail for waiting behind others, or for a long reservation.
 //
+// Scripts that only read do not wait for a long reservation. A worker whose write stalls passes on
+// all jobs that have not written yet. The reading pool returns those that turn out to write, or
+// that must remove an expired key.
+//
 // Not thread-safe, except where noted. It blocks while it waits for the node.
 #pragma once
 
@@ -25,6 +29,7 @@
 #include "base/log.h"
 #include "base/retry_policy.h"
 #include "ram/node.h"
+#include "resp/exec/await.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_group.h"
 #include "resp/exec/script_job.h"
@@ -40,9 +45,12 @@ class ScriptWorker {
   using Jobs = ScriptGroup::Jobs;
   // Returns the jobs that have arrived meanwhile, to join a group of `group_size`.
   using TakeMore = std::function<Jobs(size_t group_size)>;
+  // take_possible_readers() of the pool's queue. Without it, no job is passed on for a stall.
+  using TakeReaders = std::function<Jobs()>;
 
   // The references outlive this.
-  ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on);
+  ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on,
+               TakeReaders take_readers = nullptr);
 
   // Runs `jobs` of `pool`, and answers them or passes them on. A job that takes longer than `slice`
   // counts as slow. Returns the jobs that did not fit, which should run next.
@@ -60,12 +68,13 @@ class ScriptWorker {
 
   Step run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries, Jobs& later);
   std::optional<Batch> prepare(Attempt& attempt, const Jobs& jobs, ScriptTries& tries) const;
-  void reserve(Jobs& jobs, ScriptTries& tries);
+  void reserve(Jobs& jobs, ScriptTries& tries, Jobs& later);
+  void pass_on_readers(Jobs& jobs, Jobs& later);
   void on_progress(Jobs& jobs, const ScriptTries& tries);
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
-  Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent);
+  Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent, OnStall on_stall);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs, const ScriptTries& tries);
@@ -79,6 +88,7 @@ class ScriptWorker {
   const Clock& clock_;
   ScriptSources& sources_;
   const PassOn pass_on_;
+  const TakeReaders take_readers_;
   ScriptGroup group_;
   RetryPolicy policy_;
   ScriptReservations reservations_;

@@ -51,7 +51,7 @@ bool Transaction::watch(const Moment& moment, std::string_view of, std::string_v
   const bool is_new =
       watches
           .try_emplace({std::string(of), std::string(key)},
-                       Watch{moment.last_change(of, key), moment.find(of, key).exists(),
+                       Watch{moment.last_change(of, key), moment.peek(of, key).exists(),
                              moment.revision(), std::move(written)})
           .second;
   if (is_new) bytes += more;

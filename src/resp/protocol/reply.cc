@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/disks_full_error.h"
+#include "base/read_only_error.h"
 
 namespace ram::resp {
 namespace {
@@ -30,7 +32,10 @@ std::string_view error_word(Code code) {
 }  // namespace
 
 std::string error_line(const Status& status) {
-  std::string line(error_word(status.code()));
+  std::string line(status.message() == kReadOnlyMessage ? "READONLY" : error_word(status.code()));
+  if (status.code() == Code::kUnavailable && status.message().starts_with(kDisksFull)) {
+    line = "MISCONF";
+  }
   line.push_back(' ');
   line.append(status.message().empty() ? code_name(status.code())
                                        : std::string_view(status.message()));

@@ -132,7 +132,7 @@ void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
   // After that, so that no change is between the two.
   const Moment now = node_.moment();
   for (const Looked& each : known) {
-    const View found = now.find(each.table, each.key);
+    const View found = now.peek(each.table, each.key);
     if ((found.exists() ? std::optional(found.revision()) : std::nullopt) == each.revision)
       continue;
     if (found.exists() && each.revision &&

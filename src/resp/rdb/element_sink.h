@@ -27,13 +27,14 @@ struct PendingEntry {
   bool is_deleted = false;  // the stream no longer has the entry
 };
 
-// ram has no pending entries without a consumer, as XNACK makes them, so this one gets them.
-inline constexpr std::string_view kConsumerOfReleased = "released";
-
 // A collection uses only the functions of its kind.
 class ElementSink {
  public:
   virtual void hash_field(std::string_view field, std::string_view value) = 0;
+  // In place of that, for all fields of a hash in which some have a TTL. `deadline` is in
+  // milliseconds since 1970.
+  virtual void hash_field_with_ttl(std::string_view field, std::string_view value,
+                                   std::optional<int64_t> deadline) = 0;
   virtual void set_member(std::string_view member) = 0;
   virtual void scored_member(std::string_view member, double score) = 0;
   virtual void list_element(std::string_view element) = 0;
@@ -45,6 +46,8 @@ class ElementSink {
   virtual void stream_group(std::string_view name, StreamId last_delivered,
                             std::optional<uint64_t> entries_read) = 0;
   virtual void stream_consumer(std::string_view name) = 0;
+  // In place of a consumer, for the pending entries that XNACK has released.
+  virtual void stream_released() = 0;
   virtual void stream_pending(const PendingEntry& pending) = 0;
 
  protected:

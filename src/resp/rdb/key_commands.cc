@@ -39,13 +39,14 @@ void KeyCommands::end(Deadline deadline) {
   if (deadline) emit({"PEXPIREAT", key_, deadline_text(*deadline)});
 }
 
-void KeyCommands::field_deadline(std::string_view field, int64_t deadline) {
-  flush();
-  emit({"HPEXPIREAT", key_, deadline_text(deadline), "FIELDS", "1", field});
-}
-
 void KeyCommands::hash_field(std::string_view field, std::string_view value) {
   add("HSET", {field, value});
+}
+
+void KeyCommands::hash_field_with_ttl(std::string_view field, std::string_view value,
+                                      std::optional<int64_t> deadline) {
+  hash_field(field, value);
+  if (deadline) fields_by_deadline_[*deadline].emplace_back(field);
 }
 
 void KeyCommands::set_member(std::string_view member) {
@@ -98,9 +99,13 @@ void KeyCommands::stream_pending(const PendingEntry& pending) {
   const std::string id = pending.id.text();
   const std::string time = std::to_string(pending.delivered_ms);
   const std::string count = counter_text(pending.deliveries);
-  std::vector<std::string_view> words = {"XCLAIM",     key_,  group_,  consumer_,
-                                         "0",          id,    "TIME",  time,
-                                         "RETRYCOUNT", count, "FORCE", "JUSTID"};
+  std::vector<std::string_view> words;
+  if (consumer_) {
+    words = {"XCLAIM", key_, group_,       *consumer_, "0",     id,
+             "TIME",   time, "RETRYCOUNT", count,      "FORCE", "JUSTID"};
+  } else {
+    words = {"XNACK", key_, group_, "FAIL", "IDS", "1", id, "RETRYCOUNT", count, "FORCE"};
+  }
   if (pending.is_deleted) words.emplace_back("DELETED");
   sink_.command(words);
 }
@@ -108,13 +113,13 @@ void KeyCommands::stream_pending(const PendingEntry& pending) {
 void KeyCommands::add(std::string_view command, std::initializer_list<std::string_view> arguments) {
   size_t bytes = arguments_.size();
   for (const std::string_view argument : arguments) bytes += argument.size();
-  if (bytes > kBytesMax) flush();
+  if (bytes > kBytesMax || elements_ == kElementsMax) flush();
   command_ = command;
   for (const std::string_view argument : arguments) {
     arguments_.append(argument);
     argument_sizes_.push_back(argument.size());
   }
-  if (++elements_ == kElementsMax) flush();
+  ++elements_;
 }
 
 void KeyCommands::flush() {
@@ -129,6 +134,14 @@ void KeyCommands::flush() {
   elements_ = 0;
   arguments_.clear();
   argument_sizes_.clear();
+  for (const auto& [deadline, fields] : fields_by_deadline_) {
+    const std::string time = deadline_text(deadline);
+    const std::string count = std::to_string(fields.size());
+    words = {"HPEXPIREAT", key_, time, "FIELDS", count};
+    words.insert(words.end(), fields.begin(), fields.end());
+    sink_.command(words);
+  }
+  fields_by_deadline_.clear();
 }
 
 void KeyCommands::emit(std::initializer_list<std::string_view> words) {

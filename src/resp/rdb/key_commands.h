@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -50,12 +51,11 @@ class KeyCommands final : public ElementSink {
   void begin(std::string_view key);
   void end(Deadline deadline);
   const std::string& key() const { return key_; }
-  // An HPEXPIREAT for a field that was added before. ram lacks that command, and the receiver
-  // decides what becomes of it.
-  void field_deadline(std::string_view field, int64_t deadline);
   void left_out(std::string_view what) { sink_.left_out(what); }
 
   void hash_field(std::string_view field, std::string_view value) override;
+  void hash_field_with_ttl(std::string_view field, std::string_view value,
+                           std::optional<int64_t> deadline) override;
   void set_member(std::string_view member) override;
   void scored_member(std::string_view member, double score) override;
   void list_element(std::string_view element) override;
@@ -64,6 +64,7 @@ class KeyCommands final : public ElementSink {
   void stream_group(std::string_view name, StreamId last_delivered,
                     std::optional<uint64_t> entries_read) override;
   void stream_consumer(std::string_view name) override;
+  void stream_released() override { consumer_.reset(); }
   void stream_pending(const PendingEntry& pending) override;
 
  private:
@@ -78,10 +79,11 @@ class KeyCommands final : public ElementSink {
   size_t elements_ = 0;
   std::string arguments_;
   std::vector<size_t> argument_sizes_;
+  std::map<int64_t, std::vector<std::string>> fields_by_deadline_;
   // The open stream.
   bool has_entries_ = false;
   std::string group_;
-  std::string consumer_;
+  std::optional<std::string> consumer_;
 };
 
 }  // namespace ram::resp::rdb

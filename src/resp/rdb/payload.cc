@@ -88,7 +88,7 @@ Status read_payload(std::string_view payload, std::string_view key, CommandSink&
   }
   BoundedCommands bounded(input, sink, limits);
   KeyCommands commands(bounded);
-  read_value(input, type, key, std::nullopt, commands);
+  read_value(input, type, unsealed->vendor, key, std::nullopt, commands);
   if (is_too_large != nullptr) *is_too_large = input.status().code() == Code::kOverloaded;
   return input.ok() ? Status() : failure_of(input, limits);
 }

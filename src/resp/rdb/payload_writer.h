@@ -1,5 +1,6 @@
 // Writes the DUMP payload of one collection. It uses the RDB types that Redis 7.0, Redis 8 and
-// Valkey all restore; Redis 6.2 restores them too, except for streams.
+// Valkey all restore; Redis 6.2 restores them too, except for streams. For a hash with field TTLs
+// there is no such type, and it writes that of Redis 7.4.
 //
 // Not thread-safe.
 #pragma once
@@ -19,6 +20,11 @@ namespace ram::resp::rdb {
 
 class PayloadWriter final : public ElementSink {
  public:
+  // Redis 7 encodes a stream's field or value of these sizes differently from later servers.
+  static bool is_disputed_size(size_t bytes) { return bytes == 16'378 || bytes == 2'097'146; }
+  void write_streams_for_redis_7() { is_for_redis_7_ = true; }
+  void write_field_ttls_for_valkey() { is_for_valkey_ = true; }
+
   // About the size of the payload so far.
   size_t bytes() const;
   // Call it after the last element, until it returns true. Each call computes the checksum of about
@@ -28,6 +34,8 @@ class PayloadWriter final : public ElementSink {
   std::vector<std::string> take_pieces() { return std::move(pieces_); }
 
   void hash_field(std::string_view field, std::string_view value) override;
+  void hash_field_with_ttl(std::string_view field, std::string_view value,
+                           std::optional<int64_t> deadline) override;
   void set_member(std::string_view member) override;
   void scored_member(std::string_view member, double score) override;
   void list_element(std::string_view element) override;
@@ -36,6 +44,8 @@ class PayloadWriter final : public ElementSink {
   void stream_group(std::string_view name, StreamId last_delivered,
                     std::optional<uint64_t> entries_read) override;
   void stream_consumer(std::string_view name) override;
+  // The RDB type has no place for them, so they get a new consumer.
+  void stream_released() override;
   void stream_pending(const PendingEntry& pending) override;
 
  private:
@@ -72,6 +82,8 @@ class PayloadWriter final : public ElementSink {
   size_t summed_pieces_ = 0;
   uint64_t checksum_ = 0;
   Node node_;
+  bool is_for_redis_7_ = false;
+  bool is_for_valkey_ = false;
   uint64_t entry_count_ = 0;
   StreamId first_;
   std::vector<Group> groups_;

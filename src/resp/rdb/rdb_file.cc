@@ -119,13 +119,13 @@ class FileReader {
     if (!is_known_type(type, vendor_)) return refuse_type(type);
     const KeyCommands::Deadline deadline = std::exchange(deadline_, std::nullopt);
     if (input_.string(key_, kKeyBytesMax)) {
-      read_value(input_, type, key_, deadline, commands_);
+      read_value(input_, type, vendor_, key_, deadline, commands_);
       has_failed_in_key_ = !input_.ok();
       return;
     }
     DiscardedCommands nowhere;
     KeyCommands discarded(nowhere);
-    read_value(input_, type, "", deadline, discarded);
+    read_value(input_, type, vendor_, "", deadline, discarded);
     left_out(kTooLarge);
   }
 

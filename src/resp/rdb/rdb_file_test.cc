@@ -46,7 +46,8 @@ TEST(RdbFile, TellsVendorsApart) {
             "SET k v\n");
   EXPECT_EQ(read_all(file_of("\xf3\1meta\2\5\0\0\1k\1v"s)),
             "left out: module metadata of a key (the key itself is loaded)\nSET k v\n");
-  EXPECT_NE(read_all(file_of("\x16\1h\0"s)).find("the type 22 is unknown"), std::string::npos);
+  EXPECT_NE(read_all(file_of("\x18\1h\0"s, "VALKEY080")).find("the type 24 is unknown"),
+            std::string::npos);
 }
 
 TEST(RdbFile, NamesTheDataOfModulesButNotTheirCounters) {

@@ -33,7 +33,9 @@ enum Type : uint8_t {
   kSetListpack = 20,
   kStreamWithActiveTimes = 21,  // Redis 7.2
   kValkeyHashWithTtls = 22,     // Valkey 9.0
-  kHashWithTtls = 24,           // Redis 7.4
+  kEarlyHashWithTtls = 22,      // the release candidates of Redis 7.4
+  kEarlyHashListpackWithTtls = 23,
+  kHashWithTtls = 24,  // Redis 7.4
   kHashListpackWithTtls = 25,
   kStreamWithProducers = 26,  // Redis 8.6
   kStreamWithReleased = 27,   // Redis 8.8

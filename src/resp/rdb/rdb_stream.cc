@@ -213,18 +213,18 @@ class StreamReader {
     for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) {
       read_name(name);
       (void)input_.bytes(type_ >= kStreamWithActiveTimes ? 16 : 8);
-      assigned += read_consumer(name, input_.length(), deliveries);
+      if (input_.ok()) commands_.stream_consumer(name);
+      assigned += read_pending(input_.length(), deliveries);
     }
     if (const uint64_t released = type_ >= kStreamWithReleased ? input_.length() : 0) {
-      assigned += read_consumer(kConsumerOfReleased, released, deliveries);
+      commands_.stream_released();
+      assigned += read_pending(released, deliveries);
     }
     if (assigned != deliveries.size()) input_.damaged("a pending entry has no consumer, or two");
   }
 
-  // Reads the ids of its pending entries, and returns their `count`.
-  uint64_t read_consumer(std::string_view name, uint64_t count,
-                         const SortedRecords<Delivery>& deliveries) {
-    if (input_.ok()) commands_.stream_consumer(name);
+  // Reads the ids of a consumer's pending entries, and returns their `count`.
+  uint64_t read_pending(uint64_t count, const SortedRecords<Delivery>& deliveries) {
     for (uint64_t left = count; left > 0 && input_.ok(); --left) {
       const std::optional<Delivery> delivery = deliveries.find(id_in(input_.bytes(kIdBytes)));
       if (!delivery) {

@@ -27,7 +27,7 @@ class CollectionReader {
  public:
   CollectionReader(Input& input, KeyCommands& commands) : input_(input), commands_(commands) {}
 
-  void read(uint8_t type) {
+  void read(uint8_t type, Vendor vendor) {
     using Format = Packed::Format;
     switch (type) {
       case kListZiplist:
@@ -46,9 +46,14 @@ class CollectionReader {
         return read_packed(Format::kListpack, kSet);
       case kHashListpackWithTtls:
         (void)input_.bytes(8);  // the earliest deadline
+        [[fallthrough]];
+      case kEarlyHashListpackWithTtls:
         return read_packed(Format::kListpack, kHashWithTtls);
       case kHashWithTtls:
         earliest_deadline_ = little_endian(input_.bytes(8));
+        break;
+      case kEarlyHashWithTtls:  // its deadlines are absolute
+        if (vendor == Vendor::kRedis) type = kHashWithTtls;
         break;
       default:
         break;
@@ -132,14 +137,13 @@ class CollectionReader {
     } else if (kind == kSortedSet) {
       commands_.scored_member(first, score);
     } else {
-      commands_.hash_field(first, second);
-      if (deadline) commands_.field_deadline(first, *deadline);
+      commands_.hash_field_with_ttl(first, second, deadline);
     }
   }
 
   Input& input_;
   KeyCommands& commands_;
-  uint64_t earliest_deadline_ = 0;
+  uint64_t earliest_deadline_ = 1;
   std::string packed_;
   std::string first_;
   std::string second_;
@@ -184,11 +188,11 @@ bool is_known_type(uint8_t type, Vendor vendor) {
   // The gaps were used only by release candidates.
   if (type <= kStreamWithActiveTimes) return type != 6 && type != 8;
   if (vendor == Vendor::kValkey) return type == kValkeyHashWithTtls;
-  return type >= kHashWithTtls && type <= kArray;
+  return type <= kArray;
 }
 
-void read_value(Input& input, uint8_t type, std::string_view key, KeyCommands::Deadline deadline,
-                KeyCommands& commands) {
+void read_value(Input& input, uint8_t type, Vendor vendor, std::string_view key,
+                KeyCommands::Deadline deadline, KeyCommands& commands) {
   if (type == kString) {
     std::string value;
     if (input.string(value, kValueBytesMax)) {
@@ -207,7 +211,7 @@ void read_value(Input& input, uint8_t type, std::string_view key, KeyCommands::D
       type == kStreamWithProducers || type == kStreamWithReleased) {
     read_stream(input, type, commands);
   } else {
-    CollectionReader(input, commands).read(type);
+    CollectionReader(input, commands).read(type, vendor);
   }
   if (input.ok()) commands.end(deadline);
 }

@@ -22,8 +22,8 @@ inline constexpr size_t kPackedBytesMax = 2 * kValueBytesMax;
 bool is_known_type(uint8_t type, Vendor vendor);
 
 // Reads the value that follows a type and a key. Requires: is_known_type().
-void read_value(Input& input, uint8_t type, std::string_view key, KeyCommands::Deadline deadline,
-                KeyCommands& commands);
+void read_value(Input& input, uint8_t type, Vendor vendor, std::string_view key,
+                KeyCommands::Deadline deadline, KeyCommands& commands);
 
 // The same for a stream, between KeyCommands::begin() and end().
 void read_stream(Input& input, uint8_t type, KeyCommands& commands);

@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "value/collections/hash_fields.h"
+
 namespace ram::resp::rdb {
 namespace {
 
@@ -25,6 +27,10 @@ class StreamToSink final : public value::StreamVisitor {
   }
   void consumer(const value::StreamGroup&, const value::StreamConsumer& consumer) override {
     sink_.stream_consumer(consumer.name);
+  }
+  bool begin_released() override {
+    sink_.stream_released();
+    return true;
   }
   void consumer_pending(const value::StreamPending& pending) override {
     sink_.stream_pending({.id = pending.id,
@@ -54,6 +60,15 @@ bool ViewExport::advance_stream(const value::StreamView& stream, ElementSink& si
 bool ViewExport::advance(const View& view, ElementSink& sink, FunctionRef<bool()> proceed) {
   const Kind kind = view.kind();
   if (kind == Kind::kStream) return advance_stream(value::StreamView(view), sink, proceed);
+  if (kind == Kind::kHash && value::earliest_field_deadline(view)) {
+    value::for_each_field(view, rank_, [&](const value::HashField& field) {
+      sink.hash_field_with_ttl(field.name, field.value,
+                               field.end ? std::optional(wall_time_of(*field.end)) : std::nullopt);
+      ++rank_;
+      return proceed();
+    });
+    return rank_ == view.size();
+  }
   view.for_each(rank_, Direction::kForward, [&](const Element& element) {
     if (kind == Kind::kHash) {
       sink.hash_field(element.key, element.value);

@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
+#include "base/cluster_time.h"
 #include "base/function_ref.h"
 #include "ram/view.h"
 #include "resp/rdb/element_sink.h"
@@ -18,6 +20,11 @@ class ViewExport {
   // Passes elements as long as `proceed`, which is called after each, returns true. Returns true
   // after the last one. Requires: `view` shows the same state of the collection in each call.
   bool advance(const View& view, ElementSink& sink, FunctionRef<bool()> proceed);
+
+  // Gives the deadline of a hash field in milliseconds since 1970.
+  std::function<int64_t(const End&)> wall_time_of = [](const End& end) {
+    return static_cast<int64_t>(end.wall);
+  };
 
  private:
   bool advance_stream(const value::StreamView& stream, ElementSink& sink,

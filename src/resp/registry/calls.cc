@@ -75,8 +75,13 @@ View ReadCall::find_captured(std::string_view key) const {
   return *view;
 }
 
+View ReadCall::find_otherwise(std::string_view key) const {
+  if (!context.no_touch && context.node != nullptr) context.node->moment().touch(table, key);
+  return peek(key);
+}
+
 bool ReadCall::contains(std::string_view key) const {
-  if (moment != nullptr) return moment->find(table, key).exists();
+  if (moment != nullptr) return moment->peek(table, key).exists();
   const Answer& answer = captured->find(key);
   return has_values(*captured) ? answer.value.has_value() : answer.number != kKeyIsAbsent;
 }
@@ -92,7 +97,7 @@ int64_t ReadCall::expire_time_ms(std::string_view key) const {
 }
 
 View UpdateCall::view(std::string_view key, Kind kind) const {
-  const View found = attempt.find(table, key);
+  const View found = context.no_touch ? attempt.peek(table, key) : attempt.find(table, key);
   if (!found.exists() || found.kind() == kind) return found;
   Detail::fail_for_kind(attempt);
   return {};

@@ -161,9 +161,12 @@ struct ReadCall {
     progress->rows.push_back({std::string(table), std::string(key), revision});
   }
 
-  // These count nothing, and accept every kind.
+  // These count no hit or miss, and accept every kind. Only find() is a use for LRU and LFU.
   View find(std::string_view key) const {
-    return moment != nullptr ? moment->find(table, key) : find_captured(key);
+    return moment != nullptr && !context.no_touch ? moment->find(table, key) : find_otherwise(key);
+  }
+  View peek(std::string_view key) const {
+    return moment != nullptr ? moment->peek(table, key) : find_captured(key);
   }
   bool contains(std::string_view key) const;
   int64_t ttl_ms(std::string_view key) const;
@@ -171,6 +174,7 @@ struct ReadCall {
 
  private:
   View find_captured(std::string_view key) const;
+  View find_otherwise(std::string_view key) const;
 };
 using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 
@@ -192,6 +196,10 @@ struct WriteCall {
   bool may_own = false;    // the client has sent this command itself, and it has kOwns
   bool is_nested = false;  // the outer command names the keyspace event
 
+  // In a pipeline, how many elements its earlier writes may yet add to lists. A handler that adds
+  // some calls note_list_growth().
+  uint64_t* list_growth = nullptr;
+
   // Set by the handler.
   // The handler has called batch.step(). `answer` gets the result of what came before that.
   bool has_steps = false;
@@ -201,9 +209,17 @@ struct WriteCall {
   AnswerWriter answer = nullptr;
 
   bool names_events() const { return context.events.any() && !is_nested; }  // see data/edits.h
+  void note_list_growth(uint64_t elements) const {
+    if (list_growth != nullptr) *list_growth += elements;
+  }
   // For a command that is a part of this one, and adds to `into`. It never needs an attempt.
   WriteCall nested(Words part, Batch& into) const {
-    return {.context = context, .table = table, .words = part, .batch = into, .is_nested = true};
+    return {.context = context,
+            .table = table,
+            .words = part,
+            .batch = into,
+            .is_nested = true,
+            .list_growth = list_growth};
   }
 };
 // Either fills `call.batch` and sets `call.answer`, or writes an error and does neither.

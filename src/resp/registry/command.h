@@ -53,7 +53,7 @@ enum Flag : uint32_t {
   // Where and when it runs.
   kSolo = 1U << 9U,         // does not overlap with other commands of its connection
   kContainer = 1U << 10U,   // has subcommands
-  kUnqueued = 1U << 11U,    // is not queued after MULTI: it runs at once, or a write is refused
+  kUnqueued = 1U << 11U,    // after MULTI it runs at once, or is refused (kWrite, kAdmin)
   kAsksOthers = 1U << 12U,  // a Control command that needs other nodes, as reads and writes do
   kListening = 1U << 13U,   // allowed for a RESP2 client that has subscriptions
   kInScripts = 1U << 14U,   // a Control command that scripts may call; see ControlCall
@@ -84,6 +84,7 @@ enum class Group : uint8_t {
   kSortedSet,
   kStream,
   kHyperLogLog,
+  kGeo,
   kGeneric,
   kTransactions,
   kPubsub,
@@ -114,6 +115,9 @@ enum class TtlForm : uint8_t {
   kSeconds,
   kMilliseconds,
   kOption,  // EX, PX, EXAT or PXAT, among other options
+  // The same, around a list "FIELDS n ..." of fields, or of fields and values.
+  kOptionOfFields,
+  kOptionOfPairs,
 };
 struct TtlSpec {
   TtlForm form = TtlForm::kNone;
@@ -140,6 +144,7 @@ struct Command {
   std::string_view extra_categories;
   Capture capture = Capture::kValue;
   TtlSpec ttl;
+  uint8_t first_field = 0;
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
   bool (*blocks)(Words words) = nullptr;
@@ -154,6 +159,12 @@ struct Command {
   // Says where the TTL is, so that `ram load` can keep keys from expiring while it replays a log.
   constexpr Command with_ttl(TtlForm form, uint8_t skipped = 0) const {
     return with(&Command::ttl, TtlSpec{form, skipped});
+  }
+  // For a Read of a hash that waits for the expiry of only some fields: those from the word `first`
+  // on, or kNoFields.
+  static constexpr uint8_t kNoFields = UINT8_MAX;
+  constexpr Command reading_fields(uint8_t first) const {
+    return with(&Command::first_field, first);
   }
   constexpr Command inspected_by(Inspector how) const { return with(&Command::inspect, how); }
   // For a Read with kSolo that the node can answer faster, outside transactions and scripts.
@@ -201,13 +212,15 @@ void run_read(const Command& command, ReadCall& call, Reply& reply);
 void run_write(const Command& command, WriteCall& call, Reply& error);
 // Runs a Write whose `batch` goes to the log. The result has what the handler has set.
 inline WriteCall run_write(const Command& command, const RequestContext& context,
-                           std::string_view table, Words words, Batch& batch, Reply& error) {
+                           std::string_view table, Words words, Batch& batch, Reply& error,
+                           uint64_t* list_growth = nullptr) {
   WriteCall call{.context = context,
                  .table = table,
                  .words = words,
                  .batch = batch,
                  .node = context.node,
-                 .may_own = command.has(kOwns)};
+                 .may_own = command.has(kOwns),
+                 .list_growth = list_growth};
   run_write(command, call, error);
   return call;
 }

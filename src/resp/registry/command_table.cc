@@ -126,7 +126,7 @@ bool arity_fits(const Command& command, Words words) {
 
 std::string unknown_command(Words words) {
   const Command* container = find_command(words.first(1));
-  if (container != nullptr && words.size() > 1) {
+  if (container != nullptr && container->is_container() && words.size() > 1) {
     const std::string name(words[1].substr(0, kShownMax));
     std::string line = "ERR unknown subcommand '" + name + "'. Known are:";
     for_each_subcommand(*container, [&](const Command& row) {

@@ -169,14 +169,14 @@ TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
       EXPECT_EQ(why_missing(name), missing.why) << name;
     });
   }
-  const std::string_view geo[] = {"GeoPos", "a", "5"};
-  EXPECT_EQ(unknown_command(Words(geo)),
-            "ERR unknown command 'GeoPos', with args beginning with: 'a' '5' (not supported by ram "
-            "yet)");
+  const std::string_view swap[] = {"SwapDb", "a", "5"};
+  EXPECT_EQ(
+      unknown_command(Words(swap)),
+      "ERR unknown command 'SwapDb', with args beginning with: 'a' '5' (not supported by ram: "
+      "tables cannot be renamed)");
   const std::string_view pause[] = {"CLIENT", "Pause", "5"};
   EXPECT_TRUE(unknown_command(Words(pause)).ends_with("while clients write)"));
-  EXPECT_TRUE(why_missing("bgsave").ends_with("with ram dump)"));
-  EXPECT_TRUE(why_missing("shutdown").ends_with("with ram leave or SIGTERM)"));
+  EXPECT_TRUE(why_missing("failover").ends_with("with ram transfer)"));
   const std::string_view nobody[] = {"NOSUCH"};
   EXPECT_EQ(unknown_command(Words(nobody)),
             "ERR unknown command 'NOSUCH', with args beginning with: ");

@@ -30,7 +30,8 @@ constexpr Row kRows[] = {
     {{kVaries},
      " client|info client|list cluster|info cluster|links cluster|nodes cluster|replicas "
      "cluster|shards cluster|slaves cluster|slots dump hrandfield hscan object|encoding "
-     "object|freq object|idletime object|refcount pttl spop srandmember sscan time ttl xadd "
+     "object|freq object|idletime object|refcount pttl spop srandmember sscan lastsave time ttl "
+     "xadd "
      "xautoclaim xclaim xinfo|consumers xpending xtrim zrandmember zscan "},
     {{kOrderVaries},
      " command command|docs command|info command|list function|list hgetall hkeys hvals "
@@ -49,7 +50,7 @@ constexpr Row kRows[] = {
      " flushall flushdb function|delete function|flush function|load function|restore memory|purge "
      "ping "},
     {{kToShards, kSum}, " dbsize "},
-    {{kToShards, kMinimum}, " wait "},
+    {{kToShards, kMinimum}, " wait waitaof "},
     {{kToShards, kOrderVaries}, " keys "},
     {{kToShards, kVaries}, " randomkey "},
     {{kToShards, "response_policy:one_succeeded"}, " function|kill script|kill "},

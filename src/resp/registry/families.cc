@@ -26,6 +26,7 @@ const GroupInfo& group_info(Group group) {
       {Group::kSortedSet, "sorted-set", "sortedset", "Sorted sets"},
       {Group::kStream, "stream", "stream", "Streams"},
       {Group::kHyperLogLog, "hyperloglog", "hyperloglog", "HyperLogLog"},
+      {Group::kGeo, "geo", "geo", "Geospatial indexes"},
       {Group::kGeneric, "generic", "keyspace", "Keys and TTLs"},
       {Group::kTransactions, "transactions", "transaction", "Transactions"},
       {Group::kPubsub, "pubsub", "", "Pub/sub"},  // as in Redis, the flag kPubsub gives @pubsub
@@ -47,6 +48,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kString, string_commands);
   RAM_FAMILY(kString, range_commands);
   RAM_FAMILY(kString, float_commands);
+  RAM_FAMILY(kString, increx_commands);
   RAM_FAMILY(kString, lcs_commands);
   RAM_FAMILY(kString, string_set_commands);
   RAM_FAMILY(kString, compare_commands);
@@ -54,11 +56,13 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kBitmap, bit_commands);
   RAM_FAMILY(kBitmap, bitfield_commands);
   RAM_FAMILY(kHash, hash_commands);
+  RAM_FAMILY(kHash, field_ttl_commands);
   RAM_FAMILY(kSet, set_commands);
   RAM_FAMILY(kSet, set_combination_commands);
   RAM_FAMILY(kSortedSet, sorted_set_commands);
   RAM_FAMILY(kSortedSet, sorted_set_range_commands);
   RAM_FAMILY(kSortedSet, sorted_set_combination_commands);
+  RAM_FAMILY(kGeo, geo_commands);
   RAM_FAMILY(kList, list_commands);
   RAM_FAMILY(kList, list_read_commands);
   RAM_FAMILY(kList, sort_commands);
@@ -83,6 +87,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kServer, config_commands);
   RAM_FAMILY(kServer, server_commands);
   RAM_FAMILY(kServer, memory_commands);
+  RAM_FAMILY(kServer, persistence_commands);
   RAM_FAMILY(kServer, slowlog_commands);
   RAM_FAMILY(kServer, latency_commands);
   RAM_FAMILY(kServer, sentinel_commands);
@@ -91,6 +96,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kRam, ordered_table_commands);
   RAM_FAMILY(kRam, dump_commands);
   RAM_FAMILY(kRam, once_commands);
+  RAM_FAMILY(kRam, import_commands);
   RAM_FAMILY(kRam, watch_commands);
   RAM_FAMILY(kCluster, cluster_commands);
   return families;

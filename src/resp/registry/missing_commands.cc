@@ -11,28 +11,23 @@ using std::string_view;
 
 // With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1.
 constexpr MissingCommands kMissing[] = {
-    {.why = "(not supported by ram yet)",
-     .names = "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
-              "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE DEBUG HOTKEYS LOLWUT MONITOR PFDEBUG "
-              "PFSELFTEST SCRIPT|SHOW"},
-    {.why = "(not supported by ram yet: hash fields have no TTLs)",
-     .names = "HEXPIRE HEXPIREAT HEXPIRETIME HGETEX HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME "
-              "HPTTL HSETEX HTTL"},
-    {.why = "(not supported by ram yet: use INCRBY and EXPIRE in MULTI or a script)",
-     .names = "INCREX"},
-    {.why = "(not supported by ram yet: use XACK, XDEL and XCLAIM)",
-     .names = "XACKDEL XDELEX XNACK"},
+    {.why = "(not supported by ram: it shows internals of Redis; use RAM.STATUS and INFO)",
+     .names = "DEBUG LOLWUT PFDEBUG PFSELFTEST"},
     {.why = "(not supported by ram: RAM.ONCE makes an XADD idempotent)",
      .names = "XCFGSET XIDMPRECORD"},
     {.why = "(not supported by ram: use SLOWLOG)", .names = "COMMANDLOG"},
+    {.why = "(not supported by ram: use redis-cli --hotkeys with an LFU policy)",
+     .names = "HOTKEYS"},
+    {.why = "(not supported by ram: only Valkey has it; FUNCTION LIST WITHCODE shows functions)",
+     .names = "SCRIPT|SHOW"},
+    {.why = "(not supported by ram: set members have no TTLs; use hash fields with HEXPIRE)",
+     .names = "EXPIREMEMBER EXPIREMEMBERAT PEXPIREMEMBERAT SADDEX"},
     {.why = "(not supported by ram: there is no array type)",
      .names = "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN "
               "ARMGET ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
     {.why = "(not supported by ram: there are no vector sets)",
      .names = "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM "
               "VSETATTR VSIM"},
-    {.why = "(not supported by ram: there is no AOF; an acknowledged write is on a quorum)",
-     .names = "WAITAOF"},
     {.why = "(not supported by ram: every node accepts writes, so clients need no redirects)",
      .names = "CLIENT|CAPA"},
     {.why = "(not supported by ram: keys are not indexed by slot; use SCAN and DBSIZE)",
@@ -51,19 +46,18 @@ constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram: users are replicated with the data)",
      .names = "ACL|LOAD ACL|SAVE"},
     {.why = "(not supported by ram: there are no modules)",
-     .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD BF.* CF.* CMS.* FT.* GRAPH.* JSON.* "
-              "TDIGEST.* TOPK.* TS.*"},
-    {.why = "(not supported by ram: the data is in memory only; back it up with ram dump)",
-     .names = "BGREWRITEAOF BGSAVE LASTSAVE SAVE",
-     .for_scripts = false},
-    {.why = "(not supported by ram: stop a node with ram leave or SIGTERM)",
-     .names = "SHUTDOWN",
-     .for_scripts = false},
+     .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD BF.* CF.* CMS.* GRAPH.* TDIGEST.* TOPK.*"},
+    {.why = "(not supported by ram: there are no modules; scripts can edit JSON with cjson)",
+     .names = "JSON.*"},
+    {.why = "(not supported by ram: there are no modules and no secondary indexes)",
+     .names = "FT.*"},
+    {.why = "(not supported by ram: there are no modules; use a stream or a sorted set)",
+     .names = "TS.*"},
     {.why = "(not supported by ram: move the leadership with ram transfer)",
      .names = "CLUSTER|FAILOVER FAILOVER",
      .for_scripts = false},
-    {.why = "(not supported by ram: add a node with ram serve --join; copy data with ram dump and "
-            "ram load)",
+    {.why = "(not supported by ram: add a node with ram serve --join; move from Redis with ram "
+            "load --follow; move back with ram dump --format rdb)",
      .names = "CLIENT|IMPORT-SOURCE MIGRATE PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
      .for_scripts = false},
     {.why = "(not supported by ram: slots never migrate)",

@@ -25,6 +25,7 @@ struct RequestContext {
   const Clock* clock = nullptr;
   Version version = Version::k2;
   Reads reads = Reads::kLocal;
+  bool no_touch = false;         // CLIENT NO-TOUCH: reads do not count for LRU and LFU
   value::KeyEvents events = {};  // the keyspace notifications that are on
   std::string user_name = {};
   // Of the connection's ephemeral keys. Weak, so that a slow script does not keep them after a

@@ -39,12 +39,14 @@ struct Client : SubscriberState {
   bool skips_this_reply = false;  // while a reply is written
   bool no_evict = false;
   bool no_touch = false;
+  bool is_monitor = false;           // kept by Monitors
   std::unique_ptr<DumpStream> dump;  // the running dump, if any
 
   bool in_multi() const { return transaction != nullptr && transaction->is_open; }
-  bool listens() const { return !topics.empty() || !watches.empty(); }
-  // A RESP2 client that listens may send only a few commands.
-  bool only_listens() const { return version == Version::k2 && listens(); }
+  bool subscribes() const { return !topics.empty() || !watches.empty(); }
+  bool listens() const { return subscribes() || is_monitor; }
+  // A RESP2 client that subscribes may send only a few commands.
+  bool only_listens() const { return version == Version::k2 && subscribes(); }
   // The table in which the next command will run.
   std::string_view next_table() const { return in_multi() ? transaction->table : table; }
 };

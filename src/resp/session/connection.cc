@@ -55,6 +55,7 @@ void Connection::reset() {
   front_.channels().forget(*this);
   front_.tracking().end(*this);
   front_.watchers().forget(*this);
+  front_.monitors().forget(*this);
   client_.dump.reset();
   owner_.reset();
 }

@@ -98,6 +98,7 @@ class DumpStream::Running {
     if (sink_ == nullptr) sink_ = &text.begin_collection(key.key);
     const View view = key.tree.empty() ? value::Views::of(key.kind, key.bytes())
                                        : value::Views::of(key.kind, key.tree);
+    export_.wall_time_of = [this](const End& end) { return deadline_of(end); };
     if (!export_.advance(view, *sink_, [&] { return text.bytes() < bytes; })) return false;
     text.end_collection(deadline_of(key));
     sink_ = nullptr;
@@ -114,12 +115,14 @@ class DumpStream::Running {
 
   // By the wall clock. As it was asked for; later if less of its time has passed than that says.
   DumpText::Deadline deadline_of(const value::FrozenKey& key) const {
-    if (!key.end) return std::nullopt;
-    const auto at = static_cast<int64_t>(key.end->wall);
-    const int64_t left =
-        static_cast<int64_t>(key.end->at) - Detail::cluster_time_ms(node_.moment());
-    const int64_t left_until = static_cast<int64_t>(clock_.wall()) + std::max<int64_t>(left, 1);
-    return left_until > at + kStoodStillMs ? left_until : at;
+    return key.end ? DumpText::Deadline(deadline_of(*key.end)) : std::nullopt;
+  }
+  int64_t deadline_of(const End& end) const {
+    const auto at = static_cast<int64_t>(end.wall);
+    const auto now = static_cast<int64_t>(clock_.wall());
+    const int64_t left = static_cast<int64_t>(end.at) - Detail::cluster_time_ms(node_.moment());
+    const int64_t left_until = now + std::clamp<int64_t>(left, 1, INT64_MAX - now);
+    return left_until - kStoodStillMs > at ? left_until : at;
   }
 
   std::string rules_of(const value::FrozenKey& user) const {

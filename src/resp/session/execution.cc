@@ -25,6 +25,9 @@ void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t c
                      bool is_tracked) {
   front.stats().lookups += replies.lookups;
   front.note_misses(replies.looked);
+  if (!replies.monitor_lines.empty() && !replies.is_refused) {
+    front.monitors().note_lines({replies.monitor_lines.data(), replies.monitor_lines.size()});
+  }
   for (const uint64_t revision : replies.revisions) {
     if (const auto& tracked = front.find(client)->client().tracked) tracked->wrote(revision);
   }
@@ -153,6 +156,7 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
   job.context.needs_own_revision = tracked != nullptr && tracked->no_loop;
   job.context.script_timeout = front.options().script_timeout;
   job.context.asks_for_looks = request.is_tracked || context.events.have_misses();
+  job.context.is_monitored = front.monitors().are_on();
   job.context.memory_limit = front.server().memory()->cluster_limit();
   job.context.user = connection.login().claimed().user;
   job.context.loop = front.loop_link();

@@ -13,7 +13,7 @@
 namespace ram::resp {
 namespace {
 
-// Keys for FrontInbox::post_once(). All others are the ids of clients.
+// Keys for FrontInbox::post_once(). monitors.cc has one more; the rest are the ids of clients.
 constexpr uint64_t kAdoptOptionsTask = 0;
 constexpr uint64_t kLostMissesTask = UINT64_MAX;
 
@@ -70,6 +70,7 @@ void Front::remove(Connection& connection) {
   channels_.forget(connection);
   tracking_->end(connection);
   watchers_.forget(connection);
+  monitors_.forget(connection);
   run_queue_.remove(connection.run_entry());
   server_.remove_client(connection.client().id);
   connections_.erase(connection.client().id);
@@ -180,6 +181,7 @@ void Front::turn() {
                          connection.count_unread();
                        });
   if (key_events_.has_misses()) publish_misses();
+  if (monitors_.has_lines()) monitors_.publish();
   if (tracking_->is_active()) {
     tracking_->settle();
     count_tracking();

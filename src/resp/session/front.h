@@ -29,6 +29,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/front_inbox.h"
 #include "resp/session/key_event_cache.h"
+#include "resp/session/monitors.h"
 #include "resp/session/node_calls.h"
 #include "resp/session/options.h"
 #include "resp/session/output_budget.h"
@@ -118,6 +119,7 @@ class Front {
   Channels& channels() { return channels_; }
   Tracking& tracking() { return *tracking_; }
   Watchers& watchers() { return watchers_; }
+  Monitors& monitors() { return monitors_; }
   AbsentKeys& absent_keys() { return absent_keys_; }
   bool is_cut_off() const { return quorum_.is_cut_off(); }
   const std::shared_ptr<LoopLink>& loop_link() const { return loop_link_; }
@@ -172,6 +174,7 @@ class Front {
   // This turn's invalidations for clients of other fronts. No key: all keys.
   std::vector<std::pair<uint64_t, std::optional<std::string>>> redirected_;
   AbsentKeys absent_keys_;
+  Monitors monitors_{*this, server_.monitor_count()};
   QuorumCheck quorum_;
   OutputBudget output_budget_;
 

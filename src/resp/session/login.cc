@@ -1,6 +1,7 @@
 #include "resp/session/login.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -63,6 +64,14 @@ bool has_rights_unseen(const CachedUser& cached) {
 // read could find data that arrived just after its user was looked up.
 bool needs_known_rights(const Command& command, Reads reads) {
   return command.has(kAdmin) || (reads == Reads::kStale && !command.has(kLoading));
+}
+
+// Whether a node that is still loading its data would give a wrong answer, where LOADING makes the
+// client try again: it would find no key, or reject a password.
+bool needs_loaded_data(const Command& command, Words words, Reads reads, const CachedUser& cached) {
+  if (!command.has(kNoAuth)) return reads == Reads::kStale && !command.has(kLoading);
+  const std::optional<std::string_view> login = command.needs(words).login;
+  return login && !(*login == cached.name && has_rights_unseen(cached));
 }
 
 }  // namespace
@@ -158,8 +167,10 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   acl_.look_at(cached);
   const bool is_guess =
       has_rights_unseen(cached) && needs_known_rights(command, client_.reads) && user() != nullptr;
+  const bool needs_disk = !front_.options().data_dir.empty() &&
+                          needs_loaded_data(command, words, client_.reads, cached);
   // A cluster that nobody has written to looks the same as none: a read barrier tells them apart.
-  const bool may_lack_state = is_guess && acl_.revision() == 0;
+  const bool may_lack_state = (is_guess || needs_disk) && acl_.revision() == 0;
   if (fence_ != 0) {
     const Status* const ended = front_.calls().fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
@@ -246,6 +257,12 @@ bool Login::may_listen() {
                       Words(words).first(watch.first.is_prefix ? 3 : 2), watch.first.table)
                .denial == access::Denial::kNone;
   };
+  if (client_.is_monitor) {
+    const std::string_view words[] = {"monitor"};
+    const access::Verdict verdict =
+        acl_.request().check(user->rights, *find_command(words[0]), words, client_.table);
+    if (verdict.denial != access::Denial::kNone) return false;
+  }
   if (!std::ranges::all_of(client_.topics, is_allowed)) return false;
   if (!std::ranges::all_of(client_.watches, may_watch)) return false;
   session_.may_listen_as_of = session_.changes;

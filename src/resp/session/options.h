@@ -39,6 +39,9 @@ struct FrontOptions {
   // RAM.STATUS shows. If this is empty, the command is refused.
   std::function<void(Callback<Status> left)> leave;
   Duration leave_timeout{};
+  // The same for SHUTDOWN, after which a node with a data directory is still a member.
+  std::function<void(Callback<Status> stopped)> shut_down;
+  std::string data_dir;  // empty: the node is memory-only
 
   // The limit on connections. A further one gets an error and is closed.
   size_t clients_max = kClientsMax;

@@ -46,6 +46,7 @@ void Pipeline::run(bool may_parse) {
   context_.clock = &front_.clock();
   context_.version = client_.version;
   context_.reads = client_.reads;
+  context_.no_touch = client_.no_touch;
   context_.user_name = connection_.login().claimed().name;
   context_.owner = connection_.owner();
   context_.reply_bytes_max = options.reply_bytes_max;

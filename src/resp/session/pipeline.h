@@ -206,6 +206,8 @@ class Pipeline {
   // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
   PendingKeys reads_;
   PendingKeys writes_;
+  // For WriteCall. It counts all writes since the queue was empty.
+  uint64_t list_growth_ = 0;
   bool solo_ = false;                     // the queued command runs alone
   std::unique_ptr<Taken> slow_;           // of the read at the front, if it may take several turns
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front

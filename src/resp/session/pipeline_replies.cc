@@ -9,11 +9,13 @@
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/turn_timer.h"
 #include "resp/push/tracking.h"
+#include "resp/registry/key_words.h"
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
 #include "value/collections/collection_prefetch.h"
+#include "value/overdue_fields.h"
 
 namespace ram::resp {
 namespace {
@@ -25,6 +27,19 @@ bool is_on_collection(const Command& command) {
   return (command.group == Group::kHash || command.group == Group::kList ||
           command.group == Group::kSet || command.group == Group::kSortedSet) &&
          command.keys.first == 1;
+}
+
+// Whether `read` would still show an expired hash field, whose removal has now begun.
+[[gnu::noinline]] bool awaits_field_expiry(const Node& node, const Client& client,
+                                           const Command& read, Words words, Duration age) {
+  if (client.reads == Reads::kStale || read.first_field == Command::kNoFields) return false;
+  ReadFields fields;
+  if (read.first_field != 0) fields = words.subspan(read.first_field);
+  bool awaits = false;
+  for_each_key(read, words, [&](std::string_view key) {
+    awaits |= remove_overdue_fields(node, client.table, key, fields, age);
+  });
+  return awaits;
 }
 
 }  // namespace
@@ -123,6 +138,14 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
         return true;
       });
     }
+    if (slow_ == nullptr &&
+        awaits_field_expiry(front_.node(), client_, *read.command, words_of(read),
+                            front_.recent_time() - read.asked)) {
+      const uint64_t next = front_.calls().join_fence(connection_.caller(), client_.reads);
+      front_.calls().leave_fence(std::exchange(read.fence, next));
+      return false;
+    }
+    taken.reset();  // it may be from before the last removal
   }
   // A read of many keys, or of much, takes several turns, and keeps its Moment for them: what it
   // conflicts with waits for it.
@@ -188,7 +211,7 @@ void Pipeline::prefetch_collections(const Moment& moment) {
       return std::string_view(input_.from(read.begin).data() + span.offset, span.size);
     };
     // In place: copying a View that was just made waits for its stores.
-    if (key != word(1)) new (&view) View(moment.find(client_.table, key.emplace(word(1))));
+    if (key != word(1)) new (&view) View(moment.peek(client_.table, key.emplace(word(1))));
     prefetch.add_read(view, read.words == 3 ? std::optional(word(2)) : std::nullopt);
   }
   prefetch.run();

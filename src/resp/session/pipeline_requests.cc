@@ -172,7 +172,9 @@ bool Pipeline::dispatch() {
   }
   if (client_.in_multi()) {
     if (!command->has(kUnqueued)) return defer(*command, words);
-    if (command->has(kWrite)) return reject("ERR Command not allowed inside a transaction");
+    if (command->has(kWrite) || command->has(kAdmin)) {
+      return reject("ERR Command not allowed inside a transaction");
+    }
   }
 
   struct Run {
@@ -203,6 +205,9 @@ bool Pipeline::dispatch() {
                                     front_.stats().errors_replied != errors_before);
   }
   ++front_.stats().commands_processed;
+  if (front_.monitors().are_on()) [[unlikely]] {
+    front_.monitors().note(client_, client_.table, *command, words_at(parsed_, parser_.words()));
+  }
   return true;
 }
 
@@ -306,8 +311,9 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
   connection_.owner_for(command);  // creates it for the context
   std::string error;
   Reply to(error, client_.version);
-  const WriteCall call =
-      run_write(command, context(front_.key_events()), client_.table, words, batch, to);
+  if (queue_.empty()) list_growth_ = 0;
+  const WriteCall call = run_write(command, context(front_.key_events()), client_.table, words,
+                                   batch, to, &list_growth_);
   if (call.needs_attempt || call.answer == nullptr || call.has_steps) std::exchange(batch, Batch());
   if (call.needs_attempt) return dispatch_alone(command, words);
   if (call.answer == nullptr) {

@@ -44,6 +44,11 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
   if (const std::string why = connection_.login().lost_rights(*transaction); !why.empty())
     return refuse_exec(why);
   if (transaction->has_failed_watch) return refuse_exec({});
+  if (front_.monitors().are_on()) [[unlikely]] {
+    for (const Deferred& one : transaction->commands) {
+      front_.monitors().note(client_, one.table(), one.command(), one.words());
+    }
+  }
   execute(command, words, std::move(transaction), /*is_alone=*/false);
   return true;
 }

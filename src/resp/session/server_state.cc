@@ -14,11 +14,14 @@
 namespace ram::resp {
 namespace {
 
-std::string_view bootstrap_waits_for(const Node& node, bool has_dump) {
+std::string_view bootstrap_waits_for(const Node& node, bool has_dump, bool has_disk) {
   const Moment now = node.moment();
   const std::optional<Found> state = now.get(kBootstrapTable, kBootstrapKey);
-  return !has_dump && state && asks_for_dumps(state->value) ? kDumpIsMissing
-                                                            : kBootstrappingFromDump;
+  if (has_dump || !state) return kBootstrappingFromDump;
+  if (asks_for_dumps(state->value)) return kDumpIsMissing;
+  if (!has_disk) return kBootstrappingFromDump;
+  return "the dump that the cluster is being bootstrapped from; if its load was interrupted, "
+         "restart the nodes with --found-from";
 }
 
 }  // namespace
@@ -105,7 +108,8 @@ NodeStatus ServerState::as_served(NodeStatus status) const {
   if (status.state != NodeState::kOk || serves()) return status;
   status.state = NodeState::kJoining;
   status.role = NodeRole::kJoining;
-  status.waiting_for = bootstrap_waits_for(node_, bootstraps_from_dump_);
+  status.waiting_for =
+      bootstrap_waits_for(node_, bootstraps_from_dump_, status.disk.state != DiskState::kOff);
   return status;
 }
 

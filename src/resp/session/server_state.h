@@ -69,6 +69,7 @@ class ServerState {
   Totals& totals() { return totals_; }
   TopicCounts& topic_counts() { return topic_counts_; }
   MasterNames& master_names() { return master_names_; }
+  std::atomic<size_t>& monitor_count() { return monitor_count_; }
   std::atomic<size_t>& watch_bytes() { return watch_bytes_; }
 
   // ---- configuration ----
@@ -123,6 +124,7 @@ class ServerState {
   const bool bootstraps_from_dump_;
   const uint64_t resident_at_start_;
   mutable std::atomic<bool> is_bootstrapped_ = false;  // serves() will always be true
+  std::atomic<size_t> monitor_count_ = 0;
   const std::shared_ptr<MemoryFigures> memory_;
   const std::shared_ptr<FrontGroup> fronts_ = std::make_shared<FrontGroup>();
   const std::shared_ptr<Redirect> redirect_;

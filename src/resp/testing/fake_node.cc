@@ -10,6 +10,7 @@
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
+#include "value/overdue_fields.h"
 
 namespace ram {
 namespace {
@@ -180,6 +181,11 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
   }
   groups.clear();
   size_ = 0;
+}
+
+// As with keys, no read here removes what is due.
+bool remove_overdue_fields(const Node&, std::string_view, std::string_view, ReadFields, Duration) {
+  return false;
 }
 
 uint64_t readable_keys(const Node& node, std::string_view table,
@@ -359,6 +365,23 @@ void Node::wait_for_copies(size_t, std::chrono::nanoseconds,
                            Callback<Result<size_t>> callback) const {
   FakeNode& fake = inside_->fake;
   fake.add_call([&fake, callback = std::move(callback)] { callback(fake.copies); });
+}
+
+void Node::wait_for_syncs(SyncedNodes /*wanted*/, std::chrono::nanoseconds /*timeout*/,
+                          Callback<Result<SyncedNodes>> callback) const {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([&fake, callback = std::move(callback)] {
+    callback(SyncedNodes{fake.status.disk.state == DiskState::kOk, fake.copies});
+  });
+}
+
+void Node::save(Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([&disk = fake.status.disk, callback = std::move(callback)] {
+    const bool is_full = disk.state == DiskState::kFull;
+    if (!is_full) disk.last_save_ms += 1000;
+    if (callback) callback(is_full ? Status::unavailable("no room") : Status());
+  });
 }
 
 Status Node::stop() {

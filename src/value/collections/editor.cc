@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "tree/draft.h"
 #include "tree/lookup.h"
+#include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"
 #include "value/collections/tree_element.h"
 #include "value/collections/views.h"
@@ -43,7 +44,7 @@ bool stays_inline(Kind kind, std::string_view stored, InlineRange erased, const 
   text.resize(size);
 }
 
-std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored) {
+std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored, Work& work) {
   InlineReader reader(kind, stored);
   std::vector<tree::Element> elements;
   elements.reserve(inline_count(stored));
@@ -53,6 +54,14 @@ std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored) {
     uint64_t prefix = is_hashed ? tree::hash_prefix(element.key) : 0;
     if (kind == Kind::kSortedSet) prefix = tree::score_prefix(element.score);
     elements.push_back({.prefix = prefix, .key = element.key, .value = element.value});
+  }
+  if (may_have_field_ttls(stored)) {
+    auto element = elements.begin();
+    for_each_field(Views::of(kind, stored), 0, [&](const HashField& field) {
+      if (field.end) element->value = work.new_text() = with_deadline(*field.end, field.value);
+      element++->flag = field.end.has_value();
+      return true;
+    });
   }
   if (is_hashed) std::ranges::sort(elements, {}, &tree::Element::bound);
   return elements;
@@ -94,7 +103,8 @@ Editor::Put Editor::put_inline(Kind kind, const Element& element) {
   std::string_view bytes = stored();
   InlineRange range = find_inline(kind, bytes, element.key);
   const bool is_new = range.bytes() == 0;
-  if (!is_new && has_same_content(kind, inline_element(kind, bytes, range.begin), element)) {
+  if (!is_new && has_same_content(kind, inline_element(kind, bytes, range.begin), element) &&
+      !(kind == Kind::kHash && has_ttl_at(bytes, range.begin))) {
     return Put::kUnchanged;
   }
   if (!stays_inline(kind, bytes, range, element)) {
@@ -113,9 +123,32 @@ Editor::Put Editor::put_inline(Kind kind, const Element& element) {
 [[gnu::noinline]] Editor::Put Editor::put_in_tree(const Element& element) {
   const tree::Lookup key(cell_.tree(), element.key);
   const std::optional<tree::Element>& old = key.found();
-  if (old && has_same_content(kind_, element_of(kind_, *old), element)) return Put::kUnchanged;
+  if (old && !old->flag && has_same_content(kind_, element_of(kind_, *old), element)) {
+    return Put::kUnchanged;
+  }
   put_in_draft(draft(), kind_, key, element);
   return old ? Put::kChanged : Put::kAdded;
+}
+
+void Editor::put_field(std::string_view name, std::string_view value,
+                       const std::optional<End>& end) {
+  RAM_CHECK(kind_ == Kind::kHash);
+  const Element field{.key = name, .value = value};
+  if (!end) {
+    put(field);
+    return touch();
+  }
+  if (!cell_.is_tree()) {
+    const std::string_view bytes = stored();
+    InlineRange old = find_inline(kind_, bytes, name);
+    if (old.bytes() == 0) old = {bytes.size(), bytes.size()};
+    if (bytes.size() - old.bytes() + inline_size(kind_, field) + sizeof(End) <=
+        kInlineCollectionBytesMax) {
+      splice(kind_, bytes, old, old.bytes() == 0 ? 0 : 1, &field, &*end);
+      return;
+    }
+  }
+  draft().put(name, with_deadline(*end, value), /*flag=*/true);
 }
 
 bool Editor::erase(std::string_view key) {
@@ -182,10 +215,14 @@ void Editor::erase_ranges(std::span<const tree::Positions> ranges) {
 }
 
 std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
-                                const Element* added) {
+                                const Element* added, const End* end) {
   RAM_CHECK(range.end <= old.size());
-  const auto count = static_cast<uint16_t>(inline_count(old) - erased + (added != nullptr ? 1 : 0));
-  const size_t added_end = range.begin + (added != nullptr ? inline_size(kind, *added) : 0);
+  auto head = static_cast<uint16_t>(inline_head(old) - erased + (added != nullptr ? 1 : 0));
+  size_t added_end = range.begin + (added != nullptr ? inline_size(kind, *added) : 0);
+  if (end != nullptr) {
+    head |= kInlineHasTtls;
+    added_end += sizeof(End);
+  }
   const size_t after = old.size() - range.end;
   const bool is_copied = text_ != nullptr;
   if (!is_copied) {
@@ -199,8 +236,11 @@ std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange ran
   const char* const from = is_copied ? to : old.data();
   if (!is_copied && range.begin > kInlineHeadBytes) std::memcpy(to, from, range.begin);
   if (after > 0) std::memmove(to + added_end, from + range.end, after);
-  if (added != nullptr) write_inline(to + range.begin, kind, *added);
-  std::memcpy(to, &count, sizeof count);
+  if (added != nullptr) {
+    end != nullptr ? write_inline(to + range.begin, *added, *end)
+                   : write_inline(to + range.begin, kind, *added);
+  }
+  std::memcpy(to, &head, sizeof head);
   cell_.change(kind, *text_, added_end + after, work_);
   return {to, added_end + after};
 }
@@ -210,7 +250,7 @@ std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange ran
   if (draft == nullptr && cell_.is_tree()) draft = &work_.drafts().open(cell_.tree());
   if (draft == nullptr) {
     draft = &work_.drafts().create(order_of(kind_));
-    const bool is_appended = draft->append(in_tree_order(kind_, stored()));
+    const bool is_appended = draft->append(in_tree_order(kind_, stored(), work_));
     RAM_CHECK(is_appended);
     if (!cell_.has_text()) work_.spend_on_copy(cell_.value_bytes());
   }

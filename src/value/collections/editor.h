@@ -17,6 +17,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -62,6 +63,12 @@ class Editor {
   // Returns whether there was an element with this key.
   bool erase(std::string_view key);
 
+  // ---- hashes ----
+
+  // Like put(), which removes a field's TTL, but gives it the deadline `end`. The key counts as
+  // written.
+  void put_field(std::string_view name, std::string_view value, const std::optional<End>& end);
+
   // ---- lists ----
 
   // Requires: rank <= size().
@@ -89,9 +96,9 @@ class Editor {
   // These two are given kind_, so that a caller that knows it gets shorter code.
   //
   // Replaces the `erased` elements in `range` of `old`, which is stored(), with `added` if that is
-  // not null. Returns the new bytes.
+  // not null. `end` is its deadline. Returns the new bytes.
   std::string_view splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
-                          const Element* added);
+                          const Element* added, const End* end = nullptr);
   Put put_inline(Kind kind, const Element& element);
   uint64_t tree_size() const;
   Put put_in_tree(const Element& element);

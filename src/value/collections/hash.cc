@@ -5,6 +5,7 @@
 
 #include "value/arguments.h"
 #include "value/collections/editor.h"
+#include "value/collections/hash_fields.h"
 #include "value/decimal.h"
 #include "value/operation_table.h"
 
@@ -49,13 +50,12 @@ Outcome take(Editor& hash, const Operation& operation, AnswerWriter& answers) {
 
 Outcome add(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   const std::string_view key = ArgumentReader(operation).next();
-  const std::optional<Element> field = hash.view().find(key);
+  const std::optional<HashField> field = find_field(hash.view(), key);
   const std::optional<int64_t> before = field ? parse_decimal(field->value) : 0;
   if (!before) return Outcome::kNotANumber;
   int64_t sum = 0;
   if (__builtin_add_overflow(*before, operation.delta, &sum)) return Outcome::kOverflow;
-  hash.put({.key = key, .value = Decimal(sum).text()});
-  hash.touch();
+  hash.put_field(key, Decimal(sum).text(), field ? field->end : std::nullopt);
   answers.number(sum);
   return Outcome::kApplied;
 }

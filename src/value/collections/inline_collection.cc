@@ -74,6 +74,12 @@ void write_inline(char* to, Kind kind, const Element& element) {
   if (has_key_and_value(kind)) write_string(to, element.value.size(), element.value);
 }
 
+void write_inline(char* to, const Element& field, const End& end) {
+  to =
+      write_string(to, 2 * field.key.size() + 1, {reinterpret_cast<const char*>(&end), sizeof end});
+  write_string(copy_bytes(to, field.key), field.value.size(), field.value);
+}
+
 InlineRange find_inline(Kind kind, std::string_view bytes, std::string_view key) {
   if (has_key_and_value(kind)) return find_inline_in<Kind::kHash>(bytes, key);
   if (kind == Kind::kSortedSet) return find_inline_in<Kind::kSortedSet>(bytes, key);
@@ -85,11 +91,14 @@ bool is_valid_inline(uint8_t type, std::string_view value) {
   const Kind kind = kind_of(type);
   if (kind == Kind::kString) return true;
   if (value.size() > kInlineCollectionBytesMax) return false;
+  if (kind != Kind::kHash && may_have_field_ttls(value)) return false;
+  const bool is_plain_hash = kind == Kind::kHash && !may_have_field_ttls(value);
   const tree::Order order = order_of(kind);
   const bool is_sorted = order == tree::Order::kScored || order == tree::Order::kBytes;
   std::vector<std::string_view> keys;
   InlineReader reader(kind, value);
   for (Element last; reader.more();) {
+    if (is_plain_hash && has_ttl_at(value, reader.offset())) return false;
     const Element element = reader.next();
     if (std::isnan(element.score)) return false;
     if (is_sorted && !keys.empty() && !is_before(last, element)) return false;

@@ -2,7 +2,10 @@
 //
 //   inline  = count:u16 element*
 //   element = [score:f64] first:flagged [value:bytes]
-//   flagged = a varint of twice the length, then that many bytes; the low bit is reserved and 0
+//   flagged = a varint of twice the length, then that many bytes
+//
+// For a hash field with a TTL, the varint is one higher, and an End follows it. The top bit of
+// `count` is set from the first such field on, so other hashes are never searched for deadlines.
 //
 // `first` is the key, or a list's value. Only sorted sets have a score, and only hashes and streams
 // a second string. Hashes and sets are in the order of insertion, other kinds in that of their
@@ -16,6 +19,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "base/cluster_time.h"
 #include "ram/view.h"
 
 namespace ram::value {
@@ -23,17 +27,28 @@ namespace ram::value {
 // A larger collection is a tree. Part of the format: it decides the entry's type.
 inline constexpr size_t kInlineCollectionBytesMax = 1'024;
 inline constexpr size_t kInlineHeadBytes = 2;
+inline constexpr uint16_t kInlineHasTtls = 0x8000;
 
 // Whether the elements of `kind` have a value besides their key.
 constexpr bool has_key_and_value(Kind kind) {
   return kind == Kind::kHash || kind == Kind::kStream;
 }
 
+inline uint16_t inline_head(std::string_view bytes) {
+  uint16_t head = 0;
+  if (bytes.size() >= kInlineHeadBytes) std::memcpy(&head, bytes.data(), sizeof head);
+  return head;
+}
 // The number of elements. Empty bytes are an empty collection.
 inline uint16_t inline_count(std::string_view bytes) {
-  uint16_t count = 0;
-  if (bytes.size() >= kInlineHeadBytes) std::memcpy(&count, bytes.data(), sizeof count);
-  return count;
+  return inline_head(bytes) % kInlineHasTtls;
+}
+inline bool may_have_field_ttls(std::string_view bytes) {
+  return inline_head(bytes) >= kInlineHasTtls;
+}
+// Whether the hash field that begins at `offset` has a TTL.
+inline bool has_ttl_at(std::string_view bytes, size_t offset) {
+  return (bytes[offset] & 1) != 0;
 }
 
 // Reads the elements in order. Everything is inlined, so that a loop keeps the reader in registers.
@@ -79,9 +94,15 @@ class InlineReader {
     }
     size_t size = static_cast<uint8_t>(bytes_[offset_++]);
     if ((size & (kIsFlagged ? 0x81U : 0x80U)) != 0) [[unlikely]] {
-      const size_t high = more() ? static_cast<uint8_t>(bytes_[offset_++]) : 0;
-      if ((kIsFlagged && size % 2 != 0) || high == 0 || high >= 0x80) return fail();
-      size = (size & 0x7fU) | high << 7U;
+      if (size >= 0x80) {
+        const size_t high = more() ? static_cast<uint8_t>(bytes_[offset_++]) : 0;
+        if (high == 0 || high >= 0x80) return fail();
+        size = (size & 0x7fU) | high << 7U;
+      }
+      if (kIsFlagged && size % 2 != 0) {
+        offset_ += sizeof(End);
+        if (kind_ != Kind::kHash || !more()) return fail();
+      }
     }
     if (kIsFlagged) size /= 2;
     const char* const first = bytes_.data() + offset_;
@@ -101,6 +122,8 @@ class InlineReader {
 size_t inline_size(Kind kind, const Element& element);
 // Writes inline_size() bytes. Requires: those are at most kInlineCollectionBytesMax.
 void write_inline(char* to, Kind kind, const Element& element);
+// The same for a hash field with a TTL, which takes sizeof(End) more.
+void write_inline(char* to, const Element& field, const End& end);
 
 // The offsets [begin, end) of some elements.
 struct InlineRange {

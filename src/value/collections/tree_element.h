@@ -2,11 +2,15 @@
 #pragma once
 
 #include "ram/view.h"
+#include "tree/deadlines.h"
 #include "tree/element.h"
 
 namespace ram::value {
 
-inline Element element_of(Kind kind, const tree::Element& element) {
+[[gnu::always_inline]] inline Element element_of(Kind kind, const tree::Element& element) {
+  if (tree::has_deadline(element) && kind == Kind::kHash) [[unlikely]] {
+    return {.key = element.key, .value = element.value.substr(sizeof(End))};
+  }
   return {.key = element.key,
           .value = element.value,
           .score = kind == Kind::kSortedSet ? element.score() : 0};

@@ -26,6 +26,8 @@ bool is_as_seen(const Cell& cell, const Operation& operation) {
   return cell.revision() && cell.revision() == operation.revision;
 }
 
+}  // namespace
+
 bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
             Level level) {
   // The offset between wall time and cluster time changes, so a wall time is compared with one.
@@ -50,8 +52,6 @@ bool allows(const Operation& operation, const std::optional<End>& old, const End
   }
   return false;
 }
-
-}  // namespace
 
 Outcome erase(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
   answers.number(cell.exists() ? 1 : 0);

@@ -1,6 +1,7 @@
 // What can be done to a key whatever it holds; as string.h.
 #pragma once
 
+#include <optional>
 #include "value/answer.h"
 #include "value/cell.h"
 #include "value/operation.h"
@@ -15,6 +16,9 @@ Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 
 // ---- ends ----
 
+// Whether the rule of `operation` lets `next` replace the deadline `old`.
+bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
+            Level level);
 // An end that is past already erases the key.
 Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome drop_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);

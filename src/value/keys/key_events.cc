@@ -1,5 +1,6 @@
 #include "value/keys/key_events.h"
 
+#include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
 
 namespace ram::value {
@@ -73,10 +74,14 @@ void KeyEvents::tell(const KeyEffect& deed, Publish publish) const {
   const Operation& done = deed.operation;
   if (!is_database(done.table)) return;
   const auto say_it = [&](std::string_view event) { say(event, done.table, done.key, publish); };
-  if (!deed.was_there && deed.is_there) say_it("n new");
+  // HSETEX with a deadline is two events. If that is past, the key may come and go.
+  const bool sets_fields = done.kind == kHashSetUntil &&
+                           (deed.called == kFieldTtlEvent || deed.called == kPastFieldTtlEvent);
+  if (!deed.was_there && (deed.is_there || sets_fields)) say_it("n new");
+  if (sets_fields) say_it("h hset");
   say_it(event_of(deed));
   const bool edits_elements = static_cast<size_t>(done.kind) > kLongHead;
-  if (edits_elements && deed.was_there && !deed.is_there) say_it("g del");
+  if (edits_elements && (deed.was_there || sets_fields) && !deed.is_there) say_it("g del");
   if (done.kind != OperationKind::kPutUntil || !deed.called.empty()) return;
   say_it("g expire");
   if (!deed.is_there) say_it("x expired");

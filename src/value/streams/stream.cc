@@ -57,20 +57,11 @@ bool is_entry(const Operation& operation) {
   return operation.count > 0 && operation.value.size() <= kValueBytesMax;
 }
 
-// The header with the stream's last id, which must outlast the entry that has it.
-StreamHeader header_for_removal(const StreamView& stream) {
-  StreamHeader header = stream.header();
-  header.last = stream.last_id();
-  return header;
-}
-
 Outcome trim(Editor& editor, const Operation& operation, AnswerWriter& answers) {
   const StreamView stream(editor.view());
   const RowRange all = stream.entries();
-  uint64_t count = all.count - std::min(all.count, static_cast<uint64_t>(operation.delta));
-  if (const std::optional<StreamId> below = id_in(ArgumentReader(operation).next()).previous()) {
-    count = std::max(count, stream.entries({}, *below).count);
-  }
+  const auto length_max = static_cast<uint64_t>(operation.delta);
+  uint64_t count = stream.excess_entries(all, length_max, id_in(ArgumentReader(operation).next()));
   if (has_flag(operation, kStreamTrimInBatches)) {
     count = std::min(count, static_cast<uint64_t>(operation.second));
     if (count < all.count) count -= count % kStreamTrimBatch;

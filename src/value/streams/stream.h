@@ -1,5 +1,5 @@
-// The operations on streams. Their rows are in stream.cc and stream_groups.cc. Ids in arguments and
-// answers are id_bytes() (stream_id.h).
+// The operations on streams. Their rows are in stream.cc, stream_groups.cc and stream_deletion.cc.
+// Ids in arguments and answers are id_bytes() (stream_id.h).
 //
 // Immutable.
 #pragma once
@@ -105,5 +105,34 @@ inline std::string claim_time(int64_t ms) {
 // idle for `delta` ms. It may have kStreamJustId. Answer: a list of the id to continue at, the list
 // that kStreamClaim answers, and a list of the pending ids that were dropped as deleted.
 inline constexpr OperationKind kStreamAutoClaim{141};
+
+// ---- level 3 ----
+
+// Arguments: group, ids. Answer: a list with one of the numbers below for each id. An empty id
+// stands for an invalid one, and fails with kNotANumber unless the key or the group is absent.
+inline constexpr OperationKind kStreamDelete{142};
+inline constexpr int64_t kStreamEntryNotFound = -1;
+inline constexpr int64_t kStreamEntryDeleted = 1;
+inline constexpr int64_t kStreamEntryKept = 2;
+// The ids stop being pending in all groups. It overrides the next flag.
+inline constexpr uint32_t kStreamDropsPending = kFirstOwnFlag;
+// An entry is kept if any group has yet to read or to acknowledge it.
+inline constexpr uint32_t kStreamOnlyAcknowledged = kFirstOwnFlag << 1U;
+// Only ids that are pending in the group are found, and they are acknowledged first. Without this
+// flag the group is ignored.
+inline constexpr uint32_t kStreamAcknowledges = kFirstOwnFlag << 2U;
+
+// Like kStreamTrim, with one of the first two flags above. It removes at most `second` entries.
+inline constexpr OperationKind kStreamTrimByGroups{143};
+// With kStreamOnlyAcknowledged it stops early once it has skipped so many pending entries, or has
+// removed so many runs of adjacent entries.
+inline constexpr uint64_t kStreamTrimSkippedMax = 100'000;
+inline constexpr uint64_t kStreamTrimRunsMax = 10'000;
+
+// Arguments: group, ids. They stay pending, but without a consumer, and get the delivery count
+// `second` (negative: unchanged). It may have kStreamForce and kStreamEvenDeleted. Answer: their
+// number, or what is lacking.
+inline constexpr OperationKind kStreamRelease{144};
+inline constexpr uint32_t kStreamUndoesDelivery = kFirstOwnFlag;  // "unchanged" means one less
 
 }  // namespace ram::value

@@ -19,6 +19,13 @@ inline bool has_flag(const Operation& operation, uint32_t flag) {
 // Creates the stream if its key is absent.
 void put_header(Editor& editor, const StreamHeader& header);
 
+// The header with the stream's last id, which must outlast the entry that has it.
+inline StreamHeader header_for_removal(const StreamView& stream) {
+  StreamHeader header = stream.header();
+  header.last = stream.last_id();
+  return header;
+}
+
 // One consumer group, during one operation. Call save() at its end.
 //
 // Pending entries are ordered by id, so those of one consumer cannot be cut out at once. A deleted

@@ -238,6 +238,26 @@ Outcome acknowledge(GroupEditor& editor, const Operation&, ArgumentReader& in,
   return Outcome::kApplied;
 }
 
+Outcome release(GroupEditor& editor, const Operation& operation, ArgumentReader& in,
+                AnswerWriter& answers) {
+  uint64_t released = 0;
+  while (in.more()) {
+    const StreamId id = id_in(in.next());
+    const std::optional<StreamPending> old = editor.pending(id);
+    const bool is_forced = has_flag(operation, kStreamForce) &&
+                           (has_flag(operation, kStreamEvenDeleted) || editor.stream().entry(id));
+    if (!old && !is_forced) continue;
+    uint64_t deliveries = old ? capped_count(old->deliveries) : 0;
+    if (deliveries > 0 && has_flag(operation, kStreamUndoesDelivery)) --deliveries;
+    if (operation.second >= 0) deliveries = static_cast<uint64_t>(operation.second);
+    editor.put_pending({id, kNoConsumer, kTimeOfReleased, deliveries});
+    ++released;
+  }
+  editor.save(released);
+  answers.number(static_cast<int64_t>(released));
+  return Outcome::kApplied;
+}
+
 // ---- claims ----
 
 // Carries out a kStreamClaim, id by id. An attempt only estimates the cluster time, so it sends
@@ -432,6 +452,12 @@ constexpr OperationRow kRows[] = {
     family_operation(
         kLevelTwo, kStreamAutoClaim, "stream auto claim", Effect::kChanges, kOnGroup<auto_claim>,
         kNoEvent, "list: the next id, claimed entries, dropped ids", exactly<3, 2>(kStreamJustId)),
+    family_operation(kLevelThree, kStreamRelease, "stream release", Effect::kChanges,
+                     kOnGroup<release>, kNoEvent, "number: entries released",
+                     {.words = 1,
+                      .parts = 2 * kPendingParts,
+                      .flags = kStreamUndoesDelivery | kStreamForce | kStreamEvenDeleted,
+                      .is_valid = has_names<1, 0>}),
 };
 
 }  // namespace stream_group_family

@@ -81,6 +81,11 @@ struct StreamConsumer {
   std::optional<StreamTime> active = std::nullopt;
 };
 
+// The consumer and the delivery time of a pending entry that was released. It is idle for longer
+// than any claim can require.
+inline constexpr uint64_t kNoConsumer = UINT64_MAX;
+inline constexpr StreamTime kTimeOfReleased{ElapsedMs(INT64_MIN), WallMs(0)};
+
 struct StreamPending {
   StreamId id;
   uint64_t consumer = 0;

@@ -119,6 +119,7 @@ std::optional<StreamConsumer> StreamView::consumer(const StreamGroup& group,
 
 std::optional<std::string_view> StreamView::consumer_name(const StreamGroup& group,
                                                           uint64_t consumer) const {
+  if (consumer == kNoConsumer) return std::string_view();
   const std::optional<Element> row =
       rows_.find(prefix(group.number, stream_rows::OfGroup::kConsumerNames, consumer));
   return row ? std::optional(row->value) : std::nullopt;
@@ -154,11 +155,15 @@ std::pair<StreamId, StreamId> StreamView::pending_bounds(const StreamGroup& grou
   }
   StreamId lowest = kHighestStreamId;
   StreamId highest;
-  for_each(consumers(group), [&](const Element& row) {
-    const RowRange own = pending_of(group, stream_rows::consumer_in(row).number);
-    if (own.count == 0) return true;
+  const auto include = [&](uint64_t consumer) {
+    const RowRange own = pending_of(group, consumer);
+    if (own.count == 0) return;
     lowest = std::min(lowest, stream_rows::indexed_id_in(rows_.at(own.first)));
     highest = std::max(highest, stream_rows::indexed_id_in(rows_.at(own.end() - 1)));
+  };
+  include(kNoConsumer);
+  for_each(consumers(group), [&](const Element& row) {
+    include(stream_rows::consumer_in(row).number);
     return true;
   });
   return {lowest, highest};

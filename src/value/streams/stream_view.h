@@ -68,6 +68,12 @@ class StreamView {
   RowRange entries(StreamId from, StreamId to) const;
   RowRange entries_after(StreamId id) const;
   std::optional<StreamEntry> entry(StreamId id) const;
+  // How many of `all`, which is entries(), exceed a length or are below an id.
+  uint64_t excess_entries(RowRange all, uint64_t length_max, StreamId id_min) const {
+    const uint64_t count = all.count - std::min(all.count, length_max);
+    const std::optional<StreamId> below = id_min.previous();
+    return below ? std::max(count, entries({}, *below).count) : count;
+  }
 
   // ---- groups and consumers, by name ----
 
@@ -77,7 +83,7 @@ class StreamView {
 
   RowRange consumers(const StreamGroup& group) const;
   std::optional<StreamConsumer> consumer(const StreamGroup& group, std::string_view name) const;
-  // Empty if the consumer was deleted.
+  // Empty if the consumer was deleted. The name of kNoConsumer is "".
   std::optional<std::string_view> consumer_name(const StreamGroup& group, uint64_t consumer) const;
   RowRange deleted_consumers(const StreamGroup& group) const;
 

@@ -26,6 +26,7 @@ bool StreamWalk::step(const StreamView& stream, StreamVisitor& visitor) {
       visitor.begin_consumers(group_);
       rows_ = {};
       consumers_ = stream.consumers(group_);
+      released_ = stream.pending_of(group_, kNoConsumer);
       phase_ = Phase::kConsumers;
     }
   } else if (rows_.count > 0) {
@@ -34,6 +35,9 @@ bool StreamWalk::step(const StreamView& stream, StreamVisitor& visitor) {
     const StreamConsumer consumer = stream_rows::consumer_in(take(consumers_));
     visitor.consumer(group_, consumer);
     rows_ = stream.pending_of(group_, consumer.number).at_most(limits_.consumer_pending);
+  } else if (released_.count > 0) {
+    if (visitor.begin_released()) rows_ = released_;
+    released_ = {};
   } else if (groups_.count > 0) {
     group_ = stream_rows::group_in(take(groups_));
     visitor.group(group_);

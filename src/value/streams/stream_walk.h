@@ -2,6 +2,7 @@
 //
 // The order is: the entries; end_of_entries(); then each group, followed by its pending entries,
 // begin_consumers() and its consumers. Each consumer is followed by its own pending entries.
+// If the group has released entries, begin_released() and those entries come last.
 //
 // Not thread-safe.
 #pragma once
@@ -20,6 +21,8 @@ class StreamVisitor {
   virtual void group_pending(const StreamGroup& /*group*/, const StreamPending& /*pending*/) {}
   virtual void begin_consumers(const StreamGroup& /*group*/) {}
   virtual void consumer(const StreamGroup& group, const StreamConsumer& consumer) = 0;
+  // Returns whether to pass them to consumer_pending().
+  virtual bool begin_released() { return false; }
   virtual void consumer_pending(const StreamPending& pending) = 0;
 
  protected:
@@ -53,6 +56,7 @@ class StreamWalk {
   RowRange rows_;
   RowRange groups_;
   RowRange consumers_;
+  RowRange released_;
   uint64_t group_pending_left_ = 0;
   StreamGroup group_;  // without its name
 };

@@ -9,6 +9,7 @@
 #include "base/codec.h"
 #include "value/arguments.h"
 #include "value/operation_table.h"
+#include "value/strings/byte_kernels.h"
 #include "value/strings/paged_string.h"
 
 namespace ram::value {
@@ -128,6 +129,22 @@ std::string encode_sparse(const Registers& registers) {
   return sparse;
 }
 
+using Histogram = std::array<uint32_t, kRegisterMask + 1>;
+
+Histogram histogram_of(const Registers& registers) {
+  // Neighbours are often equal. With one histogram, each increment would wait for the last.
+  std::array<Histogram, 8> parts{};
+  for (size_t first = 0; first < kRegisters; first += parts.size()) {
+#pragma GCC unroll 8
+    for (size_t i = 0; i < 8; ++i) ++parts[i][registers[first + i]];
+  }
+  Histogram sum{};
+  for (const Histogram& part : parts) {
+    for (size_t value = 0; value < sum.size(); ++value) sum[value] += part[value];
+  }
+  return sum;
+}
+
 // Ertl's corrections for the registers that are zero, and for those that are saturated.
 double sigma(double x) {
   double sum = x;
@@ -174,9 +191,7 @@ void append_update(Update update, std::string& updates) {
 Damage merge_into(Registers& registers, std::string_view value) {
   if (!has_header(value)) return Damage::kHeader;
   if (!is_dense(value)) return merge_sparse(registers, value.substr(kHeaderBytes));
-  for (size_t i = 0; i < kRegisters; ++i) {
-    registers[i] = std::max(registers[i], dense_register(value, i));
-  }
+  byte_kernels().raise_to_packed(registers, value.substr(kHeaderBytes));
   return Damage::kNone;
 }
 
@@ -193,8 +208,7 @@ std::optional<uint64_t> cached_count(std::string_view value) {
 uint64_t count(const Registers& registers) {
   constexpr double kAll = kRegisters;
   constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
-  std::array<uint32_t, kRegisterMask + 1> histogram{};
-  for (const uint8_t value : registers) ++histogram[value];
+  const Histogram histogram = histogram_of(registers);
   if (histogram[0] == kRegisters) return 0;
   double sum = kAll * tau((kAll - histogram[kRankBits + 1]) / kAll);
   for (size_t value = kRankBits; value > 0; --value) sum = (sum + histogram[value]) / 2;
@@ -209,7 +223,12 @@ std::string encode(const Registers& registers, bool dense) {
   if (!value.empty()) return value;
   value = new_header(kDense);
   value.resize(kDenseBytes);
-  for (size_t i = 0; i < kRegisters; ++i) set_dense_register(value, i, registers[i]);
+  char* const bytes = value.data();
+  for (size_t i = 0; i < kRegisters; i += 4) {
+    const auto shifted = [&](size_t n) { return uint32_t{registers[i + n]} << n * kRegisterBits; };
+    const uint32_t group = shifted(0) | shifted(1) | shifted(2) | shifted(3);
+    std::memcpy(bytes + group_at(i), &group, 3);
+  }
   return value;
 }
 

@@ -11,6 +11,8 @@ const { Queue, Worker } = require('bullmq');
 const [jobs, port, producerPort] = process.argv.slice(2).map(Number);
 const KEPT = 100;
 const at = (where) => ({ connection: { host: '127.0.0.1', port: where } });
+// As long as a UUID.
+const idOf = (number) => `job-${String(number).padStart(32, '0')}`;
 
 function fail(error) {
   console.error(error);
@@ -28,7 +30,8 @@ async function scenario(name, areCompleted, remove) {
   const queue = new Queue(name, at(port)).on('error', fail);
   for (let added = 0; added < jobs; added += 1000) {
     const length = Math.min(1000, jobs - added);
-    await queue.addBulk(Array.from({ length }, () => ({ name: 'old', data: {} })));
+    await queue.addBulk(Array.from({ length }, (_, i) => (
+      { name: 'old', data: {}, opts: { jobId: idOf(added + i) } })));
   }
   if (areCompleted) await workUntil(queue, { concurrency: 100 }, (count) => count === jobs);
 
@@ -39,11 +42,12 @@ async function scenario(name, areCompleted, remove) {
   const producing = (async () => {
     for (; !isOver; produced += 1) await Promise.all([producer.add('new', {}), sleep(20)]);
   })();
+  assert.ok(await queue.getJob(idOf(0)));
   const began = Date.now();
   await remove(queue);
   isOver = true;
   await producing;
-  assert.strictEqual(await queue.getJob('1'), undefined);
+  assert.strictEqual(await queue.getJob(idOf(0)), undefined);
   assert.ok(await queue.getJobCountByTypes('completed', 'waiting') <= KEPT + produced);
   console.log(`${name}: ${jobs} jobs in ${Date.now() - began} ms, ${produced} added meanwhile`);
   await Promise.all([queue.close(), producer.close()]);

@@ -12,11 +12,11 @@ FIELDS_OF_REDIS_8 = (b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-
 NUMBER = re.compile(rb"-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?")
 
 
-def with_17_digits(reply: Reply) -> Reply:
+def with_number_format(reply: Reply, form: bytes) -> Reply:
     if reply.is_aggregate():
-        return Reply(reply.kind, tuple(map(with_17_digits, reply.value)))
+        return Reply(reply.kind, tuple(with_number_format(part, form) for part in reply.value))
     if reply.kind in b"$," and reply.value and NUMBER.fullmatch(reply.value):
-        return Reply(reply.kind, b"%.17g" % float(reply.value))
+        return Reply(reply.kind, form % float(reply.value))
     return reply
 
 
@@ -33,7 +33,12 @@ def with_sorted_maps(reply: Reply) -> Reply:
 def comparable(peer: str, mode: str, words: Words, reply: Reply) -> Reply:
     name = words[0]
     if name.startswith(("Z", "BZ")) and peer in differences.SHORTEST_SCORES.peers:
-        return with_17_digits(reply)
+        return with_number_format(reply, b"%.17g")
+    if name.startswith("GEO") and peer in differences.NEWER:
+        if mode == "script in RESP3" or peer in differences.SHORTEST_COORDINATES.peers:
+            return with_number_format(reply, b"%.17f")
+    if name == "INCREX" and mode == "script in RESP3":  # Lua has turned its doubles into numbers
+        return with_number_format(reply, b"%.17g")
     if name == "XINFO":
         reply = reply.without(FIELDS_OF_REDIS_8)
         if peer in differences.LAG_COUNTS_TRIMMED.peers:

@@ -113,5 +113,5 @@ test('what the server is', async () => {
   assert.deepEqual(await client.functionList(), []);
   assert.deepEqual(await client.moduleList(), []);
   assert.ok((await client.memoryStats())['keys.count'] >= 0);
-  await assert.rejects(client.sendCommand(['GEOPOS', 'a', 'b']), /not supported by ram/);
+  await assert.rejects(client.sendCommand(['SWAPDB', 'a', 'b']), /not supported by ram/);
 });

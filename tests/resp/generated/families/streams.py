@@ -157,7 +157,29 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
     def entries_read() -> Words:
         return maybe("ENTRIESREAD", one(-1, 0, -2, *positive))
 
+    def id_list() -> Words:
+        some = ids()
+        return ("IDS", len(some), *some)
+
+    def policy() -> Words:
+        return one((), ("KEEPREF",), ("DELREF",), ("ACKED",), ("ACKED",))
+
+    def trim_by_groups() -> Words:
+        """With ACKED and another MAXLEN, Redis can stop early, at the end of one of its blocks."""
+        return one((*policy(), "MINID", entry_id()), ("MAXLEN", 0, "ACKED"), (*trim(), "DELREF"))
+
+    only_in_redis_8: list[Callable[[], Any]] = [
+        *[lambda: ("XDELEX", key(), *policy(), *id_list(), *junk())] * 2,
+        *[lambda: ("XACKDEL", key(), group(), *id_list(), *policy())] * 2,
+        *[lambda: ("XNACK", key(), group(), one("SILENT", "FAIL", "FATAL"), *id_list(),
+                   *maybe("RETRYCOUNT", one(0, 7)), *maybe("FORCE"))] * 2,
+        lambda: Command(("XTRIM", key(), *trim_by_groups()), may_damage=False),
+        lambda: Command(("XADD", key(), *trim_by_groups(), f"{BASE + reach + 20}-*", "f", "v"),
+                        may_damage=False),
+    ]
+
     return [
+        *(only_in_redis_8 if draw.peer == differences.REDIS_8 else ()),
         xadd, xadd, xadd,
         lambda: ("XLEN", key()),
         lambda: ("XRANGE", key(), bound("-"), bound("+"), *count()),

@@ -1,4 +1,4 @@
-// `ram load`: loads a dump or the files of a Redis, or copies from a running Redis.
+// `ram load`: loads a dump or the files of a Redis, or copies or follows a running Redis.
 
 #include <unistd.h>
 
@@ -30,6 +30,8 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
+#include "cli/follow/follow.h"
+#include "options/units.h"
 #include "resp/protocol/numbers.h"
 
 namespace ram::cli {
@@ -47,6 +49,11 @@ struct LoadFlags {
   std::string from;
   bool partial = false;
   bool users = false;
+  bool follows = false;
+  bool cuts_over = false;
+  bool aborts = false;
+  bool writers_stopped = false;
+  std::string max_lag = "100ms";
   std::string source_password_file;
   tls::Files source_tls;
   CredentialFlags credentials;
@@ -76,6 +83,7 @@ std::string same_again(const LoadFlags& flags, const std::string& stream) {
     add(value);
   };
   add_value("--from", stream);
+  if (flags.aborts) add("--abort");
   if (flags.partial) add("--partial");
   if (flags.users) add("--users");
   add_value("--source-password-file", flags.source_password_file);
@@ -382,6 +390,65 @@ int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   return gaps.empty() || flags.partial ? told : kFailed;
 }
 
+bool is_redis_url(const std::string& source) {
+  return source.starts_with(kRedisScheme) || source.starts_with(kRedisTlsScheme);
+}
+
+int migrate(const LoadFlags& flags, const Credentials& credentials) {
+  if (!is_redis_url(flags.source)) {
+    return fail(kWrongUsage, "load", "a live migration needs a running source: redis://HOST:PORT");
+  }
+  const Result<RedisUrl> url = parse_redis_url(flags.source);
+  if (!url.ok()) return fail("load", url.status());
+  if (!url->table.empty()) {
+    return fail(kWrongUsage, "load",
+                "a live migration moves all databases; remove /" + printable(url->table));
+  }
+  const auto max_lag = parse_duration(flags.max_lag);
+  if (!max_lag) return fail(kWrongUsage, "load", "--max-lag takes a duration, such as 500ms");
+  const auto connect = [&](const std::string& address) {
+    RedisUrl server = *url;
+    server.address = address;
+    return connect_to_redis(server, flags.source_password_file, flags.source_tls,
+                            kLoadConnectTimeout);
+  };
+  LoadFlags aborting = flags;
+  aborting.aborts = true;
+  aborting.partial = false;
+  const MigrationOptions migration{
+      .source = url->address,
+      .connect_to_source = connect,
+      .address = flags.address,
+      .credentials = credentials,
+      .cuts_over = flags.cuts_over,
+      .writers_stopped = flags.writers_stopped,
+      .partial = flags.partial,
+      .max_lag = std::chrono::ceil<std::chrono::milliseconds>(*max_lag),
+      .abort_command = same_again(aborting, "")};
+  return flags.aborts ? abort_migration(migration) : follow_source(migration);
+}
+
+void add_migration_flags(CLI::App& app, LoadFlags& flags) {
+  CLI::Option* const follow = app.add_flag("--follow", flags.follows,
+                                           "Replicate a running Redis until stopped. Its tables\n"
+                                           "must be empty at first, and refuse other writes");
+  CLI::Option* const cut_over =
+      app.add_flag("--cut-over", flags.cuts_over,
+                   "Follow until caught up, make the source refuse writes,\n"
+                   "and open the tables for writes");
+  CLI::Option* const undo =
+      app.add_flag("--abort", flags.aborts, "End a live migration, and let the source take writes");
+  undo->excludes(cut_over);
+  for (CLI::Option* const step : {follow, cut_over, undo}) step->excludes("--from", "--users");
+  app.add_option("--max-lag", flags.max_lag, "Start the cut-over once the lag is at most this")
+      ->needs(cut_over)
+      ->type_name("DURATION")
+      ->capture_default_str();
+  app.add_flag("--writers-stopped", flags.writers_stopped,
+               "Cut over without CONFIG: nothing writes to the source")
+      ->needs(cut_over);
+}
+
 // Whether `source` was meant to be a Redis: there is no such file, and it looks like an address.
 bool lacks_its_scheme(const std::string& source) {
   return ::access(source.c_str(), F_OK) != 0 && check_client_address(source).ok();
@@ -391,6 +458,7 @@ int run_load(const LoadFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("load", credentials.status());
   catch_interrupts();
+  if (flags.follows || flags.cuts_over || flags.aborts) return migrate(flags, *credentials);
   const auto connect = [&] {
     return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
   };
@@ -399,9 +467,7 @@ int run_load(const LoadFlags& flags) {
     progress.clear();
     note("load", why + "; trying again");
   });
-  if (flags.source.starts_with(kRedisScheme) || flags.source.starts_with(kRedisTlsScheme)) {
-    return load_redis(flags, target, progress);
-  }
+  if (is_redis_url(flags.source)) return load_redis(flags, target, progress);
   if (lacks_its_scheme(flags.source)) {
     return fail(kWrongUsage, "load",
                 "there is no file " + printable(flags.source) +
@@ -438,6 +504,7 @@ Verb add_load(CLI::App& ram) {
                 "Accept a truncated or damaged file, or a Redis\n"
                 "that has only part of the data");
   app->add_flag("--users", flags->users, "Also load the users, replacing those of the same names");
+  add_migration_flags(*app, *flags);
   app->add_option("--source-password-file", flags->source_password_file,
                   "A file with the password of the source Redis")
       ->check(check_not_empty)
@@ -459,7 +526,8 @@ Verb add_load(CLI::App& ram) {
       "  ram load backup.ram\n"
       "  ram load dump.rdb 10.0.0.1:6379\n"
       "  ram load appendonlydir 10.0.0.1:6379\n"
-      "  ram load redis://10.0.0.9:6379 10.0.0.1:6379");
+      "  ram load redis://10.0.0.9:6379 10.0.0.1:6379\n"
+      "  ram load --follow redis://10.0.0.9:6379 10.0.0.1:6379");
   return {app, [flags] { return run_load(*flags); }};
 }
 

@@ -1,0 +1,89 @@
+// The input edits the files of a data directory, and may correct their checksums, so that it
+// reaches the decoders. Loading must end, and what loads as intact must load the same after a
+// restart.
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "base/codec.h"
+#include "disk/format.h"
+#include "disk/testing/simulated_file_system.h"
+#include "disk/testing/test_directory.h"
+
+namespace ram::disk {
+namespace {
+
+constexpr Sizes kFuzzSizes{.page_bytes = 512, .segment_bytes = 2048, .load_bytes = 1024};
+
+SimulatedFileSystem sample_files() {
+  SimulatedFileSystem files;
+  TestDirectory directory(files, kFuzzSizes);
+  directory.bootstrap();
+  directory.save({"one"});
+  for (uint64_t index = 2; index < 6; ++index) {
+    directory.save_vote({Term(index), NodeId(1)});
+    directory.add(index, std::string(index == 4 ? 700 : 5, 'x'));
+    directory.settle();
+    directory.set_applied(LogIndex(index));
+  }
+  return files;
+}
+
+// Corrects the checksum of the sector at `offset`, of the manifest, or of the snapshot's head.
+void reseal(const std::string& name, std::string& bytes, size_t offset) {
+  const auto seal = [&](size_t from, size_t size, size_t at, FileSeed seed, uint64_t position) {
+    if (from + size > bytes.size() || at + 8 > bytes.size()) return;
+    const uint64_t sum = checksum(std::string_view(bytes).substr(from, size), seed, position);
+    std::memcpy(&bytes[at], &sum, sizeof sum);
+  };
+  if (const uint64_t number = file_number(name, kSegmentPrefix)) {
+    seal(offset, 504, offset + 504, {offset ? test_identity().member : NodeId(), number}, offset);
+  } else if (name != kManifestName) {
+    seal(16, Reader(bytes).u32(), 8, {.number = 1}, 0);
+  } else if (bytes.size() >= 8) {
+    seal(0, bytes.size() - 8, bytes.size() - 8, {}, 0);
+  }
+}
+
+void edit(SimulatedFileSystem& files, Reader& in) {
+  const Strings names = files.names();
+  const std::string& name = names[in.u8() % names.size()];
+  std::string bytes = files.content(name);
+  const unsigned action = in.u8() % 16U;
+  if (action == 0 || bytes.empty()) return files.erase(name);
+  const size_t sector = in.u8() % ((bytes.size() - 1) / kSectorBytes + 1) * kSectorBytes;
+  // The fields are near the start of a sector.
+  const size_t at = (sector + in.u8() % 100U) % bytes.size();
+  bytes[at] = static_cast<char>(in.u8());
+  if (action == 1) bytes.resize(at);
+  if (action == 2) bytes.replace(sector, kSectorBytes, kSectorBytes, '\0');
+  if (action > 3) reseal(name, bytes, sector);
+  files.set_content(name, std::move(bytes));
+}
+
+void load_edited(Reader in) {
+  static const SimulatedFileSystem sample = sample_files();
+  SimulatedFileSystem files = sample;
+  for (int edits = 0; edits < 4 && !in.rest().empty(); ++edits) edit(files, in);
+  TestDirectory directory(files, kFuzzSizes);
+  const LoadedStrings first = directory.load_all();
+  RAM_CHECK(stored_name(files).ok() == directory.failure().ok());
+  const Contents& contents = first.contents;
+  if (!contents.identity.member || !contents.damage.empty() || contents.given_up) return;
+  directory.resume();
+  const LoadedStrings second = directory.load_all();
+  RAM_CHECK(second.contents.damage.empty());
+  RAM_CHECK(second.strings == first.strings);
+}
+
+}  // namespace
+}  // namespace ram::disk
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  ram::disk::load_edited(ram::Reader({reinterpret_cast<const char*>(data), size}));
+  return 0;
+}

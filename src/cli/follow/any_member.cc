@@ -1,0 +1,33 @@
+#include "cli/follow/any_member.h"
+
+#include <algorithm>
+#include <cstddef>
+
+#include "cli/client/client_address.h"
+
+namespace ram::cli {
+
+Result<RespClient> AnyMember::connect(std::chrono::milliseconds timeout) {
+  std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
+  Result<RespClient> node = RespClient::connect(addresses_.back(), timeout, credentials_);
+  if (!node.ok()) return node;
+  const auto members = node->call_all("*1\r\n$11\r\nRAM.MEMBERS\r\n", 1);
+  if (!members.ok()) return members.status();
+  for (const RespValue& member : members->front().items) {
+    for (size_t i = 0; i + 1 < member.items.size(); i += 2) {
+      if (member.items[i].text == "client") learn(member.items[i + 1].text);
+    }
+  }
+  return node;
+}
+
+void AnyMember::learn(const std::string& address) {
+  // A user who typed a local address has not agreed to send a password over the network in clear.
+  const bool is_exposed = !credentials_.passwords.empty() && credentials_.tls.authorities.empty();
+  if (is_exposed && is_here(typed_) && !is_here(address)) return;
+  if (check_client_address(address).ok() && std::ranges::count(addresses_, address) == 0) {
+    addresses_.push_front(address);
+  }
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,64 @@
+// Turns a source's snapshot and replication stream into the writes of a LoadTarget, and keeps the
+// position and the tables' import mode in step with them.
+//
+// Each write carries the position right after it, so a migration resumes exactly wherever a batch
+// has ended. Batches end between the source's transactions, unless one is too large.
+//
+// An error means that the migration cannot continue. Blocking; not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cli/backup/load_source.h"
+#include "cli/backup/load_target.h"
+#include "cli/follow/import_position.h"
+#include "ram/status.h"
+
+namespace ram::cli {
+
+class Importer {
+ public:
+  Importer(LoadTarget& target, ImportPosition position)
+      : target_(target), position_(std::move(position)) {}
+
+  // After all writes that the target was given, committed or not.
+  const ImportPosition& position() const { return position_; }
+  // Whether a flush now would split a transaction of the source.
+  bool is_in_transaction() const { return in_multi_ || position_.writes > 0; }
+
+  // Puts the position's tables into import mode. Fails if one has keys and is not in it already.
+  Status begin();
+  // Deletes all that was imported.
+  Status begin_snapshot();
+  Status take_from_snapshot(const SourceCommand& command);
+  // The stream follows from here: after the snapshot, or again from position().
+  Status begin_stream(std::string id, uint64_t offset);
+  // `offset` is that of the command's end. If the position has no id afterwards, the command cannot
+  // be replayed, and a new snapshot is needed.
+  Status take_from_stream(const SourceCommand& command, uint64_t offset);
+
+  Status note_settings(std::string min_replicas, std::string max_lag);
+  // Ends import mode and marks the position as final, atomically.
+  Status finish();
+
+ private:
+  Status begin_tables(bool flushes);
+  Status take(const SourceCommand& command);
+  Status flush_tables(bool all);
+  Status write(resp::Words words);
+  Status use_table(std::string_view table);
+  void leave_out(const std::string& what);
+  // Counts a write. Returns false if the target has it from an earlier connection.
+  bool is_new();
+
+  LoadTarget& target_;
+  ImportPosition position_;
+  std::string selected_ = "0";
+  bool in_multi_ = false;
+  uint64_t writes_ = 0;  // since the position's offset, on this connection
+};
+
+}  // namespace ram::cli

@@ -1,0 +1,8 @@
+ram_layer(NAME disk
+  SOURCES directory.cc format.cc loader.cc log_queue.cc log_reader.cc log_writer.cc manifest.cc
+          posix_file_system.cc segment.cc snapshot_file.cc thread_jobs.cc
+  DEPENDS base PRIVATE_THIRD_PARTY xxhash)
+ram_test(NAME disk
+  SOURCES damage_test.cc directory_test.cc real_files_test.cc
+  OPTIMISED crash_test.cc testing/simulated_file_system.cc
+  DEPENDS disk)

@@ -1,0 +1,41 @@
+// Keeps the first I/O error of a worker.
+#pragma once
+
+#include <string>
+#include <system_error>
+
+#include "disk/file_system.h"
+#include "ram/status.h"
+
+namespace ram::disk {
+
+class IoErrors {
+ public:
+  explicit IoErrors(const FileSystem& files) : path_(files.path()) {}
+
+  // Both return whether the call succeeded. For attempt(), a full disk is no failure.
+  bool require(std::error_code error, const char* verb, const std::string& name) {
+    if (error && failure_.ok()) {
+      failure_ = Status::unavailable(std::string("cannot ") + verb + " " + path_ + "/" + name +
+                                     ": " + error.message());
+    }
+    return !error;
+  }
+  bool attempt(std::error_code error, const char* verb, const std::string& name) {
+    return error != std::errc::no_space_on_device && require(error, verb, name);
+  }
+  // Removes the file if it exists, unless there was a failure.
+  bool remove(FileSystem& files, const std::string& name) {
+    if (!failure_.ok()) return false;
+    const std::error_code error = files.remove(name);
+    return error == std::errc::no_such_file_or_directory || require(error, "remove", name);
+  }
+
+  const Status& failure() const { return failure_; }
+
+ private:
+  std::string path_;
+  Status failure_;
+};
+
+}  // namespace ram::disk

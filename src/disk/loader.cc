@@ -1,0 +1,167 @@
+#include "disk/loader.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+#include <utility>
+
+#include "disk/format.h"
+#include "disk/io_errors.h"
+#include "disk/segment.h"
+
+namespace ram::disk {
+namespace {
+
+bool is_data_file(const std::string& name) {
+  return file_number(name, kSegmentPrefix) != 0 || file_number(name, kSnapshotPrefix) != 0;
+}
+
+std::set<uint64_t> file_numbers(const std::vector<std::string>& names, std::string_view prefix) {
+  std::set<uint64_t> numbers;
+  for (const std::string& name : names) numbers.insert(file_number(name, prefix));
+  numbers.erase(0);
+  return numbers;
+}
+
+uint64_t last_file_number(const std::vector<std::string>& names, std::string_view prefix) {
+  uint64_t last = 0;
+  for (std::string_view name : names) {
+    if (name.ends_with(kDamagedSuffix)) name.remove_suffix(kDamagedSuffix.size());
+    last = std::max(last, file_number(name, prefix));
+  }
+  return last;
+}
+
+}  // namespace
+
+Manifest rebuild_manifest(FileSystem& files, const std::vector<std::string>& names) {
+  Manifest manifest;
+  for (const uint64_t number : file_numbers(names, kSnapshotPrefix)) {
+    const SnapshotReader reader(files, number);
+    if (reader.damage()) continue;
+    manifest.identity = reader.identity();
+    manifest.snapshot = number;
+    manifest.snapshot_bytes = reader.bytes();
+  }
+  for (const uint64_t number : file_numbers(names, kSegmentPrefix)) {
+    uint64_t size = 0;
+    if (files.size(segment_name(number), size)) continue;
+    const std::optional<SegmentHeader> header = read_segment_header(files, number);
+    files.close(segment_name(number));
+    if (!header) continue;
+    if (!manifest.identity.member) manifest.identity = header->identity;
+    if (header->identity != manifest.identity) continue;
+    manifest.segments.push_back({number, header->bytes, header->bytes, size - size % kSectorBytes});
+  }
+  return manifest;
+}
+
+Result<LoadStep> Loader::step() {
+  LoadStep next;
+  if (!snapshot_ && !log_) {
+    if (Status status = open(); !status.ok()) return status;
+    if (inventory_.manifest.snapshot != 0) open_snapshot(next);
+  }
+  if (snapshot_) read_snapshot(*snapshot_, next);
+  if (snapshot_ || next.end) return next;
+
+  LogReader& log = log_ ? *log_ : log_.emplace(files_, inventory_.manifest, head_.index, faults_);
+  while (next.applied.empty() && !log.is_done()) next.applied = log.read(step_bytes_);
+  if (!log.is_done()) return next;
+  note(log.damage());
+  inventory_.log_bytes = log.log_bytes();
+  std::vector<Entry>& tail = next.end.emplace(contents()).unapplied;
+  tail = log.unapplied();
+  // Only the manifest knows which entries a peer's snapshot made void.
+  if (!inventory_.has_manifest && !tail.empty() && tail.front().term < head_.term) tail.clear();
+  return next;
+}
+
+// After kill -9 the cache has data that the disk may still lose, and after a failed sync it has
+// data that the disk will never get.
+Status Loader::sync_files(std::vector<std::string>& names) {
+  IoErrors errors(files_);
+  if (!errors.require(files_.list(names), "list", "")) return errors.failure();
+  if (faults_.nostartsync) return {};
+  for (const std::string& name : names) {
+    if (name != kManifestName && !is_data_file(name)) continue;
+    if (!errors.require(files_.sync(name), "sync", name)) return errors.failure();
+    files_.drop_cache(name);
+    files_.close(name);
+  }
+  errors.require(files_.sync_directory(), "sync", "");
+  return errors.failure();
+}
+
+Status Loader::open() {
+  std::vector<std::string> names;
+  if (Status status = sync_files(names); !status.ok()) return status;
+  Result<Manifest> manifest = read_manifest(files_);
+  if (manifest.status().code() == Code::kInvalid) return manifest.status();
+  inventory_.has_manifest = manifest.ok();
+  if (manifest.ok()) {
+    inventory_.manifest = std::move(*manifest);
+  } else if (std::count(names.begin(), names.end(), kManifestName) > 0 ||
+             std::any_of(names.begin(), names.end(), is_data_file)) {
+    note(Damage{kManifestName, 0, manifest.status().message()});
+    inventory_.manifest = rebuild_manifest(files_, names);
+  }
+
+  const std::vector<std::string> listed = inventory_.manifest.file_names();
+  for (const std::string& name : names) {
+    if (is_data_file(name) && std::count(listed.begin(), listed.end(), name) == 0) {
+      inventory_.unlisted.push_back(name);
+    }
+  }
+  names.insert(names.end(), listed.begin(), listed.end());
+  inventory_.last_segment = last_file_number(names, kSegmentPrefix);
+  inventory_.last_snapshot = last_file_number(names, kSnapshotPrefix);
+  return {};
+}
+
+void Loader::open_snapshot(LoadStep& next) {
+  const Manifest& manifest = inventory_.manifest;
+  const SnapshotReader& reader = snapshot_.emplace(files_, manifest.snapshot);
+  if (reader.damage()) return;
+  if (reader.identity() == manifest.identity && reader.bytes() == manifest.snapshot_bytes) {
+    next.snapshot = head_ = reader.head();
+    return;
+  }
+  note(Damage{snapshot_name(manifest.snapshot), 0, "the file does not match the manifest"});
+  next.end.emplace(contents()).is_snapshot_lost = true;
+  snapshot_.reset();
+}
+
+void Loader::read_snapshot(SnapshotReader& reader, LoadStep& next) {
+  for (uint64_t bytes = 0;;) {
+    if (bytes >= step_bytes_) return;
+    std::string piece = reader.next_piece();
+    if (piece.empty()) break;
+    bytes += piece.size();
+    next.pieces.emplace_back(std::move(piece));
+  }
+  note(reader.damage());
+  next.ends_snapshot = !reader.damage();
+  if (reader.damage()) next.end.emplace(contents()).is_snapshot_lost = true;
+  snapshot_.reset();
+}
+
+void Loader::note(const std::optional<Damage>& damage) {
+  if (!damage) return;
+  if (inventory_.is_damaged) damage_ += "; ";
+  inventory_.is_damaged = true;
+  damage_ += files_.path() + "/" + damage->file + " at offset " + std::to_string(damage->offset) +
+             ": " + damage->cause;
+}
+
+Contents Loader::contents() {
+  const Manifest& manifest = inventory_.manifest;
+  return {.identity = manifest.identity,
+          .starts = manifest.starts,
+          .vote = manifest.vote,
+          .bootstrap = manifest.bootstrap,
+          .given_up = manifest.given_up,
+          .damage = damage_};
+}
+
+}  // namespace ram::disk

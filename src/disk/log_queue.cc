@@ -1,0 +1,164 @@
+#include "disk/log_queue.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace ram::disk {
+namespace {
+
+constexpr Duration kFullRetryPause = std::chrono::seconds(1);
+
+}  // namespace
+
+Ticket LogQueue::push(Record record) {
+  unsynced_bytes_ += record_bytes_max(record);
+  items_.push_back({std::move(record), ++last_ticket_, applied_});
+  return last_ticket_;
+}
+
+Ticket LogQueue::push(Command command) {
+  items_.push_back({std::move(command), ++last_ticket_, applied_});
+  return last_ticket_;
+}
+
+Ticket LogQueue::flush() {
+  // A closed log has no room. A queued command may close it.
+  if (!items_.empty() || summary_.room < room_for(unsynced_bytes_) + room_for(0)) {
+    return last_ticket_;
+  }
+  return push(Applied{applied_});
+}
+
+// An upper bound: each further group, and each further segment, can add a page.
+uint64_t LogQueue::room_for(uint64_t record_bytes) const {
+  const Sizes& sizes = options_.sizes;
+  const uint64_t bytes = batch_bytes_for(record_bytes + kRecordOverheadMax, sizes.page_bytes);
+  return bytes + (1 + bytes / sizes.batch_bytes + bytes / sizes.segment_bytes) * sizes.page_bytes;
+}
+
+bool LogQueue::has_room(uint64_t record_bytes) {
+  const uint64_t needed = room_for(unsynced_bytes_ + record_bytes) + options_.sizes.reserve_bytes;
+  if (needed <= summary_.room) return true;
+  wanted_room_ = std::max(wanted_room_, needed);
+  return false;
+}
+
+void LogQueue::skip_to(Ticket ticket) {
+  for (; !items_.empty() && items_.front().ticket < ticket; items_.pop_front()) {
+    if (const auto* record = std::get_if<Record>(&items_.front().work)) {
+      unsynced_bytes_ -= record_bytes_max(*record);
+    } else if (const auto& done = std::get<Command>(items_.front().work).done) {
+      done(false);
+    }
+  }
+}
+
+void LogQueue::reset(Inventory inventory) {
+  writer_.reset(std::move(inventory));
+  summary_ = writer_.summary();
+  items_.clear();
+  synced_ = last_ticket_;
+  applied_ = {};
+  unsynced_bytes_ = wanted_room_ = 0;
+  is_full_ = false;
+}
+
+Instant LogQueue::submit(Instant now) {
+  if (is_busy_) return Instant::max();
+  const bool may_retry = !is_full_ || now >= retry_at_;
+  const Command* command = items_.empty() ? nullptr : std::get_if<Command>(&items_.front().work);
+  if (command != nullptr) {
+    if (!may_retry && tried_ == items_.front().ticket) return retry_at_;
+    retry_at_ = now + kFullRetryPause;
+    start_command(*command);
+    return Instant::max();
+  }
+  if (may_retry) {
+    const uint64_t queued = items_.empty() ? 0 : room_for(unsynced_bytes_);
+    if (summary_.is_open &&
+        (!summary_.has_spare || summary_.room < std::max(wanted_room_, queued))) {
+      retry_at_ = now + kFullRetryPause;
+      start_allocation();
+      return Instant::max();
+    }
+    wanted_room_ = 0;
+    is_full_ = false;
+  }
+  if (!items_.empty()) start_batch();
+  return is_full_ ? retry_at_ : Instant::max();
+}
+
+void LogQueue::start_command(const Command& command) {
+  tried_ = items_.front().ticket;
+  is_busy_ = true;
+  // A deque keeps `command` in its place while items are added.
+  jobs_.start(
+      Worker::kLog, [this, &command] { job_.is_ok = command.run(writer_); },
+      [this, &command] {
+        if (!end_job()) return;
+        if (command.done) {
+          command.done(job_.is_ok);
+        } else {
+          is_full_ = !job_.is_ok || (summary_.is_open && !summary_.has_spare && is_full_);
+          if (!job_.is_ok) return;
+        }
+        synced_ = tried_;
+        items_.pop_front();
+      });
+}
+
+void LogQueue::start_allocation() {
+  is_busy_ = true;
+  jobs_.start(
+      Worker::kLog, [this] { job_.is_ok = writer_.add_segment(); },
+      [this] {
+        if (!end_job()) return;
+        is_full_ = !job_.is_ok;
+        if (is_full_) wanted_room_ = 0;  // a caller that still needs it asks again
+      });
+}
+
+void LogQueue::start_batch() {
+  job_.bytes = 0;
+  while (!items_.empty() && job_.bytes < options_.sizes.batch_bytes) {
+    auto* record = std::get_if<Record>(&items_.front().work);
+    if (record == nullptr) break;
+    const uint64_t bytes = job_.bytes + record_bytes_max(*record);
+    if (room_for(bytes) > summary_.room) break;
+    job_.bytes = bytes;
+    job_.ticket = items_.front().ticket;
+    job_.records.push_back(std::move(*record));
+    items_.pop_front();
+  }
+  if (job_.records.empty()) return;
+  // A later applied index could refer to entries that supersede these.
+  job_.records.emplace_back(Applied{items_.empty() ? applied_ : items_.front().applied_before});
+  is_busy_ = true;
+  jobs_.start(
+      Worker::kLog,
+      [this] {
+        const Instant started = options_.clock ? options_.clock() : Instant();
+        writer_.write(job_.records);
+        if (options_.clock) job_.took = options_.clock() - started;
+      },
+      [this] {
+        job_.records.clear();
+        if (!end_job()) return;
+        synced_ = job_.ticket;
+        unsynced_bytes_ -= job_.bytes;
+        if (options_.on_sync) options_.on_sync(job_.took);
+      });
+}
+
+bool LogQueue::end_job() {
+  is_busy_ = false;
+  if (!writer_.failure().ok()) {
+    failure_ = writer_.failure();
+    return false;
+  }
+  summary_ = writer_.summary();
+  for (std::string& name : writer_.take_garbage()) garbage_.push_back(std::move(name));
+  return true;
+}
+
+}  // namespace ram::disk

@@ -1,0 +1,161 @@
+#include "node/membership/description_changes.h"
+
+#include <cstdint>
+#include <set>
+
+#include "base/level.h"
+#include "base/limits.h"
+#include "node/peer/peer_message.h"
+#include "ram/version.h"
+
+namespace ram::node {
+namespace {
+
+// An incarnation may add its token's hash and its disk, and a later start may change everything but
+// the name. So a late request undoes nothing.
+bool is_allowed_change(const std::string& current, const std::string& wanted, Level level) {
+  std::optional<MemberDescription> before = decode_description(current);
+  const std::optional<MemberDescription> after = decode_description(wanted);
+  if (!before || !after || before == after) return false;
+  if (after->incarnation != before->incarnation) {
+    return after->starts > before->starts && after->name == before->name && after->level >= level;
+  }
+  if (before->token_hash.empty()) before->token_hash = after->token_hash;
+  before->disk = before->disk || after->disk;
+  if (before->disk) before->disk_pending = false;
+  return before == after;
+}
+
+consensus::Configuration with_description(consensus::Configuration members, NodeId member,
+                                          const std::string& description) {
+  for (consensus::Server& server : members.servers) {
+    if (server.id == member) server.description = description;
+  }
+  return members;
+}
+
+bool differ_in_incarnation(const consensus::Configuration& one,
+                           const consensus::Configuration& other, NodeId member) {
+  return incarnation_of(*one.find(member)) != incarnation_of(*other.find(member));
+}
+
+}  // namespace
+
+MemberDescription own_description(const LocalNode& node) {
+  const CoreOptions& options = node.options();
+  MemberDescription description{
+      .name = options.name,
+      .address = options.address,
+      .client = options.client,
+      .version = std::string(kVersion),
+      .level = options.level,
+      .holds = options.level < kLevelOfThis,
+      .memory_bytes_max = options.memory_bytes_max == SIZE_MAX ? 0 : options.memory_bytes_max,
+      .non_voting = options.non_voting,
+      .disk = node.has_disk()};
+  description.disk_pending = options.disk != nullptr && !description.disk;
+  // A bootstrap knows only member ids.
+  if (node.starts() != 0 && node.has_replica()) {
+    description.incarnation = node.incarnation();
+    description.starts = node.starts();
+  }
+  return description;
+}
+
+// ---- as a member ----
+
+void DescriptionChanges::ask(Instant now) {
+  const std::string& hash = node_.options().token_hash;
+  if (!node_.has_replica() || (hash.empty() && !node_.has_disk())) return;
+  const consensus::Replica& replica = node_.replica();
+  MemberDescription wanted = own_description(node_);
+  wanted.token_hash = hash;
+  if (node_.is_described()) {
+    const consensus::Server* const self = replica.latest().find(node_.id());
+    if (self == nullptr || !node_.is_member() || node_.machine().level() < kLevelThree) return;
+    const std::optional<MemberDescription> current = decode_description(self->description);
+    if (!current || (current->token_hash == hash && (current->disk || !wanted.disk))) return;
+    wanted.disk = wanted.disk || current->disk;
+  }
+  const DescriptionRequest request{encode_description(wanted), replica.term(), replica.last()};
+  if (node_.leads()) {
+    on_request(node_.id(), request.description);
+    return;
+  }
+  if (node_.leader()) node_.peers().post_to(node_.leader(), request);
+  const bool lacks_leader = !node_.leader() || node_.silence(now) >= node_.timeouts().silence;
+  if (lacks_leader && node_.starts() != 0) announce(request);
+}
+
+// Any address may have changed, this node's too.
+void DescriptionChanges::announce(const DescriptionRequest& request) {
+  std::set<std::string> addresses(node_.options().join.begin(), node_.options().join.end());
+  for (const auto& [name, behind] : resolved_) {
+    addresses.erase(name);
+    addresses.insert(behind.begin(), behind.end());
+  }
+  for (const auto& [member, told] : told_) addresses.insert(told.begin(), told.end());
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    addresses.insert(node_.peers().address_of(server.id));
+  }
+  addresses.erase(node_.options().address);
+  addresses.erase("");
+  for (const std::string& address : addresses) node_.peers().post(address, NodeId(), request);
+}
+
+void DescriptionChanges::on_resolved(const std::string& name,
+                                     const std::vector<std::string>& addresses) {
+  if (!addresses.empty() && node_.options().names.contains(name)) resolved_[name] = addresses;
+}
+
+void DescriptionChanges::on_addresses(NodeId member, const std::vector<std::string>& addresses) {
+  if (node_.is_described()) return;
+  if (told_.size() >= kMembersMax) told_.clear();
+  told_[member] = addresses;
+}
+
+// ---- as the leader ----
+
+void DescriptionChanges::on_request(NodeId member, const std::string& description) {
+  if (node_.leads() && node_.machine().level() >= kLevelThree) requests_[member] = description;
+}
+
+bool DescriptionChanges::may_change() {
+  const consensus::Replica& replica = node_.replica();
+  std::erase_if(requests_, [&](const auto& request) {
+    const consensus::Server* const server = replica.latest().find(request.first);
+    return server == nullptr ||
+           !is_allowed_change(server->description, request.second, node_.level_in_log());
+  });
+  return !replica.changing() && !replica.handing_to() && replica.barrier_committed();
+}
+
+bool DescriptionChanges::replace_incarnation(Instant now) {
+  if (!may_change()) return false;
+  consensus::Replica& replica = node_.replica();
+  lease::LeaderLease& leases = node_.leases().leader();
+  for (const auto& [member, description] : requests_) {
+    const consensus::Configuration next = with_description(replica.latest(), member, description);
+    if (!differ_in_incarnation(replica.latest(), next, member)) continue;
+    if (!leases.may_replace(now, member) || !replica.change(now, next)) continue;
+    leases.on_replaced(member);
+    if (const auto described = decode_description(description)) {
+      node_.log().info(described->name + " at " + described->address +
+                       " has resumed from its disk");
+    }
+    return true;
+  }
+  return false;
+}
+
+std::optional<consensus::Configuration> DescriptionChanges::next_addition() {
+  if (!may_change()) return {};
+  const consensus::Configuration& latest = node_.replica().latest();
+  for (const auto& [member, description] : requests_) {
+    consensus::Configuration next = with_description(latest, member, description);
+    if (!differ_in_incarnation(latest, next, member)) return next;
+  }
+  return {};
+}
+
+}  // namespace ram::node

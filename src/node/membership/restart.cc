@@ -1,0 +1,275 @@
+#include "node/membership/restart.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "base/limits.h"
+#include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
+#include "node/report/text.h"
+
+namespace ram::node {
+namespace {
+
+// How long a node waits for silent addresses, one of which may have a recovered cluster.
+constexpr Duration kRestartPatience = std::chrono::seconds(5);
+// Tells these questions from those of the bootstrap, which count up from 1.
+constexpr uint64_t kRestartQuestionBit = uint64_t{1} << 62U;
+
+std::vector<std::string> stored_addresses(const Found& found) {
+  std::vector<std::string> addresses = found.heir.members;
+  for (const consensus::Server& server : found.members.servers) {
+    if (server.id == found.member) continue;
+    if (const auto member = decode_description(server.description)) {
+      addresses.push_back(member->address);
+    }
+  }
+  return addresses;
+}
+
+}  // namespace
+
+const Found& Restart::found() const {
+  return node_.persistence()->found();
+}
+
+bool Restart::keeps_id() const {
+  return found().start == DiskStatus::Start::kResumed && !was_recovered_elsewhere_;
+}
+
+ClusterId Restart::own_cluster() const {
+  return stage_ == Stage::kJoining ? found().cluster : ClusterId();
+}
+
+bool Restart::lacks_quorum(Instant now) const {
+  return is_survivor() || (stage_ == Stage::kJoining && !found().has_state &&
+                           now - heard_ >= node_.timeouts().no_quorum);
+}
+
+// ---- stages ----
+
+bool Restart::turn(Instant now) {
+  if (stage_ == Stage::kLoading && !node_.persistence()->is_loading()) on_loaded(now);
+  if (stage_ == Stage::kAsking && has_asked_enough(now)) decide();
+  if (stage_ == Stage::kSyncing && node_.persistence()->is_synced()) return act(now);
+  const bool has_joined = stage_ == Stage::kJoining && node_.has_replica();
+  if (has_joined || (is_survivor() && node_.cluster() != found().cluster)) stage_ = Stage::kOver;
+  return false;
+}
+
+void Restart::on_loaded(Instant now) {
+  heard_ = now;
+  node_.wake();
+  if (found().start == DiskStatus::Start::kEmpty ||
+      (!keeps_id() && node_.options().mistakes.persistence.freshwithdata)) {
+    node_.persistence()->discard_loaded();
+    stage_ = Stage::kOver;
+    founding_.set_has_data(false);
+    founding_.start(now);
+    return;
+  }
+  founding_.add_known(stored_addresses(found()));
+  if (!keeps_id()) {
+    node_.log().warning(why_not_resumed() +
+                        "; this node joins as a new member, and keeps its files until it has "
+                        "saved a snapshot from another node");
+  }
+  stage_ = Stage::kAsking;
+  if (found().has_state) ask();
+}
+
+bool Restart::has_asked_enough(Instant now) const {
+  if (!found().has_state || !way_in_.empty() || questions_.empty()) return true;
+  // After a restart of all nodes, the intact ones need time for an election.
+  if (!keeps_id() && now - heard_ < node_.timeouts().no_quorum) return false;
+  const bool all_answered = std::ranges::all_of(
+      questions_, [](const auto& question) { return question.second.is_answered; });
+  return (all_answered && founding_.resolved()) || now - heard_ >= kRestartPatience;
+}
+
+void Restart::decide() {
+  stage_ = Stage::kSyncing;
+  if (keeps_id()) node_.persistence()->resume();
+}
+
+bool Restart::act(Instant now) {
+  node_.wake();
+  if (keeps_id() && !found().has_state) {
+    stage_ = Stage::kOver;
+    founding_.resume(now, node_.id(), found().bootstrap);
+    return false;
+  }
+  if (keeps_id() || (found().has_state && way_in_.empty())) {
+    stage_ = keeps_id() ? Stage::kOver : Stage::kSurviving;
+    founding_.joined();
+    return true;
+  }
+  stage_ = Stage::kJoining;
+  heard_ = now;
+  node_.persistence()->discard_loaded();
+  founding_.start(now);
+  return false;
+}
+
+void Restart::beat(Instant now, bool is_fetching) {
+  if (stage_ == Stage::kLoading || stage_ == Stage::kSyncing) return;
+  if (stage_ == Stage::kJoining && (is_fetching || node_.has_replica())) heard_ = now;
+  ask();
+  if (lacks_quorum(now)) {
+    if (!std::exchange(has_advised_, true)) node_.log().error(advice());
+  } else if (stage_ == Stage::kJoining && now - heard_ >= node_.timeouts().no_quorum) {
+    node_.log().warning("the cluster has no leader that could admit this node; loading " +
+                        found().directory + " again, in case a recovery needs its data");
+    departure_.expel();
+  }
+}
+
+// ---- questions and answers ----
+
+void Restart::ask() {
+  std::set<std::string> addresses = founding_.addresses_to_ask();
+  if (is_survivor()) {
+    // Members may return at other addresses.
+    addresses.insert(node_.options().join.begin(), node_.options().join.end());
+    for (std::string& one : node_.peers().addresses_of_members()) addresses.insert(std::move(one));
+  }
+  addresses.erase(node_.options().address);
+  std::erase_if(questions_, [&](const auto& asked) { return !addresses.contains(asked.first); });
+  Standing standing = founding_.standing(Nonce(), "");
+  for (const std::string& address : addresses) {
+    Nonce& nonce = questions_[address].nonce;
+    if (!nonce) nonce = Nonce(node_.draw_random() | kRestartQuestionBit);
+    standing.question = nonce;
+    node_.peers().post_as(found().cluster, address, NodeId(), standing);
+  }
+}
+
+bool Restart::consume(Instant now, const std::string& address, const Frame& frame) {
+  const Heading& heading = frame.heading;
+  const bool is_loaded = stage_ != Stage::kLoading;
+  if (const auto* standing = std::get_if<Standing>(&frame.message)) {
+    if (take_answer(now, address, heading.cluster, *standing)) return true;
+    if (standing->question && is_starting()) answer(address, heading, standing->question);
+  } else if (node_.has_replica()) {
+    return false;
+  } else if (const auto* refounded = std::get_if<Refounded>(&frame.message)) {
+    if (is_loaded && found().cluster && refounded->ancestor == found().cluster) {
+      on_recovered(now, address, heading.cluster);
+    }
+  } else if (const auto* survey = std::get_if<RecoveryQuestion>(&frame.message)) {
+    // The recovery must wait for this node, which may have the most data.
+    const bool matters = !is_loaded || (found().has_state && found().cluster == heading.cluster);
+    if (survey->nonce && matters) answer(address, heading, survey->nonce);
+  }
+  return is_starting();
+}
+
+// An initial member starts its proposal when an answer names that cluster. So only a node with a
+// state names one. Phase::kMember without a cluster says that the answer is not known yet.
+void Restart::answer(const std::string& address, const Heading& heading, Nonce question) {
+  const bool has_state = stage_ != Stage::kLoading && found().has_state;
+  ClusterId cluster = has_state ? found().cluster : ClusterId();
+  if (has_state && std::ranges::count(found().ancestors, heading.cluster) > 0) {
+    node_.peers().post_as(cluster, address, heading.source, Refounded{heading.cluster});
+    return;
+  }
+  Standing standing = founding_.standing(question, "");
+  standing.phase = Phase::kMember;
+  if (node_.options().mistakes.persistence.founderreplaced) {
+    standing.phase = Phase::kWithdrawn;
+    cluster = ClusterId();
+  }
+  // A node that has resumed takes only answers that name its incarnation.
+  node_.peers().reply_as(cluster, address, heading, standing);
+}
+
+// False: it answers no question of this part.
+bool Restart::take_answer(Instant now, const std::string& address, ClusterId cluster,
+                          const Standing& standing) {
+  const auto asked = std::ranges::find_if(
+      questions_, [&](const auto& question) { return question.second.nonce == standing.answer; });
+  if (asked == questions_.end()) return false;
+  if (standing.phase == Phase::kMember && !cluster) return true;
+  asked->second.is_answered = true;
+  node_.wake();
+  if (cluster && found().cluster && cluster != found().cluster) {
+    const bool is_ancestor = std::ranges::count(found().ancestors, cluster) > 0;
+    if (!is_ancestor && unrelated_.size() < kMembersMax && unrelated_.insert(cluster).second) {
+      node_.log().warning("the node at " + address + " is of cluster " + text_of(cluster) +
+                          ", but " + found().directory + " has the data of cluster " +
+                          text_of(found().cluster) +
+                          "; this node keeps its files, and does not join. Only a node with an "
+                          "empty data directory can join another cluster");
+    }
+    return true;
+  }
+  if (standing.leader.empty()) return true;
+  way_in_ = standing.leader;
+  heard_ = now;
+  if (found().cluster && !keeps_id()) joining_.turn_to(way_in_);
+  if (is_survivor() && cluster == node_.cluster()) {
+    node_.log().info("the cluster has a leader again; joining it as a new member");
+    departure_.expel();
+  }
+  return true;
+}
+
+void Restart::on_recovered(Instant now, const std::string& address, ClusterId heir) {
+  // A node that has begun to resume is told again, like any member.
+  if (stage_ == Stage::kSyncing && keeps_id()) return;
+  way_in_ = address;
+  heard_ = now;
+  joining_.get_acquainted(address);
+  node_.wake();
+  if (std::exchange(was_recovered_elsewhere_, true) || found().heir.cluster == heir) return;
+  node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heir) +
+                      "; this node joins it, and then replaces its files");
+  if (!node_.options().mistakes.persistence.forgetheir) {
+    node_.persistence()->give_up_id({heir, {address}});
+  }
+}
+
+// ---- for people ----
+
+std::string Restart::why_not_resumed() const {
+  const std::string directory = "the data directory " + found().directory;
+  return found().damage.empty() ? directory + " is of a member that has given up its id"
+                                : directory + " is damaged (" + found().damage + ")";
+}
+
+std::string Restart::advice() const {
+  const std::string cause = why_not_resumed() + ", and there is no leader to repair it from. ";
+  if (!found().has_state) {
+    return cause +
+           "None of its data can be loaded. Start the other nodes, and run `ram recover` at one of "
+           "them if they have no quorum. If no other node has data, move the directory away, and "
+           "restore a backup with --found-from";
+  }
+  const std::string last = found().last_write == WallMs(0)
+                               ? "No write is readable"
+                               : "The last readable write is of " + text_of(found().last_write);
+  const std::string& client = node_.options().client;
+  return cause + last + ". " +
+         (found().members.servers.size() > 1 ? "Start the other nodes first. " : "") +
+         "To continue with the readable data, and lose any later writes, run `ram recover " +
+         (client.empty() ? "" : client + " ") + "--others-are-dead`";
+}
+
+std::string Restart::waiting_for(Instant now) const {
+  if (stage_ == Stage::kLoading) return "its data directory to be loaded";
+  if (stage_ == Stage::kSyncing) {
+    return (node_.persistence()->is_full() ? "room in " : "a write to ") + found().directory;
+  }
+  if (lacks_quorum(now)) return "a leader: " + advice();
+  if (stage_ != Stage::kAsking) return "";
+  std::vector<std::string> silent;
+  for (const auto& [address, question] : questions_) {
+    if (!question.is_answered) silent.push_back(address);
+  }
+  return silent.empty() ? "a leader" : "other members; no answer from " + as_line(silent);
+}
+
+}  // namespace ram::node

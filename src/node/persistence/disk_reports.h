@@ -1,0 +1,69 @@
+// What members tell each other about their disks: which are full, and how far they are synced.
+// A node without a disk takes part too, because its clients write to the disks of the others.
+//
+// One thread.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "node/local_node.h"
+#include "node/persistence/disk_status.h"
+
+namespace ram::node {
+
+DiskStatus disk_status_of(const LocalNode& node, Instant now);
+DiskStatus::State disk_state_of(const LocalNode& node, const consensus::Server& member,
+                                Instant now);
+
+class DiskReports {
+ public:
+  // `node` outlives this object.
+  explicit DiskReports(LocalNode& node) : node_(node) {}
+
+  // As NodeCore::wait_for_syncs().
+  void wait(bool local, size_t others, Instant deadline, NodeCore::SyncsDone done);
+  // Ends the waits that have enough syncs or are past their deadline. Returns the next deadline.
+  Instant end_waits(Instant now);
+
+  // These require a replica.
+  void turn(Instant now) {
+    if (!waits_.empty() || !queries_.empty()) serve(now);
+  }
+  using IsReachable = FunctionRef<bool(NodeId member)>;
+  void beat(Instant now, IsReachable is_reachable);
+  // Not OK while a majority of the voters would need a full disk. Updated with each heartbeat.
+  const Status& write_refusal() const { return write_refusal_; }
+
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SyncQuery& query);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const DiskReport& report);
+
+ private:
+  struct Wait {
+    LogIndex index;
+    bool local;
+    size_t others;
+    Instant deadline;
+    NodeCore::SyncsDone done;
+  };
+  struct Synced {
+    LogIndex index;
+    bool is_asked = false;
+  };
+
+  void serve(Instant now);
+  LogIndex synced_here() const;
+  size_t synced_elsewhere(LogIndex index) const;
+  Status find_write_refusal(Instant now, IsReachable is_reachable) const;
+
+  LocalNode& node_;
+  std::vector<Wait> waits_;              // by index
+  std::map<NodeId, Synced> members_;     // their answers
+  std::map<NodeId, SyncQuery> queries_;  // the oldest unanswered one of each member
+  bool was_full_ = false;
+  Status write_refusal_;
+};
+
+}  // namespace ram::node

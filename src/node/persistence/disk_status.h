@@ -1,0 +1,30 @@
+// What a node reports about its data directory.
+//
+// Values.
+#pragma once
+
+#include <cstdint>
+
+#include "base/clock.h"
+#include "base/disks_full_error.h"
+#include "ram/node.h"
+
+namespace ram::node {
+
+struct DiskStatus {
+  using State = DiskState;
+  using Start = DiskStart;
+
+  bool is_durable = false;  // the cluster
+  State state = State::kOff;
+  Start start = Start::kNone;
+  bool is_loading = false;
+  uint64_t bytes = 0;
+  uint64_t syncs = 0;
+  bool is_saving = false;
+  bool has_last_save_failed = false;
+  WallMs last_save{};  // or the start of the node
+  uint64_t changes_since_save = 0;
+};
+
+}  // namespace ram::node

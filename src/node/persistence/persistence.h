@@ -1,0 +1,130 @@
+// A node's use of its data directory (docs/internals/persistence.md): it loads the directory, is
+// the Storage of the replica, and has snapshots saved.
+//
+// Invariant: the manifest has the node's id only if everything that the node has promised under
+// that id is on the disk. So a replica that did not come from the directory begins a new log, and
+// the manifest switches to it with the first snapshot.
+//
+// Calls only queue work for the disk. One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+
+#include "consensus/ports.h"
+#include "node/local_node.h"
+#include "node/persistence/disk_status.h"
+#include "node/persistence/found.h"
+#include "node/persistence/leader_disk.h"
+#include "node/persistence/replay.h"
+#include "node/persistence/snapshot_saver.h"
+
+namespace ram::node {
+
+class Persistence final : public consensus::Storage {
+ public:
+  // Both outlive this object. Requires: the node's options have a disk.
+  Persistence(LocalNode& node, Remains& remains);
+  // Lets go of the node's state, and fails the calls that wait.
+  void close();
+
+  // ---- loading ----
+
+  void load();
+  bool is_loading() const { return stage_ == Stage::kLoading; }
+  const Found& found() const { return found_; }
+  // Takes on the stored id, and raises the start counter.
+  void resume();
+  // For Replica::restart(), with this as its Storage if is_logging(). Requires: Found::has_state.
+  LoadedState take_loaded();
+  // The files stay until a new snapshot is saved.
+  void discard_loaded() { replay_.reset(); }
+
+  // ---- the node's id ----
+
+  // The manifest has it, or is about to.
+  bool is_resumable() const;
+  // The first step puts the id into the manifest.
+  void save_bootstrap(const FoundingNote& note);
+  // The replica is that of a recovered cluster. The node is frozen until that is saved.
+  void switch_cluster();
+  // Nothing is written after either of these.
+  void give_up_id(const Former& heir);
+  void remove_files();
+  // Saves the applied index, behind everything that is queued.
+  void flush();
+  // resume() and the calls of this section have reached the disk.
+  bool is_synced() const;
+
+  // ---- in each pass ----
+
+  // Takes in what the disk has finished.
+  void poll(Instant now);
+  // Connects a replica to the disk, and saves snapshots. Requires: a replica.
+  void connect_replica(Instant now);
+  void save_snapshots(Instant now);
+  // Hands what is queued to the disk.
+  void start_jobs(Instant now);
+
+  // ---- the replica ----
+
+  // The replica writes to this disk.
+  bool is_logging() const { return stage_ == Stage::kPending || stage_ == Stage::kOk; }
+  SnapshotSaver& snapshots() { return snapshots_; }
+  LeaderDisk& leader() { return leader_; }
+  void save(NodeCore::FenceDone done);
+  consensus::Ticket save_vote(Term term, NodeId voted_for) override;
+  consensus::Ticket append(LogIndex from, std::span<const consensus::LogEntry> entries) override;
+  bool has_room(consensus::EntryKind kind, size_t entries, size_t bytes) const override;
+
+  // ---- state ----
+
+  // The node must neither send nor serve.
+  bool freezes_node() const;
+  Status failure() const;
+  bool is_full() const { return directory_.is_full() || snapshots_.lacks_room(); }
+  // When the log last made progress, or had nothing to write.
+  Instant last_progress() const { return last_progress_; }
+  // A restart would find the log up to here.
+  LogIndex synced() const;
+  DiskStatus status() const;
+
+ private:
+  enum class Stage : uint8_t {
+    kLoading,
+    kUnused,     // the files, if any, are not those of this id
+    kSurviving,  // the same, and the replica has their data
+    kStarting,   // the manifest has the id, and there is no replica yet
+    kOpening,    // a new log is being created
+    kPending,    // the replica writes to it, and the first snapshot is not saved yet
+    kOk,
+    kClosed,
+  };
+
+  disk::Identity identity(ClusterId cluster) const;
+  void open_log();
+  void attach(Instant now);
+  void record_applied();
+  void ask_for_dropped_entries();
+
+  LocalNode& node_;
+  disk::Directory& directory_;
+  Stage stage_ = Stage::kLoading;
+  Found found_;
+  std::unique_ptr<Replay> replay_;  // until its state is taken or discarded
+  SnapshotSaver snapshots_{node_, directory_};
+  LeaderDisk leader_{node_};
+  bool is_recovering_ = false;
+
+  disk::Ticket awaited_ = 0;  // by is_synced()
+  disk::Ticket opened_ = 0;   // of the new log
+  disk::Ticket queued_ = 0;   // the replica's last
+  disk::Ticket synced_ = 0;
+  Instant last_progress_{};
+  LogIndex unlogged_;  // the state may have come this far by a snapshot, and not by the log
+  mutable size_t refused_bytes_ = 0;  // of the last entries for which there was no room
+  bool was_full_ = false;
+};
+
+}  // namespace ram::node

@@ -1,0 +1,76 @@
+// Rebuilds a node's state from its data directory: the snapshot, and then the log up to the last
+// applied index that it records. No reader sees the store meanwhile.
+//
+// The newest entries stay in memory, for lagging members. The very newest are left for the core to
+// apply, so that watches can resume. After damage, the result is the readable prefix.
+//
+// One thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "consensus/saved_state.h"
+#include "disk/directory.h"
+#include "machine/snapshot_codec.h"
+#include "node/local_node.h"
+#include "node/persistence/found.h"
+
+namespace ram::node {
+
+struct LoadedState {
+  std::unique_ptr<store::Store> store;
+  std::unique_ptr<machine::Machine> machine;
+  Term applied_term;
+  consensus::SavedState raft;
+};
+
+class Replay {
+ public:
+  // Fills in `found`. All references outlive this object.
+  Replay(LocalNode& node, Remains& remains, Found& found);
+  Replay(const Replay&) = delete;
+  // Leaves what was not taken to be freed in small pieces.
+  ~Replay();
+
+  // Does a bounded amount of work, and wakes the node if there is more.
+  void turn(disk::Directory& directory);
+  bool is_done() const { return is_done_; }
+  // The data is of a cluster level that this node does not understand.
+  bool is_too_new() const { return is_too_new_; }
+  uint64_t starts() const { return starts_; }
+  Revision snapshot_revision() const { return snapshot_revision_; }
+  // Requires: is_done() and Found::has_state; once.
+  LoadedState take() { return std::exchange(state_, LoadedState()); }
+
+ private:
+  void read_step(disk::LoadStep& step);
+  void read_head(const disk::SnapshotHead& head);
+  void read_piece(std::string_view piece);
+  void read_bootstrap(std::string_view note);
+  void read_entry(disk::Entry& stored);
+  void read_end(disk::Contents& contents);
+  void set_machine(std::unique_ptr<machine::Machine> machine);
+  bool check(const consensus::LogEntry& entry);
+  size_t apply_next();
+  void finish();
+  bool is_damaged() const { return !found_.damage.empty(); }
+  void on_damage(const std::string& cause);
+
+  LocalNode& node_;
+  Remains& remains_;
+  Found& found_;
+  LoadedState state_;
+  std::unique_ptr<machine::StateLoader> snapshot_;  // while its pieces come
+  LogIndex committed_;
+  Revision snapshot_revision_;
+  uint64_t starts_ = 0;
+  bool is_too_new_ = false;
+  bool has_read_all_ = false;
+  bool is_done_ = false;
+};
+
+}  // namespace ram::node

@@ -1,0 +1,60 @@
+// The round trips between the leader and the members, and whether they leave a lease without gaps
+// (docs/internals/read-leases.md section 6). The leader measures them. Only the lowest recent one
+// of each member counts, so load is not mistaken for distance.
+//
+// One thread.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "consensus/configuration.h"
+#include "lease/leader_lease.h"
+#include "lease/times.h"
+#include "node/context.h"
+#include "node/peer/peer_message.h"
+
+namespace ram::node {
+
+class RoundTrips {
+ public:
+  // ---- at the leader ----
+
+  // Call it with each heartbeat.
+  void measure(const Context& context, const lease::LeaderLease& leader);
+  // One fast round trip proves a link fast. Slow ones must last, because the member may be busy.
+  bool is_measured(const Context& context, NodeId member, const lease::Times& times) const;
+  // Duration::max() if it is not measured.
+  Duration lowest_of(NodeId member) const;
+  // Whether the short lease suits all measured links, with a margin.
+  bool allow_short_lease(const lease::Times& times) const;
+  // Tells all members of the slowest link, if it has long been slower than `limit`.
+  void report_slowest(const Context& context, Duration limit);
+
+  // ---- at any node ----
+
+  void on_report(const Context& context, const SlowLink& link);
+  // What the cluster lacks for local reads, for people; empty: nothing.
+  std::string advice(Instant now, const consensus::Configuration& members,
+                     const lease::Times& times) const;
+
+ private:
+  static constexpr Duration kUnknown = Duration::max();
+
+  // The lowest round trip of two consecutive windows.
+  struct Lowest {
+    Duration previous = kUnknown;
+    Duration current = kUnknown;
+    Instant window_end{};
+
+    bool allows_short_lease(const lease::Times& times) const;
+  };
+
+  std::map<NodeId, Lowest> lowest_;
+  SlowLink reported_;
+  Instant reported_until_ = Instant::min();
+};
+
+}  // namespace ram::node

@@ -1,0 +1,79 @@
+#include "value/strings/byte_kernels.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+
+namespace ram::value {
+namespace {
+namespace kernel_test {
+
+// In a block of exactly that size, so that the address sanitizer sees a read past the end.
+std::vector<char> noise(size_t size, uint64_t seed) {
+  std::vector<char> bytes(size);
+  for (char& byte : bytes) {
+    seed = seed * 6364136223846793005U + 1442695040888963407U;
+    byte = static_cast<char>(seed >> 56U);
+  }
+  return bytes;
+}
+
+unsigned bit_of(std::string_view bytes, size_t at) {
+  return unsigned{static_cast<uint8_t>(bytes[at / 8])} >> (at % 8) & 1U;
+}
+
+TEST(ByteKernels, CountOnesAtEverySizeAndAlignment) {
+  for (size_t size = 0; size < 600; ++size) {
+    const std::vector<char> block = noise(size + size % 7, size);
+    const std::string_view bytes = std::string_view(block.data(), block.size()).substr(size % 7);
+    uint64_t expected = 0;
+    for (size_t at = 0; at < 8 * size; ++at) expected += bit_of(bytes, at);
+    for (const ByteKernels& kernels : supported_byte_kernels()) {
+      ASSERT_EQ(kernels.count_ones(bytes), expected) << kernels.name << " " << size;
+    }
+  }
+}
+
+TEST(ByteKernels, CountsOfAllOnesDoNotOverflow) {
+  for (const ByteKernels& kernels : supported_byte_kernels()) {
+    EXPECT_EQ(kernels.count_ones(std::string(100'001, '\xff')), 800'008U) << kernels.name;
+  }
+}
+
+TEST(ByteKernels, FindTheFirstOtherByte) {
+  for (const ByteKernels& kernels : supported_byte_kernels()) {
+    for (const char byte : {'\0', '\xff'}) {
+      for (size_t leading = 0; leading < 100; ++leading) {
+        std::string bytes(leading, byte);
+        ASSERT_EQ(kernels.count_leading(bytes, byte), leading) << kernels.name;
+        bytes.append(1, '\x80').append(40, byte);
+        ASSERT_EQ(kernels.count_leading(bytes, byte), leading) << kernels.name;
+      }
+    }
+  }
+}
+
+TEST(ByteKernels, RaiseToPackedNumbers) {
+  for (size_t groups = 0; groups < 70; ++groups) {
+    const std::vector<char> block = noise(3 * groups, groups);
+    const std::string_view packed(block.data(), block.size());
+    std::vector<uint8_t> before(4 * groups);
+    std::vector<uint8_t> expected(4 * groups);
+    for (size_t i = 0; i < before.size(); ++i) {
+      unsigned number = 0;
+      for (size_t bit = 0; bit < 6; ++bit) number |= bit_of(packed, 6 * i + bit) << bit;
+      before[i] = static_cast<uint8_t>((i + groups) % 37);
+      expected[i] = std::max(before[i], static_cast<uint8_t>(number));
+    }
+    for (const ByteKernels& kernels : supported_byte_kernels()) {
+      std::vector<uint8_t> numbers = before;
+      kernels.raise_to_packed(numbers, packed);
+      ASSERT_EQ(numbers, expected) << kernels.name << " " << groups;
+    }
+  }
+}
+
+}  // namespace kernel_test
+}  // namespace
+}  // namespace ram::value

@@ -1,0 +1,38 @@
+// Remembers the counts of HyperLogLogs. Redis keeps a count in the value, but here that would turn
+// a read into a write.
+//
+// A value is known by a 128-bit hash of its bytes, so nothing has to be invalidated, and
+// uncommitted values of a transaction need no special case. Not thread-safe.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "value/strings/hyperloglog.h"
+
+namespace ram::value::hll {
+
+class CountCache {
+ public:
+  struct Count {
+    Damage damage = Damage::kNone;
+    uint64_t elements = 0;  // if there is no damage
+    bool was_cached = false;
+  };
+
+  explicit CountCache(size_t buckets = 2'048) : buckets_(buckets) {}
+
+  Count count_of(std::string_view value);
+
+ private:
+  struct Slot {
+    std::array<uint64_t, 2> hash{};
+    uint64_t elements = 0;
+  };
+
+  std::vector<std::array<Slot, 4>> buckets_;  // each with its newest slot first
+};
+
+}  // namespace ram::value::hll
