@@ -39,7 +39,7 @@ class ErrorCodes(unittest.TestCase):
         for enumerator, code in of_status:
             self.assertIn(f"| `{code}` | `{enumerator}` |", PAGE)
         codes = (starts - command_words() - OTHER_WORDS) | {code for _, code in of_status}
-        codes |= set(re.findall(r'\? "([A-Z]+)" : error_word', reply))
+        codes |= set(re.findall(r'[?=] "([A-Z]+)"', reply))
         self.assertEqual(codes, set(re.findall(r"^\| `([A-Z]+)` \|", PAGE, re.M)))
 
     def test_the_page_has_each_err_that_follows_an_applied_write(self):
