@@ -267,6 +267,8 @@ void Runtime::run() {
   timer_.reset();
   data_.reset();
   if (has_failed_ && options_.on_failure) options_.on_failure(left_);
+  // From Node::stop(), kInvalid would mean that the node still runs.
+  if (has_failed_) left_ = Status::unavailable(left_.message());
   // It may become another thread's.
   thread_id_.store(std::thread::id());
 }

@@ -8,6 +8,8 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <future>
 #include <memory>
@@ -66,6 +68,30 @@ TEST(EmbeddedServer, RefusesToStopFromACallback) {
   EXPECT_EQ(stopped.get_future().get().code(), Code::kInvalid);
   EXPECT_FALSE(is_free((*started)->address()));
   EXPECT_TRUE((*started)->stop().ok());
+}
+
+TEST(EmbeddedServer, StopsAfterItFoundDataOfANewerLevel) {
+  ServerOptions options = on_free_ports();
+  options.data_dir = testing::TempDir() + "ram-server-XXXXXX";
+  ASSERT_NE(mkdtemp(options.data_dir.data()), nullptr);
+  const auto newer = Server::start(options);
+  ASSERT_TRUE(newer.ok());
+  ASSERT_TRUE((*newer)->node().wait_until_ok(30s).ok());
+  ASSERT_TRUE((*newer)->node().save().ok());
+  ASSERT_TRUE((*newer)->stop().ok());
+
+  std::promise<Status> told;
+  std::future<Status> failure = told.get_future();
+  options.hold_level = 2;
+  options.on_failure = [&told](const Status& why) { told.set_value(why); };
+  const auto older = Server::start(options);
+  ASSERT_TRUE(older.ok()) << older.status().message();
+  ASSERT_EQ(failure.wait_for(30s), std::future_status::ready);
+  EXPECT_EQ(failure.get().code(), Code::kInvalid);
+  const Status stopped = (*older)->stop();
+  EXPECT_EQ(stopped.code(), Code::kUnavailable);
+  EXPECT_THAT(stopped.message(), testing::HasSubstr("newer version"));
+  std::filesystem::remove_all(options.data_dir);
 }
 
 TEST(EmbeddedServer, AChildOfForkCanDestroyIt) {
