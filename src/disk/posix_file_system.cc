@@ -66,6 +66,8 @@ class PosixFileSystem final : public FileSystem {
  public:
   explicit PosixFileSystem(std::string directory) : path_(std::move(directory)) {}
   ~PosixFileSystem() override {
+    // Closing would leave the lock with a child of fork(), which shares the descriptor.
+    if (const auto held = open_.find("lock"); held != open_.end()) ::flock(held->second, LOCK_UN);
     for (const auto& [name, file] : open_) ::close(file);
     if (directory_ >= 0) ::close(directory_);
   }

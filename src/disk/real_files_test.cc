@@ -1,7 +1,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <condition_variable>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -55,6 +58,21 @@ TEST_F(RealFiles, TheDirectoryIsPrivateAndLocked) {
   files.reset();
   EXPECT_TRUE(open_file_system(nested).ok());
   EXPECT_THAT(open_file_system(nested + "lock").status().message(), HasSubstr("Not a directory"));
+}
+
+TEST_F(RealFiles, AChildOfForkDoesNotKeepTheLock) {
+  std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  const pid_t child = fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) {
+    alarm(60);
+    pause();
+    _exit(0);
+  }
+  files.reset();
+  EXPECT_EQ(open_file_system(path_).status().message(), "");
+  kill(child, SIGKILL);
+  EXPECT_EQ(waitpid(child, nullptr, 0), child);
 }
 
 TEST_F(RealFiles, ThreadsWriteTheLogAndASnapshotTogether) {
