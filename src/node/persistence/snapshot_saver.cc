@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/limits.h"
 #include "node/persistence/stored_values.h"
 
 namespace ram::node {
@@ -16,6 +17,13 @@ constexpr size_t kOldVersionsShare = 4;  // of the state, as in a snapshot trans
 constexpr Duration kSnapshotRetryInterval = std::chrono::seconds(1);
 
 }  // namespace
+
+void SnapshotSaver::request(NodeCore::FenceDone done) {
+  if (requested_.size() >= kMailboxCallsMax) {
+    return done(Status::overloaded("too many calls wait for a snapshot; try again after a pause"));
+  }
+  requested_.push_back(std::move(done));
+}
 
 void SnapshotSaver::fail_requests(const Status& why) {
   answers_ = 0;

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "disk/directory.h"
@@ -27,7 +26,7 @@ class SnapshotSaver {
       : node_(node), directory_(directory), saved_at_(node.clock().wall()) {}
 
   // `done` is called when a snapshot that begins after this call is saved, or cannot be.
-  void request(NodeCore::FenceDone done) { requested_.push_back(std::move(done)); }
+  void request(NodeCore::FenceDone done);
   void fail_requests(const Status& why);
   // Forgets the snapshot under way. Requires: the directory aborts it too.
   void stop();
