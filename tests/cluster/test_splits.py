@@ -37,12 +37,14 @@ NETWORK = None
 SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
 
 
-class Splits(clients.Checks, unittest.TestCase):
+class UnderLoad(clients.Checks, unittest.TestCase):
+    flags = FLAGS
+
     @classmethod
     def setUpClass(cls):
         cls.nodes = nodes.Nodes()
         cls.addClassCleanup(cls.nodes.__exit__, None)
-        cls.cluster = cls.nodes.cluster_in(NETWORK.places, FLAGS)
+        cls.cluster = cls.nodes.cluster_in(NETWORK.places, cls.flags)
 
     def setUp(self):
         self.assertEqual(self.cluster[0].ask("SET", "before", "here"), b"OK")
@@ -78,14 +80,16 @@ class Splits(clients.Checks, unittest.TestCase):
         self.figures.note("all_ok_ms", milliseconds(since))
         self.figures.note("writes_where_cut_ms", write.wait("a write after healing"))
 
-    # ---- one node is cut off ----
-
     def check_goes_on(self, some, since):
         ways = {"write": ("INCR", "majority"), "read": ("GET", "before")}
         waits = {(way, node): FirstAnswer(node, words, is_answered, since)
                  for way, words in ways.items() for node in some}
         for (way, node), first in waits.items():
             self.figures.note(f"first_{way}_ms", first.wait(f"a {way} is answered"))
+
+
+class Splits(UnderLoad):
+    # ---- one node is cut off ----
 
     def check_majority_goes_on(self, victim, others, since):
         self.check_goes_on(others, since)
@@ -160,47 +164,6 @@ class Splits(clients.Checks, unittest.TestCase):
     def test_follower_mute(self):
         self.check_cut(lambda leader, follower: follower, NETWORK.mute)
 
-    # ---- one link is cut ----
-
-    def test_follower_cut_from_the_leader_alone(self):
-        for round_number in range(ROUNDS):
-            # A stall of the machine can cause an election or a timeout, but not every time.
-            self.assertTrue(any(self.is_undisturbed_by_one_cut(round_number % 2) for _ in range(5)),
-                            "the leader changed, or the large write failed")
-        self.finish()
-
-    def is_undisturbed_by_one_cut(self, follower_number):
-        leader = nodes.leader_of(self.cluster)
-        followers = [node for node in self.cluster if node is not leader]
-        victim = followers[follower_number]
-        # After an earlier fault, the leader may still reach the other only through the victim.
-        for follower in followers:
-            self.wait_for_links(leader, follower)
-        term = leader.status()["term"]
-        NETWORK.pair(leader.place, victim.place, lost=1)
-        since = time.monotonic()
-        # Lost on its way to the victim, and more than the slowest link carries in time.
-        reply = outcome(leader, "SET", "long", "x" * 7_000_000)
-        self.check_goes_on(self.cluster, since)
-        for node in self.cluster:
-            node.wait_ok()
-        status = leader.status()
-        self.heal(victim)
-        self.wait_for_links(leader, victim)
-        self.load.wait_for_more(100)
-        return (reply, status["role"], status["term"]) == (b"OK", "leader", term)
-
-    def wait_for_links(self, leader, follower):
-        for one, other in ((leader, follower), (follower, leader)):
-            nodes.wait_until(lambda one=one, other=other: self.is_linked(one, other),
-                             f"{one.name} reaches {other.name} directly")
-
-    @staticmethod
-    def is_linked(one, other):
-        """By the links themselves: while they are not there, messages go another way."""
-        last = dict(re.findall(rf"link to {re.escape(other.peer)} \((\w+)\): (.*)", one.log()))
-        return last.get("control") == last.get("log") == "up"
-
     # ---- a network that is bad for all ----
 
     def check_bad_network(self, **how):
@@ -260,6 +223,45 @@ class Splits(clients.Checks, unittest.TestCase):
             self.assertEqual([member["role"] for member in members], ["voter"] * 3)
             self.load.wait_for_more(100)
         self.finish()
+
+
+class OneLink(UnderLoad):
+    # Long enough that only the cut can cause an election, and not a busy machine.
+    flags = ("--failover-after", "3s", "--request-timeout", "12s")
+
+    def test_follower_cut_from_the_leader_alone(self):
+        leader = nodes.leader_of(self.cluster)
+        term = leader.status()["term"]
+        followers = [node for node in self.cluster if node is not leader]
+        # Each link is cut a second time just after it has healed.
+        for cut in range(2 * ROUNDS):
+            victim = followers[cut // 2 % 2]
+            for follower in followers:
+                self.wait_for_links(leader, follower)
+            NETWORK.pair(leader.place, victim.place, lost=1)
+            since = time.monotonic()
+            # Lost on its way to the victim, and more than the slowest link carries in time.
+            self.assertEqual(leader.ask("SET", "long", "x" * 7_000_000), b"OK")
+            self.check_goes_on(self.cluster, since)
+            for node in self.cluster:
+                node.wait_ok()
+            self.heal(victim)
+            self.wait_for_links(leader, victim)
+            self.load.wait_for_more(100)
+            status = leader.status()
+            self.assertEqual((status["role"], status["term"]), ("leader", term))
+        self.finish()
+
+    def wait_for_links(self, leader, follower):
+        for one, other in ((leader, follower), (follower, leader)):
+            nodes.wait_until(lambda one=one, other=other: self.is_linked(one, other),
+                             f"{one.name} reaches {other.name} directly")
+
+    @staticmethod
+    def is_linked(one, other):
+        """By the links themselves: while they are not there, messages go another way."""
+        last = dict(re.findall(rf"link to {re.escape(other.peer)} \((\w+)\): (.*)", one.log()))
+        return last.get("control") == last.get("log") == "up"
 
 
 if __name__ == "__main__":
