@@ -272,6 +272,15 @@ std::shared_ptr<std::optional<Status>> Script::write(Place& place, const std::st
   return ended;
 }
 
+std::shared_ptr<std::optional<Status>> Script::read_barrier(Place& place) {
+  auto ended = std::make_shared<std::optional<Status>>();
+  place.deliver([ended](node::NodeCore& core, Instant now) {
+    core.fence(now, now + std::chrono::seconds(5), node::NodeCore::Trust::kQuorum,
+               [ended](const Status& status) { *ended = status; });
+  });
+  return ended;
+}
+
 void Script::evict(Place& at, const Place& target) {
   at.deliver([name = target.name()](node::NodeCore& core, Instant now) {
     core.evict(now, name, now + kLong, [](const Status&) {});

@@ -90,6 +90,7 @@ class Script {
   // Nothing while it is under way.
   std::shared_ptr<std::optional<Status>> write(Place& place, const std::string& key,
                                                const std::string& value);
+  static std::shared_ptr<std::optional<Status>> read_barrier(Place& place);
   void evict(Place& at, const Place& target);
   // The operator may lie.
   std::shared_ptr<std::optional<Status>> recover(Place& place, bool others_are_dead);

@@ -6,8 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
+#include <variant>
 
+#include "machine/record.h"
 #include "sim/checkers/model.h"
 #include "sim/plays/test_play.h"
 
@@ -18,12 +21,21 @@ using namespace std::chrono_literals;
 
 constexpr size_t kNodes = 3;
 
+// Whether the frame's first entry was stamped after the first minute of cluster time.
+bool has_late_stamp(const node::Frame& frame) {
+  if (!has_entries(frame)) return false;
+  const consensus::LogEntry& entry = raft_message<consensus::AppendEntries>(frame)->entries[0];
+  return entry.kind == consensus::EntryKind::kRecord &&
+         machine::RecordReader(entry.payload.view()).header().elapsed > ElapsedMs(1min / 1ms);
+}
+
 class Downtime : public testing::Test {
  protected:
   // The keys "minute" and "hour" get these TTLs.
   void start(bool counts) {
     Swarm swarm = Script::durable(kNodes);
     swarm.count_downtime = counts;
+    for (node::CoreLimits& limits : swarm.limits) limits.message_entries = 1;
     s_ = std::make_unique<Script>(1, swarm, "");
     const auto wall = static_cast<int64_t>(s_->at(0).clock().wall());
     for (size_t i = 0; i < kNodes; ++i) {
@@ -53,6 +65,13 @@ class Downtime : public testing::Test {
     restart_after(outage);
     ASSERT_TRUE(s_->settle());
     s_->pass(500ms);
+  }
+  void partition_for(Duration outage) {
+    s_->pass(1s);
+    for (size_t i = 0; i < kNodes; ++i) s_->isolate(s_->at(i));
+    s_->pass(3s);
+    restart_after(outage);
+    for (size_t i = 0; i < kNodes; ++i) s_->rejoin(s_->at(i));
   }
   // Each node has counted `outage` by the time that it gets a lease.
   void expect_counted_before_reads(Duration outage) {
@@ -104,12 +123,45 @@ TEST_F(Downtime, IsCountedBeforeARestartedNodeServes) {
 
 TEST_F(Downtime, IsCountedBeforeANodeServesThatKeptRunning) {
   start(true);
-  s_->pass(1s);
-  for (size_t i = 0; i < kNodes; ++i) s_->isolate(s_->at(i));
-  s_->pass(3s);
-  restart_after(5min);
-  for (size_t i = 0; i < kNodes; ++i) s_->rejoin(s_->at(i));
+  partition_for(5min);
   expect_counted_before_reads(5min);
+}
+
+TEST_F(Downtime, ANodeThatMissesTheLeadersTimeServesNothing) {
+  start(true);
+  partition_for(5min);
+  // The followers get the new leader's first entry, but neither its stamp nor its time.
+  s_->lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::ClusterTime>(frame.message) || has_late_stamp(frame);
+  });
+  ASSERT_TRUE(s_->pass_until([&] {
+    return Script::has_lease(s_->at(0)) || Script::has_lease(s_->at(1)) ||
+           Script::has_lease(s_->at(2));
+  }));
+  Place& follower = s_->other(0, {&s_->leader()});
+  s_->pass(20ms);
+  const auto read = Script::read_barrier(follower);
+  const auto write = s_->write(follower, "minute", "renewed");
+  s_->pass(50ms);
+  ASSERT_LT(follower.slot().time_now(), ElapsedMs(1min / 1ms));
+  ASSERT_GE(follower.core().applied(), s_->leader().core().replica()->barrier());
+  EXPECT_FALSE(Script::has_lease(follower));
+  EXPECT_FALSE(read->has_value());
+  EXPECT_FALSE(write->value_or(Status()).ok());
+
+  s_->lose(nullptr);
+  expect_counted_before_reads(5min);
+  EXPECT_TRUE(s_->pass_until([&] { return *read && (*read)->ok(); }));
+}
+
+TEST_F(Downtime, AnOrdinaryFailoverRefusesNoWrite) {
+  start(true);
+  s_->pass(15s);
+  Place& follower = s_->other(0, {&s_->leader()});
+  const Term term = Script::term(follower);
+  s_->leader().crash();
+  ASSERT_TRUE(s_->pass_until([&] { return Script::term(follower) > term; }));
+  EXPECT_TRUE(s_->written(follower, "key", "value"));
 }
 
 }  // namespace

@@ -185,7 +185,9 @@ class NodeCore::Inside final : public consensus::Transport,
   ElapsedMs stamp_in_log() const;
   ElapsedMs count_time();
   std::chrono::milliseconds count_downtime();
-  void tell_downtime();
+  bool is_telling_downtime() const;
+  bool may_have_missed_downtime() const;
+  bool is_ending_outage() const;
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();

@@ -72,6 +72,7 @@ void NodeCore::Inside::turn(Instant now) {
     node_.replica().flush(now);
     if (persistence_) persistence_->start_jobs(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
+    if (node_.options().count_downtime && is_telling_downtime()) tell_time();
     turn_leases(now);
     availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
@@ -79,7 +80,6 @@ void NodeCore::Inside::turn(Instant now) {
     if (!node_.is_described()) incarnations_.check_own(now);
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
-    if (node_.options().count_downtime && node_.leads()) tell_downtime();
     node_.slot().set_time(time_known());
     if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
     node_.freshness().look(now, node_.replica().last(), node_.applied(),
@@ -401,6 +401,7 @@ void NodeCore::Inside::turn_fences(Instant now) {
     if (rounds_.may_begin()) rounds_.begin(index);
     rounds_.answer(node_.replica().latest(), node_.id(), answer);
   }
+  if (node_.options().count_downtime && may_have_missed_downtime()) return;
   asker.on_applied(node_.options().mistakes.reads_skip_the_wait ? LogIndex(UINT64_MAX)
                                                                 : node_.applied());
 }

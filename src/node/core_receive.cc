@@ -180,6 +180,10 @@ void NodeCore::Inside::hear_leader(Instant now, NodeId from, Term term, const Le
   node_.raise_stable(news.stable);
   const bool old = term < node_.replica().term() && !node_.options().mistakes.lease.grantold;
   if (old || term > node_.replica().term()) return;
+  if (node_.options().count_downtime && may_have_missed_downtime()) {
+    node_.leases().on_leader_news(now, term, {news.sent, news.round, news.stable, std::nullopt});
+    return;
+  }
   node_.leases().on_leader_news(now, term, news);
 }
 

@@ -64,12 +64,27 @@ milliseconds NodeCore::Inside::count_downtime() {
   return counts ? gap : milliseconds();
 }
 
-// Members hear of counted downtime with their first lease or read barrier, which can come before
-// the stamp is applied. Requires: we lead.
-void NodeCore::Inside::tell_downtime() {
-  const milliseconds lead(static_cast<int64_t>(count_time()) -
-                          static_cast<int64_t>(node_.machine().elapsed()));
-  if (lead > ClusterClock::kDowntimeMin) tell_time();
+// Members need a new leader's time for their first lease or read barrier, which can come before its
+// stamp is applied. Requires: --count-downtime, as do the next two.
+bool NodeCore::Inside::is_telling_downtime() const {
+  return node_.leads() && node_.applied_term() != node_.replica().term() &&
+         node_.machine().level() >= kLevelThree;
+}
+
+// While this holds, the node cannot tell which keys are overdue, and serves no reads. It ends with
+// a heartbeat, also if the leader lacks the option or cannot write its stamp.
+bool NodeCore::Inside::may_have_missed_downtime() const {
+  const Term term = node_.replica().term();
+  if (cluster_clock_.told_in() >= term || node_.machine().level() < kLevelThree) return false;
+  return node_.applied_term() < term || node_.slot().current().has_deadlines();
+}
+
+// A write could renew an overdue key now. The wall clock tells this from an ordinary failover,
+// which must refuse nothing.
+bool NodeCore::Inside::is_ending_outage() const {
+  if (!may_have_missed_downtime() || !node_.slot().current().has_deadlines()) return false;
+  return milliseconds(static_cast<int64_t>(node_.clock().wall()) -
+                      static_cast<int64_t>(node_.machine().time())) > ClusterClock::kDowntimeMin;
 }
 
 // As it is to be applied: for the mistake that a node asks its own clock then.
@@ -89,7 +104,8 @@ ElapsedMs NodeCore::Inside::time_known() const {
 // With each heartbeat, so that whoever leads next goes on from there. Nodes of level 0 would drop
 // it. Requires: we lead.
 void NodeCore::Inside::tell_time() {
-  if (!node_.slot().current().has_deadlines()) return;
+  const bool tells_downtime = node_.options().count_downtime && is_telling_downtime();
+  if (!node_.slot().current().has_deadlines() && !tells_downtime) return;
   const ClusterTime told{node_.replica().term(), count_time()};
   cluster_clock_.hear(told.term, told.time);
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -147,6 +163,10 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
   if (!node_.accepts(heading) || from.id != node_.leader() || told.term != node_.replica().term())
     return;
   cluster_clock_.hear(told.term, told.time);
+  if (!node_.options().count_downtime || node_.machine().level() < kLevelThree) return;
+  // A lease or a write may arrive before the next pass.
+  node_.slot().set_time(time_known());
+  node_.slot().check_expiry();
 }
 
 }  // namespace ram::node

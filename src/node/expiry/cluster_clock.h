@@ -57,6 +57,7 @@ class ClusterClock {
   }
   // The last that was told.
   ElapsedMs told() const { return told_; }
+  Term told_in() const { return told_in_; }
 
  private:
   Term told_in_;
