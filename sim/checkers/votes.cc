@@ -7,11 +7,15 @@
 namespace ram::sim {
 namespace {
 
+size_t disks_with(consensus::Role role, const consensus::Configuration& members) {
+  return static_cast<size_t>(
+      std::ranges::count_if(members.servers, [role](const consensus::Server& server) {
+        return server.role == role && node::has_disk(server.description);
+      }));
+}
+
 bool has_disk_majority(const consensus::Configuration& members) {
-  const auto disks = std::ranges::count_if(members.servers, [](const consensus::Server& server) {
-    return server.role == consensus::Role::kVoter && node::has_disk(server.description);
-  });
-  return 2 * static_cast<size_t>(disks) > members.voters();
+  return 2 * disks_with(consensus::Role::kVoter, members) > members.voters();
 }
 
 // Judges the uncommitted change that `leader` has made.
@@ -32,6 +36,10 @@ std::string check_role_change(const Place& leader) {
     if (!has_disk_majority(after)) return " moves a vote, and the cluster is no longer durable";
     if (promotes && !described->disk && after.voters() != 3)
       return " promotes a node without a disk";
+    if (!promotes && described->disk && disks_with(consensus::Role::kStandby, before) == 0 &&
+        disks_with(consensus::Role::kVoter, after) < std::min<size_t>(3, after.voters())) {
+      return " demotes one of three voters with disks, and no standby can take over";
+    }
   }
   return {};
 }

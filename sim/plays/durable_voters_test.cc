@@ -154,6 +154,32 @@ TEST(DurableVoters, ALeaveThatACrashInterruptsLeavesNoSurplusVoter) {
   EXPECT_EQ(s.failure(), "");
 }
 
+TEST(DurableVoters, ALeaderWithoutADiskGivesUpTheSurplusVoteItself) {
+  Swarm swarm = mixed("mdd", "d");
+  swarm.parameters.voters_max = 3;
+  const Play play = [](Script& s) {
+    Place& leader = s.at(0);
+    if (!s.found() || !s.settle() || !Script::leads(leader)) return false;
+    leave(s.at(1));
+    if (!s.pass_until([&] { return leader.core().replica()->latest().voters() == 4; }))
+      return false;
+    // The promotion commits only after the leaving voter has resumed.
+    s.at(1).crash();
+    s.at(3).disk().stall();
+    s.at(1).start();
+    s.pass(100ms);
+    s.at(3).disk().unstall();
+    s.pass(5s);
+    if (s.at(1).disk_status().start != node::DiskStatus::Start::kResumed) return false;
+    for (size_t i = 0; i < 4; ++i) {
+      s.expect(votes(leader, s.at(i).member()) == s.at(i).has_disk(),
+               "wrong role of " + s.at(i).name());
+    }
+    return true;
+  };
+  EXPECT_EQ(outcome(swarm, "", play), "well");
+}
+
 TEST(DurableVoters, TheLastVoterLeavesToANodeWithoutADisk) {
   Script s(1, mixed("d", "m"), "");
   ASSERT_TRUE(s.found(1));

@@ -55,20 +55,6 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
   return next;
 }
 
-// One voter fewer: the newest, and one without a disk if possible. A durable cluster stays so.
-std::optional<Configuration> without_spare_vote(const Configuration& members, NodeId leader) {
-  for (const bool with_disk : {false, true}) {
-    for (size_t i = members.servers.size(); i > 0; --i) {
-      const Server& server = members.servers[i - 1];
-      if (server.role != Role::kVoter || server.id == leader) continue;
-      if (has_disk(server.description) != with_disk) continue;
-      Configuration next = with_role(members, server.id, Role::kStandby);
-      if (is_durable(next) || !is_durable(members)) return next;
-    }
-  }
-  return {};
-}
-
 }  // namespace
 
 void Admission::restart(Instant now) {
@@ -277,8 +263,13 @@ std::optional<Configuration> Admission::next_change(Instant now, const Replica& 
   if (auto next = promote(now, replica)) return next;
   if (auto next = give_up(now, replica)) return next;
   if (auto next = demote(now, replica)) return next;
+  const NodeId surplus = surplus_voter(now, replica);
+  if (!surplus || surplus == replica.id()) return {};
+  return with_role(replica.latest(), surplus, Role::kStandby);
+}
 
-  // A leaving voter got a successor, and then crashed and resumed as an ordinary member.
+// A leaving voter got a successor, and then crashed and resumed as an ordinary member.
+NodeId Admission::surplus_voter(Instant now, const Replica& replica) const {
   const Configuration& members = replica.latest();
   if (level_ < kLevelThree || members.voters() <= rules_.voters_max) return {};
   const bool all_stay = std::ranges::all_of(members.servers, [&](const Server& server) {
@@ -286,7 +277,17 @@ std::optional<Configuration> Admission::next_change(Instant now, const Replica& 
     return !leaving(server.id) && may_vote(server.description) &&
            (server.id == replica.id() || (was_heard(server.id) && !stalled(now, server.id)));
   });
-  return all_stay ? without_spare_vote(members, replica.id()) : std::nullopt;
+  if (!all_stay) return {};
+  // Voters without a disk go first. Among equals the newest does, and the leader last.
+  for (const bool with_disk : {false, true}) {
+    NodeId found;
+    for (const Server& server : members.servers) {
+      if (server.role != Role::kVoter || has_disk(server.description) != with_disk) continue;
+      if (!found || server.id != replica.id()) found = server.id;
+    }
+    if (found) return found;
+  }
+  return {};
 }
 
 // The change is committed by those that remain: a majority of them must be there, heard within

@@ -112,6 +112,9 @@ class Admission {
   // The change to make now, if any. Requires: `replica` leads.
   std::optional<consensus::Configuration> next_change(Instant now,
                                                       const consensus::Replica& replica) const;
+  // The voter to demote because there are more than --max-voters, if any. If that is the leader, it
+  // has to hand over first. Requires: `replica` leads.
+  NodeId surplus_voter(Instant now, const consensus::Replica& replica) const;
 
  private:
   struct Joiner {

@@ -21,7 +21,10 @@ void Membership::on_leader_change(Instant now, bool begins) {
 }
 
 void Membership::beat_changes(Instant now, Submit submit) {
-  if (!node_.leases().clock_trusted() || node_.options().non_voting) begin_hand_over(now, NodeId());
+  if (!node_.leases().clock_trusted() || node_.options().non_voting ||
+      admission_.surplus_voter(now, node_.replica()) == node_.id()) {
+    begin_hand_over(now, NodeId());
+  }
   admission_.beat(now, node_.replica());
   mark_silent_nodes(now, submit);
   evict_marked_members(now);
