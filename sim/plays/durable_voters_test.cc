@@ -121,6 +121,26 @@ TEST(DurableVoters, AJoinerVotesOnlyOnceItsDiskHasItsId) {
   EXPECT_EQ(s.failure(), "");
 }
 
+TEST(DurableVoters, OthersShowAJoinersDiskAsPending) {
+  Script s(1, mixed("ddd", "d"), "");
+  ASSERT_TRUE(s.found(3));
+  const auto listed_by = [](const Place& place) {
+    return place.core().members(place.clock().now());
+  };
+  Place& leader = s.leader();
+  const Place& follower = s.other(0, {&leader, &s.at(3)});
+  s.at(3).start();
+  ASSERT_TRUE(s.pass_until([&] { return listed_by(leader).size() == 4; }));
+  s.at(3).disk().stall();
+  ASSERT_EQ(leader.core().replica()->latest().servers.size(), 3U);
+  EXPECT_EQ(listed_by(leader).back().disk, DiskState::kPending);
+  ASSERT_TRUE(s.pass_until([&] { return members(follower).servers.size() == 4; }));
+  EXPECT_EQ(listed_by(follower).back().disk, DiskState::kPending);
+  s.at(3).disk().unstall();
+  EXPECT_TRUE(s.pass_until([&] { return listed_by(follower).back().disk == DiskState::kOk; }));
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(DurableVoters, ASoleVoterGrowsOnlyWithASecondDisk) {
   Script s(1, mixed("d", "mmd"), "");
   ASSERT_TRUE(s.found(1));

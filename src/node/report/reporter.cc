@@ -442,6 +442,8 @@ void Reporter::add_candidates(Instant now, std::vector<Member>& members) const {
     if (!described) continue;
     Member& member = *described;
     member.state = MemberState::kJoining;
+    member.disk =
+        disk_state_of(node_, {candidate.id, candidate.description, consensus::Role::kStandby}, now);
     member.lease_reason = NoLease::kJoining;
     member.since_ms = whole_milliseconds(now - candidate.since);
     member.waiting_for = std::move(candidate.waiting_for);
