@@ -81,7 +81,9 @@ void Place::replace() {
 
 void Place::live() {
   ++life_;
-  const uint64_t drawn = random_.next() >> 1;
+  uint64_t drawn = random_.next() >> 1;
+  // A wiped directory has no id to keep, so the bug derives one from the node's configuration.
+  if (mistakes_.persistence.keepid && disk_.files().empty()) drawn = number() + 1;
   process_ = std::make_unique<Process>(NodeId(drawn == 0 ? 1 : drawn), random_.next());
   process_->transport = std::make_unique<SimTransport>(network_, setup_.number, process_->id);
   process_->owners =

@@ -221,12 +221,7 @@ void expect_refusal_for_full_disks(Script& s, Place& place, const Place& full) {
 }
 
 Status read_barrier(Script& s, Place& place) {
-  const auto ended = std::make_shared<std::optional<Status>>();
-  place.deliver([ended](node::NodeCore& core, Instant now) {
-    core.fence(now, now + 5s, node::NodeCore::Trust::kQuorum,
-               [ended](const Status& status) { *ended = status; });
-  });
-  return result_of(s, ended);
+  return result_of(s, Script::read_barrier(place));
 }
 
 TEST(FullDisks, ANewLeaderIsElectedAndServesReads) {
@@ -269,6 +264,27 @@ TEST(FullDisks, OneOfThreeRefusesWritesOnlyWhenItIsNeeded) {
     full.disk().make_room();
     s.pass(3s);
     s.expect(s.written(leader, "key", "value"), "writes do not come back");
+    s.expect_value("key", "value");
+    return true;
+  });
+}
+
+TEST(FullDisks, ReadsThatNeedALaggingFullVoterWaitForRoom) {
+  expect_well([](Script& s) {
+    if (!s.found()) return false;
+    Place& leader = s.leader();
+    Place& full = s.other(0, {&leader});
+    Place& survivor = s.other(1, {&leader});
+    full.disk().fill();
+    write_keys(s, leader, 60);
+    if (!s.written(leader, "key", "value")) return false;
+    s.expect(!read_barrier(s, full).ok(), "a node reads without the last write");
+    leader.crash();
+    s.pass(3s);
+    s.expect(!read_barrier(s, survivor).ok(), "a leader reads before it has committed an entry");
+    expect_refusal_for_full_disks(s, survivor, full);
+    full.disk().make_room();
+    s.expect(read_barrier(s, survivor).ok(), "reads do not come back");
     s.expect_value("key", "value");
     return true;
   });

@@ -182,6 +182,27 @@ TEST(LifeCycle, ADamagedNodeDoesNotVoteAndIsRepaired) {
   expect_caught("keepid", damaged_copy_of_a_write, Script::durable());
 }
 
+bool wiped_copy_of_a_write(Script& s) {
+  if (!founds_with_key(s)) return false;
+  Place& leader = s.leader();
+  Place& wiped = s.other(0, {&leader});
+  Place& behind = s.other(1, {&leader});
+  behind.lose_power();
+  if (!s.written(leader, "key", "second")) return false;
+  s.lose_power();
+  wiped.disk().wipe();
+  wiped.start();
+  behind.start();
+  s.pass(10s);
+  s.expect(!Script::leads(behind) && !Script::leads(wiped), "the wiped node has voted");
+  leader.start();
+  s.expect_value("key", "second");
+  return true;
+}
+TEST(LifeCycle, AWipedNodeDoesNotVoteAndIsRepaired) {
+  expect_caught("keepid", wiped_copy_of_a_write, Script::durable());
+}
+
 bool removed_node_among_empty_ones(Script& s) {
   if (!founds_with_key(s)) return false;
   Place& leader = s.leader();
