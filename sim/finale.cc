@@ -34,6 +34,10 @@ constexpr int kOwnedWritesMax = 4;
 constexpr const char* kStates[] = {"joining", "ok", "no-quorum", "leaving"};
 constexpr const char* kRoles[] = {"joining", "standby", "follower", "leader"};
 
+size_t count_disks(const std::vector<Place*>& places) {
+  return static_cast<size_t>(std::ranges::count_if(places, &Place::has_disk));
+}
+
 }  // namespace
 
 // Whether some nodes have a disk and others have none.
@@ -229,11 +233,17 @@ void Finale::last_detour() {
 void Finale::end_calls() {
   // Writes wait beyond their timeouts for a long reservation whose client has frozen. Such a client
   // waits for up to six election timeouts, and then holds it for as long.
-  const Duration held = swarm_.reservations ? 12 * swarm_.parameters.failover_after : Duration();
-  const WorldTime give_up = world_.now() + held + 2 * swarm_.request_timeout + seconds(2);
+  const WorldTime held_at_most = world_.now() + 12 * swarm_.parameters.failover_after;
+  const auto holds_writes = [](const auto& place) {
+    return place->lives() && place->clock().now() < place->core().writes_wait_until();
+  };
+  WorldTime since = world_.now();
   while (calls_.open() > 0 && !world_.failed()) {
     advance(milliseconds(50));
-    if (world_.now() > give_up) world_.fail("calls never ended:" + calls_.describe_open());
+    if (std::ranges::any_of(places_, holds_writes)) since = std::min(world_.now(), held_at_most);
+    if (world_.now() > since + 2 * swarm_.request_timeout + seconds(2)) {
+      world_.fail("calls never ended:" + calls_.describe_open());
+    }
   }
   for (const auto& workload : dedicated_) workload->finish();
 }
@@ -318,8 +328,7 @@ void Finale::last_upgrades() {
 
 // A voter dies and stays away. Its vote moves, so the cluster survives the death of another one.
 void Finale::last_takeover() {
-  // In a mixed cluster a dead voter keeps its vote if durability needs it.
-  if (world_.failed() || swarm_.founders < 3 || is_mixed()) return;
+  if (world_.failed() || swarm_.founders < 3) return;
   const auto voters = [this] {
     std::vector<Place*> found;
     for (const auto& place : places_) {
@@ -330,10 +339,16 @@ void Finale::last_takeover() {
     return found;
   };
   const std::vector<Place*> before = voters();
-  const bool has_standby = places_.size() - swarm_.non_voting.size() > before.size();
+  const bool has_standby = std::ranges::any_of(places_, [&](const auto& place) {
+    return std::ranges::count(before, place.get()) == 0 &&
+           !swarm_.non_voting.contains(place->number()) && (place->has_disk() || !is_mixed());
+  });
   if (!has_standby && before.size() != 4) return;
   Random random = world_.stream("last takeover");
   Place& first = *before[random.below(before.size())];
+  // In a mixed cluster a dead voter keeps its vote if durability needs it.
+  const size_t disks = count_disks(before) - (first.has_disk() ? 1 : 0);
+  if (is_mixed() && (2 * disks < before.size() || disks + (has_standby ? 1 : 0) < 3)) return;
   const NodeId dead = first.member();
   world_.line("CRASH ", first.name(), ", a voter that stays away");
   first.crash();
@@ -361,7 +376,7 @@ void Finale::last_takeover() {
 // Two of five voters die and stay away. Soon no subset of the voters tolerates more failures.
 void Finale::last_demotions() {
   Random random = world_.stream("last demotions");
-  if (world_.failed() || swarm_.founders < 3 || is_mixed() || !random.one_in(3)) return;
+  if (world_.failed() || swarm_.founders < 3 || !random.one_in(3)) return;
   const auto living_voters = [this](const consensus::Configuration& members) {
     std::vector<Place*> found;
     for (const auto& place : places_) {
@@ -379,6 +394,8 @@ void Finale::last_demotions() {
     world_.line("CRASH ", victim.name(), ", one of two voters that stay away");
     victim.crash();
   }
+  // Unless the living voters with disks are a majority, durability may need the dead ones.
+  if (is_mixed() && count_disks(living_voters(before)) < before.majority()) return get_well();
   const auto is_unsettled = [&](const auto& place) {
     if (!place->lives() || place->core().replica() == nullptr) return false;
     const consensus::Configuration& members = place->core().replica()->committed();
@@ -412,6 +429,7 @@ void Finale::last_outage() {
     if (place->has_disk() && server->role == consensus::Role::kVoter) first.push_back(place.get());
     place->lose_power(Unsynced::kTorn);
   }
+  has_lost_power_ = true;
   Random random = world_.stream("last outage");
   if (random.one_in(3)) {
     while (first.size() > members.majority()) {

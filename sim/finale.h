@@ -53,6 +53,7 @@ class Finale {
   void check_histories(RunCounters& counters);
 
   Duration heal_time() const { return heal_time_; }
+  bool has_lost_power() const { return has_lost_power_; }
 
  private:
   void advance(Duration span);
@@ -78,6 +79,7 @@ class Finale {
   const Workloads& workloads_;
   const Workloads& dedicated_;  // with clients of their own
   Duration heal_time_{};
+  bool has_lost_power_ = false;
   FinalState final_;
 };
 

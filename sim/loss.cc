@@ -329,7 +329,9 @@ void Loss::recovered(const Place& place, const Seen& before) {
                 ", and " + std::to_string(kept.revision) + " was promised");
   }
   agreement_.goes_on(before.cluster, core.cluster());
-  history_.lose(kept.revision, kept.until, core.inherited().value);
+  const auto [last_term, last_index] = before.log;
+  history_.lose(kept.revision, kept.until, core.inherited().value,
+                /*may_diverge=*/agreement_.term_of(before.cluster, last_index) != last_term);
   only_at_ = nullptr;
   lost_ = false;
   refusals_.clear();

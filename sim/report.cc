@@ -70,9 +70,10 @@ std::string describe(const RunCounters& c) {
   }
   if (c.file_operations != 0) {
     text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages
-         << ", nodes resumed " << c.resumes << ", failed syncs " << c.failed_syncs
-         << "; disks: stalled " << c.disk_stalls << ", full " << c.full_disks << ", damaged "
-         << c.damaged_disks << ", swapped " << c.moved_disks << "\n";
+         << ", runs that end with a power loss " << c.final_outages << ", nodes resumed "
+         << c.resumes << ", failed syncs " << c.failed_syncs << "; disks: stalled " << c.disk_stalls
+         << ", full " << c.full_disks << ", damaged " << c.damaged_disks << ", swapped "
+         << c.moved_disks << "\n";
   }
   return text.str();
 }

@@ -305,6 +305,7 @@ class Run {
     counters.recoveries = loss_.counters().asked;
     counters.writes_lost = calls.writes_lost;
     counters.resumes = durability_.resumes();
+    counters.final_outages = finale_.has_lost_power() ? 1 : 0;
     disk_faults_.count(counters);
     counters.heal_ms = ms(finale_.heal_time());
     counters.quiet_ms = ms(faults_.quiet());

@@ -46,7 +46,7 @@ struct RunCounters {
   uint64_t joiners_best = 0, joiners_best_targeted = 0;
   uint64_t collection_writes = 0, collection_writes_unchecked = 0;
   uint64_t blocking_calls = 0, blocking_calls_served = 0, repairs = 0;
-  uint64_t file_operations = 0, outages = 0, resumes = 0, failed_syncs = 0;
+  uint64_t file_operations = 0, outages = 0, final_outages = 0, resumes = 0, failed_syncs = 0;
   uint64_t disk_stalls = 0, full_disks = 0, damaged_disks = 0, moved_disks = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[20] = {};

@@ -74,16 +74,21 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
   });
 }
 
-// False while `place` saves a recovery: it is silent, and a crash may undo the recovery.
+bool Script::is_saving_recovery(const Place& place) {
+  if (!recovery_asked_ || !place.lives()) return false;
+  const ClusterId before = clusters_[place.id()];
+  return before && before != place.core().cluster() && place.core().level() >= kLevelThree &&
+         place.disk_status().state == node::DiskStatus::State::kPending;
+}
+
+// False while `place` saves a recovery: it must be silent, because a crash may undo the recovery.
 bool Script::follow_recovery(const Place& place) {
   const ClusterId cluster = place.core().cluster();
   ClusterId& before = clusters_[place.id()];
-  if (recovery_asked_ && before && before != cluster) {
-    unsaved_recoveries_[cluster] = before;
-    if (place.core().level() >= kLevelThree &&
-        place.disk_status().state == node::DiskStatus::State::kPending) {
-      return false;
-    }
+  if (recovery_asked_ && before && before != cluster) unsaved_recoveries_[cluster] = before;
+  if (is_saving_recovery(place)) {
+    expect(!has_lease(place), place.name() + " serves reads before its recovery is saved");
+    return false;
   }
   before = cluster;
   if (const auto saved = unsaved_recoveries_.extract(cluster)) {
@@ -246,9 +251,13 @@ void Script::give() {
 }
 
 bool Script::passes(size_t from, NodeId source, size_t to, const SharedBytes& bytes) {
-  if (!lost_ && !wanted_) return true;
+  const bool must_be_silent = is_saving_recovery(at(from));
+  if (!lost_ && !wanted_ && !must_be_silent) return true;
   const std::optional<node::Frame> frame = node::decode_frame(bytes);
   if (!frame) return true;
+  if (must_be_silent && frame->heading.cluster == at(from).core().cluster()) {
+    world_.fail(at(from).name() + " announces its recovery before that is saved");
+  }
   if (wanted_ && wanted_(from, to, *frame)) {
     kept_ = Kept{from, to, source, bytes};
     wanted_ = nullptr;

@@ -123,6 +123,7 @@ class Script {
     SharedBytes frame;
   };
 
+  bool is_saving_recovery(const Place& place);
   bool follow_recovery(const Place& place);
   bool passes(size_t from, NodeId source, size_t to, const SharedBytes& bytes);
 

@@ -4,6 +4,7 @@
 
 #include "consensus/entry_log.h"
 #include "lease/follower_lease.h"
+#include "node/peer/member_description.h"
 
 namespace ram::sim {
 
@@ -23,6 +24,15 @@ bool in_hand(const node::NodeCore& core, LogIndex index, Term term) {
   const consensus::EntryLog& log = replica.log();
   if (replica.installing() || log.offset() > core.applied() || !log.has(index)) return false;
   return !term || log.at(index).term == term;
+}
+
+// Whether `leader` has accepted the process at `place`, and no other one runs under its member id.
+bool is_only_incarnation(const Place& place, const consensus::Replica& leader,
+                         const Places& places) {
+  return node::find_incarnation(leader.latest(), place.id()) != nullptr &&
+         std::ranges::count_if(places, [&](const auto& other) {
+           return other->lives() && other->member() == place.member();
+         }) == 1;
 }
 
 }  // namespace
@@ -91,7 +101,8 @@ void Claims::check_counted(const Place& leader) {
   for (const auto& place : places_) {
     if (place.get() == &leader || !place->lives() || place->core().replica() == nullptr) continue;
     const consensus::Replica& replica = *place->core().replica();
-    if (replica.term() != counts.term() || place->member() == copied_) continue;
+    if (replica.term() != counts.term()) continue;
+    if (place->member() == copied_ && !is_only_incarnation(*place, counts, places_)) continue;
     const LogIndex match = counts.match(place->member());
     const Term here = replica.term_at(match), there = counts.term_at(match);
     if (match <= replica.last() && (!here || !there || here == there)) continue;

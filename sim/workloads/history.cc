@@ -14,19 +14,17 @@ void keep_as_told(StoreOperation& operation) {
   if (operation.revision_told == 0) operation.revision_told = operation.revision;
 }
 
-Fate fate(bool writes, uint64_t made, Tick ended, uint64_t revision, Tick until) {
-  // A write whose condition failed in the lost log may succeed in the survivor's older one.
-  if (made == 0 ? ended <= until : made <= revision) return Fate::kLasts;
-  return writes ? Fate::kUnknown : Fate::kNeverWas;
-}
-
 }  // namespace
 
-void History::lose(uint64_t revision, Tick until, uint64_t inherited) {
+void History::lose(uint64_t revision, Tick until, uint64_t inherited, bool may_diverge) {
+  const auto fate = [&](bool writes, uint64_t made, Tick ended) {
+    if (made == 0 ? ended <= until : made <= revision) return Fate::kLasts;
+    // A write whose condition failed can succeed only in a log with another order.
+    return writes && (made != 0 || may_diverge) ? Fate::kUnknown : Fate::kNeverWas;
+  };
   std::erase_if(operations, [&](StoreOperation& operation) {
     if (operation.ending != StoreOperation::Ending::kDone) return false;
-    const Fate fate_of =
-        fate(operation.is_write, operation.revision, operation.ended, revision, until);
+    const Fate fate_of = fate(operation.is_write, operation.revision, operation.ended);
     if (fate_of == Fate::kUnknown) {
       ++counters.writes_lost;
       operation.ending = StoreOperation::Ending::kUnknown;
@@ -39,14 +37,14 @@ void History::lose(uint64_t revision, Tick until, uint64_t inherited) {
     std::erase_if(history, [&](KeyOperation& operation) {
       if (operation.unknown) return false;
       const bool writes = operation.kind != KeyOperation::Kind::kGet;
-      const Fate fate_of = fate(writes, operation.revision, operation.ended, revision, until);
+      const Fate fate_of = fate(writes, operation.revision, operation.ended);
       if (fate_of == Fate::kUnknown) operation.unknown = true;
       return fate_of == Fate::kNeverWas;
     });
   }
   std::erase_if(lists, [&](ListTransaction& ran) {
     if (ran.unknown) return false;
-    const Fate fate_of = fate(!ran.appended.empty(), ran.revision, ran.ended, revision, until);
+    const Fate fate_of = fate(!ran.appended.empty(), ran.revision, ran.ended);
     if (fate_of == Fate::kUnknown) ran.unknown = true;
     return fate_of == Fate::kNeverWas;
   });

@@ -25,7 +25,8 @@ struct History {
   // The majority is lost, and one of the rest goes on. Of what ended later than `until` all above
   // `revision` may be lost: a write is unknown again, and what was seen is as if it never was.
   // Those above `inherited` that last have another revision from now on.
-  void lose(uint64_t revision, Tick until, uint64_t inherited);
+  // `may_diverge`: the survivor's log is not a prefix of the committed one.
+  void lose(uint64_t revision, Tick until, uint64_t inherited, bool may_diverge = false);
 
   // Something was acknowledged, or read: from now on nothing may be lost.
   bool anything_known = false;

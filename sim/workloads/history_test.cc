@@ -21,13 +21,16 @@ TEST(History, AWriteKeepsTheRevisionThatItsWriterWasTold) {
   EXPECT_EQ(write.revision_told, 5U);
 }
 
-TEST(History, AWriteWhoseConditionFailedInTheLostLogMayTakeEffect) {
+TEST(History, AWriteWhoseConditionFailedMayTakeEffectOnlyInADivergentLog) {
   History history;
   history.operations.push_back(
       {.is_write = true, .ending = StoreOperation::Ending::kDone, .ended = 2});
-  history.lose(/*revision=*/5, /*until=*/2, /*inherited=*/5);
+  history.lose(/*revision=*/5, /*until=*/2, /*inherited=*/5, /*may_diverge=*/true);
   EXPECT_EQ(history.operations.at(0).ending, StoreOperation::Ending::kDone);
-  history.lose(/*revision=*/5, /*until=*/1, /*inherited=*/5);
+  History with_prefix = history;
+  with_prefix.lose(/*revision=*/5, /*until=*/1, /*inherited=*/5);
+  EXPECT_TRUE(with_prefix.operations.empty());
+  history.lose(/*revision=*/5, /*until=*/1, /*inherited=*/5, /*may_diverge=*/true);
   EXPECT_EQ(history.operations.at(0).ending, StoreOperation::Ending::kUnknown);
 }
 
