@@ -43,14 +43,15 @@ start_khepri([First | Others] = Vms) ->
 
 reads([_, Follower, _], Milliseconds) ->
     Cases = [{"atom key, integer", limit, 123456},
+             {"binary key, integer", <<"hits:123456">>, 123456},
              {"binary key, 100 bytes", <<"user:123456">>, binary:copy(<<"x">>, 100)},
              {"tuple key, integer", {user, 123456}, 123456},
              {"tuple key, map of 5", {profile, 123456},
               #{id => 123456, name => <<"Ada">>, role => admin, active => true, score => 1.5}}],
-    io:format("| read, us (p10 of rounds) | ram:get | ets:lookup | ratio | mnesia dirty_read "
-              "| mnesia transaction | Khepri, local | Khepri, consistent |~n"
-              "|---|---|---|---|---|---|---|---|~n"),
-    [io:format("| ~s | ~.3f | ~.3f | ~.2f | ~.3f | ~.1f | ~.1f | ~.1f |~n",
+    io:format("| read, us (p10 of rounds) | ram:get | ets:lookup | ratio | ram:get with table "
+              "| ram_ets:lookup | mnesia dirty_read | mnesia transaction | Khepri, local "
+              "| Khepri, consistent |~n|---|---|---|---|---|---|---|---|---|---|~n"),
+    [io:format("| ~s | ~.3f | ~.3f | ~.2f | ~.3f | ~.3f | ~.3f | ~.1f | ~.1f | ~.1f |~n",
                [Title, Ram, Ets, Ram / Ets | Others])
      || {Title, Key, Value} <- Cases,
         [Ram, Ets | Others] <- [call(Follower, fun() -> read_times(Key, Value, Milliseconds) end)]].
@@ -59,18 +60,25 @@ read_times(Key, Value, Milliseconds) ->
     Ets = ets:new(bench, [{read_concurrency, true}, public]),
     true = ets:insert(Ets, {Key, Value}),
     ok = ram:put(Key, Value),
+    true = ram_ets:insert(ram_ets:new(bench, []), {Key, Value}),
     ok = mnesia:dirty_write({bench, Key, Value}),
     Path = [term_to_binary(Key)],
     ok = khepri:put(Path, Value),
-    Readers = [fun() -> Value = ram:get(Key) end,
-               fun() -> [{_, Value}] = ets:lookup(Ets, Key) end,
-               fun() -> [{_, _, Value}] = mnesia:dirty_read(bench, Key) end,
-               fun() ->
-                   {atomic, [{_, _, Value}]} = mnesia:transaction(fun mnesia:read/2, [bench, Key])
-               end,
-               fun() -> {ok, Value} = khepri:get(Path, #{favor => low_latency}) end,
-               fun() -> {ok, Value} = khepri:get(Path, #{favor => consistency}) end],
-    %% The readers take turns, so a change in the machine's speed affects all alike.
+    Fast = [fun() -> Value = ram:get(Key) end,
+            fun() -> [{_, Value}] = ets:lookup(Ets, Key) end,
+            fun() -> Value = ram:get(Key, undefined, #{table => bench}) end,
+            fun() -> [{_, Value}] = ram_ets:lookup(bench, Key) end,
+            fun() -> [{_, _, Value}] = mnesia:dirty_read(bench, Key) end],
+    Slow = [fun() ->
+                {atomic, [{_, _, Value}]} = mnesia:transaction(fun mnesia:read/2, [bench, Key])
+            end,
+            fun() -> {ok, Value} = khepri:get(Path, #{favor => low_latency}) end,
+            fun() -> {ok, Value} = khepri:get(Path, #{favor => consistency}) end],
+    %% Beside the slow readers, the fast ones would get only a few rounds.
+    call_times(Fast, Milliseconds) ++ call_times(Slow, Milliseconds).
+
+%% The readers take turns, so a change in the machine's speed affects all alike.
+call_times(Readers, Milliseconds) ->
     Turns = until(ram_deadline:in(Milliseconds), fun() -> lists:map(fun round_time/1, Readers) end),
     [percentile(10, [lists:nth(N, Turn) || Turn <- Turns]) / ?CALLS_PER_ROUND
      || N <- lists:seq(1, length(Readers))].

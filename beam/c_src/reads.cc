@@ -1,10 +1,12 @@
 // Reads. Under a read lease they are answered on the caller's scheduler. A Moment is bound to its
 // thread, and processes migrate, so none outlives a call.
 
+#include <array>
 #include <charconv>
 #include <optional>
 #include <unordered_set>
 
+#include "api/leased_read.h"
 #include "beam/c_src/external.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
@@ -50,6 +52,42 @@ bool is_too_large_here(const View& string) {
   return string.bytes() > kInlineCopyBytesMax && on_normal_scheduler();
 }
 
+Term fetched(ErlNifEnv* env, std::string_view value) {
+  if (value.size() > kInlineCopyBytesMax) return atoms.wait;
+  charge(env, value.size() / kCopyBytesPerPercent);
+  return decode_value(env, value);
+}
+
+Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key, bool needs_lease) {
+  const PinnedNode node;
+  if (!node) return atoms.wait;
+  if (needs_lease) {
+    Term result = atoms.error;
+    const auto decode = [&](std::string_view value) { result = fetched(env, value); };
+    if (try_leased_read(*node, table, key, decode)) return result;
+    if (!node->may_read(table, key)) return atoms.wait;
+  }
+  const Moment moment = node->moment();
+  const View found = moment.find(table, key);
+  if (!found.exists()) return atoms.error;
+  if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
+  return is_too_large_here(found) ? atoms.wait : fetched(env, found.string());
+}
+
+// An atom is never freed, and is the same term in every environment.
+struct EncodedAtom {
+  Term atom = 0;
+  uint8_t size = 0;
+  std::array<char, 55> bytes{};
+};
+
+EncodedAtom& cache_slot_of(Term key) {
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  constexpr unsigned kSlotBits = 6;
+  static constinit thread_local std::array<EncodedAtom, size_t{1} << kSlotBits> slots{};
+  return slots[key * kGoldenRatio >> (64 - kSlotBits)];
+}
+
 }  // namespace
 
 Term epoch(ErlNifEnv* env, const Term* /*arguments*/) {
@@ -60,20 +98,21 @@ Term epoch(ErlNifEnv* env, const Term* /*arguments*/) {
 Term fetch(ErlNifEnv* env, const Term* arguments) {
   const std::string_view table =
       arguments[0] == atoms.default_table ? "0" : get_bytes(env, arguments[0]);
+  const Term key = arguments[1];
+  const bool needs_lease = arguments[2] == atoms.lease;
+  EncodedAtom& cached = cache_slot_of(key);
+  if (cached.atom == key) {
+    return fetch_encoded(env, table, {cached.bytes.data(), cached.size}, needs_lease);
+  }
   KeyEncoder encoder(env);
-  if (!encoder.encode(arguments[1])) return atoms.wait;
-  charge_codec(env, encoder.key().size());
-  const PinnedNode node;
-  if (!node) return atoms.wait;
-  if (arguments[2] == atoms.lease && !node->may_read(table, encoder.key())) return atoms.wait;
-  const Moment moment = node->moment();
-  const View found = moment.find(table, encoder.key());
-  if (!found.exists()) return atoms.error;
-  if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
-  if (is_too_large_here(found)) return atoms.wait;
-  const std::string_view value = found.string();
-  charge(env, value.size() / kCopyBytesPerPercent);
-  return decode_value(env, value);
+  if (!encoder.encode(key)) return atoms.wait;
+  const std::string_view encoded = encoder.key();
+  if (encoded.size() <= cached.bytes.size() && enif_is_atom(env, key) != 0) {
+    cached.atom = key;
+    cached.size = static_cast<uint8_t>(encoded.copy(cached.bytes.data(), encoded.size()));
+  }
+  charge_codec(env, encoded.size());
+  return fetch_encoded(env, table, encoded, needs_lease);
 }
 
 Term read(ErlNifEnv* env, const Term* arguments) {

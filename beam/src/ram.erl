@@ -28,6 +28,7 @@
               ttl/0, cursor/0]).
 
 -compile({no_auto_import, [get/1, put/2, nodes/0, size/1]}).
+-compile({inline, [try_fetch/1]}).
 
 -include("ram.hrl").
 
@@ -97,12 +98,6 @@
 
 -define(NAMES, <<"ram.names">>).
 -define(LOCKS, <<"ram.locks">>).
-
-%% Reports the errors of a call to telemetry.
--define(REPORTED(Options, Call),
-        try Call
-        catch error:Reason:Stack -> ram_telemetry:reraise(?FUNCTION_NAME, Options, Reason, Stack)
-        end).
 
 %% The cluster
 
@@ -198,12 +193,18 @@ get(Key) ->
 %% @doc As {@link get/3}, in the default table. The second argument is never taken as options.
 -spec get(key(), Default) -> value() | Default.
 get(Key, Default) ->
-    case ?REPORTED(#{}, ?IS_ISOLATING orelse ram_data:fetch(Key)) of
+    case try_fetch(Key) of
         {ok, Value} -> Value;
         {stored, Bytes} -> ram_value:decode(Bytes);
         error -> Default;
-        true -> get(Key, Default, #{})
+        _ -> get(Key, Default, #{})
     end.
+
+%% The fast path for the default table. Any call of another function here is measurable.
+try_fetch(Key) ->
+    (?IS_SIMPLE_KEY(Key) orelse ram_cost:is_small_key(Key)) andalso
+        erlang:get(?TRANSACTION) =:= undefined andalso ?IS_ISOLATING =:= false andalso
+        ram_nif:fetch(default_table, Key, lease).
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
 -spec get(key(), Default, options()) -> value() | Default.

@@ -23,4 +23,13 @@
 %% Whether the setting `test_isolation' is on.
 -define(IS_ISOLATING, persistent_term:get(ram_sandbox, false)).
 
+%% Reports the errors of a call to telemetry.
+-define(REPORTED(Options, Call),
+        try Call
+        catch error:Reason:Stack -> ram_telemetry:reraise(?FUNCTION_NAME, Options, Reason, Stack)
+        end).
+
+%% Such a key is small, without a look by ram_cost.
+-define(IS_SIMPLE_KEY(Key), (is_atom(Key) orelse (is_binary(Key) andalso byte_size(Key) =< 1024))).
+
 -define(IS_INT64(N), (is_integer(N) andalso N >= -(1 bsl 63) andalso N < 1 bsl 63)).

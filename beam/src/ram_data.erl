@@ -3,31 +3,22 @@
 %% one, and to the node otherwise.
 -module(ram_data).
 
--export([fetch/1, fetch/2, read/2, commit/2, modify/3, scan/2, range/3, size/1]).
+-export([fetch/2, read/2, commit/2, modify/3, scan/2, range/3, size/1]).
 -export([ttl/2, fold/3]).
 -export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
--compile({inline, [fetch/4]}).
 
 -include("ram.hrl").
 
 %% A transaction's own writes come with the first chunk, and the later chunks skip those keys.
 -type cursor() :: start | {Position :: non_neg_integer(), Skipped :: #{binary() => term()}}.
 
-%% @equiv fetch(Key, #options{})
--spec fetch(term()) -> {ok, term()} | {stored, binary()} | error.
-fetch(Key) ->
-    fetch(default_table, Key, lease, #options{}).
-
 %% @doc Looks up a term. The value may still be encoded.
 -spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
 fetch(Key, #options{raw = Raw, ordered = Ordered} = Options) when Raw; Ordered ->
     fetch_slowly(Key, Options);
 fetch(Key, #options{table = Table, reads = Mode} = Options) ->
-    fetch(Table, Key, Mode, Options).
-
-fetch(Table, Key, Mode, Options) ->
     case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) andalso
         ram_nif:fetch(Table, Key, Mode)
     of

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "api/attempt_inside.h"
+#include "api/leased_read.h"
 #include "api/node_inside.h"
 #include "api/table_access.h"
 #include "base/check.h"
@@ -17,6 +18,7 @@
 #include "ram/detail_pipeline.h"
 #include "ram/node.h"
 #include "store/reading.h"
+#include "value/cell.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
 
@@ -297,6 +299,35 @@ bool Node::may_read_table(std::string_view table, ReadOptions options) const {
 }
 bool Node::may_read_all(ReadOptions options) const {
   return inside_->passage_of_all(options.reads).open();
+}
+
+bool try_leased_read(const Node& node, std::string_view table, std::string_view key,
+                     FunctionRef<void(std::string_view value)> use) {
+  const auto& inside = TableAccess::inside(node);
+  if (inside.reads != Reads::kLocal || inside.home.is_elsewhere()) return false;
+  const node::Runtime& runtime = *inside.runtime;
+  if (runtime.slot().is_expiry_near()) return false;
+  const store::Reading reading(runtime.slot());
+  const store::Store& store = reading.store();
+  if (store.usage().is_on()) return false;
+  const store::Key hashed = store.key(key);
+  runtime.gate().prefetch(hashed.hash);
+  const store::Table* const at = reading.table(table);
+  const store::Entry* const entry = at == nullptr ? nullptr : reading.find(*at, hashed);
+
+  LocalRead read(runtime.gate());
+  if (!read.holds(runtime.now())) return false;
+  read.touches(hashed.hash);
+  if (!read.ready()) return false;
+  // The read must see what is published now (read_gate.h, step 4), so that must be what it saw.
+  if (!reading.is_current(runtime.slot()) || store.revision() != reading.revision()) return false;
+
+  if (entry != nullptr) {
+    if (entry->is_tree() || value::kind_of(entry->type()) != Kind::kString) return false;
+    use(entry->value());
+  }
+  runtime.gate().count_local();
+  return true;
 }
 
 uint64_t readable_keys(const Node& node, std::string_view table,
