@@ -9,6 +9,7 @@
 
 all() ->
     [the_first_call_bootstraps_a_cluster_of_one, calls_on_keys, values_come_back_unchanged,
+     many_atoms_keep_their_own_values,
      tables_are_separate, raw_tables_convert_nothing, keys_expire, ttls_are_kept_or_replaced,
      concurrent_updates_add_up, an_exception_in_update_is_the_callers,
      a_queued_update_times_out_without_a_late_reply, no_reply_comes_late,
@@ -24,7 +25,7 @@ all() ->
      huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
      a_name_is_freed_after_a_reload, a_watch_survives_a_reload, a_killed_watch_says_so,
-     large_work_goes_to_dirty_schedulers,
+     large_work_goes_to_dirty_schedulers, each_policy_evicts_its_own_choice,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
      the_node_still_says_what_is_translated].
@@ -92,6 +93,12 @@ values_come_back_unchanged(Config) ->
           ?assert(ram:fetch(Key) =:= {ok, Value}, Key),
           ?assert(ram:take(Key) =:= {ok, Value}, Key)
       end, Edges ++ [ram_test:term(2) || _ <- lists:seq(1, 500)]).
+
+%% More atoms, and longer ones, than the NIF keeps encoded.
+many_atoms_keep_their_own_values(_) ->
+    Atoms = [list_to_atom(lists:duplicate(N, C)) || N <- lists:seq(0, 70), C <- [$a, 0, 16#3B1]],
+    [ok = ram:put(Atom, Atom) || Atom <- Atoms],
+    [?assertEqual({Atom, Atom}, {ram:get(Atom), ram:get(Atom)}) || Atom <- Atoms ++ Atoms].
 
 tables_are_separate(_) ->
     ok = ram:put(key, 0),
@@ -440,6 +447,29 @@ a_full_node_refuses_writes(_) ->
     end,
     ?assertMatch(#{max_memory := 1 bsl 20, memory := Bytes} when Bytes > 500000, ram:status()),
     ok = ram:delete(1).
+
+%% Each policy leaves another set of these keys, which are all older than the others.
+each_policy_evicts_its_own_choice(_) ->
+    Ttl = #{ttl => 3600000},
+    Survivors = fun(Policy) ->
+        ok = restart_with([{max_memory, 1 bsl 20}, {when_full, Policy}]),
+        unused = ram_ets:new(unused, [ordered_set]),
+        Holder = idle_process(),
+        yes = ram:register_name(name, Holder),
+        ok = ram:put(without_ttl, 1),
+        [ok = ram:put(Key, 1, Ttl) || Key <- [recent, frequent]],
+        [1 = ram:get(frequent) || _ <- lists:seq(1, 10000)],
+        [begin ram:get(recent), ram:put(N, <<0:100000/unit:8>>, Ttl) end || N <- lists:seq(1, 25)],
+        eventually(fun() -> map_get(evicted_keys, ram:status()) >= 15 end),
+        ?assertEqual({ordered_set, Holder}, {ram_ets:info(unused, type), ram:whereis_name(name)}),
+        [Key || Key <- [without_ttl, recent, frequent], ram:get(Key) =:= 1]
+    end,
+    [?assertEqual({Policy, Expected}, {Policy, Survivors(Policy)})
+     || {Policy, Expected} <- [{evict_oldest, []},
+                               {allkeys_lru, [recent]},
+                               {allkeys_lfu, [recent, frequent]},
+                               {volatile_lru, [without_ttl, recent]},
+                               {volatile_lfu, [without_ttl, recent, frequent]}]].
 
 the_data_survives_crashes_and_reloads(_) ->
     logger:set_primary_config(level, none),

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/limits.h"
 #include "base/table_name.h"
@@ -14,6 +15,10 @@ namespace {
 namespace key_sampling {
 
 constexpr size_t kSampleMax = kSamplesPerEviction * kExpiredPerRecordMax;
+
+// The definitions of Erlang's tables (docs/formats/beam-key.md). They are older than all objects,
+// which cannot be read without them, so they are never evicted.
+constexpr std::string_view kBeamCatalog = "ram.tables";
 
 struct Population {
   std::vector<const store::Table*> tables;  // of clients, with keys
@@ -118,7 +123,8 @@ OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
     oldest.keys = key_sampling::sample_of(store, all, count, random);
     const double sampled = key_sampling::cost_of(oldest.keys);
     std::erase_if(oldest.keys, [&](const OldestKeys::Key& key) {
-      return key_sampling::is_ephemeral(store, all, key);
+      return key.table->name() == key_sampling::kBeamCatalog ||
+             key_sampling::is_ephemeral(store, all, key);
     });
     const double share = key_sampling::cost_of(oldest.keys) / std::max(sampled, 1.0);
     oldest.evictable_bytes = static_cast<size_t>(share * static_cast<double>(all.bytes));
