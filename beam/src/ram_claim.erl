@@ -1,6 +1,7 @@
 %% @private
 %% @doc A claim is an ephemeral key that belongs to a local process, its holder: a registered name
-%% or a lock. The key's value is `{Holder, Keeper}'.
+%% or a lock. The key's value is `{Holder, Keeper}'. A VM without a node name adds a random third
+%% element, because it has the same pids after a restart from its data directory.
 %%
 %% The keeper is a process that writes the key, watches the holder, and erases the key again. As it
 %% does all three, an erase cannot overtake the write, whenever the holder or the caller dies.
@@ -142,6 +143,8 @@ decode(Bytes) ->
         [] ->
             case ram_value:decode(Bytes) of
                 {Holder, Keeper} = Claim when is_pid(Holder), is_pid(Keeper) -> Claim;
+                {Holder, Keeper, _} when is_pid(Holder), node(Keeper) =/= node() ->
+                    {Holder, Keeper};
                 _ -> none
             end
     end.
@@ -169,7 +172,11 @@ erase_if(Matches, Table, Key, Deadline) ->
 
 keep(#claim{holder = Holder} = Request, Caller, Ref) ->
     Pids = {Holder, self()},
-    Value = ram_value:encode(Pids),
+    Value =
+        case is_alive() of
+            true -> ram_value:encode(Pids);
+            false -> ram_value:encode({Holder, self(), crypto:strong_rand_bytes(8)})
+        end,
     Claim = Request#claim{monitor = monitor(process, Holder), value = Value},
     _ = local_claims(fun(Table) -> ets:insert(Table, {Value, Pids}) end),
     try take(Claim) of

@@ -9,6 +9,8 @@
 -import(ram_test_vm, [start/2, start_all/2, name/1, call/2, call/4, on_all/2, connect/1,
                       await_members/1, kill/1]).
 
+-define(PATIENT, #{timeout => 30000}).
+
 all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
@@ -18,6 +20,7 @@ all() ->
      names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
+     a_restarted_vm_holds_nothing_of_its_last_run, a_singleton_leaves_a_durable_node_that_stops,
      a_node_stays_out_after_an_io_error,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
@@ -139,6 +142,62 @@ a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
     end,
     ?assertEqual({1, [nonode@nohost]}, call(Vm, Run)),
     ?assertEqual({2, [nonode@nohost]}, call(Vm, Run)).
+
+%% Returns the fencing token of each start of the singleton so far, the latest first.
+singleton_starts(Vm) ->
+    call(Vm, ram, get, [starts, [], ?PATIENT]).
+
+start_singleton() ->
+    Child = fun(Token) ->
+        ok = ram:update(starts, [Token], fun(Earlier) -> [Token | Earlier] end, ?PATIENT),
+        ram_test_child:spec(polite)
+    end,
+    spawn(fun() -> {ok, _} = ram_singleton:start_link(one, Child), timer:sleep(infinity) end).
+
+await_singleton(Vm) ->
+    eventually(fun() -> call(Vm, fun() -> is_process_alive(ram_singleton:whereis(one)) end) end).
+
+%% The claims of the last run are still stored. `init' has the same pid in each run.
+a_restarted_vm_holds_nothing_of_its_last_run(Config) ->
+    Hold = fun() ->
+        ok = ram:start_cluster([node()]),
+        ?assertEqual({undefined, undefined}, {ram:whereis_name(name), ram_singleton:whereis(one)}),
+        yes = ram:register_name(name, whereis(init)),
+        start_singleton(),
+        Test = self(),
+        Fill = fun() -> Test ! filling, timer:sleep(infinity) end,
+        spawn(fun() -> ram:with_lock(lock, fun(_) -> ram:get_or_store(slow, Fill) end) end),
+        filling = ram_test:next_message(),
+        {ram:get_or_store(page, fun os:getpid/0, #{ttl => 3600000}), ram:ttl(page)}
+    end,
+    lists:foreach(
+      fun({Directory, Start}) ->
+          Run = fun() ->
+              Vm = Start(#{data_dir => data_dir(Directory, Config), owner_timeout => 120000}),
+              {Page, {ok, Ttl}} = call(Vm, Hold),
+              await_singleton(Vm),
+              [Token | _] = singleton_starts(Vm),
+              kill(Vm),
+              {Page, Ttl, Token}
+          end,
+          {Cached, _, First} = Run(),
+          ?assertMatch({Cached, Left, Next} when is_integer(Left) andalso Next > First, Run())
+      end, [{named, fun(Settings) -> start(a, Settings) end},
+            {unnamed, fun ram_test_vm:start_undistributed/1}]).
+
+%% The node stays a member, and `owner_timeout' is longer than the test waits.
+a_singleton_leaves_a_durable_node_that_stops(Config) ->
+    [A, B, _] = Vms = ram_test:parallel(
+        [fun() -> start(Name, #{data_dir => data_dir(Name, Config), owner_timeout => 120000,
+                                leave_timeout => 30000})
+         end || Name <- [d, e, f]]),
+    ok = call(A, ram, start_cluster, [name(Vms)]),
+    await_members(Vms),
+    call(A, fun start_singleton/0),
+    await_singleton(A),
+    call(B, fun start_singleton/0),
+    ok = call(A, fun ram:stop/0),
+    await_singleton(B).
 
 %% The next log segment cannot be created.
 a_node_stays_out_after_an_io_error(Config) ->
