@@ -42,12 +42,17 @@
 -type continuation() :: ram_ets_select:continuation() | '$end_of_table'.
 %% For {@link select/1}, on the same node.
 
+-define(ON(Table, Call), ?REPORTED(#{table => Table}, Call)).
+
 %% Tables
 
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
 %% It raises `badarg' if the table exists with another type or `keypos'.
 -spec new(table(), [option()]) -> table().
-new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
+new(Table, Options) ->
+    ?ON(Table, create(Table, Options)).
+
+create(Table, Options) when is_atom(Table), length(Options) >= 0 ->
     {Ordered, KeyPosition} = lists:foldl(fun option/2, {false, 1}, Options),
     case find(Table) of
         {#options{ordered = Ordered}, KeyPosition} ->
@@ -55,13 +60,13 @@ new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
         undefined ->
             case define(Table, Ordered, KeyPosition) of
                 true -> Table;
-                false -> new(Table, Options)
+                false -> create(Table, Options)
             end;
         Other ->
             ram_error:badarg("the table exists with another type or keypos",
                              [{Item, item(Item, Table, Other)} || Item <- [type, keypos]])
     end;
-new(Table, Options) ->
+create(Table, Options) ->
     ram_error:badarg("expected an atom and a list of options", {Table, Options}).
 
 option({keypos, Position}, {Ordered, _}) when is_integer(Position), Position > 0 ->
@@ -85,13 +90,15 @@ define(Table, Ordered, KeyPosition) ->
 %% @doc Deletes the table and its objects.
 -spec delete(table()) -> true.
 delete(Table) ->
-    {Options, _} = open(Table),
-    write(ram_catalog:undefine(Options), Options).
+    ?ON(Table, begin
+        {Options, _} = open(Table),
+        write(ram_catalog:undefine(Options), Options)
+    end).
 
 %% @doc Returns the names of all tables.
 -spec all() -> [table()].
 all() ->
-    [binary_to_atom(Name) || Name <- ram_sandbox:visible(ram_catalog:names())].
+    [binary_to_atom(Name) || Name <- ram_sandbox:visible(?REPORTED(none, ram_catalog:names()))].
 
 %% @doc Returns `Table' if it exists. A table has no other identifier than its name.
 -spec whereis(table()) -> table() | undefined.
@@ -101,33 +108,37 @@ whereis(Table) ->
 %% @doc Has no effect: every traversal sees each object once that exists throughout.
 -spec safe_fixtable(table(), boolean()) -> true.
 safe_fixtable(Table, Fix) ->
-    _ = open(Table),
-    is_boolean(Fix) orelse ram_error:badarg("not a boolean", Fix).
+    ?ON(Table, begin
+        _ = open(Table),
+        is_boolean(Fix) orelse ram_error:badarg("not a boolean", Fix)
+    end).
 
 %% @doc Deletes all objects at once, at a cost that does not depend on their number.
 -spec delete_all_objects(table()) -> true.
 delete_all_objects(Table) ->
-    {#options{table = Name} = Options, _} = open(Table),
-    write([{clear, Name}], Options).
+    ?ON(Table, begin
+        {#options{table = Name} = Options, _} = open(Table),
+        write([{clear, Name}], Options)
+    end).
 
 %% @doc Returns `name', `type', `keypos', `size', `named_table' and `protection', or `undefined' if
 %% there is no such table.
 -spec info(table()) -> [{atom(), term()}] | undefined.
 info(Table) ->
-    case find(Table) of
+    ?ON(Table, case find(Table) of
         undefined -> undefined;
         Found -> [{Item, item(Item, Table, Found)}
                   || Item <- [name, type, keypos, size, named_table, protection]]
-    end.
+    end).
 
 %% @doc Returns one item of {@link info/1}, or `memory': the size of the encoded keys and objects in
 %% words, for which it reads the whole table.
 -spec info(table(), atom()) -> term().
 info(Table, Item) ->
-    case find(Table) of
+    ?ON(Table, case find(Table) of
         undefined -> undefined;
         Found -> item(Item, Table, Found)
-    end.
+    end).
 
 item(name, Table, _) -> Table;
 item(type, _, {#options{ordered = true}, _}) -> ordered_set;
@@ -163,15 +174,19 @@ write(Operations, Options) ->
 %% @doc Inserts one object, or a list of them atomically, replacing those with the same keys.
 -spec insert(table(), tuple() | [tuple()]) -> true.
 insert(Table, Objects) ->
-    {Options, KeyPosition} = open(Table),
-    write(puts(Objects, KeyPosition, Options), Options).
+    ?ON(Table, begin
+        {Options, KeyPosition} = open(Table),
+        write(puts(Objects, KeyPosition, Options), Options)
+    end).
 
 %% @doc As {@link insert/2}, but inserts nothing and returns `false' if any of the keys exists.
 -spec insert_new(table(), tuple() | [tuple()]) -> boolean().
 insert_new(Table, Objects) ->
-    {Options, KeyPosition} = open(Table),
-    Puts = puts(Objects, KeyPosition, Options),
-    write([{if_absent, Name, Key} || {put, Name, Key, _} <- Puts] ++ Puts, Options).
+    ?ON(Table, begin
+        {Options, KeyPosition} = open(Table),
+        Puts = puts(Objects, KeyPosition, Options),
+        write([{if_absent, Name, Key} || {put, Name, Key, _} <- Puts] ++ Puts, Options)
+    end).
 
 puts(Objects, KeyPosition, Options) when length(Objects) >= 0 ->
     ram_value:check_size(Objects),
@@ -204,8 +219,10 @@ decode_object(Key, _, Stored, _) ->
 %% @doc Returns the object with `Key' in a list, or `[]'.
 -spec lookup(table(), ram:key()) -> [tuple()].
 lookup(Table, Key) ->
-    {Options, _} = open(Table),
-    find_object(Key, Options).
+    ?ON(Table, begin
+        {Options, _} = open(Table),
+        find_object(Key, Options)
+    end).
 
 find_object(Key, #options{ordered = true} = Options) ->
     Encoded = ram_key:encode_ordered(Key),
@@ -221,18 +238,18 @@ find_object(Key, Options) ->
 %% @doc Returns one element of the object with `Key'. Raises `badarg' if there is none.
 -spec lookup_element(table(), ram:key(), pos_integer()) -> term().
 lookup_element(Table, Key, Position) ->
-    case lookup(Table, Key) of
+    ?ON(Table, case lookup(Table, Key) of
         [Object] -> element_of(Object, Position);
         [] -> ram_error:badarg("no such key", Key)
-    end.
+    end).
 
 %% @doc As {@link lookup_element/3}, but returns `Default' if there is no such key.
 -spec lookup_element(table(), ram:key(), pos_integer(), term()) -> term().
 lookup_element(Table, Key, Position, Default) ->
-    case lookup(Table, Key) of
+    ?ON(Table, case lookup(Table, Key) of
         [Object] -> element_of(Object, Position);
         [] -> Default
-    end.
+    end).
 
 element_of(Object, Position) when is_integer(Position), Position > 0,
                                   Position =< tuple_size(Object) ->
@@ -243,42 +260,51 @@ element_of(_, Position) ->
 %% @doc Returns whether there is an object with `Key'.
 -spec member(table(), ram:key()) -> boolean().
 member(Table, Key) ->
-    {Options, _} = open(Table),
-    ram_data:fetch(Key, Options) =/= error.
+    ?ON(Table, begin
+        {Options, _} = open(Table),
+        ram_data:fetch(Key, Options) =/= error
+    end).
 
 %% @doc Deletes the object with `Key', if there is one.
 -spec delete(table(), ram:key()) -> true.
 delete(Table, Key) ->
-    {#options{table = Name} = Options, _} = open(Table),
-    write([{erase, Name, ram_options:encode_key(Key, Options)}], Options).
+    ?ON(Table, begin
+        {#options{table = Name} = Options, _} = open(Table),
+        write([{erase, Name, ram_options:encode_key(Key, Options)}], Options)
+    end).
 
 %% @doc Deletes exactly this object, if it is there.
 -spec delete_object(table(), tuple()) -> true.
 delete_object(Table, Object) ->
-    ram:transaction(fun() ->
+    Delete = fun() ->
         {Options, KeyPosition} = open(Table),
         Key = element_of(Object, KeyPosition),
         find_object(Key, Options) =/= [Object] orelse delete(Table, Key)
-    end).
+    end,
+    ?ON(Table, ram_transaction:run(Delete, ram_deadline:in(?DEFAULT_TIMEOUT_MS))).
 
 %% @doc Deletes the object with `Key', and returns it as {@link lookup/2} would.
 -spec take(table(), ram:key()) -> [tuple()].
 take(Table, Key) ->
-    {#options{table = Name} = Options, _} = open(Table),
-    Encoded = ram_options:encode_key(Key, Options),
-    {ok, Taken, _} = ram_data:commit([{take, Name, Encoded}], Options),
-    [decode_object(Key, Encoded, Taken, Options) || is_binary(Taken)].
+    ?ON(Table, begin
+        {#options{table = Name} = Options, _} = open(Table),
+        Encoded = ram_options:encode_key(Key, Options),
+        {ok, Taken, _} = ram_data:commit([{take, Name, Encoded}], Options),
+        [decode_object(Key, Encoded, Taken, Options) || is_binary(Taken)]
+    end).
 
 %% @doc Atomically adds to one or more integers of the object with `Key', and returns the sums. A
 %% bare increment is for the element after the key.
 -spec update_counter(table(), ram:key(), integer() | counter_operation()) -> integer();
                     (table(), ram:key(), [counter_operation()]) -> [integer()].
 update_counter(Table, Key, Operations) ->
-    Absent = fun(_) -> no_such_key end,
-    case modify(Table, Key, Absent, counter(Operations)) of
-        no_such_key -> ram_error:badarg("no such key", Key);
-        Sums -> Sums
-    end.
+    ?ON(Table, begin
+        Absent = fun(_) -> no_such_key end,
+        case modify(Table, Key, Absent, counter(Operations)) of
+            no_such_key -> ram_error:badarg("no such key", Key);
+            Sums -> Sums
+        end
+    end).
 
 %% @doc As {@link update_counter/3}, but starts from the object `Default' if the key is absent.
 -spec update_counter(table(), ram:key(), integer() | counter_operation(), tuple()) -> integer();
@@ -289,9 +315,9 @@ update_counter(Table, Key, Operations, Default) when is_tuple(Default) ->
             _ = element_of(Default, KeyPosition),
             setelement(KeyPosition, Default, Key)
         end,
-    modify(Table, Key, Absent, counter(Operations));
-update_counter(_, _, _, Default) ->
-    ram_error:badarg("the default object is no tuple", Default).
+    ?ON(Table, modify(Table, Key, Absent, counter(Operations)));
+update_counter(Table, _, _, Default) ->
+    ?ON(Table, ram_error:badarg("the default object is no tuple", Default)).
 
 %% @doc Atomically sets one or more elements of the object with `Key'. Returns `false' if there is
 %% no such object. The key cannot be changed.
@@ -302,11 +328,11 @@ update_element(Table, Key, Updates) when length(Updates) >= 0 ->
         fun(Object, KeyPosition) ->
             {true, lists:foldl(fun(Each, In) -> set(Each, In, KeyPosition) end, Object, Updates)}
         end,
-    modify(Table, Key, fun(_) -> false end, Set);
+    ?ON(Table, modify(Table, Key, fun(_) -> false end, Set));
 update_element(Table, Key, {_, _} = Update) ->
     update_element(Table, Key, [Update]);
-update_element(_, _, Other) ->
-    ram_error:badarg("expected {Position, Value}, or a list of them", Other).
+update_element(Table, _, Other) ->
+    ?ON(Table, ram_error:badarg("expected {Position, Value}, or a list of them", Other)).
 
 %% `Absent' returns the object to start from, or else the call's result.
 modify(Table, Key, Absent, Change) ->
@@ -365,7 +391,7 @@ sum(Operation, Old) ->
 %% @doc Returns the lowest key of an `ordered_set', any key of a `set', or `'$end_of_table''.
 -spec first(table()) -> ram:key() | '$end_of_table'.
 first(Table) ->
-    walk(open(Table), forward).
+    ?ON(Table, walk(open(Table), forward)).
 
 %% @doc Returns the key after `Key'. In an `ordered_set', `Key' need not exist.
 %%
@@ -374,17 +400,17 @@ first(Table) ->
 %% if it does not exist.
 -spec next(table(), ram:key()) -> ram:key() | '$end_of_table'.
 next(Table, Key) ->
-    walk(open(Table), Key, forward).
+    ?ON(Table, walk(open(Table), Key, forward)).
 
 %% @doc Returns the highest key of an `ordered_set'. For a `set' it is the same as {@link first/1}.
 -spec last(table()) -> ram:key() | '$end_of_table'.
 last(Table) ->
-    walk(open(Table), backward).
+    ?ON(Table, walk(open(Table), backward)).
 
 %% @doc Returns the key before `Key'. For a `set' it is the same as {@link next/2}.
 -spec prev(table(), ram:key()) -> ram:key() | '$end_of_table'.
 prev(Table, Key) ->
-    walk(open(Table), Key, backward).
+    ?ON(Table, walk(open(Table), Key, backward)).
 
 walk({#options{ordered = true} = Options, KeyPosition}, Direction) ->
     ram_ets_walk:first_in(ram_range:all(Direction), KeyPosition, Options);
@@ -400,12 +426,12 @@ walk({Options, _}, Key, _) ->
 %% @doc Folds `Fun' over all objects; in an `ordered_set' from the lowest key on.
 -spec foldl(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
 foldl(Fun, Acc, Table) ->
-    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], forward)).
+    ?ON(Table, ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], forward))).
 
 %% @doc As {@link foldl/3}, but from the highest key of an `ordered_set' on.
 -spec foldr(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
 foldr(Fun, Acc, Table) ->
-    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], backward)).
+    ?ON(Table, ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], backward))).
 
 %% @doc Returns all objects.
 -spec tab2list(table()) -> [tuple()].
@@ -417,24 +443,24 @@ tab2list(Table) ->
 %% bound beginning selects. Otherwise the whole table is read.
 -spec select(table(), ets:match_spec()) -> [term()].
 select(Table, Spec) ->
-    all_matches(query(Table, Spec, forward)).
+    ?ON(Table, all_matches(query(Table, Spec, forward))).
 
 %% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation.
 -spec select(table(), ets:match_spec(), pos_integer()) ->
     {[term()], continuation()} | '$end_of_table'.
 select(Table, Spec, Limit) ->
-    first_page(query(Table, Spec, forward), Limit).
+    ?ON(Table, first_page(query(Table, Spec, forward), Limit)).
 
 %% @doc As {@link select/2}, but from the highest key of an `ordered_set' on.
 -spec select_reverse(table(), ets:match_spec()) -> [term()].
 select_reverse(Table, Spec) ->
-    all_matches(query(Table, Spec, backward)).
+    ?ON(Table, all_matches(query(Table, Spec, backward))).
 
 %% @doc As {@link select/3}, but from the highest key of an `ordered_set' on.
 -spec select_reverse(table(), ets:match_spec(), pos_integer()) ->
     {[term()], continuation()} | '$end_of_table'.
 select_reverse(Table, Spec, Limit) ->
-    first_page(query(Table, Spec, backward), Limit).
+    ?ON(Table, first_page(query(Table, Spec, backward), Limit)).
 
 %% @doc Continues a {@link select_reverse/3}.
 -spec select_reverse(continuation()) -> {[term()], continuation()} | '$end_of_table'.
@@ -454,32 +480,38 @@ first_page(_, Limit) ->
 select('$end_of_table') ->
     '$end_of_table';
 select(Continuation) ->
-    ram_ets_select:next_page(Continuation).
+    ?REPORTED(none, ram_ets_select:next_page(Continuation)).
 
 %% @doc Returns the number of objects for which the match specification returns `true'.
 -spec select_count(table(), ets:match_spec()) -> non_neg_integer().
 select_count(Table, Spec) ->
-    ram_ets_select:fold(fun(true, Count) -> Count + 1; (_, Count) -> Count end, 0,
-                        query(Table, Spec, forward)).
+    ?ON(Table, begin
+        ram_ets_select:fold(fun(true, Count) -> Count + 1; (_, Count) -> Count end, 0,
+                            query(Table, Spec, forward))
+    end).
 
 %% @doc Deletes the objects for which the match specification returns `true', and returns their
 %% number. An object is deleted only if it still matches at that moment.
 -spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
 select_delete(Table, Spec) ->
-    {#options{table = Name} = Options, KeyPosition} = open(Table),
-    Erase = fun(Key, Result) -> [{erase, Name, Key} || Result =:= true] end,
-    ram_ets_select:edit(Erase, ram_ets_select:new(Spec, KeyPosition, forward, Options)).
+    ?ON(Table, begin
+        {#options{table = Name} = Options, KeyPosition} = open(Table),
+        Erase = fun(Key, Result) -> [{erase, Name, Key} || Result =:= true] end,
+        ram_ets_select:edit(Erase, ram_ets_select:new(Spec, KeyPosition, forward, Options))
+    end).
 
 %% @doc Replaces each object that matches with the result of the match specification, which must
 %% keep the key, and returns their number. It is atomic for each object.
 -spec select_replace(table(), ets:match_spec()) -> non_neg_integer().
 select_replace(Table, Spec) ->
-    {#options{table = Name} = Options, KeyPosition} = open(Table),
-    check_keeps_key(Spec, KeyPosition),
-    Replace = fun(Key, Object) ->
-        [{put_keeping_ttl, Name, Key, encode_object(Object, Key, KeyPosition, Options)}]
-    end,
-    ram_ets_select:edit(Replace, ram_ets_select:new(Spec, KeyPosition, forward, Options)).
+    ?ON(Table, begin
+        {#options{table = Name} = Options, KeyPosition} = open(Table),
+        check_keeps_key(Spec, KeyPosition),
+        Replace = fun(Key, Object) ->
+            [{put_keeping_ttl, Name, Key, encode_object(Object, Key, KeyPosition, Options)}]
+        end,
+        ram_ets_select:edit(Replace, ram_ets_select:new(Spec, KeyPosition, forward, Options))
+    end).
 
 %% `ets' checks that before it looks at any object.
 check_keeps_key(Spec, KeyPosition) ->

@@ -97,7 +97,7 @@ edit(Edit, #query{options = Options} = Query, Count) ->
         {ok, _, _} = ram_data:commit(Operations, Options),
         length(Operations)
     end,
-    edit(Edit, Rest, Count + ram:transaction(Commit)).
+    edit(Edit, Rest, Count + ram_transaction:run(Commit, ram_deadline:in(?DEFAULT_TIMEOUT_MS))).
 
 edits(Edit, Rows, Query) ->
     [Operation || {Key, _} = Row <- Rows, Result <- match(Row, Query),

@@ -235,6 +235,14 @@ telemetry_gets_each_event(Config) ->
     ?assertError(badarg, ram:transaction(fun() -> ram:incr(key, 1, #{table => t}) end)),
     ?assertError(mine, ram:transaction(fun() -> error(mine) end)),
     ?assertMatch([{_, #{call := incr, table := t, reason := badarg}}], Events([call, exception])),
+    lists:foreach(
+      fun({Call, Arity}) ->
+          Before = Events([call, exception]),
+          ?assertError(badarg, apply(ram_ets, Call, lists:duplicate(Arity, "bad"))),
+          ?assertMatch([{_, #{reason := badarg}}], Events([call, exception]) -- Before, Call)
+      end, ram_ets:module_info(exports) -- [{all, 0}, {module_info, 0}, {module_info, 1}]),
+    ?assertError(badarg, ram_ets:insert(absent, {key})),
+    ?assertMatch({_, #{call := insert, table := absent}}, lists:last(Events([call, exception]))),
     eventually(fun() -> [{#{memory := _, writes := _}, _} | _] = Events([status]) end),
     Change = fun() -> element(2, lists:last(Events([state, changed]))) end,
     eventually(fun() -> #{state := ok, voters := [_]} = Change() end),
