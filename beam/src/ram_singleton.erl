@@ -128,6 +128,9 @@ claim(Key, Holder, OnLoss) ->
     catch
         error:Reason when Reason =:= noproc; element(1, Reason) =:= timeout;
                           element(1, Reason) =:= not_applied ->
+            _ = Reason =:= {not_applied, out_of_memory} andalso
+                ram_log:warn_once("a singleton waits, because the data has reached max_memory; "
+                                  "delete keys, or raise that limit"),
             timer:sleep(?RETRY_PAUSE_MS),
             claim(Key, Holder, OnLoss)
     end.

@@ -122,6 +122,28 @@ defmodule RamTest do
     end
   end
 
+  test "the manual's recipes" do
+    page = File.read!(Path.join(__DIR__, "../../docs/beam-applications.md"))
+
+    [sessions, access] =
+      for [code] <- Regex.scan(~r/^defmodule .*?^end$/ms, page),
+          {module, _} <- Code.compile_string(code),
+          do: module
+
+    options = sessions.init([])
+    id = sessions.put(:conn, nil, %{"user" => 1}, options)
+    assert sessions.put(:conn, id, %{"user" => 2}, options) == id
+    assert sessions.get(:conn, id, options) == {id, %{"user" => 2}}
+    assert sessions.delete(:conn, id, options) == :ok
+    sessions.put(:conn, id, %{"user" => 2}, options)
+    assert sessions.get(:conn, id, options) == {nil, %{}}
+
+    assert for(_ <- 1..3, do: access.allow?(:ada, 3_600_000, 2)) == [true, true, false]
+    refute access.enabled?(:search, :ada)
+    access.roll_out(:search, 100)
+    assert access.enabled?(:search, :ada)
+  end
+
   test "cache calls" do
     assert Ram.get_or_store(:key, fn -> nil end, ttl: 600_000) == nil
     assert Ram.get_or_store(:key, fn -> flunk("nil is a value") end) == nil
