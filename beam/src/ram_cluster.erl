@@ -171,7 +171,7 @@ start_node(State) ->
 
 started(ok, State) ->
     Join = ram_config:join(),
-    case ram_nif:set_join(Join) of
+    case set_first_list(Join) of
         ok ->
             {ok, State#state{identity = ram_config:identity(), list = Join, founders = none}};
         Failure ->
@@ -180,6 +180,19 @@ started(ok, State) ->
     end;
 started({error, _, Text}, _) ->
     {error, {cannot_start, ram_wording:translate(Text)}}.
+
+%% A prebuilt NIF of another version would ignore the settings that it does not know, even
+%% `data_dir'.
+set_first_list(Join) ->
+    {ok, Version} = application:get_key(ram, vsn),
+    Ours = list_to_binary(Version),
+    case ram_node:status() of
+        #{version := Its} when Its =/= Ours ->
+            {error, invalid, <<"ram_nif.so has version ", Its/binary, ", not ", Ours/binary,
+                               "; update or unset RAM_NIF, and build again">>};
+        _ ->
+            ram_nif:set_join(Join)
+    end.
 
 start_or_stay_out(State) ->
     case start_node(State) of

@@ -28,7 +28,7 @@ all() ->
      large_work_goes_to_dirty_schedulers, each_policy_evicts_its_own_choice,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
-     the_node_still_says_what_is_translated].
+     the_node_still_says_what_is_translated, a_nif_of_another_version_is_refused].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -600,6 +600,14 @@ bad_settings_stop_the_start(_) ->
        {[{join, ["no port"]}], "join"}]),
     ok = restart_with([Join]),
     ?assertError(badarg, ram:register_name(needs_distribution, self())).
+
+a_nif_of_another_version_is_refused(_) ->
+    ok = ram:stop(),
+    ok = application:unload(ram),
+    ok = application:load({application, ram, [{vsn, "0.0.1"}, {mod, {ram_app, []}}]}),
+    ?assertMatch({error, {cannot_start, <<"ram_nif.so has version", _/binary>>}},
+                 ram:restart_server()),
+    ?assertEqual(stopped, ram_node:status()).
 
 a_weak_cookie_is_no_secret_beyond_loopback(_) ->
     Long = 'ABCDEFGHIJKLMNOPQRST',

@@ -112,14 +112,17 @@ data_dirs_survive_a_kill_of_all_nodes(Config) ->
                  end || Name <- [a, b, c]]),
         connect(Vms),
         on_all(Vms, fun ram:start/0),
+        on_all(Vms, fun start_singleton/0),
         await_members(Vms),
         Vms
     end,
     Before = Start(),
     ok = call(hd(Before), ram, put, [{user, 1}, #{name => ada}, #{timeout => 30000}]),
     #{durable := true, disk := ok, disk_start := empty, cluster := Cluster} = status(hd(Before)),
+    [Token | _] = eventually(fun() -> [_ | _] = singleton_starts(hd(Before)) end),
     lists:foreach(fun ram_test_vm:kill/1, Before),
     [A, B, C] = After = Start(),
+    eventually(fun() -> hd(singleton_starts(A)) > Token end),
     ?assertEqual(#{name => ada}, call(C, ram, get, [{user, 1}, none, #{timeout => 30000}])),
     ?assertMatch(#{disk_start := resumed, cluster := Cluster}, status(C)),
 
