@@ -102,6 +102,7 @@ void Place::live() {
                             .memory_bytes_max = swarm_.memory_bytes_max,
                             .when_full = swarm_.when_full,
                             .non_voting = swarm_.non_voting.contains(setup_.number),
+                            .declines_leases = swarm_.declining_leases.contains(setup_.number),
                             .seed = random_.next(),
                             .hash_seed = random_.next(),
                             .owners = process_->owners,

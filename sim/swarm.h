@@ -39,7 +39,8 @@ struct Swarm {
   // Places: the first `founders` found the cluster, the others join it later.
   size_t founders = 3;
   size_t joiners = 0;
-  std::set<size_t> non_voting;  // places
+  std::set<size_t> non_voting;        // places
+  std::set<size_t> declining_leases;  // places
   // The join list is one name for all founders (place.h), and their number is told.
   bool named = false;
   size_t doors_twice = 0;  // founders with a second address behind the name

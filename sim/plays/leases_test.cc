@@ -230,5 +230,61 @@ TEST(Leases, ALeaseThatEndsWhenNobodySaysAnything) {
   expect_caught("notimer", write_that_waits_for_a_lease, swarm);
 }
 
+// ---- a node that declines leases, in a cluster that has them ----
+
+Swarm with_declining_joiner() {
+  Swarm swarm = Script::swarm(2, 1);
+  swarm.declining_leases = {2};
+  return swarm;
+}
+
+bool add_third_voter(Script& s) {
+  if (!s.found(2)) return false;
+  s.at(2).start();
+  s.pass(3s);
+  return s.written(s.at(2), "key", "old") && Script::has_lease(s.at(0));
+}
+
+bool hand_over_to_third(Script& s) {
+  s.leader().deliver([name = s.at(2).name()](node::NodeCore& core, Instant now) {
+    core.transfer(now, name, now + 2s, [](const Status&) {});
+  });
+  return s.pass_until([&] { return Script::leads(s.at(2)); });
+}
+
+// Its clock almost stands still, while the others go on without it.
+bool third_misses_a_suspend(Script& s) {
+  s.at(2).clock().set_drift_ppm(-990'000);
+  s.isolate(s.at(2));
+  s.pass(2s);
+  return s.written(s.at(0), "key", "new");
+}
+
+TEST(DeclinedLeases, AClockThatMissesASuspendCausesNoStaleRead) {
+  const Play follows = [](Script& s) { return add_third_voter(s) && third_misses_a_suspend(s); };
+  const Play leads = [](Script& s) {
+    if (!add_third_voter(s) || !hand_over_to_third(s)) return false;
+    s.pass(1s);
+    return third_misses_a_suspend(s);
+  };
+  for (const Play play : {follows, leads}) {
+    EXPECT_EQ(outcome(with_declining_joiner(), "", play), "well");
+    const std::string with_lease = outcome(Script::swarm(2, 1), "", play);
+    EXPECT_TRUE(with_lease != "well" && with_lease != "never came to be") << with_lease;
+  }
+}
+
+TEST(DeclinedLeases, ALeaderWaitsForEarlierLeasesAndGrantsNone) {
+  const Play play = [](Script& s) {
+    if (!add_third_voter(s)) return false;
+    s.isolate(s.other(0, {&s.leader(), &s.at(2)}));
+    if (!hand_over_to_third(s) || !s.written(s.at(2), "key", "new")) return false;
+    s.pass(1s);
+    for (size_t i = 0; i < 3; ++i) s.expect(!Script::has_lease(s.at(i)), "a node has a lease");
+    return true;
+  };
+  expect_caught("nowait", play, with_declining_joiner());
+}
+
 }  // namespace
 }  // namespace ram::sim

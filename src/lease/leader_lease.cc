@@ -162,8 +162,9 @@ void LeaderLease::skip_pause(Instant now, Duration pause) {
 
 // All that R5.1 demands of a member but the index.
 bool LeaderLease::may_lease(Instant now, NodeId member, const State& state) const {
-  return times_.on && clock_trusted_ && state.unanswered && state.wants_lease && !state.lags &&
-         now >= state.readmit && member != retiring_ && holds(membership_.latest, member) &&
+  return times_.on && !times_.declined && clock_trusted_ && state.unanswered && state.wants_lease &&
+         !state.lags && now >= state.readmit && member != retiring_ &&
+         holds(membership_.latest, member) &&
          (holds(membership_.committed, member) || faults_.uncommittedcfg);
 }
 
@@ -190,7 +191,9 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
   }
   const bool committed = barrier && commit >= barrier;
   quorum_end_ = quorum_end(now);
-  ready_until_ = (committed || faults_.origleader) && clock_trusted_ ? quorum_end_ : kNoLease;
+  ready_until_ = (committed || faults_.origleader) && clock_trusted_ && !times_.declined
+                     ? quorum_end_
+                     : kNoLease;
   if (faults_.leaderfree && committed) ready_until_ = now + kForever;
   if (samples_.empty() || now - samples_.back().at >= times_.sample_gap) {
     if (samples_.size() == kSamples) samples_.erase(samples_.begin());

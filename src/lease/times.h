@@ -29,6 +29,9 @@ struct Times {
   Duration backoff_max{};       // after doubling
   Duration backoff_halving{};   // for each time this long held without lag
   uint32_t drift_permille = 0;  // epsilon
+  // This node's clock may miss a suspend, so it neither holds nor grants a lease. It still waits
+  // for those of earlier leaders: on such a clock, a wait only takes longer.
+  bool declined = false;
 
   // A span that on any other clock is at least `span`: (1+epsilon) times it, rounded up.
   Duration stretched(Duration span) const {

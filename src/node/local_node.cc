@@ -65,18 +65,23 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
   timeouts_ = Timeouts(parameters.failover_after);
-  log_adopted_options(options_.parameters, parameters, log_);
+  machine::Parameters own = options_.parameters;
+  if (options_.declines_leases) {
+    own.leases = parameters.leases;
+    log_.info("read leases are off on this platform: this node neither holds nor grants one");
+  }
+  log_adopted_options(own, parameters, log_);
   replica_ = std::make_unique<consensus::Replica>(id_, replica_options(),
                                                   static_cast<uint32_t>(random_.next()), transport,
                                                   listener, options_.mistakes.safeguards);
   peers_.enter(cluster_, *replica_, timeouts_.silence);
   gate.set_cluster(cluster_);
-  const lease::Times times = lease::times_of(parameters.leases, parameters.failover_after,
-                                             parameters.clock_drift_permille);
+  lease::Times times = options_.lease_times.value_or(lease::times_of(
+      parameters.leases, parameters.failover_after, parameters.clock_drift_permille));
+  times.declined = options_.declines_leases;
   const bool trusted = clock_trusted();  // asks the one before, if there is one
   leases_.reset();                       // which closes the gate
-  leases_ = std::make_unique<Leases>(id_, options_.lease_times.value_or(times), gate,
-                                     options_.mistakes.lease, trusted);
+  leases_ = std::make_unique<Leases>(id_, times, gate, options_.mistakes.lease, trusted);
   if (!is_described_) leases_->resume(clock_.now());
 }
 

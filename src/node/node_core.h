@@ -160,8 +160,9 @@ struct CoreOptions {
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;  // for our own writes
   bool non_voting = false;
-  bool clock_trusted = true;  // false: an incarnation before this one saw the clock misbehave
-  uint64_t seed = 1;          // of every random choice of the core
+  bool declines_leases = false;  // as lease::Times::declined
+  bool clock_trusted = true;     // false: an incarnation before this one saw the clock misbehave
+  uint64_t seed = 1;             // of every random choice of the core
   // Of the store until it has data, and so of a cluster that this node founds. Drawn apart from
   // `seed`, of which clients see something.
   uint64_t hash_seed = 1;

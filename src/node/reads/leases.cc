@@ -178,7 +178,8 @@ MemberNews Leases::member_news(Instant now, const consensus::Replica& replica) {
   kept_ = std::min(std::max(kept_, news.lease.verified), replica.last());
   if (faults_.keptv) news.lease.verified = kept_;
   news.lease.epoch = follower_.epoch();
-  news.lease.wants_lease = times_.on && trusted_ && !released_ && !is_marked() &&
+  news.lease.wants_lease = times_.on && !times_.declined && trusted_ && !released_ &&
+                           !is_marked() &&
                            (!replica.installing() || faults_.instgrant || faults_.installv);
   return news;
 }
@@ -192,7 +193,7 @@ bool Leases::may_remove(Instant now, NodeId member) {
 
 void Leases::publish(Instant now) {
   Instant end = led_ ? leader_.ready_until() : follower_.end();
-  if (!trusted_ || is_marked()) end = lease::kNoLease;
+  if (!trusted_ || times_.declined || is_marked()) end = lease::kNoLease;
   if (end == published_) return;
   if (end < published_) complete_ = std::max(complete_, std::min(published_, now));
   published_ = end;

@@ -198,7 +198,7 @@ NodeStatus Reporter::status(Instant now) const {
 
 NoLease Reporter::why_no_lease(Instant now) const {
   if (!node_.has_replica()) return NoLease::kJoining;
-  if (!node_.leases().times().on) return NoLease::kOff;
+  if (!node_.leases().times().on || node_.leases().times().declined) return NoLease::kOff;
   if (now < node_.leases().lease_end()) return NoLease::kHolds;
   if (!node_.leases().clock_trusted()) return NoLease::kClock;
   if (node_.replica().installing()) return NoLease::kInstalling;
