@@ -43,7 +43,7 @@ endif()
 # Every object can go into a shared object, where only RAM_EXPORT is visible. -fPIC also for
 # programs, where CMake's own switch would give -fPIE: they share the precompiled headers.
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
-add_compile_options(-fPIC -fno-semantic-interposition)
+add_compile_options(-fPIC $<$<PLATFORM_ID:Linux>:-fno-semantic-interposition>)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)

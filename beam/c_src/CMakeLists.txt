@@ -17,13 +17,17 @@ add_library(ram_nif MODULE
   watches.cc writes.cc)
 target_include_directories(ram_nif PRIVATE "${root}" "${root}/src")
 target_include_directories(ram_nif SYSTEM PRIVATE "${RAM_ERTS_INCLUDE}")
-target_link_libraries(ram_nif PRIVATE ram::ram ram_flags)
-# A read makes about ten short calls into the VM.
-target_compile_options(ram_nif PRIVATE -fno-plt)
-# nodelete: the node's threads outlive a purge of the module.
-target_link_options(ram_nif PRIVATE
-  "LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map" LINKER:-z,nodelete
-  LINKER:--as-needed)
+target_link_libraries(ram_nif PRIVATE ram::ram ram_flags ${CMAKE_DL_LIBS})
+if(APPLE)
+  # The VM supplies the enif_ functions when it loads the library.
+  target_link_options(ram_nif PRIVATE LINKER:-undefined,dynamic_lookup)
+else()
+  # A read makes about ten short calls into the VM.
+  target_compile_options(ram_nif PRIVATE -fno-plt)
+  target_link_options(ram_nif PRIVATE
+    "LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map" LINKER:--as-needed)
+  set_target_properties(ram_nif PROPERTIES BUILD_RPATH "$ORIGIN")
+endif()
 set_target_properties(ram_nif PROPERTIES
-  PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}" BUILD_RPATH "$ORIGIN"
+  PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}"
   CXX_VISIBILITY_PRESET hidden UNITY_BUILD ${RAM_UNITY} UNITY_BUILD_BATCH_SIZE 0)

@@ -1,12 +1,22 @@
 // The entry point of ram_nif.so.
 
+#include <dlfcn.h>
 #include "beam/c_src/call.h"
 #include "beam/c_src/nifs.h"
 
 namespace ram::beam {
 namespace {
 
+// The node's threads outlive a purge of the module, so the library must stay loaded. Mach-O has no
+// linker option for that.
+bool pin_library() {
+  Dl_info library{};
+  return dladdr(&atoms, &library) != 0 &&
+         dlopen(library.dli_fname, RTLD_NOW | RTLD_NOLOAD | RTLD_NODELETE) != nullptr;
+}
+
 int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
+  if (!pin_library()) return 1;
   atoms = {.ok = make_atom(env, "ok"),
            .error = make_atom(env, "error"),
            .none = make_atom(env, "none"),

@@ -48,7 +48,8 @@ void RangeCursor::read_more() {
   if (options_.limit == 0) return;
   const Moment::Inside& inside = Moment::Inside::of(*moment_);
   // An attempt must not read ahead: it guards what it reads, and may still edit the later rows.
-  const uint64_t wanted = inside.attempt != nullptr ? 1 : std::min(options_.limit, kRowsAtOnce);
+  const uint64_t wanted =
+      inside.attempt != nullptr ? 1 : std::min<uint64_t>(options_.limit, kRowsAtOnce);
   rows_.reserve(wanted);
   if (inside.attempt != nullptr) {
     const auto add = [&](std::string_view key, const value::Cell& cell) {

@@ -14,7 +14,7 @@
 #include "api/table_inside.h"
 #include "base/check.h"
 #include "base/home_process.h"
-#include "base/named_thread.h"
+#include "base/stoppable_thread.h"
 #include "base/stoppable_waiter.h"
 
 namespace ram {
@@ -125,7 +125,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   // These come last: the thread ends first, then the watch, and then what they both use.
   mutable std::mutex mutex;
   Watch watch;  // under mutex
-  std::jthread thread;
+  StoppableThread thread;
 };
 
 SnapshotWatch::SnapshotWatch() = default;
@@ -146,7 +146,7 @@ SnapshotWatch::~SnapshotWatch() {
   }
   const std::thread::id caller = std::this_thread::get_id();
   const bool destroyed_by_its_own_callback =
-      caller == inside_->thread.get_id() || caller == inside_->listening_thread.load();
+      inside_->thread.is_current() || caller == inside_->listening_thread.load();
   RAM_CHECK(!destroyed_by_its_own_callback);
 }
 
@@ -171,8 +171,7 @@ Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
     if (status.ok()) status = watch.load_and_watch();
   }
   if (!status.ok()) return status;
-  watch.thread = named_thread<std::jthread>(
-      "ram-snapshot", [&watch](const std::stop_token& stop) { watch.run(stop); });
+  watch.thread.start("ram-snapshot", [&watch](const std::stop_token& stop) { watch.run(stop); });
   return result;
 }
 

@@ -1,13 +1,11 @@
 #include "base/cpu_count.h"
 
-#include <sched.h>
-
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <fstream>
 
 #include "base/cgroup.h"
+#include "base/platform.h"
 
 namespace ram {
 namespace {
@@ -32,9 +30,9 @@ uint64_t cpus_in_version_2(const std::string& group) {
 }  // namespace
 
 CpuSources CpuSources::of_this_process() {
-  std::array<cpu_set_t, 8> mask{};  // Linux supports 8,192 CPUs, and one cpu_set_t holds 1,024
-  if (sched_getaffinity(0, sizeof mask, mask.data()) != 0) return {};
-  return {.root = "", .affinity = static_cast<size_t>(CPU_COUNT_S(sizeof mask, mask.data()))};
+  const size_t allowed = platform::allowed_cpus();
+  if (allowed == 0) return {};
+  return {.root = "", .affinity = allowed};
 }
 
 size_t cpu_count(const CpuSources& sources) {

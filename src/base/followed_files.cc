@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <utility>
+#include "base/platform.h"
 
 namespace ram {
 
@@ -16,8 +17,9 @@ FollowedFiles::Stamps FollowedFiles::stamps() const {
     // A pipe can be read once.
     if (path.empty() || stat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode)) found = {};
     // st_ctim: also of a file that this process may read only now.
+    const timespec changed_at = platform::change_time(found);
     stamps.insert(stamps.end(), {static_cast<int64_t>(found.st_ino), found.st_size,
-                                 found.st_ctim.tv_sec, found.st_ctim.tv_nsec});
+                                 changed_at.tv_sec, changed_at.tv_nsec});
   }
   return stamps;
 }

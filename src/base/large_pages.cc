@@ -1,8 +1,7 @@
 #include "base/large_pages.h"
 
-#include <sys/mman.h>
-
 #include <cstdint>
+#include "base/platform.h"
 
 namespace ram {
 
@@ -13,12 +12,12 @@ void prefer_large_pages(void* block, size_t bytes) {
   const uintptr_t end = (begin + bytes) / kLargePageBytes * kLargePageBytes;
   // A wish: nothing is lost where it is refused.
   if (first < end) {
-    (void)madvise(static_cast<char*>(block) + (first - begin), end - first, MADV_HUGEPAGE);
+    platform::advise_large_pages(static_cast<char*>(block) + (first - begin), end - first, true);
   }
 }
 
 void prefer_small_pages(void* block, size_t bytes) {
-  (void)madvise(block, bytes, MADV_NOHUGEPAGE);
+  platform::advise_large_pages(block, bytes, false);
 }
 
 }  // namespace ram

@@ -32,12 +32,12 @@ void write_all(int descriptor, std::string_view bytes) {
 }
 
 // The application's signals are for its own threads, and SIGPIPE is an error of write.
-std::thread without_signals(std::function<void()> run) {
+SizedThread without_signals(std::function<void()> run) {
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  std::thread thread = named_thread("ram-log", std::move(run));
+  SizedThread thread = named_thread("ram-log", std::move(run));
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   return thread;
 }

@@ -13,7 +13,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
+#include "base/sized_thread.h"
 
 namespace ram {
 
@@ -46,7 +46,7 @@ class LineWriter {
   size_t bytes_ = 0;
   uint64_t lost_ = 0;
   bool ending_ = false;
-  std::thread thread_;
+  SizedThread thread_;
 };
 
 // For a line of up to PIPE_BUF bytes. False after `patience`: the descriptor takes nothing.

@@ -1,6 +1,7 @@
 #include "base/memory_room.h"
 
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -23,6 +24,14 @@ uint64_t limit_of_first_version(const std::string& group) {
   return limit_in(group + "/memory.stat", "hierarchical_memory_limit ");
 }
 
+// A container may have a /proc/meminfo of its own, and macOS has none.
+uint64_t machine_bytes(const std::string& root) {
+  const uint64_t kibibytes = limit_in(root + "/proc/meminfo", "MemTotal:");
+  if (kibibytes != kUnlimited) return kibibytes << 10;
+  const long pages = root.empty() ? sysconf(_SC_PHYS_PAGES) : 0;
+  return pages > 0 ? static_cast<uint64_t>(pages * sysconf(_SC_PAGESIZE)) : kUnlimited;
+}
+
 uint64_t own_limit(decltype(RLIMIT_AS) resource) {
   rlimit limit{};
   if (getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return kUnlimited;
@@ -37,9 +46,7 @@ MemorySources MemorySources::of_this_process() {
 }
 
 MemoryRoom memory_room(const MemorySources& sources) {
-  const uint64_t kibibytes = limit_in(sources.root + "/proc/meminfo", "MemTotal:");
-  const uint64_t machine = kibibytes == kUnlimited ? kUnlimited : kibibytes << 10;
-  MemoryRoom room{.bytes = machine, .whose = "this machine"};
+  MemoryRoom room{.bytes = machine_bytes(sources.root), .whose = "this machine"};
   const auto narrow = [&room](uint64_t bytes, const char* whose) {
     if (bytes < room.bytes) room = {.bytes = bytes, .whose = whose};
   };

@@ -2,15 +2,19 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "base/check.h"
 #include "base/floating_point.h"
+#include "base/platform.h"
 
 namespace ram {
 namespace {
 
 void name_this_thread(const std::string& name) {
   RAM_CHECK(name.size() <= kThreadNameBytesMax);
-  (void)pthread_setname_np(pthread_self(), name.c_str());
+  platform::set_thread_name(name.c_str());
 }
 
 }  // namespace
@@ -27,6 +31,20 @@ InheritedThreadName::InheritedThreadName(const std::string& name) {
 
 InheritedThreadName::~InheritedThreadName() {
   name_this_thread(before_.data());
+}
+
+size_t thread_stack_bytes() {
+  constexpr size_t kStackBytesMin = size_t{8} << 20;
+  size_t default_bytes = 0;
+  pthread_attr_t attributes;
+  RAM_CHECK(pthread_attr_init(&attributes) == 0);
+  RAM_CHECK(pthread_attr_getstacksize(&attributes, &default_bytes) == 0);
+  RAM_CHECK(pthread_attr_destroy(&attributes) == 0);
+  return std::max(default_bytes, kStackBytesMin);
+}
+
+SizedThread named_thread(std::string name, std::function<void()> body) {
+  return {std::move(name), thread_stack_bytes(), std::move(body)};
 }
 
 }  // namespace ram

@@ -5,9 +5,10 @@
 
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <string>
-#include <thread>
-#include <utility>
+
+#include "base/sized_thread.h"
 
 namespace ram {
 
@@ -28,13 +29,10 @@ class InheritedThreadName {
   std::array<char, kThreadNameBytesMax + 1> before_{};
 };
 
-// Starts a std::thread, or a std::jthread whose `body` takes its stop token.
-template <class Thread = std::thread, class Body>
-Thread named_thread(std::string name, Body body) {
-  return Thread([own_name = std::move(name), run = std::move(body)](auto&&... stop) mutable {
-    set_up_thread(own_name);
-    run(stop...);
-  });
-}
+// The stack size of ram's threads: 8 MiB, or the system's default if that is larger.
+size_t thread_stack_bytes();
+
+// Starts a thread with such a stack.
+SizedThread named_thread(std::string name, std::function<void()> body);
 
 }  // namespace ram

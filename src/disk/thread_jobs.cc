@@ -4,7 +4,6 @@
 #include <condition_variable>
 #include <cstddef>
 #include <mutex>
-#include <thread>
 #include <utility>
 
 #include "base/check.h"
@@ -65,7 +64,7 @@ class ThreadJobs::Thread {
   std::condition_variable changed_;
   std::function<void()> work_;
   bool is_stopping_ = false;
-  std::thread thread_;
+  SizedThread thread_;
 };
 
 ThreadJobs::ThreadJobs(const std::function<void()>& wake)

@@ -13,6 +13,7 @@
 
 #include "base/callback_log.h"
 #include "base/host.h"
+#include "base/named_thread.h"
 #include "http/connection_limiter.h"
 #include "net/address.h"
 #include "net/listening_socket.h"
@@ -120,12 +121,12 @@ bool Server::Door::open(net::ListeningSocket socket) {
     of(door).change(connection, code);
   };
   const unsigned connections = kConnectionsMax + kComingMax;
-  daemon_ =
-      MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, nullptr,
-                       nullptr, on_request, this, MHD_OPTION_EXTERNAL_LOGGER, on_line, this,
-                       MHD_OPTION_LISTEN_SOCKET, socket.descriptor(), MHD_OPTION_NOTIFY_CONNECTION,
-                       on_change, this, MHD_OPTION_CONNECTION_LIMIT, connections,
-                       MHD_OPTION_CONNECTION_TIMEOUT, kSilenceSeconds, MHD_OPTION_END);
+  daemon_ = MHD_start_daemon(
+      MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, nullptr, nullptr,
+      on_request, this, MHD_OPTION_EXTERNAL_LOGGER, on_line, this, MHD_OPTION_LISTEN_SOCKET,
+      socket.descriptor(), MHD_OPTION_NOTIFY_CONNECTION, on_change, this,
+      MHD_OPTION_CONNECTION_LIMIT, connections, MHD_OPTION_CONNECTION_TIMEOUT, kSilenceSeconds,
+      MHD_OPTION_THREAD_STACK_SIZE, thread_stack_bytes(), MHD_OPTION_END);
   if (daemon_ == nullptr) return false;
   (void)socket.release();  // closed by the daemon
   return true;

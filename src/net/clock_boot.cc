@@ -3,6 +3,7 @@
 #include <ctime>
 
 #include "base/check.h"
+#include "base/platform.h"
 
 namespace ram::net {
 namespace {
@@ -16,7 +17,7 @@ Duration read(clockid_t id) {
 }  // namespace
 
 Instant BootClock::now() const {
-  return Instant(read(CLOCK_BOOTTIME));
+  return Instant(read(platform::kBootClock));
 }
 
 WallMs BootClock::wall() const {
@@ -29,7 +30,7 @@ int64_t BootClock::wall_us() const {
 }
 
 Duration BootClock::raw() const {
-  return read(CLOCK_MONOTONIC_RAW);
+  return read(platform::kRawClock);
 }
 
 Duration thread_cpu_time() {
@@ -38,11 +39,11 @@ Duration thread_cpu_time() {
 
 ClockReading read_clocks() {
   ClockReading reading;
-  reading.before = Instant(read(CLOCK_BOOTTIME));
-  reading.monotonic = read(CLOCK_MONOTONIC);
-  reading.raw = read(CLOCK_MONOTONIC_RAW);
+  reading.before = Instant(read(platform::kBootClock));
+  reading.monotonic = read(platform::kAwakeClock);
+  reading.raw = read(platform::kRawClock);
   reading.wall = read(CLOCK_REALTIME);
-  reading.after = Instant(read(CLOCK_BOOTTIME));
+  reading.after = Instant(read(platform::kBootClock));
   return reading;
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/platform.h"
 #include "net/listening_socket.h"
 #include "net/loop.h"
 #include "net/text.h"
@@ -114,8 +115,7 @@ void Listener::accept_some(Socket& socket) {
   for (size_t i = 0; i < kAcceptsAtOnce; ++i) {
     sockaddr_storage peer{};
     socklen_t size = sizeof peer;
-    const int fd = ::accept4(socket.fd, reinterpret_cast<sockaddr*>(&peer), &size,
-                             SOCK_NONBLOCK | SOCK_CLOEXEC);
+    const int fd = platform::accept_socket(socket.fd, reinterpret_cast<sockaddr*>(&peer), &size);
     if (fd >= 0) {
       (*on_accept)(AcceptedSocket(fd, Endpoint(reinterpret_cast<const sockaddr&>(peer))));
       if (socket.owner == nullptr) return;  // on_accept destroyed us
@@ -135,7 +135,7 @@ void Listener::accept_some(Socket& socket) {
 // a moment.
 int Listener::turn_away(const Socket& socket) {
   if (spare_ >= 0) ::close(spare_);
-  const int fd = ::accept4(socket.fd, nullptr, nullptr, SOCK_CLOEXEC);
+  const int fd = platform::accept_socket(socket.fd, nullptr, nullptr);
   const int error = fd < 0 ? errno : 0;
   if (fd >= 0) ::close(fd);
   spare_ = open_spare();

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/platform.h"
 #include "net/resolver.h"
 #include "net/text.h"
 
@@ -35,7 +36,7 @@ Endpoint name_of(int fd) {
 
 // 0, or why not.
 int add_socket(const Endpoint& endpoint, std::vector<ListeningSocket>& sockets) {
-  const int fd = ::socket(endpoint.raw().sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int fd = platform::open_tcp_socket(endpoint.raw().sa_family);
   if (fd < 0) return errno;
   const int error = bind_and_listen(fd, endpoint);
   if (error == 0) {

@@ -1,7 +1,5 @@
 #include "net/loop.h"
 
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -14,17 +12,11 @@
 #include <utility>
 #include <vector>
 
+#include <optional>
 #include "base/check.h"
+#include "base/platform.h"
 #include "net/clock_boot.h"
 #include "net/loop_wakeup.h"
-
-#ifdef __SANITIZE_THREAD__
-extern "C" {
-void AnnotateIgnoreWritesBegin(const char* file, int line);
-void AnnotateIgnoreWritesEnd(const char* file, int line);
-void __sanitizer_syscall_pre_impl_close(long fd);
-}
-#endif
 
 namespace ram::net {
 namespace {
@@ -43,25 +35,6 @@ void ignore_sigpipe() {
   RAM_CHECK(sigaction(SIGPIPE, &action, nullptr) == 0);
 }
 
-int create_timer() {
-  const int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-#ifdef __SANITIZE_THREAD__
-  // The sanitizer sees neither that call nor libuv's close(). So it may take this descriptor for a
-  // socket that another thread had under the same number. This tells it that the socket is gone.
-  AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
-  __sanitizer_syscall_pre_impl_close(fd);
-  AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
-#endif
-  return fd;
-}
-
-// Makes the timerfd readable after `delay`, and not before. Zero: never.
-void set_timer(int fd, Duration delay) {
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(delay);
-  const itimerspec setting{.it_value = {seconds.count(), (delay - seconds).count()}};
-  RAM_CHECK(timerfd_settime(fd, 0, &setting, nullptr) == 0);
-}
-
 }  // namespace
 
 struct Loop::Inside {
@@ -71,16 +44,17 @@ struct Loop::Inside {
   uv_prepare_t prepare;
   // Active while there is more to do than this pass did: then the loop does not wait.
   uv_idle_t idle;
-  // Not uv_timer_t: that counts whole milliseconds, and makes the kernel start and cancel a timer
-  // for every wait.
-  const int timer_fd = create_timer();
+  // uv_timer_t is only the fallback: it counts whole milliseconds, and makes the kernel start and
+  // cancel a timer for every wait.
+  const std::optional<int> timer_fd = platform::open_timer();
   uv_poll_t timer_poll;
+  uv_timer_t fallback_timer;
   // Runs after all that one look at the kernel found was dispatched.
   uv_check_t check;
 
   BootClock clock;
   TimerQueue timers;
-  Instant timer_at = kNever;      // what timer_fd is set to
+  Instant timer_at = kNever;      // what the timer is set to
   Instant ripe_at = kNever;       // timers up to this are due, once the kernel was asked again
   Instant asked_at;               // when the kernel was last asked for events, or before
   Instant dispatched = asked_at;  // Loop::dispatched_until
@@ -104,6 +78,7 @@ struct Loop::Inside {
   std::vector<std::function<void()>> taken;
 
   void on_bell();
+  void set_timer(Duration delay);
   void on_timer();
   void on_prepare();
   void on_check();
@@ -185,13 +160,27 @@ void Loop::Inside::end_pass() {
   run_deferred(Deferred::When::kAfterOnPass);
 }
 
+// Ends the wait after `delay`. Zero: never.
+inline void Loop::Inside::set_timer(Duration delay) {
+  if (timer_fd) {
+    platform::set_timer(*timer_fd, delay);
+  } else if (delay == Duration::zero()) {
+    uv_timer_stop(&fallback_timer);
+  } else {
+    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(delay).count();
+    const auto expire = [](uv_timer_t* handle) { of(handle).timer_at = kNever; };
+    uv_update_time(&uv);
+    RAM_CHECK(uv_timer_start(&fallback_timer, expire, static_cast<uint64_t>(ms), 0) == 0);
+  }
+}
+
 void Loop::Inside::on_prepare() {
   if (!by_hand) end_pass();
   asked_at = clock.now();
   if (const Instant next = timers.next(); next <= asked_at) {
     ripe_at = asked_at;
   } else if (next != timer_at) {
-    set_timer(timer_fd, next == kNever ? Duration::zero() : next - asked_at);
+    set_timer(next == kNever ? Duration::zero() : next - asked_at);
     timer_at = next;
   }
   if (ripe_at == kNever && !has_deferred() && bell.may_wait()) {
@@ -204,13 +193,13 @@ void Loop::Inside::on_prepare() {
 // This only ends the wait: on_prepare() finds what is due.
 void Loop::Inside::on_timer() {
   uint64_t expirations = 0;
-  (void)!::read(timer_fd, &expirations, sizeof expirations);
+  (void)!::read(*timer_fd, &expirations, sizeof expirations);
   timer_at = kNever;
 }
 
 Status Loop::check_room() {
   std::array<int, kFilesAtStart> files;
-  for (int& file : files) file = eventfd(0, EFD_CLOEXEC);
+  for (int& file : files) file = platform::open_placeholder();
   const bool enough = files.back() >= 0;
   for (const int file : files) {
     if (file >= 0) ::close(file);
@@ -232,10 +221,14 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
   RAM_CHECK(uv_prepare_start(&in.prepare,
                              [](uv_prepare_t* handle) { Inside::of(handle).on_prepare(); }) == 0);
   RAM_CHECK(uv_idle_init(&in.uv, &in.idle) == 0);
-  RAM_CHECK(in.timer_fd >= 0);  // check_room()
-  RAM_CHECK(uv_poll_init(&in.uv, &in.timer_poll, in.timer_fd) == 0);
-  const auto on_timer = [](uv_poll_t* handle, int, int) { Inside::of(handle).on_timer(); };
-  RAM_CHECK(uv_poll_start(&in.timer_poll, UV_READABLE, on_timer) == 0);
+  if (in.timer_fd) {
+    RAM_CHECK(uv_poll_init(&in.uv, &in.timer_poll, *in.timer_fd) == 0);
+    const auto on_timer = [](uv_poll_t* handle, int, int) { Inside::of(handle).on_timer(); };
+    RAM_CHECK(uv_poll_start(&in.timer_poll, UV_READABLE, on_timer) == 0);
+  } else {
+    in.fallback_timer.data = &in;
+    RAM_CHECK(uv_timer_init(&in.uv, &in.fallback_timer) == 0);
+  }
   RAM_CHECK(uv_check_init(&in.uv, &in.check) == 0);
   RAM_CHECK(uv_check_start(&in.check, [](uv_check_t* handle) { Inside::of(handle).on_check(); }) ==
             0);
@@ -244,9 +237,11 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
 
 Loop::~Loop() {
   Inside& in = *inside_;
+  auto* const timer = in.timer_fd ? reinterpret_cast<uv_handle_t*>(&in.timer_poll)
+                                  : reinterpret_cast<uv_handle_t*>(&in.fallback_timer);
   for (uv_handle_t* handle :
        {reinterpret_cast<uv_handle_t*>(&in.bell_poll), reinterpret_cast<uv_handle_t*>(&in.prepare),
-        reinterpret_cast<uv_handle_t*>(&in.idle), reinterpret_cast<uv_handle_t*>(&in.timer_poll),
+        reinterpret_cast<uv_handle_t*>(&in.idle), timer,
         reinterpret_cast<uv_handle_t*>(&in.check)}) {
     uv_close(handle, nullptr);
   }
@@ -259,7 +254,7 @@ Loop::~Loop() {
       nullptr);
   uv_run(&in.uv, UV_RUN_DEFAULT);  // the close callbacks
   RAM_CHECK(uv_loop_close(&in.uv) == 0);
-  ::close(in.timer_fd);
+  if (in.timer_fd) ::close(*in.timer_fd);
 }
 
 void Loop::run() {

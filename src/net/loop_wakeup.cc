@@ -1,24 +1,28 @@
 #include "net/loop_wakeup.h"
 
-#include <sys/eventfd.h>
 #include <unistd.h>
+
+#include <cerrno>
 
 #include "base/check.h"
 
 namespace ram::net {
 
-LoopWakeup::LoopWakeup() : fd_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  RAM_CHECK(fd_ >= 0);  // Loop::check_room
+LoopWakeup::LoopWakeup() : ends_(platform::open_wakeup()) {
+  RAM_CHECK(fd() >= 0);  // Loop::check_room
 }
 
 LoopWakeup::~LoopWakeup() {
-  ::close(fd_);
+  ::close(ends_.read_end);
+  if (ends_.write_end != ends_.read_end) ::close(ends_.write_end);
 }
 
 void LoopWakeup::ring() {
   // release, and an exchange even if it has rung: has_rung() reads from the last of all ringers.
   if (state_.exchange(State::kRung, std::memory_order_release) != State::kWaiting) return;
-  RAM_CHECK(eventfd_write(fd_, 1) == 0);
+  const uint64_t one = 1;
+  // A full pipe is readable already.
+  RAM_CHECK(::write(ends_.write_end, &one, sizeof one) > 0 || errno == EAGAIN);
 }
 
 bool LoopWakeup::may_wait() {
@@ -29,8 +33,8 @@ bool LoopWakeup::may_wait() {
 }
 
 void LoopWakeup::silence() const {
-  eventfd_t rings = 0;
-  (void)eventfd_read(fd_, &rings);
+  uint64_t rings = 0;
+  (void)!::read(ends_.read_end, &rings, sizeof rings);
 }
 
 bool LoopWakeup::has_rung() {

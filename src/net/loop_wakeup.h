@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include "base/platform.h"
 
 namespace ram::net {
 
@@ -23,7 +24,7 @@ class LoopWakeup {
   // The loop is about to wait, for fd() to be readable among other things. False: it must not, the
   // bell has rung.
   bool may_wait();
-  int fd() const { return fd_; }
+  int fd() const { return ends_.read_end; }
   // fd() is readable.
   void silence() const;
   // The wait is over. True: it has rung since this was last asked.
@@ -32,7 +33,7 @@ class LoopWakeup {
  private:
   enum class State : uint8_t { kAwake, kWaiting, kRung };
 
-  const int fd_;
+  const platform::Wakeup ends_;
   std::atomic<State> state_{State::kAwake};
 };
 

@@ -1,9 +1,5 @@
 #include "net/stream.h"
 
-#include <linux/sockios.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <uv.h>
 
@@ -13,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/platform.h"
 #include "net/loop.h"
 #include "net/out_queue.h"
 #include "net/text.h"
@@ -35,12 +32,7 @@ constexpr Duration kHandshakeMax = std::chrono::seconds(10);
 // Somebody whose machine is gone without a word is missed after half a minute: what waits for him
 // to go, the keys that he owns say, cannot wait for ever.
 void watch_for_silence(int fd) {
-  const std::pair<int, int> options[] = {{TCP_KEEPIDLE, 15}, {TCP_KEEPINTVL, 5}, {TCP_KEEPCNT, 3}};
-  for (const auto& [option, value] : options) {
-    (void)setsockopt(fd, IPPROTO_TCP, option, &value, sizeof value);
-  }
-  const int on = 1;
-  (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
+  platform::set_keepalive(fd, std::chrono::seconds(15), std::chrono::seconds(5));
 }
 
 }  // namespace
@@ -462,10 +454,8 @@ size_t Stream::Inside::queued() const {
 uint64_t Stream::Inside::acknowledged() const {
   const uint64_t taken = sent + lent_bytes - lent_and_not_taken();
   uv_os_fd_t fd = -1;
-  int in_kernel = 0;  // sent or not
   if (uv_fileno(reinterpret_cast<const uv_handle_t*>(&tcp), &fd) != 0) return taken;
-  if (ioctl(fd, SIOCOUTQ, &in_kernel) != 0) return taken;
-  return taken - std::min(taken, static_cast<uint64_t>(in_kernel));
+  return taken - std::min<uint64_t>(taken, platform::unacknowledged_bytes(fd));
 }
 
 void Stream::Inside::written() {
@@ -622,18 +612,9 @@ void Stream::set_dead_after(Duration time) {
   Inside& in = *inside_;
   uv_os_fd_t fd = -1;
   if (in.closed || uv_fileno(reinterpret_cast<uv_handle_t*>(&in.tcp), &fd) != 0) return;
-  const auto ms = std::chrono::ceil<std::chrono::milliseconds>(time).count();
-  const auto seconds = std::max<int64_t>(1, std::chrono::ceil<std::chrono::seconds>(time).count());
-  const auto set = [fd](int level, int option, int64_t value) {
-    const int number = static_cast<int>(value);
-    // Can only fail on a connection that has failed, which its next use will tell.
-    static_cast<void>(setsockopt(fd, level, option, &number, sizeof number));
-  };
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, ms);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, seconds);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 1);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  using std::chrono::seconds;
+  platform::set_retransmission_timeout(fd, std::chrono::ceil<std::chrono::milliseconds>(time));
+  platform::set_keepalive(fd, std::max(seconds(1), std::chrono::ceil<seconds>(time)), seconds(1));
 }
 
 const Endpoint& Stream::peer() const {

@@ -12,11 +12,11 @@
 #include <functional>
 #include <memory>
 #include <string_view>
-#include <thread>
 #include <unordered_map>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/sized_thread.h"
 #include "net/listener.h"
 #include "net/loop.h"
 #include "net/timer.h"
@@ -85,7 +85,7 @@ class IoThread {
   std::unordered_map<uint64_t, std::unique_ptr<Peer>> peers_;
   std::vector<uint64_t> closed_;
   std::atomic<size_t> connection_count_ = 0;  // guards no other memory
-  std::thread thread_;
+  SizedThread thread_;
 };
 
 }  // namespace ram::resp

@@ -25,6 +25,7 @@
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/sized_thread.h"
 #include "changes/watches.h"
 #include "channels/subscriptions.h"
 #include "node/membership/admin_kind.h"
@@ -244,7 +245,7 @@ class Runtime {
   std::string name_;
   std::string address_;
   std::string client_address_;  // that others are told; empty: none
-  std::thread thread_;
+  SizedThread thread_;
   std::once_flag stopped_;
   std::atomic<std::thread::id> thread_id_;
   std::atomic<Instant> leave_until_{kNever};  // when stop() is out of patience
@@ -254,7 +255,7 @@ class Runtime {
 
   std::mutex telling_;
   bool tells_no_more_ = false;  // under it
-  std::thread teller_;          // the same; from the first watch on
+  SizedThread teller_;          // the same; from the first watch on
   std::atomic<std::thread::id> teller_id_;
 
   // The rest is the thread's.

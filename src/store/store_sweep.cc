@@ -34,7 +34,7 @@ bool is_urgent(const Tree* tree) {
 }  // namespace
 
 void Store::queue_sweep(Tree& tree, uint64_t edits) {
-  sweep_credit_ = std::min(sweep_credit_ + kSweepBudgetPerEdit * edits, kSweepBudgetMax);
+  sweep_credit_ = std::min<uint64_t>(sweep_credit_ + kSweepBudgetPerEdit * edits, kSweepBudgetMax);
   if (std::exchange(tree.is_queued, true)) return;
   ++tree.holders;
   unswept_.push_back(&tree);

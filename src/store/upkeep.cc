@@ -1,26 +1,24 @@
 #include "store/upkeep.h"
 
-#include <linux/membarrier.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cstdint>
 
 #include "base/check.h"
+#include "base/platform.h"
 #include "store/epoch.h"
 
 namespace ram::store::upkeep {
 
 bool has_barrier() {
   if (kThreadSanitizer) return false;
-  static const bool registered =
-      syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) == 0;
+  static const bool registered = platform::enable_barrier();
   return registered;
 }
 
 void barrier() {
-  RAM_CHECK(syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) == 0);
+  platform::barrier_all_threads();
 }
 
 void* map(size_t bytes) {
@@ -48,8 +46,7 @@ void discard(void* at, size_t bytes) {
   const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
   const size_t skipped = (page - reinterpret_cast<uintptr_t>(at) % page) % page;
   if (bytes < skipped + page) return;
-  // Refused for locked memory, which then stays.
-  (void)madvise(static_cast<char*>(at) + skipped, (bytes - skipped) / page * page, MADV_DONTNEED);
+  platform::discard_pages(static_cast<char*>(at) + skipped, (bytes - skipped) / page * page);
 }
 
 }  // namespace ram::store::upkeep

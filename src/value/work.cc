@@ -115,7 +115,8 @@ void Work::keep_superseded() {
 
 bool Work::examine(uint64_t elements, size_t bytes) {
   // Capped, so that no count overflows the sum.
-  bytes = std::max(std::min<uint64_t>(elements, kTransactionBytesMax) * kElementBytes, bytes);
+  bytes =
+      std::max<uint64_t>(std::min<uint64_t>(elements, kTransactionBytesMax) * kElementBytes, bytes);
   spend(bytes);
   examined_bytes_ += bytes;
   return bytes_ <= kTransactionBytesMax;

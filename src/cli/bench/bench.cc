@@ -77,7 +77,7 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
   std::atomic<size_t> at_work{crews.size()};
   load.begin = steady_clock::now();
   load.end = load.begin + std::min<std::chrono::nanoseconds>(load.duration, 24h * 365);
-  std::vector<std::thread> threads;
+  std::vector<SizedThread> threads;
   for (size_t i = 0; i < crews.size(); ++i) {
     threads.push_back(named_thread("ram-bench", [&, i] {
       ended[i] = crews[i]->run();
@@ -90,7 +90,7 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
     tell(load.answers);
     std::this_thread::sleep_for(50ms);
   }
-  for (std::thread& thread : threads) thread.join();
+  for (SizedThread& thread : threads) thread.join();
   Tally all;
   for (size_t i = 0; i < crews.size(); ++i) {
     if (!ended[i].ok()) return ended[i];

@@ -46,10 +46,11 @@ Result<AddressList> resolve(const std::string& address, steady_clock::time_point
     return std::move(numeric.second);
   }
 
-  std::packaged_task<Answer()> question([host, port] { return ask(host, port, 0); });
-  std::future<Answer> answer = question.get_future();
+  const auto question =
+      std::make_shared<std::packaged_task<Answer()>>([host, port] { return ask(host, port, 0); });
+  std::future<Answer> answer = question->get_future();
   // tidy: detach: the resolver cannot be stopped, and may take longer than we wait
-  named_thread("ram-resolve", std::move(question)).detach();
+  named_thread("ram-resolve", [question] { (*question)(); }).detach();
   if (answer.wait_until(until) != std::future_status::ready) {
     return Status::unavailable("cannot resolve " + address +
                                ": the DNS lookup timed out; check the name and the network");

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/named_thread.h"
 #include "resp/protocol/dump_format.h"
 
 namespace ram::cli {
@@ -24,7 +23,7 @@ ReplicaLink::ReplicaLink(Connection connection, const std::string& id, uint64_t 
   } else {
     resp::append_command(request, {"PSYNC", id, std::to_string(offset + 1)});
   }
-  thread_ = named_thread<std::jthread>("ram-replica", [this, request](const std::stop_token& stop) {
+  thread_.start("ram-replica", [this, request](const std::stop_token& stop) {
     Status why = receive_all(request, stop);
     const std::lock_guard lock(mutex_);
     ended_ = std::move(why);

@@ -15,8 +15,8 @@
 #include <span>
 #include <stop_token>
 #include <string>
-#include <thread>
 
+#include "base/stoppable_thread.h"
 #include "cli/client/connection.h"
 #include "ram/status.h"
 #include "resp/rdb/spill_buffer.h"
@@ -48,7 +48,7 @@ class ReplicaLink {
   uint64_t read_bytes_ = 0;                 // of the first segment
   Status ended_;
 
-  std::jthread thread_;  // last, so that it ends first
+  StoppableThread thread_;  // last, so that it ends first
 };
 
 }  // namespace ram::cli

@@ -24,9 +24,11 @@ std::string settle_allocator() {
     const std::string_view whole(version);
     return "jemalloc-" + std::string(whole.substr(0, whole.find('-')));
   }
+#ifdef __GLIBC__
   // glibc puts small freed blocks aside and merges all of them once a large one is freed or wanted:
   // a fifth of a second after a table of two million entries was cleared.
   (void)mallopt(M_MXFAST, 0);
+#endif
   return "libc";
 }
 

@@ -24,9 +24,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
+#include "base/sized_thread.h"
 #include "cli/serve/bootstrap_file.h"
 #include "ram/ram.h"
 
@@ -101,7 +101,7 @@ class DumpBootstrap {
   std::mutex mutex_;
   std::condition_variable ended_;
   bool ending_ = false;
-  std::thread thread_;
+  SizedThread thread_;
 };
 
 }  // namespace ram::cli

@@ -18,9 +18,9 @@
 #include <mutex>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
+#include "base/sized_thread.h"
 #include "ram/severity.h"
 
 namespace ram::cli {
@@ -53,7 +53,7 @@ class StopSignals {
   std::condition_variable stopped_;
   std::string reason_;  // empty: no stop was requested
   std::vector<std::function<void()>> readers_;
-  std::thread thread_;
+  SizedThread thread_;
 };
 
 // Reaps orphaned processes, which would otherwise stay zombies, if this is the first process of a

@@ -176,7 +176,7 @@ size_t LogClaims::window_of(const Claim& claim, Room room, size_t members) const
   size_t records = std::min(room.entries, room.bytes / kRecordBytesWanted);
   // The first half of what a source may keep is free.
   if (claim.view_room < kAll / 2) {
-    records = std::min(records, kRecordsInFlightMax * 2 * claim.view_room / kAll);
+    records = std::min<uint64_t>(records, kRecordsInFlightMax * 2 * claim.view_room / kAll);
   }
   return std::clamp<size_t>(records / std::max<size_t>(members, 1), 1, kRecordsInFlightMax);
 }
