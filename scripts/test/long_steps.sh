@@ -118,7 +118,7 @@ long_step() {
       ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;
-    page-sizes | old-kernel)
+    page-sizes | old-kernel | portable)
       build_preset release ram store_test && run_command "tests/platforms/$1"
       ;;
     *)
