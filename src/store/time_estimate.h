@@ -59,8 +59,8 @@ class TimeEstimate {
     const auto base = static_cast<int64_t>(known());
     const Duration offset(offset_.load(std::memory_order_relaxed));
     const int64_t counted =
-        std::max(std::chrono::floor<Ms>(local.time_since_epoch() + offset).count(),
-                 floor_.load(std::memory_order_relaxed));
+        std::max<int64_t>(std::chrono::floor<Ms>(local.time_since_epoch() + offset).count(),
+                          floor_.load(std::memory_order_relaxed));
     if (counted <= base) return base;
     return base + std::min(counted - base, window_ms_.load(std::memory_order_relaxed));
   }
