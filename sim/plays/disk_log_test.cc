@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "base/disks_full_error.h"
+#include "base/limits.h"
 #include "consensus/entry_log.h"
 #include "sim/plays/test_play.h"
 
@@ -85,6 +86,20 @@ TEST(DiskLog, ACrashAtAnyStepOfASnapshotLosesNothing) {
     return false;
   };
   expect_caught("earlydelete", play, Script::durable(1));
+}
+
+TEST(DiskLog, TheCallsThatWaitForASnapshotAreBounded) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    const auto last = std::make_shared<Status>();
+    s.at(0).deliver([last](node::NodeCore& core, Instant) {
+      for (size_t call = 0; call < kMailboxCallsMax; ++call) core.save([](const Status&) {});
+      core.save([last](const Status& status) { *last = status; });
+    });
+    s.expect(s.pass_until([&] { return last->code() == Code::kOverloaded; }), "none was refused");
+    return true;
+  };
+  expect_well(play, Script::durable(1));
 }
 
 TEST(DiskLog, TheDirectoryStaysWithinItsBound) {
