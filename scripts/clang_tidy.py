@@ -17,7 +17,7 @@ from compile_commands import Target
 # Each batch is one job, and is checked again as a whole when one of its files changes.
 BATCH_FILES = 32
 
-FLAGS_BY_ANALYZER = {
+FLAGS_BY_ANALYZER: dict[str, list[str]] = {
     # Skips the templates that the batch does not use, which are most of the standard library.
     "off": ["-fdelayed-template-parsing"],
     # To follow each expectation of a test into GoogleTest takes the analyzer four times as long as

@@ -323,8 +323,9 @@ std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& repl
     if (!could_vote(now, server)) continue;
     if (last_before_ && replica.match(server.id) >= last_before_) current.push_back(server.id);
   }
-  std::ranges::stable_partition(
-      current, [&](NodeId id) { return has_disk(replica.latest().find(id)->description); });
+  std::stable_partition(current.begin(), current.end(), [&](NodeId id) {
+    return has_disk(replica.latest().find(id)->description);
+  });
   return current;
 }
 
