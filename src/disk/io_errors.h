@@ -13,7 +13,8 @@ class IoErrors {
  public:
   explicit IoErrors(const FileSystem& files) : path_(files.path()) {}
 
-  // Both return whether the call succeeded. For attempt(), a full disk is no failure.
+  // Both return whether the call succeeded. For attempt(), a full disk is no failure, and nor is a
+  // lack of file descriptors.
   bool require(std::error_code error, const char* verb, const std::string& name) {
     if (error && failure_.ok()) {
       failure_ = Status::unavailable(std::string("cannot ") + verb + " " + path_ + "/" + name +
@@ -22,7 +23,8 @@ class IoErrors {
     return !error;
   }
   bool attempt(std::error_code error, const char* verb, const std::string& name) {
-    return error != std::errc::no_space_on_device && require(error, verb, name);
+    return error != std::errc::no_space_on_device && error != std::errc::too_many_files_open &&
+           error != std::errc::too_many_files_open_in_system && require(error, verb, name);
   }
   // Removes the file if it exists, unless there was a failure.
   bool remove(FileSystem& files, const std::string& name) {

@@ -12,6 +12,8 @@
 #include <mutex>
 #include <utility>
 
+#include "disk/spare_descriptors.h"
+
 namespace ram::disk {
 namespace {
 
@@ -76,6 +78,7 @@ class PosixFileSystem final : public FileSystem {
     if (const std::error_code error = make_directories(path_)) return error;
     directory_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (directory_ < 0 || ::faccessat(directory_, ".", W_OK, AT_EACCESS) != 0) return last_error();
+    spares_.refill(directory_);
     return with_file(
         "lock", [](int file) { return ::flock(file, LOCK_EX | LOCK_NB); }, O_CREAT);
   }
@@ -83,7 +86,7 @@ class PosixFileSystem final : public FileSystem {
   const std::string& path() const override { return path_; }
 
   std::error_code list(std::vector<std::string>& names) override {
-    const int own = ::openat(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int own = spares_.open(directory_, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (own < 0) return last_error();
     DIR* stream = ::fdopendir(own);
     while (stream != nullptr) {
@@ -94,6 +97,7 @@ class PosixFileSystem final : public FileSystem {
     }
     const std::error_code error = last_error();
     stream != nullptr ? ::closedir(stream) : ::close(own);
+    spares_.refill(directory_);
     return error;
   }
 
@@ -141,6 +145,7 @@ class PosixFileSystem final : public FileSystem {
     const auto entry = open_.extract(name);
     guard.unlock();
     if (entry) ::close(entry.mapped());
+    spares_.refill(directory_);
   }
 
   std::error_code rename(const std::string& from, const std::string& to) override {
@@ -164,7 +169,7 @@ class PosixFileSystem final : public FileSystem {
     std::unique_lock guard(mutex_);
     if (const auto found = open_.find(name); found != open_.end()) return found->second;
     guard.unlock();
-    const int file = ::openat(directory_, name.c_str(), O_RDWR | O_CLOEXEC | flags, 0600);
+    const int file = spares_.open(directory_, name.c_str(), O_RDWR | O_CLOEXEC | flags);
     if (file < 0) return file;
     guard.lock();
     return open_[name] = file;
@@ -193,6 +198,7 @@ class PosixFileSystem final : public FileSystem {
 
   const std::string path_;
   int directory_ = -1;
+  SpareDescriptors spares_;
   std::mutex mutex_;  // guards `open_`, and is never held during a system call
   std::map<std::string, int> open_;
 };
