@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/codec.h"
+#include "base/random.h"
 #include "disk/format.h"
 #include "disk/testing/simulated_file_system.h"
 #include "disk/testing/test_directory.h"
@@ -152,12 +153,73 @@ TEST_F(DamagedFiles, ARecoveryKeepsThem) {
   TestDirectory directory(files_);
   const Strings prefix = directory.load_all().strings;
   directory.begin_log(test_identity(8));
-  directory.save(prefix, {.keeps_damaged = true});
+  directory.save(prefix, {.keeps_old_files = true});
   directory.settle();
   EXPECT_EQ(load().contents.damage, "");
   directory.remove_files();
   directory.settle();
   EXPECT_THAT(files_.names(), ElementsAre("log-1.damaged", "log-3.damaged", "snapshot-1.damaged"));
+}
+
+// Only the node can tell that files with valid checksums are damaged.
+TEST_F(DamagedFiles, NoCrashLosesAFileThatIsToBeKept) {
+  using Keep = SimulatedFileSystem::Keep;
+  const SimulatedFileSystem before = files_;
+  Random random(1);
+  for (const bool starts_empty : {false, true}) {
+    const auto recover = [&] {
+      TestDirectory directory(files_);
+      const bool is_old = directory.load_all().contents.identity == test_identity();
+      if (!directory.failure().ok()) return false;
+      if (is_old && starts_empty) directory.set_files_aside();
+      directory.begin_log(test_identity(8));
+      directory.save({"new"}, {.keeps_old_files = is_old && !starts_empty});
+      return directory.settle();
+    };
+    for (const Keep keep : {Keep::kNone, Keep::kAll, Keep::kRandom}) {
+      bool is_done = false;
+      for (uint64_t count = 0; !is_done; ++count) {
+        SCOPED_TRACE(count);
+        files_ = before;
+        files_.crash_after(count);
+        is_done = recover();
+        files_.lose_power(keep, random);
+        ASSERT_TRUE(recover());
+        for (const std::string name : {"log-1", "log-2", "snapshot-1"}) {
+          ASSERT_THAT(files_.names(), testing::Contains(name + ".damaged"));
+          ASSERT_TRUE(files_.content(name + ".damaged") == before.content(name)) << name;
+        }
+      }
+    }
+  }
+}
+
+TEST_F(DamagedFiles, OnlyTheFirstSnapshotKeepsFilesAndItOverwritesNone) {
+  files_.set_content("log-1.damaged", "the operator's copy");
+  TestDirectory directory(files_);
+  directory.load_all();
+  directory.begin_log(test_identity(8));
+  for (int round = 0; round < 2; ++round) {
+    directory.save({"new"}, {.keeps_old_files = true});
+    directory.settle();
+  }
+  EXPECT_EQ(files_.content("log-1.damaged"), "the operator's copy");
+  EXPECT_THAT(files_.names(), ElementsAre("log-1.damaged", "log-1.damaged.damaged", "log-2.damaged",
+                                          "log-3.damaged", "log-4", "log-5", "manifest",
+                                          "snapshot-1.damaged", "snapshot-3"));
+}
+
+TEST_F(DamagedFiles, ARebuiltManifestDoesNotMakeThemLeftovers) {
+  files_.erase("manifest");
+  files_.flip_bit("log-2", 200);
+  TestDirectory directory(files_);
+  directory.load_all();
+  directory.give_up_id("heir");
+  directory.settle();
+  EXPECT_EQ(directory.load_all().contents.damage, "");
+  directory.begin_log(test_identity(8));
+  directory.settle();
+  EXPECT_THAT(files_.names(), testing::Contains("log-2.damaged"));
 }
 
 TEST_F(DamagedFiles, ANewerVersionIsRefused) {

@@ -235,6 +235,10 @@ Ticket Directory::remove_files() {
   return inside_->removal = inside_->replace_log(&LogWriter::remove_files);
 }
 
+Ticket Directory::set_files_aside() {
+  return inside_->replace_log(&LogWriter::set_files_aside);
+}
+
 Ticket Directory::append(Entry entry) {
   return inside_->log.push(Record(std::move(entry)));
 }

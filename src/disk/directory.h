@@ -38,8 +38,8 @@ struct DirectoryOptions {
 };
 
 struct SnapshotSwitch {
-  bool drops_log = false;      // a peer's snapshot: all entries appended so far are void
-  bool keeps_damaged = false;  // the files of a damaged directory become *.damaged
+  bool drops_log = false;        // a peer's snapshot: all entries appended so far are void
+  bool keeps_old_files = false;  // those from before begin_log() become *.damaged
 };
 
 enum class SnapshotState : uint8_t {
@@ -77,9 +77,11 @@ class Directory {
   Ticket begin_log(Identity identity, uint64_t starts = 1);
   // Puts the id and the begun log into the manifest without a snapshot, if they are not there yet.
   Ticket adopt_log();
-  // These two close the log and abort the snapshot. A directory without an id records no note.
+  // These three close the log and abort the snapshot. A directory without an id records no note.
   Ticket give_up_id(std::string note);
   Ticket remove_files();
+  // As remove_files(), but snapshots and segments become *.damaged.
+  Ticket set_files_aside();
 
   // These may follow resume() or begin_log() at once. Without room they wait, as does all later
   // work. An entry follows the previous one, or supersedes the entries from its index on.

@@ -125,6 +125,7 @@ void Loader::open_snapshot(LoadStep& next) {
   if (reader.damage()) return;
   if (reader.identity() == manifest.identity && reader.bytes() == manifest.snapshot_bytes) {
     next.snapshot = head_ = reader.head();
+    next.snapshot_file = snapshot_name(manifest.snapshot);
     return;
   }
   note(Damage{snapshot_name(manifest.snapshot), 0, "the file does not match the manifest"});

@@ -9,6 +9,18 @@
 #include "disk/format.h"
 
 namespace ram::disk {
+namespace {
+
+// Finds a name for keeping a file that overwrites no data. No error: the file is marked.
+std::error_code find_kept_name(FileSystem& files, std::string& name) {
+  for (uint64_t bytes = 1; bytes > 0;) {
+    name += kDamagedSuffix;
+    if (const std::error_code error = files.size(name, bytes)) return error;
+  }
+  return {};
+}
+
+}  // namespace
 
 void LogWriter::reset(Inventory inventory) {
   stored_ = std::move(inventory);
@@ -45,6 +57,8 @@ bool LogWriter::adopt_log() {
 bool LogWriter::give_up_id(const std::string& note) {
   if (!close_log()) return false;
   if (!stored_.manifest.identity.member) return true;
+  // With a new manifest, the next start may find no damage, and take these for leftovers.
+  if (!stored_.has_manifest && !mark_to_keep(stored_.unlisted)) return false;
   Manifest next = stored_.manifest;
   next.given_up = note;
   return write_manifest(std::move(next));
@@ -60,6 +74,11 @@ bool LogWriter::remove_files() {
   return errors_.require(files_.sync_directory(), "sync", "") &&
          remove_all({kNewManifestName, kManifestName}) &&
          errors_.require(files_.sync_directory(), "sync", "");
+}
+
+bool LogWriter::set_files_aside() {
+  return mark_to_keep(stored_.manifest.file_names()) && mark_to_keep(stored_.unlisted) &&
+         errors_.require(files_.sync_directory(), "sync", "") && remove_files();
 }
 
 bool LogWriter::open_log(State state) {
@@ -165,10 +184,10 @@ bool LogWriter::switch_to(const SavedSnapshot& snapshot) {
   };
   next.segments.erase(next.segments.begin(),
                       std::find_if(next.segments.begin(), next.segments.end(), is_needed));
-  return list_log(std::move(next), snapshot.how.keeps_damaged);
+  return list_log(std::move(next), snapshot.how.keeps_old_files && state_ == State::kUnlisted);
 }
 
-bool LogWriter::list_log(Manifest next, bool keeps_damaged) {
+bool LogWriter::list_log(Manifest next, bool keeps_old_files) {
   const std::vector<std::string> kept = next.file_names();
   const auto dropped_from = [&](const Manifest& manifest) {
     std::vector<std::string> names = manifest.file_names();
@@ -179,6 +198,7 @@ bool LogWriter::list_log(Manifest next, bool keeps_damaged) {
   };
   std::vector<std::string> old = dropped_from(stored_.manifest);
   old.insert(old.end(), stored_.unlisted.begin(), stored_.unlisted.end());
+  if (keeps_old_files && !mark_to_keep(old)) return false;
   if (faults_.earlydelete && !remove_all(old)) return false;
   if (!write_manifest(next)) return false;
 
@@ -186,15 +206,10 @@ bool LogWriter::list_log(Manifest next, bool keeps_damaged) {
   state_ = State::kListed;
   log_ = std::move(next);
   stored_.unlisted.clear();
-  if (!std::exchange(stored_.is_damaged, false) || !keeps_damaged) {
-    garbage_.insert(garbage_.end(), old.begin(), old.end());
-    return true;
-  }
-  for (const std::string& name : old) {
-    const std::error_code error = files_.rename(name, name + std::string(kDamagedSuffix));
-    if (error != std::errc::no_such_file_or_directory) errors_.attempt(error, "rename", name);
-  }
-  return failure().ok() && errors_.require(files_.sync_directory(), "sync", "");
+  stored_.is_damaged = false;
+  if (!keep_marked(old)) return false;
+  garbage_.insert(garbage_.end(), old.begin(), old.end());
+  return true;
 }
 
 bool LogWriter::write_manifest(Manifest next) {
@@ -214,7 +229,33 @@ bool LogWriter::write_manifest(Manifest next) {
   return faults_.nodirsync || errors_.require(files_.sync_directory(), "sync", "");
 }
 
-bool LogWriter::remove_all(const std::vector<std::string>& names) {
+bool LogWriter::mark_to_keep(const std::vector<std::string>& names) {
+  for (std::string name : names) {
+    uint64_t bytes = 0;
+    if (files_.size(name, bytes) == std::errc::no_such_file_or_directory) continue;
+    std::error_code error = find_kept_name(files_, name);
+    if (error == std::errc::no_such_file_or_directory) error = files_.create(name);
+    if (!errors_.attempt(error, "create", name)) return false;
+    files_.close(name);
+  }
+  return true;
+}
+
+bool LogWriter::keep_marked(std::vector<std::string>& names) {
+  const size_t kept = std::erase_if(names, [this](const std::string& name) {
+    if (!failure().ok()) return true;
+    std::string kept_name = name;
+    std::error_code error = find_kept_name(files_, kept_name);
+    if (!error) error = files_.rename(name, kept_name);
+    if (error == std::errc::no_such_file_or_directory) return false;
+    errors_.attempt(error, "rename", name);
+    return true;
+  });
+  return failure().ok() && (kept == 0 || errors_.require(files_.sync_directory(), "sync", ""));
+}
+
+bool LogWriter::remove_all(std::vector<std::string> names) {
+  if (!keep_marked(names)) return false;
   for (const std::string& name : names) errors_.remove(files_, name);
   return failure().ok();
 }

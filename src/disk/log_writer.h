@@ -4,6 +4,9 @@
 // manifest says so. A call that returns false met a failure() or a full disk. After a full disk it
 // may be repeated.
 //
+// A file that must outlive its place in the manifest is marked first, with an empty file of its
+// later name. So after a crash in between it is still renamed, and not deleted.
+//
 // All calls block. One thread at a time.
 #pragma once
 
@@ -42,6 +45,7 @@ class LogWriter {
   bool adopt_log();
   bool give_up_id(const std::string& note);
   bool remove_files();
+  bool set_files_aside();
 
   // These require an open log.
   bool add_segment();
@@ -70,9 +74,13 @@ class LogWriter {
   bool close_log();
   bool trim_last_segment();
   bool write_batch(Segment& segment);
-  bool list_log(Manifest next, bool keeps_damaged);
+  bool list_log(Manifest next, bool keeps_old_files);
   bool write_manifest(Manifest next);
-  bool remove_all(const std::vector<std::string>& names);
+  bool mark_to_keep(const std::vector<std::string>& names);
+  // Renames the marked files, and takes them out of `names`.
+  bool keep_marked(std::vector<std::string>& names);
+  // Deletes those that are not marked.
+  bool remove_all(std::vector<std::string> names);
 
   FileSystem& files_;
   IoErrors errors_;

@@ -54,6 +54,7 @@ struct Contents {
 // The next part of a directory. Use the fields in this order; any may be empty.
 struct LoadStep {
   std::optional<SnapshotHead> snapshot;
+  std::string snapshot_file;  // its name, for messages
   std::vector<SharedBytes> pieces;
   bool ends_snapshot = false;
   // Committed entries, without gaps from the snapshot on. Without a snapshot, the caller checks

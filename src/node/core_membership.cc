@@ -57,6 +57,7 @@ void NodeCore::Inside::start_founded(Instant now) {
 
 void NodeCore::Inside::turn_restart(Instant now) {
   if (membership_.turn_disk(now)) start_from_disk(now);
+  if (!node_.has_replica()) recovery_.turn(now);
 }
 
 void NodeCore::Inside::install_snapshot(Instant now) {

@@ -80,6 +80,8 @@ class Membership {
   void rejoin_at(const std::string& address, ClusterId heir);
   // Ends this incarnation, which may not use its member id for the reason `why`.
   void on_refused(const std::string& why);
+  // Ends this incarnation, and renames its files. The next one finds no data.
+  void restart_empty();
   // This incarnation does nothing more.
   bool spent() const { return founding_.abandoned() || departure_.expelled() || has_closed_disk_; }
   // These also wait for the last write to the disk.

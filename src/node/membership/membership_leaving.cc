@@ -275,6 +275,12 @@ void Membership::on_refused(const std::string& why) {
   be_removed();
 }
 
+void Membership::restart_empty() {
+  departure_.expel();
+  has_closed_disk_ = true;
+  node_.persistence()->set_files_aside();
+}
+
 void Membership::rejoin_at(const std::string& address, ClusterId heir) {
   joining_.turn_to(address);
   departure_.expel();

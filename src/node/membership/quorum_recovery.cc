@@ -21,7 +21,9 @@ bool is_cluster_lost(const LocalNode& node, const Membership& membership, Instan
 
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
   const std::string awaited = membership_.restart().waiting_for(now);
-  if (!node_.has_replica() && !awaited.empty()) {
+  if (!node_.has_replica() && membership_.restart().lacks_quorum(now) && !membership_.spent()) {
+    recover_without_data(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
+  } else if (!node_.has_replica() && !awaited.empty()) {
     done(Status::invalid("this node cannot recover now; it waits for " + awaited));
   } else if (!node_.has_replica()) {
     done(
@@ -36,6 +38,24 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
   } else {
     begin_recovery(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
   }
+}
+
+// The node is then like one with a wiped directory, which bootstraps only among empty nodes.
+void QuorumRecovery::recover_without_data(Instant now, Recovery::Request request) {
+  const std::vector<std::string> others = membership_.founding().members_seen(now);
+  if (!others.empty()) {
+    return request.done(
+        Status::invalid("this node cannot load its data, but the node with the cluster address " +
+                        others.front() + " may have a copy; run `ram recover` on that node"));
+  }
+  if (!request.others_are_dead) {
+    return request.done(
+        Status::invalid("this node waits for " + membership_.restart().waiting_for(now)));
+  }
+  recovery_.emplace(Nonce(), std::move(request), now, node_.timeouts());
+  report_ = "recovered without data: this node restarts empty, and its files are kept as " +
+            node_.persistence()->found().directory + "/*.damaged; restore a backup with `ram load`";
+  membership_.restart_empty();
 }
 
 void QuorumRecovery::stop() {

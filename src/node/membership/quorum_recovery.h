@@ -27,7 +27,7 @@ class QuorumRecovery {
       : node_(node), membership_(membership), found_anew_(std::move(found_anew)) {}
 
   void recover(Instant now, bool others_are_dead, Recovery::Done done);
-  // With each heartbeat, and in each pass. They require a replica.
+  // With each heartbeat, and in each pass. beat() requires a replica.
   void beat(Instant now);
   void turn(Instant now);
   void stop();
@@ -55,6 +55,7 @@ class QuorumRecovery {
  private:
   Recovery::Self as_survivor(Instant now) const;
   std::vector<std::string> known_addresses() const;
+  void recover_without_data(Instant now, Recovery::Request request);
   void begin_recovery(Instant now, Recovery::Request request);
   void end_recovery(Result<std::string> result);
   void ask_survivors();

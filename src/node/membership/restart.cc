@@ -242,20 +242,22 @@ std::string Restart::why_not_resumed() const {
 
 std::string Restart::advice() const {
   const std::string cause = why_not_resumed() + ", and there is no leader to repair it from. ";
+  const std::string& client = node_.options().client;
+  const std::string command =
+      "`ram recover " + (client.empty() ? "" : client + " ") + "--others-are-dead`";
   if (!found().has_state) {
     return cause +
-           "None of its data can be loaded. Start the other nodes, and run `ram recover` at one of "
-           "them if they have no quorum. If no other node has data, move the directory away, and "
-           "restore a backup with --found-from";
+           "None of its data can be loaded. If other nodes have data, start them, and recover "
+           "there if they have no quorum. Otherwise, to keep the files as *.damaged and start "
+           "EMPTY, run " +
+           command + ", and then restore a backup";
   }
   const std::string last = found().last_write == WallMs(0)
                                ? "No write is readable"
                                : "The last readable write is of " + text_of(found().last_write);
-  const std::string& client = node_.options().client;
   return cause + last + ". " +
          (found().members.servers.size() > 1 ? "Start the other nodes first. " : "") +
-         "To continue with the readable data, and lose any later writes, run `ram recover " +
-         (client.empty() ? "" : client + " ") + "--others-are-dead`";
+         "To continue with the readable data, and lose any later writes, run " + command;
 }
 
 std::string Restart::waiting_for(Instant now) const {

@@ -81,7 +81,6 @@ void Persistence::switch_cluster() {
   if (stage_ == Stage::kClosed || node_.machine().level() < kLevelThree) return;
   is_recovering_ = true;
   snapshots_.stop();
-  snapshots_.keep_damaged_files();
   open_log();
   node_.wake();
 }
@@ -96,6 +95,12 @@ void Persistence::give_up_id(const Former& heir) {
 void Persistence::remove_files() {
   close();
   awaited_ = directory_.remove_files();
+  node_.wake();
+}
+
+void Persistence::set_files_aside() {
+  close();
+  awaited_ = directory_.set_files_aside();
   node_.wake();
 }
 
@@ -132,6 +137,12 @@ void Persistence::poll(Instant now) {
     is_recovering_ = false;
     node_.set_has_disk(true);
     node_.log().info("this node can now restart from " + found_.directory);
+    if (snapshots_.keeps_old_files()) {
+      node_.log().warning(
+          "this node's previous files may have writes that the cluster lacks, so they are kept "
+          "as " +
+          found_.directory + "/*.damaged; delete them when you no longer need them");
+    }
   }
   if (refused_bytes_ > 0) ask_for_dropped_entries();
   if (std::exchange(was_full_, is_full()) == is_full()) return;
@@ -157,6 +168,9 @@ void Persistence::connect_replica(Instant now) {
 
 void Persistence::open_log() {
   stage_ = Stage::kOpening;
+  // Only the cluster that wrote the files is sure to have every acknowledged write in them.
+  snapshots_.set_keeps_old_files(found_.start != DiskStatus::Start::kEmpty && !node_.has_disk() &&
+                                 found_.cluster != node_.cluster());
   opened_ = directory_.begin_log(identity(node_.cluster()), node_.starts());
 }
 

@@ -49,9 +49,10 @@ class Persistence final : public consensus::Storage {
   void save_bootstrap(const FoundingNote& note);
   // The replica is that of a recovered cluster. The node is frozen until that is saved.
   void switch_cluster();
-  // Nothing is written after either of these.
+  // Nothing is written after any of these three.
   void give_up_id(const Former& heir);
   void remove_files();
+  void set_files_aside();
   // Saves the applied index, behind everything that is queued.
   void flush();
   // resume() and the calls of this section have reached the disk.

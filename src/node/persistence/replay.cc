@@ -16,6 +16,7 @@ namespace {
 constexpr size_t kReplayedBytesPerTurn = size_t{256} << 10U;
 constexpr size_t kReplayedEntryBytes = 64;  // what an entry counts, beside its payload
 constexpr size_t kReplayFreedPerTurn = 4096;
+constexpr char kAnySegment[] = "log-*";
 
 consensus::Configuration members_in(const consensus::LogEntry& change) {
   return consensus::decode_configuration(change.payload.view())
@@ -56,13 +57,16 @@ void Replay::turn(disk::Directory& directory) {
 }
 
 void Replay::read_step(disk::LoadStep& step) {
-  if (step.snapshot) read_head(*step.snapshot);
+  if (step.snapshot) {
+    snapshot_file_ = step.snapshot_file;
+    read_head(*step.snapshot);
+  }
   for (const SharedBytes& piece : step.pieces) read_piece(piece.view());
   if (step.ends_snapshot && snapshot_ && !is_damaged()) {
     if (snapshot_->complete()) {
       set_machine(std::exchange(snapshot_, nullptr)->take());
     } else {
-      on_damage("snapshot: it ends early");
+      on_damage(snapshot_file_, "it ends early");
     }
   }
   for (disk::Entry& entry : step.applied) read_entry(entry);
@@ -70,15 +74,15 @@ void Replay::read_step(disk::LoadStep& step) {
   if (step.end) read_end(*step.end);
 }
 
-void Replay::on_damage(const std::string& cause) {
-  if (!is_damaged()) found_.damage = cause;
+void Replay::on_damage(const std::string& file, const std::string& cause) {
+  if (!is_damaged()) found_.damage = found_.directory + "/" + file + ": " + cause;
 }
 
 // ---- the base: a snapshot, or the start of a bootstrap ----
 
 void Replay::read_head(const disk::SnapshotHead& head) {
   const std::optional<SnapshotHead> decoded = decode_snapshot_head(head.token);
-  if (!decoded) return on_damage("snapshot: its log position is invalid");
+  if (!decoded) return on_damage(snapshot_file_, "its log position is invalid");
   state_.raft.token = decoded->token;
   state_.raft.log.restart_after(decoded->token.index);
   state_.applied_term = decoded->applied_term;
@@ -89,12 +93,13 @@ void Replay::read_head(const disk::SnapshotHead& head) {
 void Replay::read_piece(std::string_view piece) {
   if (!snapshot_ || is_damaged()) return;
   is_too_new_ |= Reader(piece).u8() > machine::kStateVersion;
-  if (const Status status = snapshot_->add(piece); !status.ok()) on_damage(status.message());
+  if (const Status status = snapshot_->add(piece); !status.ok())
+    on_damage(snapshot_file_, status.message());
 }
 
 void Replay::read_bootstrap(std::string_view note) {
   const std::optional<FoundingNote> step = decode_bootstrap_step(note);
-  if (!step) return on_damage("log: a bootstrap step is invalid");
+  if (!step) return on_damage(kAnySegment, "a bootstrap step is invalid");
   found_.bootstrap = step;
   state_.raft.token = {LogIndex(1), Term(1), step->proposal.members, LogIndex(1)};
   if (step->phase != Phase::kMember) return;
@@ -114,7 +119,7 @@ void Replay::read_bootstrap(std::string_view note) {
 void Replay::set_machine(std::unique_ptr<machine::Machine> machine) {
   if (machine->applied() < state_.raft.token.index) {
     remains_.add(std::move(machine));
-    return on_damage("snapshot: it is older than its log position");
+    return on_damage(snapshot_file_, "it is older than its log position");
   }
   is_too_new_ |= machine->level() > node_.options().level;
   found_.last_write = std::max(found_.last_write, machine->time());
@@ -127,7 +132,7 @@ void Replay::set_machine(std::unique_ptr<machine::Machine> machine) {
 void Replay::read_entry(disk::Entry& stored) {
   if (is_damaged()) return;
   const auto fail = [&](const char* cause) {
-    on_damage("log: entry " + std::to_string(stored.index.value) + cause);
+    on_damage(kAnySegment, "entry " + std::to_string(stored.index.value) + cause);
   };
   consensus::EntryLog& log = state_.raft.log;
   if (stored.index != log.last().next()) return fail(" follows a gap");
@@ -181,7 +186,7 @@ void Replay::read_end(disk::Contents& contents) {
   const bool has_snapshot = state_.raft.token.index || contents.is_snapshot_lost;
   if (!has_snapshot && !contents.bootstrap.empty()) read_bootstrap(contents.bootstrap);
   for (disk::Entry& entry : contents.unapplied) read_entry(entry);
-  if (!state_.machine && state_.raft.log.size() > 0) on_damage("log: its start is missing");
+  if (!state_.machine && state_.raft.log.size() > 0) on_damage(kAnySegment, "its start is missing");
   if (!contents.damage.empty()) found_.damage = std::move(contents.damage);
   found_.cluster = contents.identity.cluster;
   found_.member = contents.identity.member;

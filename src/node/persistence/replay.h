@@ -58,13 +58,14 @@ class Replay {
   size_t apply_next();
   void finish();
   bool is_damaged() const { return !found_.damage.empty(); }
-  void on_damage(const std::string& cause);
+  void on_damage(const std::string& file, const std::string& cause);
 
   LocalNode& node_;
   Remains& remains_;
   Found& found_;
   LoadedState state_;
   std::unique_ptr<machine::StateLoader> snapshot_;  // while its pieces come
+  std::string snapshot_file_;
   LogIndex committed_;
   Revision snapshot_revision_;
   uint64_t starts_ = 0;

@@ -129,7 +129,7 @@ void SnapshotSaver::commit() {
   stage_ = Stage::kCommitting;
   // The tail of the old log may conflict with a peer's snapshot.
   const bool drops_log = is_for_install_ && !node_.options().mistakes.persistence.keeptail;
-  directory_.commit_snapshot({.drops_log = drops_log, .keeps_damaged = keeps_damaged_});
+  directory_.commit_snapshot({.drops_log = drops_log, .keeps_old_files = keeps_old_files_});
 }
 
 bool SnapshotSaver::poll(Instant now) {

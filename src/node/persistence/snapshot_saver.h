@@ -30,8 +30,9 @@ class SnapshotSaver {
   void fail_requests(const Status& why);
   // Forgets the snapshot under way. Requires: the directory aborts it too.
   void stop();
-  // Damaged files may be the only copy of some writes, and are renamed instead of deleted.
-  void keep_damaged_files() { keeps_damaged_ = true; }
+  // Whether the first snapshot of a new log renames the files that it replaces, or deletes them.
+  void set_keeps_old_files(bool keeps) { keeps_old_files_ = keeps; }
+  bool keeps_old_files() const { return keeps_old_files_; }
   void on_loaded(Revision revision) { saved_revision_ = revision; }
 
   // The rest requires a replica whose log is on the disk.
@@ -74,7 +75,7 @@ class SnapshotSaver {
   bool is_for_install_ = false;
   size_t answers_ = 0;  // the first so many of requested_
 
-  bool keeps_damaged_ = false;
+  bool keeps_old_files_ = false;
   Instant retry_at_ = Instant::min();
   WallMs saved_at_;
   Revision saved_revision_;
