@@ -14,7 +14,8 @@ namespace ram::node {
 namespace {
 
 constexpr size_t kReplayedBytesPerTurn = size_t{256} << 10U;
-constexpr size_t kReplayedEntryBytes = 64;  // what an entry counts, beside its payload
+constexpr size_t kReplayedEntryBytes = 64;   // what an entry counts, beside its payload
+constexpr size_t kReplayedEntryWork = 2048;  // beside that of its transactions
 constexpr size_t kReplayFreedPerTurn = 4096;
 constexpr char kAnySegment[] = "log-*";
 
@@ -163,8 +164,13 @@ size_t Replay::apply_next() {
   consensus::EntryLog& log = state_.raft.log;
   const LogIndex index = state_.machine->applied().next();
   if (log.last() - index < std::min(limits.log_forgotten_entries, limits.log_entries) &&
-      log.bytes_after(index.previous()) <= std::min(limits.log_forgotten_bytes, limits.log_bytes)) {
-    return 0;
+      log.bytes_after(index.previous()) <= std::min(limits.log_forgotten_bytes, limits.log_bytes) &&
+      estimated_work_ <= kWorkInFlightMax) {
+    return estimate_next();
+  }
+  if (!estimates_.empty()) {
+    estimated_work_ -= estimates_.front();
+    estimates_.pop_front();
   }
   const consensus::LogEntry& entry = log.at(index);
   const size_t work = kReplayedEntryBytes + entry.payload.size();
@@ -177,6 +183,23 @@ size_t Replay::apply_next() {
   state_.raft.advance_to(index);
   log.forget_up_to(std::min(index, log.start_of_newest(limits.log_entries, limits.log_bytes)));
   return work;
+}
+
+// Returns the work done, in bytes. Only the end of the log needs estimates.
+size_t Replay::estimate_next() {
+  const LogIndex index = state_.machine->applied().next() + estimates_.size();
+  if (!has_read_all_ || index > committed_) return 0;
+  const consensus::LogEntry& entry = state_.raft.log.at(index);
+  size_t work = kReplayedEntryWork;
+  if (entry.kind == consensus::EntryKind::kRecord) {
+    machine::RecordReader record(entry.payload.view());
+    for (std::string_view transaction; record.next(transaction);) {
+      work += estimator_.survey(*state_.store, transaction).work;
+    }
+  }
+  estimates_.push_back(work);
+  estimated_work_ += work;
+  return kReplayedEntryBytes + entry.payload.size();
 }
 
 // ---- the end ----

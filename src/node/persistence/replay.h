@@ -2,12 +2,14 @@
 // applied index that it records. No reader sees the store meanwhile.
 //
 // The newest entries stay in memory, for lagging members. The very newest are left for the core to
-// apply, so that watches can resume. After damage, the result is the readable prefix.
+// apply, so that watches can resume. It does that in one pass, so their work is bounded. After
+// damage, the result is the readable prefix.
 //
 // One thread.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,6 +20,7 @@
 #include "machine/snapshot_codec.h"
 #include "node/local_node.h"
 #include "node/persistence/found.h"
+#include "node/writes/work_estimate.h"
 
 namespace ram::node {
 
@@ -56,6 +59,7 @@ class Replay {
   void set_machine(std::unique_ptr<machine::Machine> machine);
   bool check(const consensus::LogEntry& entry);
   size_t apply_next();
+  size_t estimate_next();
   void finish();
   bool is_damaged() const { return !found_.damage.empty(); }
   void on_damage(const std::string& file, const std::string& cause);
@@ -67,6 +71,9 @@ class Replay {
   std::unique_ptr<machine::StateLoader> snapshot_;  // while its pieces come
   std::string snapshot_file_;
   LogIndex committed_;
+  WorkEstimator estimator_;
+  std::deque<size_t> estimates_;  // of the entries that follow the applied one
+  size_t estimated_work_ = 0;     // their sum
   Revision snapshot_revision_;
   uint64_t starts_ = 0;
   bool is_too_new_ = false;
