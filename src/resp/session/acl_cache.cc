@@ -61,6 +61,7 @@ bool AclCache::lets_anybody_in() {
 }
 
 void AclCache::sweep() {
+  was_current_ = was_current_ || has_lease();
   std::erase_if(cached_users_, [this](const auto& known) {
     return known.second.use_count() == 1 && known.second != default_user_;
   });

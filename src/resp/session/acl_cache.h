@@ -60,6 +60,9 @@ class AclCache {
   bool has_lease() const;
   // Whether there are users, as far as this node knows.
   bool has_users() const;
+  // Whether this node has had a lease, or passed a read barrier, since it started.
+  bool was_current() const { return was_current_; }
+  void on_read_barrier() { was_current_ = true; }
 
   // The store's revision at the last lookup, which was in this turn if the turn has had a request.
   // A cache of any other entry stays valid while this is unchanged.
@@ -77,6 +80,7 @@ class AclCache {
   const std::shared_ptr<access::Users> users_;
   uint64_t turn_ = 1;
   uint64_t revision_ = 0;
+  bool was_current_ = false;
   // Only users that were looked up and exist, so the number of users bounds its size.
   std::map<std::string, std::shared_ptr<CachedUser>, std::less<>> cached_users_;
   std::shared_ptr<CachedUser> default_user_;  // `default`

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/not_joined_error.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/client_line.h"
@@ -167,19 +168,25 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   acl_.look_at(cached);
   const bool is_guess =
       has_rights_unseen(cached) && needs_known_rights(command, client_.reads) && user() != nullptr;
-  const bool needs_disk = !front_.options().data_dir.empty() &&
-                          needs_loaded_data(command, words, client_.reads, cached);
+  const bool has_disk = !front_.options().data_dir.empty();
+  const bool needs_disk = has_disk && needs_loaded_data(command, words, client_.reads, cached);
   // A cluster that nobody has written to looks the same as none: a read barrier tells them apart.
   const bool may_lack_state = (is_guess || needs_disk) && acl_.revision() == 0;
+  // After a restart, the users may be in a part of the directory that is not applied yet.
+  const bool may_be_loading = has_disk && (!acl_.was_current() || acl_.revision() == 0) &&
+                              (needs_disk || command.has(kAdmin) || asks_others(command));
+  const bool needs_barrier = may_lack_state || may_be_loading;
   if (fence_ != 0) {
     const Status* const ended = front_.calls().fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
     const bool passed = ended->ok();
-    const bool lacks_quorum =
-        may_lack_state && ended->code() == Code::kUnavailable && !asks_others(command);
-    if (!passed && !lacks_quorum && !refuse(error_line(*ended))) return Admission::kWaits;
+    const bool cannot_learn_more = needs_barrier && !asks_others(command) &&
+                                   (ended->code() == Code::kUnavailable ||
+                                    (!may_lack_state && ended->message() == kNotJoined));
+    if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.calls().leave_fence(std::exchange(fence_, 0));
-    if (!passed) return lacks_quorum ? Admission::kTaken : Admission::kRefused;
+    if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
+    acl_.on_read_barrier();
     looked_up_to_ = fence_covers_;
   }
   if (is_guess && !front_.server().serves()) {  // a dump restores its users last
@@ -192,7 +199,7 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   // Without a lease, only other nodes know what this one has missed. A command that does not need
   // them anyway does not wait for them, and no command does while the cluster has no users.
   const bool goes_by_what_is_known = !asks_others(command) || !acl_.has_users();
-  if (goes_by_what_is_known && !acl_.has_lease() && !may_lack_state) return Admission::kTaken;
+  if (goes_by_what_is_known && !acl_.has_lease() && !needs_barrier) return Admission::kTaken;
   fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);
   fence_covers_ = position.received;
   return Admission::kWaits;
