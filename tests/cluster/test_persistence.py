@@ -334,6 +334,9 @@ class Cluster(WithDisks):
                         status["durable"] == (count >= 2) and
                         ("not durable" in status["health_reason"]) == (count == 1))
             nodes.wait_until(lambda: all(map(agrees, cluster)), f"{count} of 3 voters have disks")
+            code, text, _ = nodes.run("status", f"127.0.0.1:{cluster[0].client_port}", "--wait",
+                                      "--allow-full", timeout=2 * nodes.PATIENCE)
+            self.assertEqual(code, 0, text)
 
         for count, node in enumerate(cluster, start=1):
             node.ask("INCR", "steps")

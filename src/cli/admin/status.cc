@@ -107,7 +107,7 @@ int health_exit_code(const StatusFlags& flags, const StatusReport& report) {
     case resp::ClusterHealth::kOk:
       return kDone;
     case resp::ClusterHealth::kDegraded:
-      if (flags.allow_full && report.is_only_memory_full()) return kDone;
+      if (flags.allow_full && report.allows_restart()) return kDone;
       return flags.allow_degraded && report.serves() ? int{kDone} : kExitDegraded;
     case resp::ClusterHealth::kDown:
       break;
@@ -208,8 +208,9 @@ Verb add_status(CLI::App& ram) {
                 "With --check or --wait: succeed if this node's state is\n"
                 "ok, even if the cluster is degraded");
   app->add_flag("--allow-full", flags->allow_full,
-                "With --check or --wait: succeed if full memory is the only\n"
-                "fault. Use it in a rolling restart");
+                "With --check or --wait: succeed if the only faults are full\n"
+                "memory, or that the cluster is not durable. Use it in a\n"
+                "rolling restart");
   add_credentials(*app, flags->credentials);
   app->footer(
       "Examples:\n"

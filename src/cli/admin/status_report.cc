@@ -124,11 +124,11 @@ void StatusReport::complete_health() {
       unreachable.push_back(member.text("name"));
     }
   }
-  const bool is_full = is_only_memory_full();
-  if (unreachable.empty() || (health() != resp::ClusterHealth::kOk && !is_full)) return;
+  const bool is_minor = allows_restart();
+  if (unreachable.empty() || (health() != resp::ClusterHealth::kOk && !is_minor)) return;
   status_.set("health", "degraded");
   status_.set("health_reason", resp::unreachable_reason(unreachable) +
-                                   (is_full ? "; " + std::string(resp::kMemoryIsFull) : ""));
+                                   (is_minor ? "; " + status_.text("health_reason") : ""));
 }
 
 resp::ClusterHealth StatusReport::health() const {
@@ -138,8 +138,11 @@ resp::ClusterHealth StatusReport::health() const {
   return resp::ClusterHealth::kDown;
 }
 
-bool StatusReport::is_only_memory_full() const {
-  return status_.text("health_reason") == resp::kMemoryIsFull;
+bool StatusReport::allows_restart() const {
+  const std::string reasons = status_.text("health_reason");
+  if (!reasons.starts_with("the cluster is not durable")) return reasons == resp::kMemoryIsFull;
+  const size_t next = reasons.find("; ");
+  return next == std::string::npos || reasons.substr(next + 2) == resp::kMemoryIsFull;
 }
 
 std::string StatusReport::health_line() const {

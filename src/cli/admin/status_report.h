@@ -42,7 +42,8 @@ class StatusReport {
   void set_tables(TableSizes tables) { tables_ = std::move(tables); }
 
   resp::ClusterHealth health() const;
-  bool is_only_memory_full() const;
+  // The only faults are full memory, or that the cluster is not durable.
+  bool allows_restart() const;
   // "ok", or such as "degraded: voter n3 is unreachable".
   std::string health_line() const;
   // Whether the node's state is `ok`.
