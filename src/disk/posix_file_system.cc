@@ -134,7 +134,11 @@ class PosixFileSystem final : public FileSystem {
     });
   }
 
-  std::error_code sync(const std::string& name) override { return with_file(name, sync_data); }
+  std::error_code sync(const std::string& name) override {
+    if (const std::error_code error = with_file(name, sync_data)) return error;
+    // A sync of a deleted file succeeds, but saves nothing.
+    return uninterrupted([&] { return ::faccessat(directory_, name.c_str(), F_OK, 0); });
+  }
 
   void drop_cache(const std::string& name) override {
     if (const int file = descriptor(name, 0); file >= 0) drop_pages(file);
@@ -213,7 +217,12 @@ Result<std::unique_ptr<FileSystem>> open_file_system(const std::string& path) {
                            " is in use by another process; give each node its own directory");
   }
   if (error) {
-    return Status::invalid("cannot use the data directory " + path + ": " + error.message());
+    const char* const advice =
+        error == std::errc::permission_denied
+            ? "; this user must be able to write the directory and all files in it"
+            : "";
+    return Status::invalid("cannot use the data directory " + path + ": " + error.message() +
+                           advice);
   }
   return std::unique_ptr<FileSystem>(std::move(files));
 }

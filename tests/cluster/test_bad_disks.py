@@ -191,6 +191,14 @@ class FailingDisk(Disks):
         switch.unlink()
         self.assert_resumes([node])
 
+    def test_no_write_to_a_deleted_directory_is_acknowledged(self):
+        node, = self.cluster(1)
+        self.write(node)
+        shutil.rmtree(self.directory(node))
+        self.assertRaises((resp.NotApplied, resp.Unknown), node.ask, "SET", "unsaved", "1")
+        self.assertEqual(node.process.wait(nodes.PATIENCE), 74)
+        self.assertIn(f"{self.directory(node)}/log-1: No such file", node.log())
+
 
 class FullDisk(Disks):
     def refusal(self, node, value):
