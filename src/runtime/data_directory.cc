@@ -26,6 +26,10 @@ uint64_t microseconds_in(Duration time) {
 
 Result<std::unique_ptr<DataDirectory>> DataDirectory::open(const NodeOptions& options,
                                                            const std::function<void()>& wake) {
+  if (options.data_dir == "~" || options.data_dir.starts_with("~/")) {
+    return unusable_directory(options.data_dir +
+                              " starts with ~, which only a shell expands; write the full path");
+  }
   Result<std::unique_ptr<disk::FileSystem>> files = disk::open_file_system(options.data_dir);
   if (!files.ok()) return unusable_directory(files.status().message());
   const Result<std::string> owner = disk::stored_name(**files);

@@ -1,6 +1,7 @@
 #include "runtime/runtime.h"
 
 #include <sys/random.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cmath>
@@ -143,6 +144,12 @@ Status Runtime::open_data_directory() {
   if (!opened.ok()) return opened.status();
   data_ = std::move(*opened);
   name_ = data_->stored_name();
+  for (const char* file : {"/dump.rdb", "/appendonlydir", "/appendonly.aof"}) {
+    const std::string path = options_.data_dir + file;
+    if (name_.empty() && ::access(path.c_str(), F_OK) == 0) {
+      log_->warning("ram does not load " + path + " by itself; use `ram load` or --found-from");
+    }
+  }
   return {};
 }
 

@@ -99,7 +99,7 @@ class Recover(DiskTest):
         self.assertIn("start n2, n3 instead", recover(survivor)[1])
         code, text = recover(survivor, "--others-are-dead")
         self.assertEqual(code, 0, text)
-        self.assertIn("empty the data directory of n2, n3", text)
+        self.assertIn("(n2, n3) that is not running now needs an empty data directory", text)
         ask(survivor.wait_ok(), "SET", "key", "new")
         for node in missing:
             self.assertEqual(ask(node.start().wait_ok(), "GET", "key"), b"new")

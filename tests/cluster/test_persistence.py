@@ -111,6 +111,19 @@ class SingleNode(WithDisks):
         node.kill()
         assert_refused(self.directory(node), " belongs to the node n1")
         assert_refused(node.log_path / "data", ": Not a directory")
+        assert_refused("~/data", " starts with ~")
+
+    def test_the_log_says_what_is_not_saved_or_loaded(self):
+        node, = self.add("n1")
+        self.directory(node).mkdir(parents=True)
+        (self.directory(node) / "dump.rdb").touch()
+        flags = "--data-dir", self.directory(node)
+        node.told(*flags, "--hold-level", "2").start().wait_ok().kill(signal.SIGTERM)
+        self.assertRegex(node.log(), "(?s)does not load .*dump.rdb.*nothing is saved in")
+        node.told(*flags).start().wait_ok().kill()
+        node.told(*flags, "--hold-level", "2").start()
+        self.assertEqual(node.process.wait(nodes.PATIENCE), 1)
+        self.assertIn("newer version; start without --hold-level", node.log())
 
     def test_the_watchdog_holds_no_file_of_the_directory(self):
         node, = self.add("n1")

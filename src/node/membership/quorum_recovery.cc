@@ -189,7 +189,8 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
             (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
   if (const std::string with_disks = recovery_->missing(self, /*only_with_disk=*/true);
       !with_disks.empty()) {
-    report_ += "; empty the data directory of " + with_disks + " before a restart";
+    report_ += "; a missing node (" + with_disks +
+               ") that is not running now needs an empty data directory before it starts";
   }
   report_recovery();
 }
@@ -299,7 +300,8 @@ void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
                       ", from which this one, " + text_of(node_.cluster()) +
                       ", was recovered; it joins by itself, unless a majority of that cluster is "
                       "running: then there are two clusters; stop the nodes of one, and start them "
-                      "again with --join naming a node of the other");
+                      "again with --join naming a node of the other" +
+                      (node_.has_disk() ? ", and with empty data directories" : ""));
   tell_refounded(now, from, other);
 }
 
@@ -331,7 +333,8 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
         "the node at " + from.address + " was recovered from this cluster, " +
         text_of(node_.cluster()) + ", as " + text_of(heading.cluster) +
         ", though a majority of this one is running: there are two clusters; stop the nodes of "
-        "one, and start them again with --join naming a node of the other");
+        "one, and start them again with --join naming a node of the other" +
+        (node_.has_disk() ? ", and with empty data directories" : ""));
     return;
   }
   node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +

@@ -197,7 +197,8 @@ std::string Recovery::what_is_at_stake(const Self& self) const {
   }
   if (const std::string with_disks = missing(self, /*only_with_disk=*/true); !with_disks.empty()) {
     text += ". If you can, start " + with_disks +
-            " instead: nodes with a data directory resume, and lose nothing. Otherwise empty those "
+            " instead: nodes with an intact data directory resume, and lose nothing. Otherwise "
+            "empty those "
             "directories, or the old cluster may form again";
   }
   return text +

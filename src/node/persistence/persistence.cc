@@ -160,6 +160,10 @@ void Persistence::connect_replica(Instant now) {
     attach(now);
   } else if (stage_ == Stage::kUnused && node_.machine().level() >= kLevelThree) {
     open_log();
+  } else if (stage_ == Stage::kUnused && !std::exchange(has_warned_of_level_, true)) {
+    node_.log().warning("nothing is saved in " + found_.directory +
+                        " until the cluster has level 3; upgrade all nodes, start them without "
+                        "--hold-level, and run `ram raise`");
   } else if (stage_ == Stage::kOpening && synced_ >= opened_ && !node_.replica().installing()) {
     stage_ = Stage::kPending;
     attach(now);
@@ -260,8 +264,10 @@ bool Persistence::freezes_node() const {
 
 Status Persistence::failure() const {
   if (!node_.is_outdated()) return directory_.failure();
-  return Status::invalid("the data in " + found_.directory +
-                         ", or that of its cluster, was written by a newer version; upgrade ram");
+  return Status::invalid(
+      "the data in " + found_.directory +
+      ", or that of its cluster, was written by a newer version; " +
+      (node_.options().level < kLevelOfThis ? "start without --hold-level" : "upgrade ram"));
 }
 
 LogIndex Persistence::synced() const {

@@ -126,6 +126,7 @@ class Persistence final : public consensus::Storage {
   LogIndex unlogged_;  // the state may have come this far by a snapshot, and not by the log
   mutable size_t refused_bytes_ = 0;  // of the last entries for which there was no room
   bool was_full_ = false;
+  bool has_warned_of_level_ = false;
 };
 
 }  // namespace ram::node
