@@ -1,9 +1,12 @@
 // For LD_PRELOAD. While the file named by SKIP_SYNCS_IF exists, fdatasync() does nothing. While the
-// one named by FAIL_SYNCS_IF exists, it fails.
+// one named by FAIL_SYNCS_IF exists, it fails. With KILL_AT_CALL=N, the process is killed at its
+// Nth write or sync of a file.
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 
 namespace {
@@ -13,9 +16,27 @@ bool is_switched_on(const char* variable) {
   return path != nullptr && ::access(path, F_OK) == 0;
 }
 
+void count_call() {
+  static std::atomic<long> calls = 0;
+  const char* last = std::getenv("KILL_AT_CALL");
+  if (last != nullptr && ++calls == std::strtol(last, nullptr, 10)) ::kill(::getpid(), SIGKILL);
+}
+
 }  // namespace
 
+extern "C" [[gnu::visibility("default")]] ssize_t pwrite(int file, const void* bytes, size_t count,
+                                                         off_t offset) {
+  count_call();
+  return ::syscall(SYS_pwrite64, file, bytes, count, offset);
+}
+
+extern "C" [[gnu::visibility("default")]] int fsync(int file) {
+  count_call();
+  return static_cast<int>(::syscall(SYS_fsync, file));
+}
+
 extern "C" [[gnu::visibility("default")]] int fdatasync(int file) {
+  count_call();
   if (is_switched_on("SKIP_SYNCS_IF")) return 0;
   if (!is_switched_on("FAIL_SYNCS_IF")) return static_cast<int>(::syscall(SYS_fdatasync, file));
   errno = EIO;

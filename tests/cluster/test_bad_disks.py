@@ -4,8 +4,10 @@ import concurrent.futures
 import itertools
 import os
 import re
+import resource
 import shutil
 import signal
+import socket
 import unittest
 import unittest.mock
 
@@ -268,6 +270,64 @@ class FullDisk(Disks):
         self.assert_resumes([node])
 
 
+class NoDescriptors(Disks):
+    def setUp(self):
+        self.node, = self.cluster(1)
+        self.client = self.enterContext(self.node.connect())
+        self.client.call("SET", "key", 1)
+        self.client.call("SAVE")
+        self.usual, self.hard = resource.prlimit(self.node.process.pid, resource.RLIMIT_NOFILE)
+
+    def limit(self, count):
+        resource.prlimit(self.node.process.pid, resource.RLIMIT_NOFILE, (count, self.hard))
+
+    def test_snapshots_are_saved_while_clients_hold_all_descriptors(self):
+        count = max(map(int, os.listdir(f"/proc/{self.node.process.pid}/fd"))) + 1
+        self.limit(count)
+        for _ in range(count):
+            self.enterContext(socket.create_connection(("127.0.0.1", self.node.client_port)))
+        wait_logged(self.node, "raise the limit")
+        for number in range(2, 12):
+            self.assertEqual(self.client.call("INCR", "key"), number)
+            self.client.call("SAVE")
+
+    def test_without_its_reserve_a_node_waits_as_for_a_full_disk(self):
+        self.limit(3)
+        self.assertRaisesRegex(resp.CommandError, "no room", self.client.call, "SAVE")
+        self.assertEqual(self.client.call("GET", "key"), b"1")
+        self.limit(self.usual)
+        wait_info(self.node, "ram_disk", "ok")
+
+
+class FoundFrom(Disks):
+    def test_a_crash_at_any_write_or_sync_ends_with_the_whole_dump(self):
+        source, = self.nodes.cluster(1)
+        for key in "abc":
+            source.ask("RPUSH", key, MEGABYTE)
+        dump = self.nodes.directory / "backup.ram"
+        self.assertEqual(nodes.run("dump", f"127.0.0.1:{source.client_port}", "-o", dump)[0], 0)
+        source.kill()
+        self.break_syncs("FAIL_SYNCS_IF")
+        interrupted_loads = 0
+        for count in itertools.count(1):
+            node = self.nodes.add(f"crash{count}", *nodes.free_ports(2))
+            node.told("--data-dir", self.directory(node), "--found-from", dump)
+            with unittest.mock.patch.dict(nodes.ENVIRONMENT, KILL_AT_CALL=str(count)):
+                node.start()
+            nodes.wait_until(lambda: not node.runs() or node.status().get("state") == "ok",
+                             "it is killed, or has loaded the dump")
+            has_finished = node.runs()
+            self.assertEqual(node.kill(), -signal.SIGKILL)
+            interrupted_loads += not has_finished and ", the dump of" in node.log()
+            node.start()
+            self.assertEqual([ask(node, "LLEN", key) for key in "abc"], [1, 1, 1], count)
+            node.kill()
+            shutil.rmtree(self.directory(node))
+            if has_finished:
+                break
+        self.assertGreater(interrupted_loads, 1)
+
+
 class Damage(Disks):
     def flip(self, node, pattern, text):
         """Flips a bit of the first `text` in the node's files; returns that file."""
@@ -335,12 +395,15 @@ class Damage(Disks):
         self.assertEqual(code, 0, error)
         ask(node, "SAVE")
         node.kill()
-        self.flip(node, "snapshot-*", b"<value")
-        wait_logged(node.start(), "move the directory away, and restore a backup with --found-from")
-        self.assertEqual(node.kill(signal.SIGTERM), 0)
-        moved = self.directory(node).rename(self.nodes.directory / "moved")
-        self.assertTrue(any(moved.glob("snapshot-*")))
-        node.told("--data-dir", self.directory(node), "--found-from", backup).start()
+        path = self.flip(node, "snapshot-*", b"<value")
+        content = path.read_bytes()
+        advice = re.escape(str(path)) + ".*wrong checksum.*EMPTY, run `ram ([^`]+)`"
+        code, text, error = nodes.run(*wait_logged(node.start(), advice)[1].split())
+        self.assertEqual(code, 0, error)
+        self.assertIn("`ram load`", text)
+        self.assertEqual(path.with_suffix(".damaged").read_bytes(), content)
+        code, _, error = nodes.run("load", backup, f"127.0.0.1:{node.wait_ok().client_port}")
+        self.assertEqual(code, 0, error)
         self.assert_complete([node])
         self.assert_resumes([node])
 

@@ -82,7 +82,7 @@ class Recover(DiskTest):
         intact = snapshot.read_bytes()
         snapshot.write_bytes(intact[:len(intact) // 2])
         wait_no_quorum(node.start())
-        code, text = recover(node, "--others-are-dead")
+        code, text = recover(node)
         self.assertEqual(code, 1)
         self.assertRegex(text, snapshot.name + ".*restore a backup")
         node.kill()
@@ -103,6 +103,33 @@ class Recover(DiskTest):
         ask(survivor.wait_ok(), "SET", "key", "new")
         for node in missing:
             self.assertEqual(ask(node.start().wait_ok(), "GET", "key"), b"new")
+
+    def test_a_write_that_a_recovery_lost_can_be_read_from_the_kept_files(self):
+        survivor, ahead, third = cluster = [node.start() for node in self.add("n1", "n2", "n3")]
+        for node in cluster:
+            ask(node.wait_ok(), "SET", "key", "old")
+        survivor.kill()
+        ask(ahead, "SET", "key", "only copy")
+        ask(ahead, "SAVE")
+        ahead.kill()
+        third.kill()
+        wait_no_quorum(survivor.start())
+        self.assertEqual(recover(survivor, "--others-are-dead")[0], 0)
+        wait_logged(ahead.start(), "are kept as")
+        self.assertFalse(self.files(survivor, "*.damaged"))
+        survivor.kill()
+        ahead.kill()
+
+        copy = self.nodes.directory / "copy"
+        copy.mkdir()
+        for path in self.files(ahead, "*.damaged"):
+            path.rename(copy / path.stem)
+        reader = self.nodes.add(ahead.name, *nodes.free_ports(2), flags=("--data-dir", str(copy)))
+        wait_no_quorum(reader.start())
+        dump = self.nodes.directory / "lost.ram"
+        code, _, error = nodes.run("dump", f"127.0.0.1:{reader.client_port}", "--stale", "-o", dump)
+        self.assertEqual(code, 0, error)
+        self.assertIn(b"only copy", dump.read_bytes())
 
     def test_a_directory_does_not_join_an_unrelated_cluster(self):
         ours, theirs = self.add("n1") + self.add("n2")

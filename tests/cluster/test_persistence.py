@@ -139,6 +139,43 @@ class SingleNode(WithDisks):
         self.assertIn(lock, open_files(node.process.pid))
         self.assertNotIn(lock, open_files(watchdogs.of(node)))
 
+    def test_stored_users_apply_from_the_first_connection_after_a_restart(self):
+        node, = start(self.add("n1"))
+        node.ask("ACL", "SETUSER", "default", "-@admin")
+        node.kill(signal.SIGTERM)
+        # It waits for the silent address before it uses its data.
+        silent = f"127.0.0.1:{nodes.free_ports(1)[0]}"
+        node.told("--data-dir", self.directory(node), "--join", silent).start()
+        nodes.wait_until(node.status, "it listens")
+
+        def is_ready_after_refusals():
+            is_ready = node.is_ok()
+            for line in "RAM.LEAVE", "SHUTDOWN", "RAM.RECOVER", "CONFIG SET maxclients 9":
+                with self.assertRaisesRegex((resp.NotApplied, resp.CommandError), "LOADING|NOPERM"):
+                    node.ask(*line.split())
+            return is_ready
+        nodes.wait_until(is_ready_after_refusals, "it has resumed")
+
+    def test_a_node_with_an_empty_directory_can_be_shut_down_before_it_joins(self):
+        node = self.add("n1", "n2")[0].start()
+        nodes.wait_until(lambda: node.status().get("disk_start") == "empty", "it has loaded")
+        self.assertRaisesRegex(resp.Unknown, "closed", node.ask, "SHUTDOWN")
+        self.assertEqual(node.process.wait(nodes.PATIENCE), 0)
+
+    def test_the_last_step_of_a_restart_replays_a_bounded_amount_of_work(self):
+        """Only the writes of that step enter the history of watches."""
+        node, = start(self.add("n1"))
+        node.ask("RPUSH", "list", *range(20_000))
+        early = node.ask("RAM.WATCH", "key")
+        with node.connect() as client:
+            client.call_all([("LINSERT", "list", "AFTER", 19_999, "x")] * 300)
+        late = node.ask("RAM.WATCH", "key")
+        node.ask("SET", "key", 1)
+        self.assertEqual(node.ask("RAM.WATCH", "key", "AFTER", early), early)
+        node.kill(signal.SIGTERM)
+        self.assertEqual(node.start().wait_ok().ask("RAM.WATCH", "key", "AFTER", late), late)
+        self.assertIn("GONE", refusal(node, "RAM.WATCH", "key", "AFTER", early))
+
     def test_an_outage_shortens_ttls_only_with_count_downtime(self):
         pausing, counting = both = start(self.add("a") + self.add("b", flags=["--count-downtime"]))
         began = time.monotonic()

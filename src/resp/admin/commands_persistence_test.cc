@@ -56,6 +56,25 @@ TEST_F(PersistenceCommands, NoSnapshotStartsBeforeTheDirectoryIsInUse) {
   EXPECT_NE(ask("INFO persistence").find("\nloading:1\r"), std::string::npos);
 }
 
+TEST_F(PersistenceCommands, APartlyLoadedStoreDecidesNoRights) {
+  add_disk();
+  EXPECT_EQ(ask("SET a 1"), "+OK\r\n");
+  fake_node().lease = false;
+  fake_node().fence_status = [] { return Status::joining("loading"); };
+  for (const char* line : {"SHUTDOWN", "CONFIG RESETSTAT", "DEL a"}) {
+    EXPECT_EQ(ask(line), "-LOADING loading\r\n");
+  }
+  fake_node().fence_status = [] { return Status::unavailable("no quorum"); };
+  EXPECT_EQ(ask("CONFIG RESETSTAT"), "+OK\r\n");
+
+  // A node that has been up to date waits for nobody.
+  fake_node().fence_status = nullptr;
+  EXPECT_EQ(ask("CONFIG RESETSTAT"), "+OK\r\n");
+  fake_node().fences = 0;
+  EXPECT_EQ(ask("CONFIG RESETSTAT"), "+OK\r\n");
+  EXPECT_EQ(fake_node().fences, 0U);
+}
+
 TEST_F(PersistenceCommands, WaitAofChecksItsArgumentsAsValkeyDoes) {
   add_disk();
   EXPECT_EQ(ask("WAITAOF 1 2 0"), "*2\r\n:1\r\n:2\r\n");
