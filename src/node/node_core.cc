@@ -99,7 +99,9 @@ Status NodeCore::Inside::refusal(Instant now) const {
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     return Status::joining(
-        "this node is not part of a cluster yet; `ram status` says what it waits for");
+        membership_.restart().is_over()
+            ? "this node is not part of a cluster yet; `ram status` says what it waits for"
+            : "this node is starting from its data directory; `ram status` says what it waits for");
   }
   if (unheard) return no_majority();
   if (!node_.is_described()) {

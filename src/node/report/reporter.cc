@@ -95,6 +95,7 @@ NodeStatus Reporter::status(Instant now) const {
                            " to let this node in; if that node is in state no-quorum, run "
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
+    if (status.disk.state == DiskState::kFull) status.waiting_for = "room in its data directory";
     if (std::string awaited = membership_.restart().waiting_for(now); !awaited.empty()) {
       status.waiting_for = std::move(awaited);
     }
@@ -336,7 +337,8 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
     line += "; this node has every write that was acknowledged until " + text_of(complete);
   }
-  if (node_.has_disk()) line += "; start the missing nodes on their data directories";
+  if (node_.has_disk())
+    line += "; start the missing nodes on their data directories, if those are intact";
   return line + "; if they do not come back, run `ram recover` at a survivor";
 }
 

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/not_joined_error.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/client_line.h"
@@ -22,6 +21,8 @@ constexpr std::string_view kLocalOnly =
     "DENIED this node has no password, so it only serves clients at 127.0.0.1 or ::1: start it "
     "with --password-file, or give a user a password with ACL SETUSER; on a trusted network, start "
     "it with --insecure";
+// How a node that has nothing more to load from its data directory refuses a read barrier.
+constexpr std::string_view kNotJoined = "this node is not part of a cluster yet";
 
 std::string_view reason_of(access::Denial denial) {
   switch (denial) {
@@ -182,7 +183,7 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     const bool passed = ended->ok();
     const bool cannot_learn_more = needs_barrier && !asks_others(command) &&
                                    (ended->code() == Code::kUnavailable ||
-                                    (!may_lack_state && ended->message() == kNotJoined));
+                                    (!may_lack_state && ended->message().starts_with(kNotJoined)));
     if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.calls().leave_fence(std::exchange(fence_, 0));
     if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
