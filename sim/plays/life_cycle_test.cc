@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <variant>
 
+#include "disk/testing/test_directory.h"
 #include "disk/values.h"
 #include "sim/plays/test_play.h"
 
@@ -364,6 +366,46 @@ TEST(LifeCycle, AnOldMajorityThatRestartsWithTheRecoveredNodeJoinsIt) {
     s.expect_value("key", "second");
     return true;
   });
+}
+
+TEST(LifeCycle, ARecoveryKeepsDamagedFilesWhoseChecksumsAreValid) {
+  Script s(1, Script::durable(1), "");
+  ASSERT_TRUE(founds_with_key(s));
+  Place& only = s.at(0);
+  const LogIndex next = only.core().replica()->last().next();
+  s.lose_power();
+  DiskImage image = only.disk().copy();
+  {
+    disk::TestDirectory directory(image.files, disk::Sizes::tiny());
+    directory.load_all();
+    directory.resume();
+    directory.append({next, Term(9), /*kind=*/99, SharedBytes()});
+    ASSERT_TRUE(directory.settle());
+  }
+  image.member = {};
+  image.was_harmed = true;
+  only.disk().restore(std::move(image));
+  only.start();
+  ASSERT_TRUE(reaches_no_quorum(s, only));
+  const std::string advice = only.core().status(only.clock().now()).waiting_for;
+  EXPECT_NE(advice.find("/data/log-*: entry"), std::string::npos) << advice;
+  EXPECT_TRUE(recovery_at(s, only).ok());
+  s.expect_value("key", "first");
+  EXPECT_TRUE(has_file(only, "log-1.damaged"));
+  EXPECT_EQ(s.failure(), "");
+}
+
+TEST(LifeCycle, NodesWithoutTheirSnapshotsDoNotStartEmptyBesideACopy) {
+  Script s(1, Script::durable(), "");
+  ASSERT_TRUE(founds_with_key(s) && s.saved(s.at(1)) && s.saved(s.at(2)));
+  s.lose_power();
+  for (const size_t i : {1U, 2U}) s.at(i).disk().flip_bit(s.at(i).disk().newest("snapshot-"), 20);
+  s.start_all();
+  EXPECT_NE(recovery_at(s, s.at(1)).message().find("may have a copy"), std::string::npos);
+  EXPECT_TRUE(recovery_at(s, s.at(0)).ok());
+  s.expect_value("key", "first");
+  for (size_t i = 0; i < 3; ++i) EXPECT_EQ(has_file(s.at(i), ".damaged"), i > 0);
+  EXPECT_EQ(s.failure(), "");
 }
 
 TEST(LifeCycle, ARecoveryWaitsForANodeThatIsLoading) {
