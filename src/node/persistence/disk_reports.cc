@@ -66,7 +66,12 @@ Status DiskReports::find_write_refusal(Instant now, IsReachable is_reachable) co
       names += (names.empty() ? "" : ", ") + description->name;
     }
   }
-  if (names.empty() || writable >= latest.majority()) return {};
+  if (names.empty() || writable >= latest.majority()) {
+    // The others would commit this node's writes, but it could not learn their results.
+    const Persistence* const own = node_.persistence();
+    if (own == nullptr || !own->is_blocked() || node_.leads()) return {};
+    names = node_.options().name;
+  }
   return Status::unavailable(std::string(kDisksFull) + names +
                              "; writes are refused until space is freed there; not applied");
 }

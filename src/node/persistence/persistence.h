@@ -85,6 +85,8 @@ class Persistence final : public consensus::Storage {
   bool freezes_node() const;
   Status failure() const;
   bool is_full() const { return directory_.is_full() || snapshots_.lacks_room(); }
+  // The full disk has made the replica drop entries.
+  bool is_blocked() const { return refused_bytes_ > 0 && is_full(); }
   // When the log last made progress, or had nothing to write.
   Instant last_progress() const { return last_progress_; }
   // A restart would find the log up to here.
