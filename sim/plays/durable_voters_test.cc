@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "node/peer/member_description.h"
@@ -198,6 +199,26 @@ TEST(DurableVoters, ALeaderWithoutADiskGivesUpTheSurplusVoteItself) {
     return true;
   };
   EXPECT_EQ(outcome(swarm, "", play), "well");
+}
+
+TEST(DurableVoters, TheOnlyVoteReturnsToTheDiskAfterAnInterruptedLeave) {
+  Swarm swarm = mixed("d", "m");
+  swarm.parameters.voters_max = 1;
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    Script s(seed, swarm, "");
+    ASSERT_TRUE(s.found() && s.settle() && s.written(s.at(0), "key", "value"));
+    leave(s.at(0));
+    ASSERT_TRUE(s.pass_until([&] { return members(s.at(0)).voters() == 2; }));
+    s.at(0).lose_power();
+    s.pass(3s);
+    s.at(0).start();
+    s.pass(8s);
+    EXPECT_TRUE(s.at(0).disk_status().is_durable) << seed;
+    s.lose_power();
+    s.start_all();
+    s.expect_value("key", "value");
+    EXPECT_EQ(s.failure(), "") << seed;
+  }
 }
 
 TEST(DurableVoters, TheLastVoterLeavesToANodeWithoutADisk) {
