@@ -294,6 +294,7 @@ TEST(FullDisks, ReadsThatNeedALaggingFullVoterWaitForRoom) {
     write_keys(s, leader, 60);
     if (!s.written(leader, "key", "value")) return false;
     s.expect(!read_barrier(s, full).ok(), "a node reads without the last write");
+    expect_refusal_for_full_disks(s, full, full);
     leader.crash();
     s.pass(3s);
     s.expect(!read_barrier(s, survivor).ok(), "a leader reads before it has committed an entry");
