@@ -189,9 +189,13 @@ keep(#claim{holder = Holder} = Request, Caller, Ref) ->
             Caller ! {Ref, taken},
             forget(Claim)
     catch
-        error:Reason:Stack ->
+        throw:{in_doubt, Reason, Stack} ->
             Caller ! {Ref, {failed, Reason, Stack}},
-            _ = Reason =:= {timeout, {ram, node()}} andalso clean_up(Claim, in_doubt),
+            _ = clean_up(Claim, in_doubt),
+            forget(Claim);
+        error:Reason:Stack ->
+            %% Nothing was written. Keepers that waited for a quorum here would pile up.
+            Caller ! {Ref, {failed, Reason, Stack}},
             forget(Claim)
     end.
 
@@ -238,6 +242,8 @@ write(#claim{table = Table, key = Key, value = Value}, Conditions, Deadline) ->
         {ok, _, Token} -> {ok, Token, Owner};
         conflict -> conflict
     catch
+        error:{timeout, _} = Reason:Stack ->
+            throw({in_doubt, Reason, Stack});
         error:badarg:Stack ->
             %% The node refuses an owner that has just lost its keys. Then try with the next one.
             Monitor = monitor(process, Owner),

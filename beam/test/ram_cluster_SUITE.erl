@@ -258,6 +258,8 @@ a_survivor_recovers(_) ->
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other])),
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other, #{table => named}])),
     ?assertEqual(value, call(A, ram, get, [key, none, #{reads => stale}])),
+    ?assertError({timeout, _}, call(A, ram, with_lock, [lock, fun(_) -> ok end])),
+    eventually(fun() -> call(A, ets, tab2list, [ram_claims]) =:= [] end),  % no keeper remains
     {error, {refused, Advice}} = call(A, fun ram:recover/0),
     ?assert(string:find(Advice, "ram:recover(#{others_are_dead => true})") =/= nomatch, Advice),
     {ok, _} = call(A, ram, recover, [#{others_are_dead => true}]),
