@@ -141,6 +141,7 @@ class SingleNode(WithDisks):
 
     def test_stored_users_apply_from_the_first_connection_after_a_restart(self):
         node, = start(self.add("n1"))
+        node.ask("ACL", "SETUSER", "admin", "on", ">secret", "~*", "+@all")
         node.ask("ACL", "SETUSER", "default", "-@admin")
         node.kill(signal.SIGTERM)
         # It waits for the silent address before it uses its data.
