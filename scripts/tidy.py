@@ -22,7 +22,7 @@ import sys
 COLUMNS = 100
 
 # What each layer may include of ours. `status` is the vocabulary: ram/status.h, ram/severity.h,
-# ram/version.h, ram/view.h and ram/score_range.h; `public` is all of include/ram.
+# ram/version.h, ram/view.h, ram/score_range.h and ram/export.h; `public` is all of include/ram.
 # `node` is what the simulator runs, `runtime` what puts it on real sockets.
 LAYERS = {
     "include": {"public"},
@@ -258,7 +258,8 @@ def check_includes(path, text, files):
             other = layer_of(ours)
             if other == "include":
                 is_vocabulary = ours.endswith(
-                    ("/status.h", "/severity.h", "/version.h", "/view.h", "/score_range.h"))
+                    ("/status.h", "/severity.h", "/version.h", "/view.h", "/score_range.h",
+                     "/export.h"))
                 fine = "public" in allowed or (is_vocabulary and "status" in allowed)
             else:
                 fine = other in allowed or (other == "resp_fake" and is_test(path))
