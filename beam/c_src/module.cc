@@ -1,6 +1,7 @@
 // The entry point of ram_nif.so.
 
 #include <dlfcn.h>
+
 #include "beam/c_src/call.h"
 #include "beam/c_src/nifs.h"
 

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <utility>
+
 #include "base/platform.h"
 
 namespace ram {

@@ -1,6 +1,7 @@
 #include "base/large_pages.h"
 
 #include <cstdint>
+
 #include "base/platform.h"
 
 namespace ram {

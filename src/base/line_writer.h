@@ -13,6 +13,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+
 #include "base/sized_thread.h"
 
 namespace ram {

@@ -12,29 +12,11 @@
 #include <mutex>
 #include <utility>
 
+#include "base/platform.h"
 #include "disk/spare_descriptors.h"
 
 namespace ram::disk {
 namespace {
-
-// The calls that differ between systems. Without preallocation, a segment is a sparse file.
-#ifdef __linux__
-int sync_data(int file) {
-  return ::fdatasync(file);
-}
-int sync_names(int directory) {
-  return ::fsync(directory);
-}
-void drop_pages(int file) {
-  ::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
-}
-int preallocate(int file, off_t bytes) {
-  const int result = ::fallocate(file, 0, 0, bytes);
-  return result != 0 && errno == EOPNOTSUPP ? ::ftruncate(file, bytes) : result;
-}
-#else
-#error "src/disk needs these four calls for this system"
-#endif
 
 std::error_code last_error() {
   return {errno == EDQUOT ? ENOSPC : errno, std::generic_category()};
@@ -57,7 +39,7 @@ std::error_code make_directories(const std::string& path) {
     if (::mkdir(part.c_str(), 0700) != 0 && errno != EEXIST) return last_error();
     const int parent = ::open((part + "/..").c_str(), O_RDONLY | O_CLOEXEC);
     if (parent < 0) return last_error();
-    const std::error_code error = uninterrupted([&] { return sync_names(parent); });
+    const std::error_code error = uninterrupted([&] { return platform::sync_directory(parent); });
     ::close(parent);
     if (error) return error;
   }
@@ -115,7 +97,8 @@ class PosixFileSystem final : public FileSystem {
   }
 
   std::error_code allocate(const std::string& name, uint64_t bytes) override {
-    return with_file(name, [&](int file) { return preallocate(file, static_cast<off_t>(bytes)); });
+    return with_file(
+        name, [&](int file) { return platform::preallocate(file, static_cast<off_t>(bytes)); });
   }
 
   std::error_code truncate(const std::string& name, uint64_t bytes) override {
@@ -135,13 +118,13 @@ class PosixFileSystem final : public FileSystem {
   }
 
   std::error_code sync(const std::string& name) override {
-    if (const std::error_code error = with_file(name, sync_data)) return error;
+    if (const std::error_code error = with_file(name, platform::sync_data)) return error;
     // A sync of a deleted file succeeds, but saves nothing.
     return uninterrupted([&] { return ::faccessat(directory_, name.c_str(), F_OK, 0); });
   }
 
   void drop_cache(const std::string& name) override {
-    if (const int file = descriptor(name, 0); file >= 0) drop_pages(file);
+    if (const int file = descriptor(name, 0); file >= 0) platform::drop_cached_pages(file);
   }
 
   void close(const std::string& name) override {
@@ -165,7 +148,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   std::error_code sync_directory() override {
-    return uninterrupted([&] { return sync_names(directory_); });
+    return uninterrupted([&] { return platform::sync_directory(directory_); });
   }
 
  private:

@@ -9,10 +9,10 @@
 #include <csignal>
 #include <deque>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
-#include <optional>
 #include "base/check.h"
 #include "base/platform.h"
 #include "net/clock_boot.h"

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+
 #include "base/platform.h"
 
 namespace ram::net {

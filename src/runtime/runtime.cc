@@ -1,6 +1,5 @@
 #include "runtime/runtime.h"
 
-#include <sys/random.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include "base/host.h"
 #include "base/limits.h"
 #include "base/named_thread.h"
+#include "base/platform.h"
 #include "base/timeouts.h"
 #include "base/watchdog.h"
 #include "net/address.h"
@@ -40,7 +40,7 @@ constexpr size_t kCallsKept = 16'384;
 uint64_t entropy() {
   uint64_t word = 0;
   while (word == 0) {  // 0 means "none"
-    RAM_CHECK(getrandom(&word, sizeof word, 0) == sizeof word);
+    word = platform::random_word();
   }
   return word;
 }
@@ -305,7 +305,8 @@ void Runtime::make_core() {
   core.former = former_;
   core.parameters.failover_after = options_.failover_after;
   core.parameters.voters_max = static_cast<uint32_t>(options_.voters_max);
-  core.parameters.leases = options_.leases;
+  core.declines_leases = !platform::has_lease_clock();
+  core.parameters.leases = options_.leases && !core.declines_leases;
   core.parameters.clock_drift_permille =
       static_cast<uint32_t>(std::lround(options_.clock_drift * 1000));
   core.parameters.owner_timeout = std::max<Duration>(
