@@ -345,7 +345,12 @@ class Cluster(WithDisks):
             self.assertEqual(stop([node], signal.SIGTERM), [0])
 
         nodes.wait_until(third.start().status, "it answers")
-        self.assertRegex(refusal(third, "GET", "key"), "^(LOADING|CLUSTERDOWN)")
+
+        def refuses_until_it_misses_the_quorum():
+            for words in ("PING",), ("GET", "key"):
+                self.assertRegex(refusal(third, *words), "^(LOADING|CLUSTERDOWN)", words)
+            return third.status()["state"] == "no-quorum"
+        nodes.wait_until(refuses_until_it_misses_the_quorum, "no quorum")
         start([first, second])
         self.assertEqual(third.wait_ok().ask("GET", "key"), b"2")
         self.assertEqual(stop(cluster, signal.SIGINT), [0, 0, 0])

@@ -193,6 +193,10 @@ NodeStatus Reporter::status(Instant now) const {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
   }
+  // Unlike a voter between two leaders, it refuses commands, so health checks must fail.
+  if (status.state == NodeState::kJoining && !node_.is_described()) {
+    status.role = NodeRole::kJoining;
+  }
   availability_.report(now, status);
   return status;
 }
