@@ -88,11 +88,11 @@ defmodule Ram do
   @doc "Returns the value of `key`, or `default` if there is none."
   @spec get(key(), default, options()) :: value() | default when default: var
   def get(key, default, []), do: :ram.get(key, default)
-  def get(key, default, options), do: :ram.get(key, default, Map.new(options))
+  def get(key, default, options), do: :ram.get(key, default, to_map(options))
 
   @doc "Returns the value of `key`, or `:error` if there is none."
   @spec fetch(key(), options()) :: {:ok, value()} | :error
-  def fetch(key, options \\ []), do: :ram.fetch(key, Map.new(options))
+  def fetch(key, options \\ []), do: :ram.fetch(key, to_map(options))
 
   @doc "Returns the value of `key`, or raises `KeyError`."
   @spec fetch!(key(), options()) :: value()
@@ -105,26 +105,26 @@ defmodule Ram do
 
   @doc "Sets `key` to `value`. Without `:ttl`, the key loses any TTL that it had."
   @spec put(key(), value(), options()) :: :ok
-  def put(key, value, options \\ []), do: :ram.put(key, value, Map.new(options))
+  def put(key, value, options \\ []), do: :ram.put(key, value, to_map(options))
 
   @doc "Sets `key` to `value` if it has no value, and returns whether it did."
   @spec put_new(key(), value(), options()) :: boolean()
-  def put_new(key, value, options \\ []), do: :ram.put_new(key, value, Map.new(options))
+  def put_new(key, value, options \\ []), do: :ram.put_new(key, value, to_map(options))
 
   @doc "Deletes `key`, whether or not it exists."
   @spec delete(key(), options()) :: :ok
-  def delete(key, options \\ []), do: :ram.delete(key, Map.new(options))
+  def delete(key, options \\ []), do: :ram.delete(key, to_map(options))
 
   @doc "Deletes `key` and returns the value that it had."
   @spec take(key(), options()) :: {:ok, value()} | :error
-  def take(key, options \\ []), do: :ram.take(key, Map.new(options))
+  def take(key, options \\ []), do: :ram.take(key, to_map(options))
 
   @doc """
   Adds `by` to a 64-bit integer and returns the sum. An absent key counts as 0. `:ttl` applies only
   if the key has no TTL yet.
   """
   @spec incr(key(), integer(), options()) :: integer()
-  def incr(key, by \\ 1, options \\ []), do: :ram.incr(key, by, Map.new(options))
+  def incr(key, by \\ 1, options \\ []), do: :ram.incr(key, by, to_map(options))
 
   @doc """
   Atomically replaces the value of `key` with `fun.(value)`. An absent key gets `default`, as in
@@ -132,7 +132,7 @@ defmodule Ram do
   """
   @spec update(key(), value(), (value() -> value()), options()) :: :ok
   def update(key, default, fun, options \\ []) do
-    :ram.update(key, default, fun, Map.new(options))
+    :ram.update(key, default, fun, to_map(options))
   end
 
   @doc """
@@ -142,7 +142,7 @@ defmodule Ram do
   @spec get_and_update(key(), value(), (value() -> {reply, value()}), options()) :: reply
         when reply: var
   def get_and_update(key, default, fun, options \\ []) do
-    :ram.get_and_update(key, default, fun, Map.new(options))
+    :ram.get_and_update(key, default, fun, to_map(options))
   end
 
   @doc """
@@ -150,7 +150,7 @@ defmodule Ram do
   it and passes through. After a conflict `fun` runs again, so it should have no other side effects.
   """
   @spec transaction((() -> result), options()) :: result when result: var
-  def transaction(fun, options \\ []), do: :ram.transaction(fun, Map.new(options))
+  def transaction(fun, options \\ []), do: :ram.transaction(fun, to_map(options))
 
   ## Caches
 
@@ -160,15 +160,15 @@ defmodule Ram do
   `fun` raises or its process dies, the next caller runs its own.
   """
   @spec get_or_store(key(), (() -> value()), options()) :: value()
-  def get_or_store(key, fun, options \\ []), do: :ram.get_or_store(key, fun, Map.new(options))
+  def get_or_store(key, fun, options \\ []), do: :ram.get_or_store(key, fun, to_map(options))
 
   @doc "Gives `key` a new TTL in milliseconds, or none with `:infinity`. Returns whether it exists."
   @spec expire(key(), :ram.ttl(), options()) :: boolean()
-  def expire(key, ttl, options \\ []), do: :ram.expire(key, ttl, Map.new(options))
+  def expire(key, ttl, options \\ []), do: :ram.expire(key, ttl, to_map(options))
 
   @doc "Returns the milliseconds that `key` has left, or `:error` if it does not exist."
   @spec ttl(key(), options()) :: {:ok, timeout()} | :error
-  def ttl(key, options \\ []), do: :ram.ttl(key, Map.new(options))
+  def ttl(key, options \\ []), do: :ram.ttl(key, to_map(options))
 
   @doc "Returns a lazy stream of `{key, value}` for `:table`: a snapshot only in a transaction."
   @spec stream(options()) :: Enumerable.t()
@@ -177,15 +177,15 @@ defmodule Ram do
   end
 
   defp scan(:done, _options), do: nil
-  defp scan(cursor, options), do: :ram.scan(cursor, Map.new(options))
+  defp scan(cursor, options), do: :ram.scan(cursor, to_map(options))
 
   @doc "Returns the number of keys in `:table`."
   @spec size(options()) :: non_neg_integer()
-  def size(options \\ []), do: :ram.size(Map.new(options))
+  def size(options \\ []), do: :ram.size(to_map(options))
 
   @doc "Deletes all keys of `:table` at once."
   @spec clear(options()) :: :ok
-  def clear(options \\ []), do: :ram.clear(Map.new(options))
+  def clear(options \\ []), do: :ram.clear(to_map(options))
 
   ## Watches
 
@@ -194,11 +194,11 @@ defmodule Ram do
   watch ends with `{:ended, :overloaded}` when the mailbox holds `:max_queue` messages (10,000).
   """
   @spec watch(key(), options()) :: {:ok, reference()}
-  def watch(key, options \\ []), do: :ram.watch(key, Map.new(options))
+  def watch(key, options \\ []), do: :ram.watch(key, to_map(options))
 
   @doc "As `watch/2`, for all keys of `table`."
   @spec watch_table(:ram.table(), options()) :: {:ok, reference()}
-  def watch_table(table, options \\ []), do: :ram.watch_table(table, Map.new(options))
+  def watch_table(table, options \\ []), do: :ram.watch_table(table, to_map(options))
 
   @doc "Ends a watch, and removes its events from the caller's mailbox."
   @spec unwatch(reference()) :: :ok
@@ -212,7 +212,7 @@ defmodule Ram do
   signal `{:ram, {:name_lost, name}}`.
   """
   @spec with_lock(key(), (:ram.fencing_token() -> result), options()) :: result when result: var
-  def with_lock(name, fun, options \\ []), do: :ram.with_lock(name, fun, Map.new(options))
+  def with_lock(name, fun, options \\ []), do: :ram.with_lock(name, fun, to_map(options))
 
   @doc "Returns the process that is registered as `{:via, Ram, name}`, or `nil`."
   @spec whereis(key()) :: pid() | nil
@@ -274,4 +274,10 @@ defmodule Ram do
   """
   @spec recover(others_are_dead: boolean()) :: {:ok, String.t()} | {:error, term()}
   def recover(options \\ []), do: :ram.recover(Enum.into(options, %{others_are_dead: false}))
+
+  defp to_map(options) when is_list(options) or is_map(options), do: Map.new(options)
+
+  defp to_map(other) do
+    raise ArgumentError, "expected options such as [table: name], got: #{inspect(other)}"
+  end
 end

@@ -191,12 +191,15 @@ waiting_for(#{waiting_for := Text}) ->
 why_stopped() ->
     case {whereis(ram_sup), ram_cluster:is_out(), ram_config:expect()} of
         {undefined, _, _} -> <<"ram:start()">>;
-        {_, true, _} -> <<"ram:add_node/1, ram:start_cluster/1 or ram:restart_server()">>;
+        {_, true, _} -> why_out(ram_cluster:failure());
         {_, _, Expect} when is_integer(Expect), Expect > 1 ->
             <<"Erlang distribution, because the setting expect is above 1. Give this VM a node "
               "name, or set expect only in production">>;
         _ -> <<"Erlang distribution, or the first call">>
     end.
+
+why_out(none) -> <<"ram:add_node/1, ram:start_cluster/1 or ram:restart_server()">>;
+why_out(Failure) -> <<"ram:restart_server(), after this failure: ", Failure/binary>>.
 
 names(Members) ->
     lists:sort([name(Name) || #{name := Name} <- Members]).

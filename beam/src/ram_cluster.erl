@@ -7,7 +7,7 @@
 -behaviour(gen_server).
 
 -export([create_table/0, start_link/0]).
--export([await/1, enter/0, direct/2, leave/0, is_out/0, other_clusters/0]).
+-export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0, other_clusters/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {
@@ -25,7 +25,7 @@
     timer = none :: none | reference()
 }).
 
-%% Has `{out}' while the node is to stay out, and `{other_clusters, Nodes}'.
+%% Has `{out}' or `{out, Failure}' while the node is to stay out, and `{other_clusters, Nodes}'.
 -define(TABLE, ?MODULE).
 
 -define(WAITERS_TICK_MS, 10).
@@ -78,6 +78,15 @@ leave() ->
 -spec is_out() -> boolean().
 is_out() ->
     ets:whereis(?TABLE) =:= undefined orelse ets:member(?TABLE, out).
+
+%% @doc The error that keeps the node out.
+-spec failure() -> binary() | none.
+failure() ->
+    try
+        ets:lookup_element(?TABLE, out, 2)
+    catch
+        error:badarg -> none
+    end.
 
 -spec other_clusters() -> [node()].
 other_clusters() ->
@@ -200,7 +209,7 @@ start_or_stay_out(State) ->
             Started;
         {error, {cannot_start, Text}} ->
             ram_log:log(error, ["cannot start: ", Text, "; then call ram:restart_server()"]),
-            true = ets:insert(?TABLE, {out}),
+            true = ets:insert(?TABLE, {out, Text}),
             State
     end.
 
@@ -242,8 +251,8 @@ tick(State) ->
     rearm(start_survey(Status, answer_waiters(Status, follow_identity(Status, State)))).
 
 %% The node has stopped by itself, and has logged the error in its data directory.
-stay_out_if_failed({error, unavailable, _}) ->
-    true = ets:insert(?TABLE, {out}),
+stay_out_if_failed({error, unavailable, Text}) ->
+    true = ets:insert(?TABLE, {out, ram_wording:translate(Text)}),
     ok = ram_owner:give_up(),
     _ = ram_nif:stop(),
     ram_log:log(error, "the node has failed; remove the cause, then call ram:restart_server()"),

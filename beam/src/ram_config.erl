@@ -19,7 +19,7 @@ settings() ->
       advertise => text,
       secret => text,
       secret_file => text,
-      data_dir => text,
+      data_dir => path,
       count_downtime => {one_of, [true, false]},
       failover_after => milliseconds,
       owner_timeout => milliseconds,
@@ -60,6 +60,7 @@ is_valid({one_of, Choices}, Value) -> lists:member(Value, Choices);
 is_valid(float, Value) -> is_float(Value);
 is_valid(ip, Value) -> inet:is_ip_address(Value);
 is_valid(text, Value) -> is_binary(Value) orelse io_lib:char_list(Value);
+is_valid(path, Value) -> is_valid(text, Value) andalso text(Value) =/= <<>>;
 is_valid(addresses, Value) ->
     is_list(Value) andalso lists:all(fun(Each) -> is_valid(text, Each) end, Value).
 
@@ -70,6 +71,7 @@ describe({one_of, Choices}) -> io_lib:format("one of ~w", [Choices]);
 describe(float) -> "a float";
 describe(ip) -> "an IP address as a tuple";
 describe(text) -> "a string";
+describe(path) -> "a string that is not empty";
 describe(addresses) -> "a list of strings of the form HOST:PORT".
 
 %% @doc A non-voting node expects nothing, so discovery never chooses it as a founder.
@@ -99,7 +101,7 @@ identity() ->
 %% @doc The argument of {@link ram_nif:start/1}.
 -spec node_options() -> {ok, #{atom() => term()}} | {error, binary()}.
 node_options() ->
-    Given = maps:from_list([{Name, case Type of text -> text(Value); _ -> Value end}
+    Given = maps:from_list([{Name, convert(Type, Value)}
                             || {Name, Type} <- maps:to_list(settings()),
                                {ok, Value} <- [application:get_env(ram, Name)]]),
     case listen_ip(Given) of
@@ -110,6 +112,9 @@ node_options() ->
         {error, _} = Error ->
             Error
     end.
+
+convert(Type, Value) when Type =:= text; Type =:= path -> text(Value);
+convert(_, Value) -> Value.
 
 %% A non-voting node adopts the cluster's memory limit.
 default_limit(#{non_voting := true}) -> #{};

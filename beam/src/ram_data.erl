@@ -65,7 +65,7 @@ modify(Key, Step, #options{table = Table, ttl = Ttl} = Options) ->
             _ = ram_transaction:write([ram_update:edit(Table, Key, New, Ttl) || New =/= keep]),
             Result;
         false ->
-            ram_update:modify(Table, Key, Step, Ttl, deadline(Options))
+            ram_update:modify(Table, Key, ram_sandbox:bind(Step), Ttl, deadline(Options))
     end.
 
 %% @doc Returns the next rows of a table, perhaps none.

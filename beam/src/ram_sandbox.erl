@@ -6,7 +6,7 @@
 -module(ram_sandbox).
 
 -export([isolate/0, allow/1, clear/1]).
--export([create_table/0, table/1, name/1, visible/1]).
+-export([create_table/0, table/1, name/1, visible/1, bind/1]).
 -export_type([t/0]).
 
 -include("ram.hrl").
@@ -95,9 +95,27 @@ visible(Sandbox, Tables) ->
     Size = byte_size(Sandbox),
     [Name || <<Prefix:Size/binary, Name/binary>> <- Tables, Prefix =:= Sandbox].
 
+%% @private
+%% @doc Makes `Fun' take any other process that runs it into the caller's sandbox.
+-spec bind(fun((A) -> B)) -> fun((A) -> B).
+bind(Fun) ->
+    case ?IS_ISOLATING andalso lineage() of
+        false ->
+            Fun;
+        [Caller | _] = Lineage ->
+            fun(Argument) ->
+                _ = self() =:= Caller orelse put('$callers', Lineage),
+                Fun(Argument)
+            end
+    end.
+
+lineage() ->
+    [Each || Each <- lists:flatten([self(), get('$callers'), get('$ancestors')]),
+             Each =/= undefined].
+
 current() ->
     case ?IS_ISOLATING andalso ets:whereis(?TABLE) =/= undefined of
-        true -> find(lists:flatten([self(), get('$callers'), get('$ancestors')]));
+        true -> find(lineage());
         false -> none
     end.
 

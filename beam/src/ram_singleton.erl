@@ -12,7 +12,7 @@
 -module(ram_singleton).
 -behaviour(gen_server).
 
--export([child_spec/2, start_link/2, whereis/1]).
+-export([child_spec/2, start_link/2, whereis/1, whereis_name/1, send/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 -export_type([child/0]).
 
@@ -52,6 +52,19 @@ start_link(Name, Child) ->
 -spec whereis(ram:key()) -> pid() | undefined.
 whereis(Name) ->
     ram_claim:lookup(?TABLE, {child, Name}).
+
+%% @doc As {@link whereis/1}. It lets calls and casts address `{via, ram_singleton, Name}'.
+-spec whereis_name(ram:key()) -> pid() | undefined.
+whereis_name(Name) ->
+    whereis(Name).
+
+%% @doc Sends `Message' to the child. If there is none, it exits as {@link ram:send/2} does.
+-spec send(ram:key(), term()) -> pid().
+send(Name, Message) ->
+    case whereis(Name) of
+        undefined -> exit({badarg, {Name, Message}});
+        Pid -> Pid ! Message, Pid
+    end.
 
 %% @private
 -spec init(#state{}) -> {ok, #state{}}.
@@ -107,17 +120,23 @@ compete(#state{name = Name, child = Child} = State) ->
 start_child(Name, Child, Supervisor, Manager) ->
     {Keeper, Token} = claim({lock, Name}, Supervisor, {shutdown, Name}),
     gen_server:cast(Manager, {locked, Supervisor, Keeper}),
-    Spec = case is_function(Child) of true -> Child(Token); false -> Child end,
-    case supervisor:start_child(Supervisor, Spec) of
-        {error, Reason} ->
-            Text = "the singleton ~0tp failed to start, and will be tried again: ~0tP",
-            ram_log:log(error, io_lib:format(Text, [Name, Reason, 30])),
-            exit(shutdown);
-        {ok, undefined} ->
-            ok;
-        Started ->
-            claim({child, Name}, element(2, Started), ignore)
+    case supervisor:start_child(Supervisor, specification(Name, Child, Token)) of
+        {error, Reason} -> fail_start(Name, Reason);
+        {ok, undefined} -> ok;
+        Started -> claim({child, Name}, element(2, Started), ignore)
     end.
+
+specification(Name, Child, Token) when is_function(Child) ->
+    try Child(Token) catch _:Reason:Stack -> fail_start(Name, {Reason, Stack}) end;
+specification(_, Child, _) ->
+    Child.
+
+%% Elixir does not log the crash of a plain OTP process.
+-spec fail_start(ram:key(), term()) -> no_return().
+fail_start(Name, Reason) ->
+    Text = "the singleton ~0tp failed to start, and will be tried again: ~0tP",
+    ram_log:log(error, io_lib:format(Text, [Name, Reason, 30])),
+    exit(shutdown).
 
 claim(Key, Holder, OnLoss) ->
     is_process_alive(Holder) orelse exit(normal),
@@ -132,5 +151,7 @@ claim(Key, Holder, OnLoss) ->
                 ram_log:warn_once("a singleton waits, because the data has reached max_memory; "
                                   "delete keys, or raise that limit"),
             timer:sleep(?RETRY_PAUSE_MS),
-            claim(Key, Holder, OnLoss)
+            claim(Key, Holder, OnLoss);
+        error:badarg:Stack ->
+            fail_start(element(2, Key), {badarg, Stack})
     end.

@@ -28,7 +28,8 @@ all() ->
      large_work_goes_to_dirty_schedulers, each_policy_evicts_its_own_choice,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
-     the_node_still_says_what_is_translated, a_nif_of_another_version_is_refused].
+     the_node_still_says_what_is_translated, a_nif_of_another_version_is_refused,
+     a_bad_data_dir_is_explained].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -600,6 +601,13 @@ bad_settings_stop_the_start(_) ->
        {[{join, ["no port"]}], "join"}]),
     ok = restart_with([Join]),
     ?assertError(badarg, ram:register_name(needs_distribution, self())).
+
+a_bad_data_dir_is_explained(_) ->
+    logger:set_primary_config(level, none),
+    ?assertMatch({error, {{cannot_start, _}, _}}, restart_with([{data_dir, ""}])),
+    ok = restart_with([{data_dir, code:which(?MODULE)}]),
+    ?assertError(noproc, ram:put(key, 1, #{timeout => 60000})),
+    ?assertNotEqual(nomatch, string:find(map_get(waiting_for, ram:status()), "data_dir: cannot")).
 
 a_nif_of_another_version_is_refused(_) ->
     ok = ram:stop(),

@@ -192,7 +192,7 @@ a_restarted_vm_holds_nothing_of_its_last_run(Config) ->
 a_singleton_leaves_a_durable_node_that_stops(Config) ->
     [A, B, _] = Vms = ram_test:parallel(
         [fun() -> start(Name, #{data_dir => data_dir(Name, Config), owner_timeout => 120000,
-                                leave_timeout => 30000})
+                                failover_after => 10000, leave_timeout => 30000})
          end || Name <- [d, e, f]]),
     ok = call(A, ram, start_cluster, [name(Vms)]),
     await_members(Vms),

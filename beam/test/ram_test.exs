@@ -26,6 +26,12 @@ defmodule Isolated do
     assert Task.await(Task.async(fn -> Ram.Table.to_list(:at_boot) end)) == [{n}]
     assert outside(fn -> Ram.get(:key) end) == nil
     assert outside(fn -> Ram.get(:key) end, &Ram.Test.allow/1) == n
+
+    # After the conflict, the function runs in another process.
+    test = self()
+    Ram.put(:sum, 0)
+    Ram.update(:sum, 0, &if(self() == test, do: Ram.incr(:sum), else: &1 + Ram.get(:key)))
+    assert Ram.get(:sum) == n + 1
   end
 
   def outside(fun, prepare \\ & &1) do
@@ -40,7 +46,7 @@ defmodule Isolated do
     outside(fn -> Ram.incr(:arrived) && eventually(fn -> Ram.get(:arrived) == 20 end) end)
   end
 
-  defp eventually(fun), do: fun.() || (Process.sleep(50) && eventually(fun))
+  def eventually(fun), do: fun.() || (Process.sleep(50) && eventually(fun))
 end
 
 for n <- 1..20 do
@@ -144,7 +150,23 @@ defmodule RamTest do
     assert access.enabled?(:search, :ada)
   end
 
+  test "a singleton logs a failed start, and is addressed by its name" do
+    test = self()
+    tell = fn event, _ -> send(test, {event.level, event.msg}) && :stop end
+    :ok = :logger.add_primary_filter(:test, {tell, []})
+    on_exit(fn -> :logger.remove_primary_filter(:test) end)
+    child = fn _ -> if Ram.incr(:tries) == 1, do: NoSuchModule, else: {Agent, fn -> 0 end} end
+    start_supervised!({Ram.Singleton, name: :agent, child: child})
+    assert_receive {:error, {_format, [text]}}, 30_000
+    assert to_string(text) =~ ~r/singleton agent failed to start.*NoSuchModule/
+
+    Isolated.eventually(fn -> Ram.Singleton.whereis(:agent) end)
+    Agent.cast({:via, Ram.Singleton, :agent}, &(&1 + 1))
+    assert Agent.get({:via, Ram.Singleton, :agent}, & &1) == 1
+  end
+
   test "cache calls" do
+    assert_raise ArgumentError, fn -> Ram.clear(:pages) end
     assert Ram.get_or_store(:key, fn -> nil end, ttl: 600_000) == nil
     assert Ram.get_or_store(:key, fn -> flunk("nil is a value") end) == nil
     assert {Ram.expire(:key, :infinity), Ram.ttl(:key)} == {true, {:ok, :infinity}}

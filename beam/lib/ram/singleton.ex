@@ -29,4 +29,12 @@ defmodule Ram.Singleton do
   @doc "Returns the child, on whichever node it runs, or `nil`."
   @spec whereis(Ram.key()) :: pid() | nil
   def whereis(name), do: with(:undefined <- :ram_singleton.whereis(name), do: nil)
+
+  @doc "Lets `GenServer.call/3` address the child as `{:via, Ram.Singleton, name}`."
+  @spec whereis_name(Ram.key()) :: pid() | :undefined
+  defdelegate whereis_name(name), to: :ram_singleton
+
+  @doc "Sends `message` to the child, or exits."
+  @spec send(Ram.key(), term()) :: pid()
+  defdelegate send(name, message), to: :ram_singleton
 end
