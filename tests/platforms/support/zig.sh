@@ -44,7 +44,7 @@ use_zig() {
   cross=(
     -G Ninja "-DCMAKE_C_COMPILER=$prefix/bin/cc" "-DCMAKE_CXX_COMPILER=$prefix/bin/c++"
     "-DCMAKE_AR=$prefix/bin/ar" "-DCMAKE_RANLIB=$prefix/bin/ranlib" -DCMAKE_BUILD_TYPE=None
-    -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON "-DCMAKE_PROJECT_ram_INCLUDE=$support/zig.cmake"
+    -DRAM_CCACHE=OFF "-DCMAKE_PROJECT_ram_INCLUDE=$support/zig.cmake"
     "-DRAM_DOWNLOAD_DIR=$PWD/build/downloads" -DRAM_WERROR=ON --no-warn-unused-cli
   )
 }
