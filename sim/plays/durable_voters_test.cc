@@ -188,7 +188,8 @@ TEST(DurableVoters, ALeaderWithoutADiskGivesUpTheSurplusVoteItself) {
     s.at(1).crash();
     s.at(3).disk().stall();
     s.at(1).start();
-    s.pass(100ms);
+    s.pass_until([&] { return members(leader).voters() == 4; });
+    if (!Script::leads(leader)) return false;
     s.at(3).disk().unstall();
     s.pass(5s);
     if (s.at(1).disk_status().start != node::DiskStatus::Start::kResumed) return false;
