@@ -7,4 +7,6 @@ endforeach()
 target_compile_definitions(spdlog::spdlog INTERFACE SPDLOG_FMT_EXTERNAL= FMT_HEADER_ONLY)
 if(APPLE)
   add_library(OpenSSL::SSL INTERFACE IMPORTED GLOBAL)
+  # zig cannot link a bundle, so the NIF becomes a dynamic library.
+  set(CMAKE_SHARED_MODULE_CREATE_CXX_FLAGS -shared PARENT_SCOPE)
 endif()
