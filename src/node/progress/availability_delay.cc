@@ -94,7 +94,8 @@ void Availability::watch_leases(Instant now, Duration elapsed) {
       leases.withhold(id, now + std::max(remaining, timeouts.progress_gap_max));
     }
     const bool is_absent = member.progress.unanswered_for() >= timeouts.silence;
-    const bool lacks_lease = node_.leases().times().on && !leases.leased(now, id) && !is_absent;
+    const bool grants_leases = node_.leases().times().on && !node_.leases().times().declined;
+    const bool lacks_lease = grants_leases && !leases.leased(now, id) && !is_absent;
     member.unleased_for = lacks_lease ? member.unleased_for + elapsed : Duration();
   }
 }
