@@ -120,7 +120,7 @@ class PosixFileSystem final : public FileSystem {
   std::error_code sync(const std::string& name) override {
     if (const std::error_code error = with_file(name, platform::sync_data)) return error;
     // A sync of a deleted file succeeds, but saves nothing.
-    return uninterrupted([&] { return ::faccessat(directory_, name.c_str(), F_OK, 0); });
+    return uninterrupted([&] { return ::faccessat(directory_, name.c_str(), F_OK, AT_EACCESS); });
   }
 
   void drop_cache(const std::string& name) override {

@@ -148,7 +148,8 @@ void Persistence::poll(Instant now) {
   if (std::exchange(was_full_, is_full()) == is_full()) return;
   if (was_full_) {
     node_.log().error("the disk of " + found_.directory +
-                      " is full; free some space, and this node continues by itself");
+                      " is full; free some space, and this node continues by itself. If the disk "
+                      "has room, raise the limit of open files (ulimit -n)");
   } else {
     node_.log().info("the disk has room again");
   }
