@@ -168,8 +168,10 @@ size_t Replay::apply_next() {
       estimated_work_ <= kWorkInFlightMax) {
     return estimate_next();
   }
+  size_t estimate = 0;
   if (!estimates_.empty()) {
-    estimated_work_ -= estimates_.front();
+    estimate = estimates_.front();
+    estimated_work_ -= estimate;
     estimates_.pop_front();
   }
   const consensus::LogEntry& entry = log.at(index);
@@ -182,7 +184,7 @@ size_t Replay::apply_next() {
   state_.applied_term = entry.term;
   state_.raft.advance_to(index);
   log.forget_up_to(std::min(index, log.start_of_newest(limits.log_entries, limits.log_bytes)));
-  return work;
+  return std::max(work, estimate / (kWorkInFlightMax / kReplayedBytesPerTurn));
 }
 
 // Returns the work done, in bytes. Only the end of the log needs estimates.
