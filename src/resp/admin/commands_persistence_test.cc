@@ -58,6 +58,7 @@ TEST_F(PersistenceCommands, NoSnapshotStartsBeforeTheDirectoryIsInUse) {
 
 TEST_F(PersistenceCommands, APartlyLoadedStoreDecidesNoRights) {
   add_disk();
+  fake_node().lease = true;  // so that this write passes no read barrier
   EXPECT_EQ(ask("SET a 1"), "+OK\r\n");
   fake_node().lease = false;
   fake_node().fence_status = [] { return Status::joining("loading"); };
