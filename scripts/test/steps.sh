@@ -121,10 +121,10 @@ step_asan() {
   end
 }
 
-# No seeds: a simulated cluster is one thread, and so is StoreSteps.
+# No seeds: a simulated cluster is one thread, and so are StoreSteps and Crashes.
 step_tsan() {
   if build_preset tsan unit_tests ram; then
-    run_ctest build/tsan -LE 'long|process' -E '^store.StoreSteps$' -j "$jobs"
+    run_ctest build/tsan -LE 'long|process' -E '^(store.StoreSteps|disk.Crashes)$' -j "$jobs"
     # Not the tests of large data, which miss the node's deadlines under the sanitizer.
     run_ctest build/tsan -L io-threads -LE long -j "$jobs" \
       -E '^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
