@@ -39,7 +39,9 @@ def run_lines(client, text):
 class Expiry(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, FLAGS)
+        # Under a sanitizer, a write of 12,000 fields takes seconds to apply.
+        flags = (*FLAGS, "--failover-after", "5s")
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, flags)
         leader = nodes.leader_of(cls.cluster)
         cls.node = next(node for node in cls.cluster if node is not leader)
 

@@ -317,7 +317,8 @@ class Faults(unittest.TestCase):
         cls.modules = npm.install(test_ioredis.SOURCE, cls.__name__)
 
     def setUp(self):
-        self.all = self.enterContext(nodes.Nodes()).cluster(3, (*FLAG, "--failover-after", "1s"))
+        flags = (*FLAG, "--failover-after", self.failover_after)
+        self.all = self.enterContext(nodes.Nodes()).cluster(3, flags)
         self.leader, self.followers = settled(self.all)
         port = self.followers[0].client_port
         self.scripts = [self.enterContext(NodeClient(library, port, self.modules))
@@ -392,6 +393,8 @@ class Faults(unittest.TestCase):
 
 
 class LeaderFaults(Faults):
+    failover_after = "3s"  # so that the leader changes only when the test stops it
+
     def test_the_leader_dies(self):
         self.go_on_after(self.leader, nodes.Node.kill)
 
@@ -400,6 +403,8 @@ class LeaderFaults(Faults):
 
 
 class SlowFaults(Faults):
+    failover_after = "1s"
+
     def test_a_follower_leaves(self):
         self.go_on_after_leaving(self.followers[0])
 

@@ -1,5 +1,5 @@
-// A client of Redis Cluster, unchanged, with the options of docs/operating/clients.md and a
-// shorter timeout. Run by test_redis_cluster.py:
+// A client of Redis Cluster, unchanged, with the options of docs/operating/clients.md.
+// Run by test_redis_cluster.py:
 //
 //   NODE_PATH=.../node_modules node cluster.cjs ioredis|node-redis PORT
 //
@@ -27,7 +27,7 @@ async function connect() {
     rootNodes: [{ socket: seed }],
     useReplicas: true,
     topologyRefreshOnReconnectionAttemptStrategy: 500,
-    defaults: { pingInterval: 500, socket: { socketTimeout: 2000, reconnectStrategy: 200 } },
+    defaults: { pingInterval: 500, socket: { socketTimeout: 7000, reconnectStrategy: 200 } },
   }).on('error', log);
   await client.connect();
   setInterval(() => client._slots.rediscover().catch(() => {}), 1000);
