@@ -103,7 +103,7 @@ catch_injected_bugs() {
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
 # step asan-slow runs them sanitized. That build lacks StoreSteps, so CI runs four seeds here.
 slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
-slow_under_asan+='sim.(Run|Teeth|HalfAlive|OutageSteps))$'
+slow_under_asan+='sim.(Run|Teeth|HalfAlive|OutageSteps|LifeCycle|CacheHitRate|WritePauses))$'
 
 step_asan() {
   local nodes seed
