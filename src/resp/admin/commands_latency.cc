@@ -27,7 +27,7 @@ void write(const Command& command, const Latencies& latencies, Reply& reply) {
   uint64_t sum = 0;
   latencies.for_each([&](Duration limit, uint64_t count) {
     sum += count;
-    reply.integer(std::chrono::ceil<std::chrono::microseconds>(limit).count());
+    reply.integer(int64_t{std::chrono::ceil<std::chrono::microseconds>(limit).count()});
     reply.integer(sum);
   });
 }

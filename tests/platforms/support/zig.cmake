@@ -10,3 +10,7 @@ if(APPLE)
   # zig cannot link a bundle, so the NIF becomes a dynamic library.
   set(CMAKE_SHARED_MODULE_CREATE_CXX_FLAGS -shared PARENT_SCOPE)
 endif()
+
+# zig takes --version-script=FILE after -Wl, but not after -Xlinker.
+set(CMAKE_CXX_LINKER_WRAPPER_FLAG -Wl,)
+set(CMAKE_CXX_LINKER_WRAPPER_FLAG_SEP ,)
