@@ -39,6 +39,7 @@ struct Client : SubscriberState {
   bool skips_this_reply = false;  // while a reply is written
   bool no_evict = false;
   bool no_touch = false;
+  bool allows_cross_slot = false;    // a request may have keys of several slots of this shard
   bool is_monitor = false;           // kept by Monitors
   std::unique_ptr<DumpStream> dump;  // the running dump, if any
 

@@ -51,7 +51,7 @@ void Connection::reset() {
   client_.reads = front_.options().reads;
   client_.transaction.reset();
   client_.replies_off = client_.skip_next_reply = false;
-  client_.no_evict = client_.no_touch = false;
+  client_.no_evict = client_.no_touch = client_.allows_cross_slot = false;
   front_.channels().forget(*this);
   front_.tracking().end(*this);
   front_.watchers().forget(*this);

@@ -111,6 +111,8 @@ struct FrontOptions {
   std::string master_name = "mymaster";
   // Whether clients of Redis Cluster are answered (admin/shard.h).
   bool redis_cluster = false;
+  // The name of this node's shard (shard_router.h); empty: the cluster is not sharded.
+  std::string shard;
   // Whether INFO, ROLE and HELLO report one master and its replicas (admin/topology.h).
   bool roles_follow_leader = false;
   // The version of Redis that INFO and HELLO report.
