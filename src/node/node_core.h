@@ -31,6 +31,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/shard_admin.h"
 #include "changes/watches.h"
 #include "channels/subscriptions.h"
 #include "consensus/replica.h"
@@ -43,6 +44,7 @@
 #include "node/persistence/disk_status.h"
 #include "node/persistence/persistence_faults.h"
 #include "node/reads/read_gate.h"
+#include "node/shards/split_faults.h"
 #include "node/snapshots/remains.h"
 #include "node/writes/queueing.h"
 #include "owners/owners.h"
@@ -137,6 +139,7 @@ struct Mistakes {
   consensus::SafeguardSet safeguards;
   lease::Faults lease;
   PersistenceFaults persistence;
+  SplitFaults split;
 };
 
 // A cluster, and where its members lived; none.
@@ -182,6 +185,9 @@ struct CoreOptions {
   // Null: memory-only. It outlives the core, and a turn() follows each of its finished jobs.
   disk::Directory* disk = nullptr;
   bool count_downtime = false;  // cluster time includes outages, by the wall clock
+  std::string shard = {};
+  // Peer addresses of the shard that this node copies. Its DNS names are in `names`, too.
+  std::vector<std::string> split_from = {};
 };
 
 // Who sent a frame: authenticated by the link it came on.
@@ -303,6 +309,12 @@ class NodeCore {
   // one. `others_are_dead`: the operator confirms it. `done` receives a report or the refusal.
   void recover(Instant now, bool others_are_dead, std::function<void(Result<std::string>)> done);
 
+  // Only the leader knows the callers and the copies.
+  ShardReport shard_report(Instant now) const;
+  // At the leader. OK: it has taken effect. kInvalid: it never will. After any other error, read
+  // the report again and retry.
+  void shard_admin(Instant now, ShardRequest request, Instant deadline, FenceDone done);
+
   // Time passed. Call when next_deadline() is reached; harmless when early. `now` may be what had
   // been received by then, so that a long pass is no silence of others; all other times are to be
   // read from the clock, after what is handed in arrived. A turn follows.
@@ -338,6 +350,7 @@ class NodeCore {
   // For the simulator's checkers.
   const consensus::Replica* replica() const;  // null: no member yet
   ClusterId cluster() const;                  // none: no member yet
+  const ShardTable* shards() const;           // null: no state yet
   LogIndex applied() const;
   Level level() const;  // of the cluster; 0: no member yet
   // Whom this node, which leads, is about to take out; none: nobody.
