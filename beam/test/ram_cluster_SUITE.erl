@@ -62,7 +62,7 @@ the_calls_of_ram_0_5_manage_a_cluster(_) ->
     ?assertEqual("value", call(Again, ram, get, ["key"])),
     await_members([A, B, Again]),
     kill(Again),
-    eventually(fun() -> call(A, ram, remove_node, [name(C)]) =:= ok end),
+    eventually(fun() -> ok = call(A, ram, remove_node, [name(C)]) end),
     await_members([A, B]),
 
     ok = call(A, ram, stop_cluster, [name([A, B])]),

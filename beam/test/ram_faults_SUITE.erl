@@ -359,5 +359,5 @@ a_node_comes_back_under_a_new_name(_) ->
     with_fault(kill, Second, fun() ->
         ?assertEqual(ok, patiently(New, fun() -> ram:put(kept, newest) end))
     end),
-    eventually(fun() -> call(New, ram, remove_node, [name(Victim)]) =:= ok end),
+    eventually(fun() -> ok = call(New, ram, remove_node, [name(Victim)]) end),
     await_members(vms()).

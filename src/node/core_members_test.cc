@@ -163,6 +163,22 @@ TEST_F(NodeCoreMembers, WhatCannotBeDoneIsRefusedWithAReason) {
             std::string::npos);
 }
 
+TEST_F(NodeCoreMembers, ARepeatOfARefusedEvictionIsRefusedToo) {
+  const size_t leader = village.leader(), asker = (leader + 1) % 3, dead = (leader + 2) % 3;
+  const Peer from{village.id(asker), "n" + std::to_string(asker) + ":1"};
+  const Heading heading{village.core(leader).cluster(), from.id, village.id(leader)};
+  const auto members_after_request = [&](Nonce nonce) {
+    const AdminRequest request{nonce, AdminKind::kEvict, village.id(dead)};
+    village.core(leader).receive(village.now(), from, frame_of(heading, request));
+    village.run(200ms);
+    return status(leader).members;
+  };
+  village.kill(dead);
+  ASSERT_EQ(members_after_request(Nonce(1)), 3u) << "it was heard a moment ago";
+  EXPECT_EQ(members_after_request(Nonce(1)), 3u);
+  EXPECT_EQ(members_after_request(Nonce(2)), 2u);
+}
+
 TEST_F(NodeCoreMembers, AnEvictedNodeIsToldAndComesBackAsANewIncarnation) {
   ASSERT_TRUE(village.write_and_wait(0, "k", "v"));
   const size_t lost = follower();

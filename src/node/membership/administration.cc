@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/limits.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
 
@@ -40,7 +41,7 @@ void Administration::ask_leader(Instant now) {
   if (requests_.empty() || !node_.leader()) return;
   requests_.ask(node_.leader(), [&](const AdminRequest& request) {
     if (node_.leads()) {
-      const std::string refused = undertake(now, request);
+      const std::string refused = decide(now, node_.leader(), request);
       if (!refused.empty()) requests_.on_refusal(request.nonce, refused);
     } else {
       node_.peers().post_to(node_.leader(), request);
@@ -60,6 +61,24 @@ void Administration::settle() {
   });
 }
 
+// A request is repeated while its refusal is on the way. The repeat must be refused too, or the
+// operator hears "refused" of something that is then done.
+std::string Administration::decide(Instant now, NodeId from, const AdminRequest& request) {
+  const Duration kept = node_.timeouts().membership_request_lifetime;
+  while (!refused_.empty() && (refused_.size() > kErrandsMax || now - refused_.front().at > kept)) {
+    refused_.pop_front();
+  }
+  for (const Refused& earlier : refused_) {
+    if (earlier.from == from && earlier.request.nonce == request.nonce &&
+        earlier.request.kind == request.kind && earlier.request.target == request.target) {
+      return earlier.reason;
+    }
+  }
+  std::string reason = undertake(now, request);
+  if (!reason.empty()) refused_.push_back({from, request, now, reason});
+  return reason;
+}
+
 // Requires: we lead. Why it will not be done; empty: it is under way.
 std::string Administration::undertake(Instant now, const AdminRequest& request) {
   if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
@@ -71,7 +90,7 @@ void Administration::on_message(Instant now, const Peer& from, const Heading& he
                                 const AdminRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
   if (node_.replica().latest().find(from.id) == nullptr) return;
-  const std::string refused = undertake(now, request);
+  const std::string refused = decide(now, from.id, request);
   if (!refused.empty()) node_.peers().post_to(from.id, AdminRefusal{request.nonce, refused});
 }
 

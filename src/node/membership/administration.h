@@ -4,6 +4,7 @@
 // One thread.
 #pragma once
 
+#include <deque>
 #include <string>
 
 #include "node/local_node.h"
@@ -36,12 +37,21 @@ class Administration {
                   const AdminRefusal& refusal);
 
  private:
+  struct Refused {
+    NodeId from;
+    AdminRequest request;
+    Instant at;
+    std::string reason;
+  };
+
+  std::string decide(Instant now, NodeId from, const AdminRequest& request);
   std::string undertake(Instant now, const AdminRequest& request);
 
   LocalNode& node_;
   Membership& membership_;
   ClusterLevel& level_;
   AdminRequests requests_;
+  std::deque<Refused> refused_;  // oldest first
 };
 
 }  // namespace ram::node
