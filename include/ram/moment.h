@@ -111,6 +111,7 @@ class RAM_EXPORT Moment {
   friend class Detail;
   friend class Node;
   friend class RangeCursor;
+  friend struct MomentAccess;
   struct Inside;
   explicit Moment(const void* node);
   alignas(8) unsigned char inside_[64];  // an Inside: no allocation on the way to a read

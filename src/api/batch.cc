@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/read_only_error.h"
+#include "base/served_slots.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
 #include "ram/detail.h"
@@ -412,6 +413,7 @@ Outcome public_outcome(value::Outcome outcome) {
     case value::Outcome::kTooLarge:
     case value::Outcome::kOverloaded:
     case value::Outcome::kReadOnly:
+    case value::Outcome::kNotServed:
       break;  // these fail the whole batch (failure_of), and never one step
   }
   return Outcome::kConditionFailed;  // whatever it is, it had no effect
@@ -435,6 +437,8 @@ Status failure_of(value::Outcome outcome) {
           "again after a pause");
     case value::Outcome::kReadOnly:
       return Status::invalid(std::string(kReadOnlyMessage));
+    case value::Outcome::kNotServed:
+      return not_served();
     case value::Outcome::kApplied:
     case value::Outcome::kConditionFailed:
     case value::Outcome::kNotANumber:

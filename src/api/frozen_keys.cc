@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "machine/shard_table.h"
 #include "ram/status.h"
 #include "value/frozen_keys.h"
 #include "value/kind.h"
@@ -19,6 +20,10 @@ class KeysOfView final : public value::FrozenKeys {
     return names;
   }
   bool has_collections() const override { return store_.collections() > 0; }
+  ServedSlots served_slots() const override { return store_.served_slots(); }
+  ShardTable shard_table() const override {
+    return machine::shard_table_of(store_).value_or(ShardTable());
+  }
   void choose(std::span<const std::string> tables) override {
     std::vector<const store::Table*> chosen;
     for (const std::string& name : tables) chosen.push_back(store_.find_table(name));

@@ -12,12 +12,15 @@
 #include "api/moment_inside.h"
 #include "base/random.h"
 #include "machine/attempt.h"
+#include "machine/shard_table.h"
+#include "ram/attempt.h"
 #include "ram/detail.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
+#include "value/shard_access.h"
 
 namespace ram {
 namespace {
@@ -198,15 +201,21 @@ uint64_t Moment::scan_all(
     std::string_view table, uint64_t cursor, size_t count,
     const std::function<void(std::string_view key, const View& view)>& each) const {
   const Inside& inside = Inside::of(*this);
+  const SlotRange served = is_system_table(table) ? kAllSlots : served_slots(*this).range;
   if (inside.attempt != nullptr) {
     return inside.attempt->scan(table, cursor, count,
                                 [&](std::string_view key, const value::Cell& cell) {
-                                  each(key, view_of(cell, inside.copies));
+                                  if (served.has_key(key)) each(key, view_of(cell, inside.copies));
                                 });
   }
   const store::Reading& reading = *inside.reading;
   const store::Table* const at = reading.table(table);
   if (at == nullptr) return 0;
+  if (served != kAllSlots) {
+    return reading.scan(*at, cursor, count, [&](const store::Entry& entry) {
+      if (served.has_key(entry.key())) each(entry.key(), view_of(entry, inside.copies));
+    });
+  }
   return reading.scan(*at, cursor, count, [&](const store::Entry& entry) {
     each(entry.key(), view_of(entry, inside.copies));
   });
@@ -225,6 +234,24 @@ uint64_t Moment::last_change(std::string_view table) const {
 
 uint64_t Moment::revision() const {
   return Inside::of(*this).reading->revision().value;
+}
+
+struct MomentAccess {
+  static const Moment::Inside& inside(const Moment& moment) { return Moment::Inside::of(moment); }
+};
+
+ServedSlots served_slots(const Moment& moment) {
+  const auto& inside = MomentAccess::inside(moment);
+  return inside.attempt != nullptr ? inside.attempt->served()
+                                   : inside.reading->store().served_slots();
+}
+
+ShardTable read_shard_table(const Moment& moment) {
+  return machine::shard_table_of(*MomentAccess::inside(moment).reading);
+}
+
+bool has_unserved_key(const Attempt& attempt) {
+  return MomentAccess::inside(attempt).attempt->has_unserved_key();
 }
 
 uint8_t Detail::level(const Moment& moment) {

@@ -9,6 +9,7 @@
 #include "base/raw_writer.h"
 #include "base/table_name.h"
 #include "machine/digest.h"
+#include "machine/shard_table.h"
 #include "machine/steps.h"
 #include "value/collections/field_ttl.h"
 #include "value/collections/views.h"
@@ -87,8 +88,13 @@ Revision last_change(const store::Reading& reading, std::string_view table) {
 }
 
 Attempt::Attempt(const store::Reading& reading, const value::Now& now, AttemptFaults faults)
-    : reading_(&reading), hash_seed_(reading.store().hash_seed()), faults_(faults) {
+    : reading_(&reading),
+      hash_seed_(reading.store().hash_seed()),
+      faults_(faults),
+      served_(reading.store().served_slots()) {
   work_.reset(now);
+  if (served_.is_shard()) [[unlikely]]
+    self_revision_ = last_change(reading, kShardsTable, kShardSelfKey);
 }
 
 // ---- looking ----
@@ -147,6 +153,8 @@ void Attempt::refresh(const Table& table, Item& item) {
 }
 
 const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
+  if (served_.is_shard()) [[unlikely]]
+    has_unserved_key_ |= !is_served(served_, name, key);
   Table& table = table_of(name);
   Item& item = item_of(table, name, key);
   refresh(table, item);
@@ -317,6 +325,8 @@ Revision Attempt::found(const Condition& condition, About about) {
 
 Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answers) {
   ++operations_;
+  if (served_.is_shard()) [[unlikely]]
+    has_unserved_key_ |= !is_served(served_, operation);
   const value::OperationRow& row = value::row_of(operation.kind);
   Operation edit = operation;
   edit.rule = value::EndRule::kAlways;           // which end is later is decided here, by one clock
@@ -444,7 +454,16 @@ void Attempt::back_to(const Point& point) {
   while (!deadlines_.empty() && deadlines_.back().first >= point.edits) deadlines_.pop_back();
 }
 
+// The log would refuse them, and with them the edits that follow the undo.
+void Attempt::drop_unserved_guards() {
+  std::erase_if(histories_, [this](const Condition& guard) { return !is_served(served_, guard); });
+  for (auto& [name, table] : tables_) {
+    for (auto& [key, item] : table.items) item.looked &= is_served(served_, name, key);
+  }
+}
+
 void Attempt::undo() {
+  if (std::exchange(has_unserved_key_, false)) drop_unserved_guards();
   edits_.clear();
   ahead_.clear();
   deadlines_.clear();
@@ -493,6 +512,12 @@ void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
     next = guard;
     last = &next;
   };
+  if (served_.is_shard() && !faults_.omits_self) [[unlikely]] {
+    each({.kind = ConditionKind::kUnchanged,
+          .table = kShardsTable,
+          .key = kShardSelfKey,
+          .revision = self_revision_});
+  }
   for (const auto& [name, table] : tables_) {
     if (table.looked) {
       give({.kind = ConditionKind::kTableUnchanged, .table = name, .revision = table.changed});

@@ -30,6 +30,7 @@
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/limits.h"
+#include "base/served_slots.h"
 #include "machine/attempt_items.h"
 #include "machine/key_order.h"
 #include "store/reading.h"
@@ -54,6 +55,7 @@ struct AttemptFaults {
   bool allows_phantoms = false;  // of a range, only the rows that were there are guarded
   bool ttl_drifts = false;       // a TTL that is written back counts from the commit
   bool trusts_old_time = false;  // in the simulator: it counts from a time before the call began
+  bool omits_self = false;       // the row `self` of a shard is not guarded
   // Of those that change nothing, in the simulator:
   bool reads_two_moments = false;  // what is looked at later is of a later one
   bool stays_unsure = false;       // nobody looks whether the moment was an old one
@@ -119,6 +121,11 @@ class Attempt {
     std::string key;
   };
   std::optional<WrongKind> wrong_kind;
+  // As loaded when the attempt began. On a shard, the first guard is that of the row `self`, so any
+  // change of these slots is a conflict.
+  ServedSlots served() const { return served_; }
+  // It has named a slot outside served() since the last undo(), and must not commit.
+  bool has_unserved_key() const { return has_unserved_key_; }
   // A run has failed, and its edits of trees could not be undone. The attempt must not commit.
   bool is_broken() const { return is_broken_; }
   // Whether every further run fails with kTooLarge. What was refused counts towards the limit.
@@ -221,6 +228,7 @@ class Attempt {
     size_t edits;
   };
 
+  void drop_unserved_guards();
   Table& table_of(std::string_view name);
   Table& add_table(std::string_view name);
   Table& look_at(std::string_view name);
@@ -265,6 +273,8 @@ class Attempt {
   const store::Reading* reading_;
   const uint64_t hash_seed_;  // of its store
   const AttemptFaults faults_;
+  const ServedSlots served_;
+  Revision self_revision_;
   value::Work work_;
   std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them
   std::pmr::monotonic_buffer_resource copies_{std::pmr::new_delete_resource()};  // the same, copied
@@ -283,6 +293,7 @@ class Attempt {
   Point step_{};                                   // where its step at hand began
   Asked lifted_ = Asked::kBefore;                  // of the value in the hand
   bool is_broken_ = false;
+  bool has_unserved_key_ = false;
   bool sets_field_ttl_ = false;
   bool reads_ttl_ = false;
   bool has_read_due_field_ = false;

@@ -12,15 +12,11 @@
 #include "value/operation_table.h"
 
 namespace ram::machine {
-namespace {
 
-// Nodes propose these themselves, for the keys of many tables at once.
 bool is_removal_by_node(value::OperationKind kind) {
   return kind == value::OperationKind::kExpire || kind == value::OperationKind::kRemove ||
          kind == value::kExpireFields;
 }
-
-}  // namespace
 
 bool Tables::is_importing(std::string_view name) const {
   return has_imports() && find(*imports_, key(name)) != nullptr;

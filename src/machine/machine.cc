@@ -51,6 +51,9 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
       if (header.keeps_long_pace) parameters_.keeps_long_pace = true;
       publish(index);
       break;
+    case RecordKind::kSetShard:
+      apply_set_shard(index, record);
+      break;
     case RecordKind::kTransactions:
       apply_transactions(index, reader, header.origin == mine ? sink : nullptr, changes);
       break;
@@ -78,6 +81,7 @@ void Machine::apply_barrier(LogIndex index) {
 }
 
 void Machine::found_anew(ClusterId cluster) {
+  recovering_from_ = parameters_.cluster;
   parameters_.found_anew(cluster);
   staging_.tell_apart(revision_);
   revision_ = revision_ + kRevisionsLostMax;
@@ -87,6 +91,8 @@ void Machine::found_anew(ClusterId cluster) {
 void Machine::end_of_log() {
   staging_.tell_apart({});
   if (level() != kLevelZero) parameters_.order = tables_.store().hash_seed();
+  recovering_from_ = {};
+  if (shards_.self) publish_with_slots(applied_);
 }
 
 void Machine::take_order() {
@@ -108,7 +114,7 @@ void Machine::apply_transactions(LogIndex index, const RecordReader& record, Rep
 
   // The numbers of a record have no gaps: its repeats come first, and if its first is beyond a gap,
   // all are.
-  if (header.first > last_before.next() && !faults_.apply_gaps) {
+  if ((header.first > last_before.next() && !faults_.apply_gaps) || is_stopped()) {
     publish(index);
     if (sink != nullptr) sink->on_gap(header.first, header.last());
     return;

@@ -26,6 +26,7 @@
 #include "machine/read_ahead.h"
 #include "machine/record.h"
 #include "machine/sessions.h"
+#include "machine/shard_table.h"
 #include "machine/staging.h"
 #include "machine/tables.h"
 #include "store/store.h"
@@ -45,6 +46,7 @@ struct Faults {
       false;               // its end is compared with the highest stamp, not the record's own
   bool own_order = false;  // each node has its keys in another order
   ImportFaults imports = {};
+  ShardFaults shards = {};
 };
 
 // Hears what became of the records of one origin. Must not call the machine's methods, unless
@@ -54,7 +56,8 @@ class ReplySink {
   virtual ~ReplySink() = default;
   // Transaction `sequence` was applied and is visible. `reply` is valid during the call.
   virtual void on_reply(Sequence sequence, const value::Reply& reply) = 0;
-  // These were not applied, since one before them is missing; to be sent again.
+  // These were not applied, since one before them is missing or the shard is stopped; to be sent
+  // again.
   virtual void on_gap(Sequence first, Sequence last) = 0;
   // These had been applied before; had no effect.
   virtual void on_repeat(Sequence first, Sequence last) {
@@ -90,6 +93,17 @@ class Machine {
   // told, though these writes get others. Whoever joins it gets the order of this store.
   void found_anew(ClusterId cluster);
   void end_of_log();
+
+  // The state goes on as that of the split's child, which waits for its start. It takes the split
+  // id as its cluster id, and has no ancestors. Requires: the last record has stopped the shard.
+  void fork();
+  const ShardTable& shards() const { return shards_; }
+  ServedSlots served() const { return served_; }
+  // Records of transactions have no effect now, and must be sent again later.
+  bool is_stopped() const {
+    return served_.state == ShardState::kStopped && !faults_.shards.writes_while_stopped &&
+           !faults_.shards.refuses_while_stopped;
+  }
 
   // The store's keys get the order of the cluster, if it has one. Requires: no table was made yet,
   // and the store has no reader.
@@ -149,6 +163,14 @@ class Machine {
   void send_replies(const Session& session, Sequence first, ReplySink& sink);
   void publish(LogIndex index);
 
+  // In shard_table.cc.
+  void apply_set_shard(LogIndex index, std::string_view record);
+  void write_shard_table(const SetShard& change);
+  // False: a row is malformed.
+  bool load_shard_table();
+  ServedSlots slots_to_serve() const;
+  void publish_with_slots(LogIndex index);
+
   Tables tables_;
   ReadAhead parts_;     // of the record at hand
   ReadAhead portions_;  // of the transaction at hand, if it has portions
@@ -163,6 +185,9 @@ class Machine {
   // For the sink, in the place of the session's replies: those of the record at hand that have
   // captured trees, with references to them. They are not part of the state.
   std::vector<std::pair<Sequence, value::Reply>> with_captures_;
+  ShardTable shards_;  // as in the store
+  ServedSlots served_;
+  ClusterId recovering_from_;  // between found_anew() and end_of_log()
 };
 
 }  // namespace ram::machine

@@ -46,6 +46,12 @@ void stamp(char* record, size_t size, WallMs time, ElapsedMs elapsed) {
   std::memcpy(record + kRecordTimeAt + sizeof wall, &elapsed, sizeof elapsed);
 }
 
+[[gnu::noinline]] bool is_shard_change(std::string_view bytes) {
+  Reader reader(bytes);
+  decode_shard_change(reader);
+  return reader.finished();
+}
+
 }  // namespace
 
 RecordWriter::RecordWriter(NodeId origin, Sequence first, Sequence floor, Level level)
@@ -97,6 +103,18 @@ std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_
   return bytes;
 }
 
+std::string encode_set_shard(NodeId origin, const SetShard& change) {
+  std::string bytes = header_of(RecordKind::kSetShard, origin, Sequence(), Sequence(), kLevelThree);
+  Writer writer(bytes);
+  encode_shard_change(writer, change);
+  return bytes;
+}
+
+SetShard decode_set_shard(std::string_view record) {
+  Reader reader(record.substr(kRecordHeaderBytesMax));
+  return decode_shard_change(reader);
+}
+
 void stamp_record(std::string& record, WallMs time, ElapsedMs elapsed) {
   stamp(record.data(), record.size(), time, elapsed);
 }
@@ -144,6 +162,10 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
         header.keeps_long_pace = reader_.flag();
         good = good && header.keeps_long_pace;
       }
+      break;
+    case RecordKind::kSetShard:
+      good = good && is_bare && header.level >= kLevelThree &&
+             is_shard_change(reader_.raw(reader_.rest().size()));
       break;
     default:
       good = false;

@@ -5,7 +5,7 @@
 //   record = version:u8  kind:u8  origin:u64  first:u64  floor:u64  time:i64  [elapsed:i64]
 //            [level:u8]  count:u32  rest
 //            version 1 is of level 0, and has no elapsed; version 2 is of level 1; version 3 is of
-//            kinds 1 and 4, and names its level, which is at least 2
+//            kinds 1, 4 and 5, and names its level, which is at least 2
 //            kind 1, transactions: of `origin`, numbered first, first+1, ...; `floor`: all replies
 //              at or below this number are no longer needed. count >= 1.
 //              rest = transaction:bytes * count (value/transaction_codec.h)
@@ -15,10 +15,12 @@
 //              on, says that the cluster keeps the long lease.
 //            kind 4, silence: the leader does not hear `origin`. first, floor and count are 0, rest
 //              is empty. In version 3 alone.
+//            kind 5, set shard: writes the table `shards`. first, floor and count are 0.
+//              rest = a SetShard (base/shard_rows.h). From level 3 on.
 //            `time`, `elapsed`: the leader's (stamp_record).
 //
-// Decoders are total and allocate nothing: what they hand out are views into the input. They
-// enforce the limits of base/limits.h. Not thread-safe.
+// Decoders are total and, but for kind 5, allocate nothing: what they hand out are views into the
+// input. They enforce the limits of base/limits.h. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -34,6 +36,7 @@
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/limits.h"
+#include "base/shard_rows.h"
 #include "ram/status.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
@@ -41,7 +44,13 @@
 
 namespace ram::machine {
 
-enum class RecordKind : uint8_t { kTransactions = 1, kCloseSession = 2, kRaise = 3, kSilence = 4 };
+enum class RecordKind : uint8_t {
+  kTransactions = 1,
+  kCloseSession = 2,
+  kRaise = 3,
+  kSilence = 4,
+  kSetShard = 5
+};
 
 struct RecordHeader {
   RecordKind kind = RecordKind::kTransactions;
@@ -101,6 +110,14 @@ std::string encode_silence(NodeId node);
 // The cluster's level is at least `level` from then on, and it has an order. `origin` is who leads.
 // Requires: the level is not 0.
 std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_long_pace = false);
+// `origin` is the leader. Requires: the cluster has level 3.
+std::string encode_set_shard(NodeId origin, const SetShard& change);
+// Requires: `record` is of that kind, and check_record() accepts it.
+SetShard decode_set_shard(std::string_view record);
+// Looks only at the kind.
+inline bool is_set_shard(std::string_view record) {
+  return record.size() > 1 && record[1] == static_cast<char>(RecordKind::kSetShard);
+}
 
 // Patches the leader's time into a record; `elapsed` is for those that have room for it. Requires:
 // a record, at least kRecordHeaderBytes long.

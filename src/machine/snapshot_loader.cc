@@ -289,7 +289,8 @@ const char* StateLoader::read_end() {
   // At level 0 it has no marks, and what readers saw before may have changed.
   if (version_ == kStateVersionOfLevelZero) machine.tables_.mark_all(revision_);
   if (machine.digest() != digest_) return "its digest is wrong";
-  machine.publish(applied_);
+  if (!machine.load_shard_table()) return "a malformed row in the table of shards";
+  machine.publish_with_slots(applied_);
   stage_ = Stage::kComplete;
   return nullptr;
 }

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "machine/key_order.h"
+#include "machine/shard_table.h"
 #include "machine/steps.h"
 #include "tree/version.h"
 #include "value/keys/key_events.h"
@@ -94,6 +95,10 @@ void Staging::load(Item& item, const store::Entry* entry) {
   reply.answer_bytes.clear();
 
   while (const value::Condition* const condition = parts.next_condition()) {
+    if (served_.is_shard() && !is_served(served_, *condition)) [[unlikely]] {
+      reply.outcome = value::Outcome::kNotServed;
+      return;
+    }
     if (!holds(*condition)) {
       reply.outcome = value::Outcome::kConditionFailed;
       return;
@@ -125,6 +130,8 @@ Tables::Table* Staging::table_if_single(const value::Operation* only) const {
       is_system_table(only->table) || tables_.has_imports()) {
     return nullptr;
   }
+  if (served_.is_shard() && !is_served(served_, *only)) [[unlikely]]
+    return nullptr;
   return tables_.find(only->table);
 }
 
@@ -191,6 +198,9 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
     portion_at_ = operation_;
     if (operation_ > 1) ++portion_;
   }
+  if (served_.is_shard() && !is_served(served_, operation)) [[unlikely]] {
+    return value::Outcome::kNotServed;
+  }
   if (tables_.has_imports()) [[unlikely]] {
     if (const auto outcome = guard_imports(operation, answers)) return *outcome;
   }
@@ -234,6 +244,8 @@ value::Outcome Staging::operate_on_table(const value::Operation& operation) {
   const bool declares = operation.kind != value::OperationKind::kClear;
   if (declares && is_system_table(use.name)) return value::Outcome::kWrongKind;
   const bool creates = operation.kind == value::kCreateOrdered;
+  // A range of keys would miss those of the other shards.
+  if (creates && served_.range != kAllSlots) return value::Outcome::kWrongKind;
   // Keys that this transaction has put are no obstacle: apply() writes them after the declaration.
   if (creates && use.table != nullptr && !use.table->is_ordered && cleared_at(number) == 0) {
     return value::Outcome::kExists;
@@ -326,7 +338,7 @@ value::Outcome Staging::survey() {
     if (use.cleared_at != 0 && use.table != nullptr && tables_.size(*use.table) > 0) {
       changes_ = true;
     }
-    if (use.name == value::kKeyOrdersTable) {
+    if (use.name == value::kKeyOrdersTable || use.name == kShardsTable) {
       changes_ = false;
       return value::Outcome::kWrongKind;
     }

@@ -27,6 +27,7 @@
 
 #include "base/check.h"
 #include "base/ids.h"
+#include "base/served_slots.h"
 #include "machine/change_sink.h"
 #include "machine/read_ahead.h"
 #include "machine/tables.h"
@@ -43,6 +44,9 @@ struct ImportFaults {
   bool takes_all_writes = false;
 };
 
+// Nodes propose these themselves, for the keys of many tables at once.
+bool is_removal_by_node(value::OperationKind kind);
+
 class Staging {
  public:
   explicit Staging(Tables& tables)
@@ -53,6 +57,9 @@ class Staging {
   // Conditions mean by a revision above `last` the one that is kRevisionsLostMax further; none:
   // every revision is itself.
   void tell_apart(std::optional<Revision> last) { last_kept_ = last; }
+  Revision meant_by(Revision told) const;
+  // A transaction that names another slot fails.
+  void set_served(ServedSlots served) { served_ = served; }
 
   // Works out the current transaction or portion of `parts`. Sets the outcome and the answers of
   // `reply`, not its revision. `now`, `origin`: of its record. `work_left`: bytes of answers and
@@ -167,7 +174,6 @@ class Staging {
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
   bool range_holds(const value::Condition& guard);
-  Revision meant_by(Revision told) const;
   void load(Item& item, const store::Entry* entry);
   Tables::Table* table_if_single(const value::Operation* only) const;
   value::Outcome run_single(value::Operation& operation, value::AnswerWriter& answers);
@@ -226,6 +232,7 @@ class Staging {
   std::optional<Revision> last_kept_;
   NodeId origin_;
   ImportFaults import_faults_;
+  ServedSlots served_;
   const ReadAhead* parts_ = nullptr;  // during run()
 
   Single single_;

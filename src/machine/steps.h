@@ -41,7 +41,8 @@ value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers, 
     const value::Outcome room = worker.room(answers.mark().bytes);
     if (room != value::Outcome::kApplied) return room;
     if (outcome == value::Outcome::kApplied) continue;
-    if (alone == 0 || outcome == value::Outcome::kReadOnly) return outcome;
+    if (alone == 0 || outcome == value::Outcome::kReadOnly || outcome == value::Outcome::kNotServed)
+      return outcome;
     worker.undo_step(answers.mark().bytes - before.bytes);
     answers.back_to(before);
     for (uint32_t undone = alone; undone < number; ++undone) answers.nothing();

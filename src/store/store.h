@@ -26,6 +26,7 @@
 #include "base/function_ref.h"
 #include "base/ids.h"
 #include "base/level.h"
+#include "base/served_slots.h"
 #include "store/blocks.h"
 #include "store/change_stamps.h"
 #include "store/entry.h"
@@ -121,6 +122,13 @@ class Store {
   // reader that sees an older one does what is safe at both.
   Level level() const { return level_.load(std::memory_order_relaxed); }
   void set_level(Level level) { level_.store(level, std::memory_order_relaxed); }
+
+  // As the store's owner last set them. Any thread. release and acquire: a reader that sees a wider
+  // range also sees what was published before it.
+  ServedSlots served_slots() const { return served_slots_.load(std::memory_order_acquire); }
+  void set_served_slots(ServedSlots slots) {
+    served_slots_.store(slots, std::memory_order_release);
+  }
 
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
@@ -250,6 +258,7 @@ class Store {
   alignas(kNoSharing) std::atomic<uint64_t> published_{0};
   std::atomic<uint64_t> applied_{0};
   std::atomic<Level> level_{kLevelZero};
+  std::atomic<ServedSlots> served_slots_{ServedSlots()};
   alignas(kNoSharing) ChangeStamps marks_;
 
   // The loop's own.

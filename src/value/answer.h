@@ -39,9 +39,10 @@ enum class Outcome : uint8_t {
   kNoGroup = 10,    // the consumer group does not exist
   kExists = 11,     // what the operation is to create exists already
   // From level 3 on.
-  kReadOnly = 12,  // it would change a table in import mode
+  kReadOnly = 12,   // it would change a table in import mode
+  kNotServed = 13,  // it names a hash slot that this shard does not serve
 };
-inline constexpr uint8_t kOutcomes = 13;
+inline constexpr uint8_t kOutcomes = 14;
 
 // The answer to one operation: a value, a number, or nothing.
 struct Answer {

@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/cluster_time.h"
 #include "base/ids.h"
+#include "base/shard_rows.h"
 #include "ram/view.h"
 #include "tree/version.h"
 
@@ -38,9 +39,12 @@ struct FrozenKey {
 
 class FrozenKeys {
  public:
-  // These three are for the call that froze the keys.
+  // These five are for the call that froze the keys.
   virtual std::vector<std::string> tables() const = 0;
   virtual bool has_collections() const = 0;
+  // A shard also has keys that it does not serve, and next() does not skip them.
+  virtual ServedSlots served_slots() const = 0;
+  virtual ShardTable shard_table() const = 0;
   // Only these tables are read, one after the other. Requires: each is from tables(), once.
   virtual void choose(std::span<const std::string> tables) = 0;
 

@@ -12,7 +12,7 @@ class Attempt;
 class Moment;
 
 // One atomic load. It is never wider than the slots whose keys `moment` has, so a reader calls it
-// after the read gate, on the Moment that it reads.
+// after the read gate, on the Moment that it reads. An attempt keeps the value that it began with.
 ServedSlots served_slots(const Moment& moment);
 
 // Decodes the table as of `moment`, and adds nothing to an attempt's read set. Around a change, it
@@ -20,7 +20,7 @@ ServedSlots served_slots(const Moment& moment);
 ShardTable read_shard_table(const Moment& moment);
 
 // Whether the attempt has read or written a key, or used a shard channel, outside the served range.
-// It must not be committed then. Attempt::undo() to an earlier mark clears this.
+// It must not be committed then. Attempt::undo() clears this.
 bool has_unserved_key(const Attempt& attempt);
 
 }  // namespace ram

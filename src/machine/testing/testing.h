@@ -69,6 +69,8 @@ inline std::string text_of(value::Outcome outcome) {
       return "exists";
     case value::Outcome::kReadOnly:
       return "read-only";
+    case value::Outcome::kNotServed:
+      return "not served";
   }
   return "applied";
 }
