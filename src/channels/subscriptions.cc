@@ -166,6 +166,21 @@ void Subscriptions::end_all(const Status& why) {
   for (const auto& ear : all) ear->hear(why);
 }
 
+void Subscriptions::end_outside(SlotRange kept, const Status& why) {
+  Ears ended;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [topic, ears] : topics_) {
+      if (topic.kind != ChannelKind::kSharded || kept.has_key(topic.name)) continue;
+      ended.insert(ended.end(), ears.begin(), ears.end());
+    }
+  }
+  for (const auto& ear : ended) {
+    remove(*ear);
+    ear->hear(why);
+  }
+}
+
 void Subscriptions::close(const Status& why) {
   {
     const std::lock_guard lock(mutex_);

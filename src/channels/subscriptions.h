@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "base/ids.h"
 #include "channels/subscriber_count.h"
 #include "ram/message.h"
@@ -61,6 +62,8 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   void end_all(const Status& why);
   // The same, and nobody can subscribe, for this reason; nor is anything known of others.
   void close(const Status& why);
+  // Ends the subscriptions to shard channels outside `kept`.
+  void end_outside(SlotRange kept, const Status& why);
 
   // How many subscribe here: for others.
   SubscriberCount::News news(uint64_t after, size_t bytes_max) const;

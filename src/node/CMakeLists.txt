@@ -27,6 +27,7 @@ ram_layer(NAME node
           reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/reporter.cc report/text.cc
+          shards/slot_sweep.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
           writes/work_estimate.cc

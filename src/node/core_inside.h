@@ -44,6 +44,7 @@
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
 #include "node/report/reporter.h"
+#include "node/shards/slot_sweep.h"
 #include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
 #include "node/writes/own_reservations.h"
@@ -220,6 +221,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void turn_restart(Instant now);
   void install_snapshot(Instant now);
   void answer_from_sessions();
+  // Tells waiters, listeners and owners of the slots that the machine serves now.
+  void follow_served_slots();
   void found_anew(Instant now);
 
   // ---- the data directory (core_disk.cc) ----
@@ -266,6 +269,7 @@ class NodeCore::Inside final : public consensus::Transport,
   EphemeralKeys ephemeral_;
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;
+  SlotSweep slot_sweep_{node_, own_};
 
   SnapshotTransfer snapshots_;
   Membership membership_;

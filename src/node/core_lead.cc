@@ -34,8 +34,8 @@ void NodeCore::Inside::heartbeat(Instant now) {
       sent != kNever && now - sent >= carried) {
     own_.doubt();
   }
-  availability_.watch_own_writes(
-      own_, now < writes_wait_until() || node_.silence(now) >= node_.timeouts().silence);
+  availability_.watch_own_writes(own_, node_.machine().is_stopped() || now < writes_wait_until() ||
+                                           node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
   admin_.ask_leader(now);

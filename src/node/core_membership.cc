@@ -21,7 +21,8 @@ EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
       .ask_every = node_.timeouts().heartbeat,
       .ignores_mark = node_.options().mistakes.ignores_silence_mark,
       .ignores_losses = node_.options().mistakes.ignores_lost_keys,
-      .counts_stalls = node_.options().mistakes.stall_ends_owners};
+      .counts_stalls = node_.options().mistakes.stall_ends_owners,
+      .outlasts_stop = node_.options().mistakes.machine.shards.lateowner};
 }
 
 // Requires: the slot holds the state's store.
@@ -34,6 +35,14 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
   listeners_.enter(node_.cluster(), node_.machine().revision());
+  follow_served_slots();
+}
+
+void NodeCore::Inside::follow_served_slots() {
+  listeners_.follow_shard(node_.machine());
+  ephemeral_.follow_shard(node_.machine());
+  // Writes may have waited for the end of a stop.
+  node_.wake_if(node_.machine().served().is_shard());
 }
 
 void NodeCore::Inside::start_founded(Instant now) {
@@ -87,6 +96,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
     node_.leases().follow(now, node_.replica());
     answer_from_sessions();
     listeners_.on_state(node_.cluster(), node_.machine().revision());
+    follow_served_slots();
     node_.log().info("caught up with a snapshot as of log index " +
                      std::to_string(node_.applied().value));
     return;

@@ -172,6 +172,9 @@ void NodeCore::Inside::turn_ephemeral(Instant now) {
     return;
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
+  if (leads && node_.machine().served().is_shard() && !membership_.departure().closed()) {
+    if (SharedBytes record = slot_sweep_.turn(now); !record.empty()) submit_record(now, record);
+  }
   ephemeral_.turn(now, {.machine = node_.machine(),
                         .slot = node_.slot(),
                         .admission = membership_.admission(),
@@ -189,7 +192,7 @@ void NodeCore::Inside::send_own_records(Instant now) {
     own_.fail_waiting(no_majority());
   }
   if (!disk_reports_.write_refusal().ok()) own_.fail_waiting(disk_reports_.write_refusal());
-  if (!node_.leader() || !node_.is_described()) return;
+  if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
   // refused, when it turns out that there is no quorum, instead of being in doubt.
@@ -354,6 +357,7 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       listeners_.end();
       outbox_.expedite(node_.peers().incarnations().member_of(header.origin));  // its clients wait
       ephemeral_.losses().end();
+      if (header.kind == machine::RecordKind::kSetShard) follow_served_slots();
       const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
         silence_marks_.on_applied(header, node_.clock());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "base/served_slots.h"
 #include "base/wait_errors.h"
 
 namespace ram::node {
@@ -23,6 +24,7 @@ void Waiters::add(Instant now, Pointer waiter) {
                                         " keys; spread them over several connections"));
   }
   if (const Status refusal = port_.refusal(now); !refusal.ok()) return waiter->done(refusal);
+  if (!is_in_served_slots(*waiter)) return waiter->done(not_served());
   if (waited_keys_ + request.keys.size() > kWaitedKeysMax) {
     return waiter->done(Status::overloaded("the blocked clients of this node wait for " +
                                            std::to_string(kWaitedKeysMax) +
@@ -89,6 +91,19 @@ void Waiters::on_all_changed() {
   for (auto queue = queues_.begin(); queue != queues_.end(); ++queue) mark(queue);
 }
 
+void Waiters::set_served(SlotRange served) {
+  served_ = served;
+  for (const auto& [deadline, waiter] : by_deadline_) {
+    if (!is_in_served_slots(*waiter)) unsettled_.push_back(waiter);
+  }
+}
+
+bool Waiters::is_in_served_slots(const Waiter& waiter) const {
+  return served_ == kAllSlots ||
+         std::ranges::all_of(waiter.request_.keys,
+                             [this](const std::string& key) { return served_.has_key(key); });
+}
+
 // ---- a turn ----
 
 void Waiters::turn(Instant now) {
@@ -141,6 +156,7 @@ void Waiters::settle(const Pointer& waiter, Instant now) {
   if (!waiter->is_queued() || waiter->popped_in_) return;
   if (waiter->result_) return end(waiter, *waiter->result_);
   if (waiter->is_stopped_) return end(waiter, false);
+  if (!is_in_served_slots(*waiter)) return end(waiter, not_served());
   if (!waiter->is_started_ && waiter->is_current_) {
     waiter->is_started_ = true;
     if (waiter->start()) return pop(waiter, now, /*all_keys=*/true);

@@ -32,6 +32,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/hash_slot.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "ram/status.h"
@@ -94,6 +95,9 @@ class Waiters {
   void on_cleared(std::string_view table);
   // A snapshot was installed.
   void on_all_changed();
+  // A waiter for a key of another slot ends with not_served(), after the reply to its pop in
+  // flight.
+  void set_served(SlotRange served);
 
   // ---- this node's writes, in the order in which they are sent (waiters_writes.cc) ----
 
@@ -147,6 +151,7 @@ class Waiters {
   };
   using Deadlines = std::multimap<Instant, Pointer>;
 
+  bool is_in_served_slots(const Waiter& waiter) const;
   void mark(Queues::iterator queue);
   void admit_early();
   void settle(const Pointer& waiter, Instant now);
@@ -171,6 +176,7 @@ class Waiters {
   void start_hold_timer(Instant now);
 
   Port& port_;
+  SlotRange served_ = kAllSlots;
   Queues queues_;  // an empty one is removed when it is looked at
   Deadlines by_deadline_;
   size_t waited_keys_ = 0;

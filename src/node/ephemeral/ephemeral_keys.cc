@@ -1,6 +1,7 @@
 #include "node/ephemeral/ephemeral_keys.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "value/transaction_codec.h"
@@ -85,6 +86,21 @@ void EphemeralKeys::lose_all(const std::string& why) {
   log_.warning(why + ": " + std::to_string(lost) +
                (lost == 1 ? " owner of ephemeral keys is" : " owners of ephemeral keys are") +
                " notified, and the keys are removed");
+}
+
+void EphemeralKeys::follow_shard(const machine::Machine& machine) {
+  const std::optional<ShardSelf>& self = machine.shards().self;
+  if (!self) return;
+  SlotRange kept = machine.served().range;
+  if (self->split && !rules_.outlasts_stop) kept.end = std::min(kept.end, self->split->first);
+  size_t lost = 0;
+  for (const uint64_t owner : losses_.owners_outside(kept)) lost += owners_->lose(owner) ? 1U : 0U;
+  if (lost == 0) return;
+  log_.info(
+      "this shard stops serving the slots of some ephemeral keys; owners that are notified, and "
+      "lose all their keys: " +
+      std::to_string(lost));
+  end_owners();
 }
 
 Instant EphemeralKeys::next_deadline() const {

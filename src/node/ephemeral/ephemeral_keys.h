@@ -46,6 +46,7 @@ class EphemeralKeys {
         false;  // an injected bug: this node goes on as if it were not marked silent
     bool ignores_losses = false;  // another: owners are not told of the loss of single keys
     bool counts_stalls = false;   // a mistake, for tests
+    bool outlasts_stop = false;   // another: owners are told of a split only once it is granted
   };
   // This node is a member of a cluster that has these.
   void enter(const Rules& rules) { rules_ = rules; }
@@ -56,6 +57,9 @@ class EphemeralKeys {
   // it.
   void watch(Instant now, const char* why_lost, FenceAsker& asker);
   void lose_all(const std::string& why);
+  // Ends the owners of keys in stopped or unserved slots. Call it before a read barrier passes the
+  // change: a split's child counts the owner timeout from its election, so no later proof holds.
+  void follow_shard(const machine::Machine& machine);
   // When they lose what they have, if no leader answers until then; kNever: there are none.
   Instant next_deadline() const;
 

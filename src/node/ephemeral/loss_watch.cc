@@ -92,6 +92,16 @@ bool LossWatch::is_own(const Change& change, const owners::Writers& writers) con
   return change.own_if == OwnIf::kUnnamed && !owners_.requires_written_by(change.owner);
 }
 
+std::set<uint64_t> LossWatch::owners_outside(SlotRange slots) const {
+  std::set<uint64_t> found;
+  for (const auto& [table, keys] : tables_) {
+    for (const auto& [key, owner] : keys) {
+      if (!slots.has_key(key)) found.insert(owner);
+    }
+  }
+  return found;
+}
+
 void LossWatch::on_snapshot(const store::StoreSlot& slot, Revision before) {
   std::set<uint64_t> losers;
   decltype(tables_) owned_now;

@@ -11,9 +11,11 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "base/hash_slot.h"
 #include "base/ids.h"
 #include "machine/change_sink.h"
 #include "owners/owners.h"
@@ -42,6 +44,8 @@ class LossWatch final : public machine::ChangeSink {
   // A snapshot replaced the state, which had the revision `before`. It does not say who wrote a
   // key, so each change counts as somebody else's.
   void on_snapshot(const store::StoreSlot& slot, Revision before);
+  // The owners that have a key outside `slots`.
+  std::set<uint64_t> owners_outside(SlotRange slots) const;
   // This node has no owners any more.
   void clear() { tables_.clear(); }
 

@@ -61,6 +61,24 @@ void Listeners::on_recovery() {
       "this node continues without the others; messages that only they had are lost"));
 }
 
+void Listeners::follow_shard(const machine::Machine& machine) {
+  const std::optional<ShardSelf>& self = machine.shards().self;
+  const SlotRange served = machine.served().range;
+  const SlotRange owned = self ? self->range : kAllSlots;
+  has_unserved_keys_ =
+      self && (self->unswept || served != owned) && !mistakes_.machine.shards.loudsweep;
+  if (served == served_ && owned == owned_) return;
+  served_ = served;
+  owned_ = owned;
+  if (!mistakes_.machine.shards.lostwaiter) waiters_.set_served(served);
+  audience_.end_outside(owned, not_served());
+  paged_.forget();
+  watches_.history().restart(
+      machine.parameters().cluster, machine.revision(),
+      Status::unavailable("the hash slots of this shard have changed; changes were missed"));
+  watches_.ring();
+}
+
 void Listeners::close() {
   const Status gone = Status::joining("this node is not part of a cluster now");
   audience_.close(gone);
@@ -115,12 +133,15 @@ bool Listeners::hears_deeds() const {
 }
 
 void Listeners::on_done(const value::KeyEffect& deed) {
+  if (has_unserved_keys_ && !served_.has_key(deed.operation.key)) return;
   deeds_.push_back(deed);
 }
 
 [[gnu::flatten]] void Listeners::on_changed(Revision revision, std::string_view table,
                                             std::string_view key, const value::Cell& cell) {
   if (is_system_table(table)) return;
+  if (has_unserved_keys_ && !served_.has_key(key)) [[unlikely]]
+    return;
   if (!waiters_.empty()) waiters_.on_changed(table, key);
   if (cell.is_tree() && !cell.is_collection()) {
     paged_.on_paged(revision, table, key, cell);

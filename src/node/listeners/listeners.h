@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/hash_slot.h"
 #include "base/ids.h"
 #include "changes/watches.h"
 #include "channels/subscriptions.h"
@@ -45,6 +46,8 @@ class Listeners final : public machine::ChangeSink {
   void on_state(ClusterId cluster, Revision revision);
   // This node goes on without the others.
   void on_recovery();
+  // The row `self` of a shard may have changed.
+  void follow_shard(const machine::Machine& machine);
   // This incarnation is over.
   void close();
 
@@ -79,6 +82,9 @@ class Listeners final : public machine::ChangeSink {
   const Mistakes mistakes_;
   PagedHistory paged_;
   bool is_replaying_ = false;
+  bool has_unserved_keys_ = false;  // nobody hears of their changes
+  SlotRange served_ = kAllSlots;
+  SlotRange owned_ = kAllSlots;                // with the slots of a granted child
   const machine::Machine* machine_ = nullptr;  // of the record at hand
   std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet
 };

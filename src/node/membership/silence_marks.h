@@ -23,8 +23,8 @@ class SilenceMarks {
  public:
   // Whether `record` clears the mark of its origin.
   static bool clears(const machine::RecordHeader& record) {
-    return record.kind != machine::RecordKind::kSilence &&
-           record.kind != machine::RecordKind::kRaise;
+    return record.kind == machine::RecordKind::kTransactions ||
+           record.kind == machine::RecordKind::kCloseSession;
   }
 
   // A record was applied, and is visible.

@@ -52,7 +52,8 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
         }
       });
   touch_keys();
-  if (!good) gate_.touch_all(index);
+  if (!good || (machine::is_set_shard(entry.payload.view()) && !ignores_set_shard_))
+    gate_.touch_all(index);
   return good;
 }
 

@@ -17,7 +17,8 @@ namespace ram::node {
 
 class TouchedKeys {
  public:
-  TouchedKeys(ReadGate& gate, const lease::Faults& faults) : gate_(gate), faults_(faults) {}
+  TouchedKeys(ReadGate& gate, const lease::Faults& faults, bool ignores_set_shard = false)
+      : gate_(gate), faults_(faults), ignores_set_shard_(ignores_set_shard) {}
 
   // Up to here keys are noted, or nobody reads by them.
   LogIndex last() const { return last_; }
@@ -43,6 +44,7 @@ class TouchedKeys {
  private:
   ReadGate& gate_;
   const lease::Faults faults_;
+  const bool ignores_set_shard_;  // an injected bug
   LogIndex last_;
   LogIndex first_good_, last_good_;
   LogIndex later_, next_;
