@@ -11,4 +11,4 @@ ram_folder(
           commands_lists.cc commands_lists_read.cc commands_sort.cc list_pops.cc
           collections.cc commands_hashes.cc element_replies.cc floats.cc
           commands_compare.cc commands_hyperloglog.cc commands_ordered.cc common_replies.cc
-  TESTS commands_expiry_test.cc commands_lcs_test.cc)
+  TESTS commands_expiry_test.cc commands_lcs_test.cc floats_test.cc)
