@@ -14,6 +14,8 @@
 #include "resp/data/sorted_set_pops.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/block_on_keys.h"
+#include "resp/session/connection.h"
+#include "resp/session/pop_group.h"
 #include "value/answer.h"
 #include "value/arguments.h"
 #include "value/collections/sorted_set.h"
@@ -143,6 +145,14 @@ void add_back_members(Batch& batch, string_view table, const PoppedMembers& popp
                                    .key = popped.key}));
 }
 
+void put_back(Batch& batch, string_view table, const Pop& pop, const BatchResult& result) {
+  if (pop.kind == Kind::kList) {
+    push_back_elements(batch, table, pop.list_end, *popped_list(result));
+  } else {
+    add_back_members(batch, table, popped_members(result));
+  }
+}
+
 class WaitingPop final : public BlockingCommand {
  public:
   WaitingPop(string_view table, Request request)
@@ -191,13 +201,8 @@ class WaitingPop final : public BlockingCommand {
     value::Answer key;
     RAM_CHECK(value::AnswerReader::of_list(popped).next(key));
     const size_t bytes = popped.value ? popped.value->size() : 0;
-    return give_back_to(table_, key.value.value_or(""), end_time_, bytes, [&](Batch& batch) {
-      if (pop_.kind == Kind::kList) {
-        push_back_elements(batch, table_, pop_.list_end, popped);
-      } else {
-        add_back_members(batch, table_, popped_members(result_));
-      }
-    });
+    return give_back_to(table_, key.value.value_or(""), end_time_, bytes,
+                        [&](Batch& batch) { put_back(batch, table_, pop_, result_); });
   }
   void write_reply(Reply& reply) override { reply_to_write(pop_.answer, result_, reply); }
   bool has_lasting_effect() const override {
@@ -219,6 +224,141 @@ class WaitingPop final : public BlockingCommand {
   BatchResult result_;
 };
 
+// Requests of one command. Each pop is a portion, which first checks that it would choose the same
+// key as it did in this node's snapshot.
+class PipelinedPops final : public PopGroup {
+ public:
+  PipelinedPops(string_view table, Kind kind) : table_(table) { options_.group = kind_name(kind); }
+
+  // Returns false, with nothing changed, unless the earlier pops leave it an element.
+  bool add(const Moment& moment, const Request& request) {
+    constexpr size_t kKeysMax = 128;
+    if (sources_.size() + request.keys.size() > kKeysMax) return false;
+    const size_t known = sources_.size();
+    for (size_t i = 0; i < request.keys.size(); ++i) {
+      const size_t source = source_of(moment, request.keys[i], request.pop.kind);
+      if (sources_[source].is_other_kind) break;
+      if (sources_[source].left == 0) continue;
+      add_pop(request.pop, request.keys.first(i + 1), source);
+      return true;
+    }
+    sources_.resize(known);
+    options_.keys.resize(known);
+    return false;
+  }
+
+  std::vector<std::string> replies(Version version) const override {
+    std::vector<std::string> each(pops_.size());
+    BatchResult result;
+    for (size_t i = 0; i < pops_.size(); ++i) {
+      Reply reply(each[i], version);
+      result.answers.assign(1, answers_[pops_[i].answer]);
+      pops_[i].pop.answer(result, reply);
+    }
+    return each;
+  }
+  bool has_lasting_effect() const override { return pops_.front().pop.destination.has_value(); }
+
+  // As give_back_to() for each pop, the last one first.
+  Batch give_back() override {
+    Batch batch;
+    if (!has_popped() || has_lasting_effect()) return batch;
+    size_t bytes = 0;
+    for (const Answer& answer : answers_) bytes += answer.value ? answer.value->size() : 0;
+    const bool fits_twice = bytes <= size_t{8} << 20;
+    BatchResult result;
+    for (auto one = pops_.rbegin(); one != pops_.rend(); ++one) {
+      result.answers.assign(1, answers_[one->answer]);
+      const std::string& key = options_.keys[one->source];
+      const std::chrono::milliseconds end(answers_[sources_[one->source].end_time].number);
+      if (end.count() < 0 || !fits_twice) {
+        put_back(batch.step(), table_, one->pop, result);
+        continue;
+      }
+      put_back(batch.step().if_present(table_, key), table_, one->pop, result);
+      put_back(batch.step().if_absent(table_, key), table_, one->pop, result);
+      batch.expire(table_, key, std::chrono::sys_time<std::chrono::milliseconds>(end));
+    }
+    return batch;
+  }
+
+ private:
+  struct Source {
+    uint64_t left = 0;
+    bool is_other_kind = false;
+    size_t end_time = 0;  // the number of that answer; 0: it was not asked for
+  };
+  struct Planned {
+    Pop pop;
+    size_t source;
+    size_t answer;
+  };
+
+  size_t source_of(const Moment& moment, string_view key, Kind kind) {
+    std::vector<std::string>& keys = options_.keys;
+    const auto index = static_cast<size_t>(std::ranges::find(keys, key) - keys.begin());
+    if (index < keys.size()) return index;
+    const View view = moment.peek(table_, key);
+    keys.emplace_back(key);
+    sources_.push_back({.left = view.kind() == kind ? view.size() : 0,
+                        .is_other_kind = view.exists() && view.kind() != kind});
+    return index;
+  }
+
+  // Pops the last of `keys`.
+  void add_pop(const Pop& pop, Words keys, size_t index) {
+    Detail::add(batch_, {.kind = value::OperationKind::kIfPresent,
+                         .step = pops_.empty() ? value::Step::kSame : value::Step::kPortion,
+                         .table = table_,
+                         .key = keys.back()});
+    for (const string_view key : keys.first(keys.size() - 1)) {
+      Detail::add(batch_, {.kind = value::OperationKind::kIfAbsent, .table = table_, .key = key});
+    }
+    Source& source = sources_[index];
+    if (source.end_time == 0 && !pop.destination) {
+      source.end_time = batch_.edits();
+      batch_.end_time(table_, keys.back());
+    }
+    pop.add_to(batch_, table_, keys.last(1));
+    pops_.push_back({pop, index, batch_.edits() - 1});
+    const uint64_t taken = std::min(source.left, static_cast<uint64_t>(pop.count));
+    source.left -= taken;
+    options_.count += taken;
+  }
+
+  const std::string table_;
+  std::vector<Source> sources_;  // one for each key of the options
+  std::vector<Planned> pops_;
+};
+
+// Returns false if the request has to run alone.
+bool pop_with_followers(ControlCall& call, const Request& first, Parse parse) {
+  Pipeline& pipeline = call.connection().pipeline();
+  if (!pipeline.may_group()) return false;
+  const Command& command = *call.connection().client().last_command;
+  const Moment now = call.node().moment();
+  const auto pops = std::make_shared<PipelinedPops>(call.table, first.pop.kind);
+  auto requests = std::make_shared<Transaction>();
+  requests->table = call.table;
+  if (!pops->add(now, first) || !requests->add(command, call.words)) return false;
+  const auto accept = [&](std::span<const Deferred> next, bool is_block) {
+    const Words words = next.front().words();
+    std::string ignored;
+    Reply error(ignored, Version::k2);
+    if (is_block || &next.front().command() != &command || !check_numkeys(command, words, error)) {
+      return false;
+    }
+    Args args(words, error);
+    const Request request = parse(words, args);
+    if (args.finish()) parse_timeout(request.timeout, args);
+    return args.ok() && pops->add(now, request);
+  };
+  std::shared_ptr<RequestGroup> group = pipeline.look_ahead(std::move(requests), accept);
+  if (group == nullptr) return false;
+  pop_together(call, std::move(group), pops);
+  return true;
+}
+
 template <Parse kParse>
 void pop_or_wait(ControlCall& call, Reply& error) {
   Args args(call.words, error);
@@ -228,7 +368,7 @@ void pop_or_wait(ControlCall& call, Reply& error) {
                .count = static_cast<uint64_t>(request.pop.count),
                .group = std::string(kind_name(request.pop.kind)),
                .timeout = parse_timeout(request.timeout, args)};
-  if (!args.ok()) return;
+  if (!args.ok() || pop_with_followers(call, request, kParse)) return;
   const Kind kind = request.pop.kind;
   auto command = std::make_shared<WaitingPop>(call.table, std::move(request));
   wait.keys = command->keys();

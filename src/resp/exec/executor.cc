@@ -18,7 +18,8 @@ Executor::Executor(ExecutorPort& port, const RequestContext& context, Options op
     : port_(port), context_(context), options_(options), transaction_(std::move(transaction)) {}
 
 void Executor::start() {
-  if (has_scripts(*transaction_)) return start_worker();
+  if (sharing_.starts_on_worker || has_scripts(*transaction_)) return start_worker();
+  if (is_shared()) return start_optimistic(/*writes=*/true);
   bool has_data = !transaction_->watches.empty();
   bool writes = false;    // changes keys
   bool uses_log = false;  // changes keys, or publishes
@@ -35,6 +36,14 @@ void Executor::start() {
   } else if (!writes || context_.events.have_misses() || !try_logged()) {
     start_optimistic(uses_log);
   }
+}
+
+bool Executor::start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& moment) {
+  before_commit_ = moment.lock();
+  is_pipelined_ = !context_.events.have_misses() && try_logged(&list_growth);
+  moment = before_commit_;
+  if (!is_pipelined_) before_commit_.reset();
+  return is_pipelined_;
 }
 
 bool Executor::run(Budget budget) {
@@ -89,10 +98,33 @@ void Executor::on_watch_failed() {
   port_.yield();
 }
 
+// ---- several requests ----
+
+void Executor::drop_requests(size_t start) {
+  while (transaction_->commands.size() > start) transaction_->commands.pop_back();
+  std::erase_if(sharing_.starts, [start](size_t each) { return each >= start; });
+  replies_.each.resize(start);
+}
+
+void Executor::restart_unshared() {
+  attempt_.reset();
+  run_.reset();
+  port_.release();
+  drop_requests(sharing_.starts.front());
+  policy_.restart();
+  start();
+  port_.yield();
+}
+
+void Executor::refuse_unless_shared(std::string why) {
+  is_shared() ? restart_unshared() : refuse(std::move(why));
+}
+
 // ---- logged ----
 
 // Returns false if a command does not fit this plan, or if there is nothing to commit.
-bool Executor::try_logged() {
+// `list_growth` is set if earlier writes may be in flight.
+bool Executor::try_logged(uint64_t* list_growth) {
   const std::vector<Deferred>& commands = transaction_->commands;
   bool keeps_trees = false;
   const bool fits = std::ranges::all_of(commands, [&](const Deferred& one) {
@@ -118,8 +150,9 @@ bool Executor::try_logged() {
     }
     Reply error(replies_.each[i], context_.version);
     const WriteCall call =
-        run_write(one.command(), context_, one.table(), one.words(), batch, error);
+        run_write(one.command(), context_, one.table(), one.words(), batch, error, list_growth);
     if (call.needs_attempt) {
+      if (list_growth != nullptr) return false;
       start_worker();
       return true;
     }
@@ -128,8 +161,8 @@ bool Executor::try_logged() {
       steps_.push_back({.command = i, .step = step, .answer = call.answer});
   }
   if (batch.edits() == 0) return false;
-  if (keeps_trees) {
-    before_commit_.reset(new Moment(context_.node->moment()));  // make_unique would need a move
+  if (keeps_trees && before_commit_ == nullptr) {
+    before_commit_.reset(new Moment(context_.node->moment()));  // make_shared would need a move
     Detail::keep_long(*before_commit_);
   }
   port_.commit(std::move(batch), transaction_->bytes);
@@ -142,7 +175,7 @@ bool Executor::await_logged(Budget budget) {
   if (done == nullptr) return false;
   Result<BatchResult>& result = *done;
   if (!result.ok() || result->outcome != Outcome::kApplied) before_commit_.reset();
-  if (!result.ok() && result.status().code() != Code::kInvalid) {
+  if (!result.ok() && (is_pipelined_ || result.status().code() != Code::kInvalid)) {
     refuse(error_line(result.status()));
     return true;
   }
@@ -229,6 +262,7 @@ bool Executor::run_attempt(Budget budget) {
     run_.emplace(context_, *attempt_, *transaction_, replies_, notes_looks ? &looked_ : nullptr);
     run_->call().is_on_loop = true;
     looked_.clear();
+    if (is_shared()) Detail::expect_edits(*attempt_, transaction_->commands.size());
     if (!transaction_->holds(*attempt_)) {
       on_watch_failed();
       return stage_ == Stage::kFinished;
@@ -240,7 +274,7 @@ bool Executor::run_attempt(Budget budget) {
     case AttemptRun::End::kDone:
       break;
     case AttemptRun::End::kTooLarge:
-      refuse(run_->refusal());
+      refuse_unless_shared(run_->refusal());
       return true;
     case AttemptRun::End::kStopped:
     case AttemptRun::End::kPaused:
@@ -248,6 +282,10 @@ bool Executor::run_attempt(Budget budget) {
       // Other clients wait while it runs here.
       context_.clock->now() < slice_end && !needs_worker ? port_.yield() : start_worker();
       return false;
+  }
+  if (is_shared() && Detail::is_spent(*attempt_)) {
+    restart_unshared();
+    return true;
   }
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
   CallTime time;
@@ -272,10 +310,21 @@ bool Executor::run_attempt(Budget budget) {
 
 AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& needs_worker) {
   const size_t bytes_before = run_->bytes();
+  size_t dropped_from = 0;
   const auto may_run = [&](const Deferred& one) {
     if (!one.command().is_data_command()) return true;
+    const Instant now = context_.clock->now();
+    const auto index = static_cast<size_t>(&one - transaction_->commands.data());
+    if (std::ranges::binary_search(sharing_.starts, index)) {
+      // The rest is left to the next commit, before the slice ends within a request.
+      if (now >= slice_end - kScriptSlice / 4 || run_->bytes() >= context_.turn_bytes_max) {
+        dropped_from = index;
+        return false;
+      }
+      attempt_->begin_portion();
+    }
     if (budget.keys == 0 || run_->bytes() - bytes_before >= budget.bytes) return false;
-    if (context_.clock->now() >= slice_end) return false;
+    if (now >= slice_end) return false;
     budget.keys -= std::min(budget.keys, one.words().size());
     return true;
   };
@@ -283,16 +332,21 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& n
   budget.bytes -= std::min(budget.bytes, run_->bytes() - bytes_before);
   port_.note_reads(std::exchange(run_->call().lookups, {}), {});
   needs_worker = run_->call().needs_worker;
-  return end;
+  if (dropped_from == 0) return end;
+  drop_requests(dropped_from);
+  return AttemptRun::End::kDone;
 }
 
 bool Executor::await_commit() {
   const Result<BatchResult>* const done = port_.commit_result();
   if (done == nullptr) return false;
   const Result<BatchResult>& result = *done;
-  if (!result.ok()) {
+  if (!result.ok() && result.status().perhaps_applied()) {
     refuse(error_line(result.status()));
+  } else if (!result.ok()) {
+    refuse_unless_shared(error_line(result.status()));
   } else if (result->outcome != Outcome::kApplied) {
+    has_conflicted_ = true;
     start_worker();  // where conflicting transactions take turns
   } else {
     finish_attempt(result->revision);
@@ -310,11 +364,12 @@ void Executor::finish_attempt(uint64_t revision) {
 // ---- on a worker ----
 
 void Executor::start_worker() {
+  if (is_shared() && !sharing_.is_row) return restart_unshared();
   attempt_.reset();
   run_.reset();
   replies_.reset(0);
   port_.release();
-  port_.hand_to_worker(transaction_);
+  port_.hand_to_worker(transaction_, /*is_row=*/is_shared());
   stage_ = Stage::kWorker;
 }
 

@@ -13,6 +13,9 @@
 // The log may refuse a logged transaction, because its answers are too large or a member is too old
 // for steps. It then runs as an optimistic one.
 //
+// The list may hold several pipelined requests, which share the optimistic plan (share()). Requests
+// that do not fit, and all but the first if the plan fails, are removed from it without having run.
+//
 // The Control commands run after that. A command that fails does not affect the others. A changed
 // watched key, or a failed commit, fails the whole list, and no Control command runs.
 //
@@ -48,7 +51,7 @@ class ExecutorPort {
   virtual Result<BatchResult>* commit_result() = 0;
   virtual void fence() = 0;
   virtual const Status* fence_result() = 0;
-  virtual void hand_to_worker(std::shared_ptr<const Transaction> transaction) = 0;
+  virtual void hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) = 0;
   virtual ScriptJob::Replies* worker_result() = 0;
   virtual void release() = 0;
 
@@ -77,12 +80,25 @@ class Executor {
     size_t& bytes;
   };
 
+  struct Sharing {
+    std::vector<size_t> starts;  // the first command of each request but the first
+    // Each request is one optimistic command, so a worker can run them as a row (script_job.h).
+    bool is_row = false;
+    bool starts_on_worker = false;
+  };
+
   // The references outlive this.
   Executor(ExecutorPort& port, const RequestContext& context, Options options,
            std::shared_ptr<Transaction> transaction);
 
   // Picks a plan and sends its first request.
   void start();
+  // Call it before start(). Requires: all commands are data commands, and no key is watched.
+  void share(Sharing sharing) { sharing_ = std::move(sharing); }
+  // Starts the logged plan, which then has no fallback. Returns false, with nothing sent, if it
+  // does not fit. `list_growth` is as in WriteCall. If it needs a Moment, it shares `moment`, or
+  // sets it.
+  bool start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& moment);
   // Continues as far as possible. Returns true when the transaction is finished.
   bool run(Budget budget);
 
@@ -91,6 +107,7 @@ class Executor {
   const std::optional<std::string>& refusal() const { return refusal_; }
   CommandReplies& replies() { return replies_; }
   const Transaction& transaction() const { return *transaction_; }
+  bool has_conflicted() const { return has_conflicted_; }
   // The size of the replies that its reads have gathered.
   size_t bytes() const { return run_ ? run_->bytes() : captured_bytes_ + progress_.bytes; }
 
@@ -104,7 +121,7 @@ class Executor {
   };
 
   // The await and run functions return false if they have to wait, and true if they changed stage.
-  bool try_logged();
+  bool try_logged(uint64_t* list_growth = nullptr);
   bool await_logged(Budget budget);
   bool answer_steps(BatchResult& result, Budget budget);
   void start_optimistic(bool writes);
@@ -117,6 +134,13 @@ class Executor {
   bool await_worker();
   bool run_controls();
 
+  bool is_shared() const { return !sharing_.starts.empty(); }
+  // Removes the requests from this command on.
+  void drop_requests(size_t start);
+  void restart_unshared();
+  // For a failure that has applied nothing, and may be that of another request.
+  void refuse_unless_shared(std::string why);
+
   void on_watch_failed();
   void refuse(std::string why);
 
@@ -128,8 +152,12 @@ class Executor {
   CommandReplies replies_;
   std::optional<std::string> refusal_;
 
+  Sharing sharing_;
+  bool is_pipelined_ = false;
+  bool has_conflicted_ = false;
+
   std::vector<Step> steps_;
-  std::unique_ptr<Moment> before_commit_;  // keeps the collections that the steps capture
+  std::shared_ptr<Moment> before_commit_;  // keeps the collections that the steps capture
   size_t next_step_ = 0;                   // to be answered
   Progress progress_;                      // of that step
   size_t captured_bytes_ = 0;              // of the replies to earlier reads

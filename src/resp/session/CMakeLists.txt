@@ -3,5 +3,6 @@ ram_folder(
           dump_stream.cc execution.cc front.cc login.cc node_calls.cc output_budget.cc pipeline.cc
           pipeline_replies.cc pipeline_requests.cc pipeline_transactions.cc redirect.cc
           monitors.cc server_state.cc
+          pipeline_blocks.cc pipeline_groups.cc pop_group.cc
   TESTS access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
-        output_limit_test.cc server_state_test.cc)
+        output_limit_test.cc server_state_test.cc shared_commits_test.cc)

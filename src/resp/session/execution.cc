@@ -57,13 +57,23 @@ Execution::Execution(Front& front, Connection& connection, const RequestContext&
                 transaction) {
   // Spares a first try that would fail on the stamps of absent keys.
   if (!transaction->watches.empty()) renew_watches(*transaction);
-  if (options_.is_tracked) {
-    for (const Deferred& one : transaction->commands) {
-      if (!one.command().has(kReadonly)) continue;
-      front_.tracking().note(connection_, one.command(), one.words(), one.table());
-    }
-  }
+}
+
+void Execution::start() {
+  if (options_.is_tracked) track_reads();
   executor_.start();
+}
+
+bool Execution::start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& moment) {
+  if (options_.is_tracked) track_reads();
+  return executor_.start_pipelined(list_growth, moment);
+}
+
+void Execution::track_reads() {
+  for (const Deferred& one : executor_.transaction().commands) {
+    if (!one.command().has(kReadonly)) continue;
+    front_.tracking().note(connection_, one.command(), one.words(), one.table());
+  }
 }
 
 Execution::~Execution() {
@@ -86,15 +96,15 @@ const Status* Execution::fence_result() {
   return front_.calls().fence_status(fence_);
 }
 
-void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
+void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) {
   call_ = front_.calls().begin_call(connection_.caller());
   from_worker_ = std::make_unique<ScriptJob::Replies>();
   submit_job(front_, connection_, context_,
              {.transaction = std::move(transaction),
               .call = *call_,
               .is_tracked = options_.is_tracked,
-
               .owner = options_.owner,
+              .is_row = is_row,
               .replies = from_worker_.get()});
 }
 
@@ -147,7 +157,7 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
                 JobRequest request) {
   const Instant now = front.clock().now();
   ScriptJob job{.said = std::move(request.transaction),
-                .is_row = request.replies == nullptr,
+                .is_row = request.is_row,
                 .context = {context},
                 .owner = std::move(request.owner),
                 .asked = now,

@@ -24,7 +24,7 @@ class Execution final : private ExecutorPort {
     std::shared_ptr<const Owner> owner;
   };
 
-  // Starts the transaction. The first three outlive this.
+  // The first three outlive this.
   Execution(Front& front, Connection& connection, const RequestContext& context,
             const std::shared_ptr<Transaction>& transaction, Options options);
   // An open request still completes, but its result is dropped.
@@ -32,15 +32,21 @@ class Execution final : private ExecutorPort {
   Execution(const Execution&) = delete;
   Execution& operator=(const Execution&) = delete;
 
+  // As in Executor.
+  void start();
+  bool start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& moment);
+
   Executor& executor() { return executor_; }
   bool is_alone() const { return options_.is_alone; }
 
  private:
+  void track_reads();
+
   void commit(Batch batch, size_t bytes) override;
   Result<BatchResult>* commit_result() override;
   void fence() override;
   const Status* fence_result() override;
-  void hand_to_worker(std::shared_ptr<const Transaction> transaction) override;
+  void hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) override;
   ScriptJob::Replies* worker_result() override;
   void release() override;
   bool run_control(const Deferred& command, std::string& reply) override;
@@ -65,8 +71,8 @@ struct JobRequest {
   uint32_t call;  // from NodeCalls::begin_call()
   bool is_tracked;
   std::shared_ptr<const Owner> owner = nullptr;  // as in ScriptJob
-  // Where the replies of a transaction go. Null: the commands were merely pipelined together, and
-  // their replies are the call's answer.
+  bool is_row = true;                            // likewise
+  // Where the replies go. Null: they are the call's answer.
   ScriptJob::Replies* replies = nullptr;
 };
 

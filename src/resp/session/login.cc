@@ -289,6 +289,7 @@ bool Login::may_read(std::string_view table, std::string_view key) {
 std::string Login::lost_rights(const Transaction& transaction) {
   const access::User* const user = this->user();
   if (user == nullptr) return std::string(why_unauthenticated());
+  if (user->rights.are_all()) return {};
   for (const Deferred& one : transaction.commands) {
     if (one.command().has(kNoAuth)) continue;
     const access::Verdict verdict =

@@ -76,6 +76,7 @@ void Pipeline::release_memory() {
   queue_.release();
   words_.release();
   arguments_.release();
+  blocks_.release();
 }
 
 // ---- the queue ----
@@ -126,7 +127,7 @@ bool Pipeline::must_wait(const Command& command, Words words) {
 }
 
 void Pipeline::release(const Queued& queued) {
-  if (queued.kind == Kind::kRead) {
+  if (queued.kind == Kind::kRead || queued.kind == Kind::kBlock) {
     if (queued.fence != 0) front_.calls().leave_fence(queued.fence);
   } else {
     front_.calls().release(queued.call);

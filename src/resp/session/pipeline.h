@@ -12,6 +12,9 @@
 // - Nothing is parsed while too much is queued here or on the server, or too many replies are
 //   unread.
 //
+// MULTI blocks are pipelined like writes if they can be (pipeline_blocks.cc). An optimistic command
+// or a blocking pop may share its commit with the requests behind it (request_group.h).
+//
 // The reads of one key each that are parsed together share one check of the read lease. So do
 // the lone reads of all connections in a turn (Front).
 //
@@ -47,8 +50,10 @@ namespace ram::resp {
 
 class Connection;
 class Execution;
+class Executor;
 class Front;
 struct CommandReplies;
+struct RequestGroup;
 
 class Pipeline {
  public:
@@ -88,6 +93,14 @@ class Pipeline {
   // Ends the blocked command; only WAIT gets a reply. The caller must close the connection.
   void cancel_blocked();
 
+  // Whether the request that is being started may look ahead.
+  bool may_group() const;
+  // Adds the following requests to `first`, which holds the current one, until one is not accepted.
+  // Null: there is none. Requires: may_group(), and the current request is queued as exclusive.
+  using AcceptFollower = FunctionRef<bool(std::span<const Deferred> commands, bool is_block)>;
+  std::shared_ptr<RequestGroup> look_ahead(std::shared_ptr<Transaction> first,
+                                           AcceptFollower accept);
+
   // Call it when something that a RequestContext holds may change before the next request.
   void invalidate_context() { is_context_stale_ = true; }
   void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
@@ -95,7 +108,7 @@ class Pipeline {
   void release_memory();
 
  private:
-  enum class Kind : uint8_t { kRead, kWrite, kCall };
+  enum class Kind : uint8_t { kRead, kBlock, kWrite, kCall };
   // A command that waits for its reply.
   struct Queued {
     const Command* command;
@@ -109,6 +122,11 @@ class Pipeline {
     AnswerWriter answer;        // kWrite
     uint64_t begin;             // the input it still needs begins here
     Instant asked{};            // when its last byte was read
+  };
+  // The rest of a Queued of kBlock.
+  struct Block {
+    std::unique_ptr<Execution> execution;
+    size_t unacknowledged;
   };
   // Wraps a Moment so that it can be constructed in place.
   struct Taken {
@@ -141,7 +159,9 @@ class Pipeline {
   // Runs one command as a transaction.
   bool dispatch_alone(const Command& command, Words words);
   bool dispatch_exec(const Command& command, Words words);
-  void execute(const Command& command, Words words, std::unique_ptr<Transaction> transaction,
+  std::unique_ptr<Execution> make_execution(const std::shared_ptr<Transaction>& transaction,
+                                            bool is_alone);
+  void execute(const Command& command, Words words, const std::shared_ptr<Transaction>& transaction,
                bool is_alone);
   // Scripts that arrived together are handed over together, at the end of pump().
   bool dispatch_script(const Command& command, Words words);
@@ -162,6 +182,25 @@ class Pipeline {
   bool refuse_exec(std::string_view error);
   void append_replies(CommandReplies& replies);
 
+  // pipeline_blocks.cc
+  static const Command& multi_command();
+  // Starts a MULTI while earlier commands are queued. Returns false for any other command.
+  bool open_block_early(const Command& command);
+  bool may_pipeline(const Transaction& block);
+  void enqueue_block(const Command& exec, Words words, std::unique_ptr<Execution> execution);
+  bool answer_block(const Queued& exec);
+  // Replies OK to a MULTI, and QUEUED to the other `requests`.
+  void acknowledge_block(size_t requests);
+
+  // pipeline_groups.cc
+  bool may_follow(const Command& command, Words words, uint64_t position);
+  void share_attempt(const std::shared_ptr<Transaction>& first, bool is_alone);
+  void take_shared_replies(Executor& executor);
+  bool restart_alone(Queued& queued, Reply& to);
+  void answer_followers();
+
+  // Whether something follows the request that is being started.
+  bool has_more_input() const { return parser_.size() < unparsed_bytes(); }
   bool has_room();
   void enqueue(const Queued& queued, Words words) {
     // Inline, so that the caller's temporary is built in place.
@@ -213,6 +252,14 @@ class Pipeline {
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
   std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
   std::shared_ptr<Transaction> scripts_;     // the scripts parsed in this turn
+  Fifo<Block> blocks_;                       // but for the one in execution_
+  std::weak_ptr<Moment> blocks_moment_;      // that the latest of them share
+  size_t blocks_sent_ = 0;
+  // The requests of the open block whose OK or QUEUED waits for the replies of the queue.
+  size_t unacknowledged_ = 0;
+  std::shared_ptr<RequestGroup> group_;  // of the queued request; shared with a pop's reply
+  uint64_t ungrouped_until_ = 0;         // the input up to here was in a group that failed
+  Instant contended_until_{};            // a group has conflicted shortly before this
   // What is left of this turn's budget: commands to start, and keys to look up for replies.
   size_t budget_ = 0;
   size_t keys_budget_ = 0;

@@ -14,6 +14,7 @@
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
+#include "resp/session/request_group.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/overdue_fields.h"
 
@@ -70,7 +71,8 @@ void Pipeline::drain() {
   const size_t unread_max = front_.output_budget().connection_bytes_max();
   const auto may_answer = [&] {
     // What has a Moment goes on with it, whether the client reads or not: it must not keep it.
-    return slow_ != nullptr || execution_ != nullptr || output_.size() + unsent < unread_max;
+    return output_.size() + unsent < unread_max || slow_ != nullptr || execution_ != nullptr ||
+           !blocks_.empty();
   };
   std::optional<Taken> taken;
   const Instant begun = front_.recent_time();
@@ -100,6 +102,8 @@ void Pipeline::drain() {
     if (queued.kind == Kind::kRead && timer.is_over()) keys_budget_ = 0;
     dequeue();
   }
+  if (unacknowledged_ > 0 && queue_.empty()) acknowledge_block(std::exchange(unacknowledged_, 0));
+  if (group_ != nullptr && queue_.empty()) answer_followers();
 }
 
 void Pipeline::log_slow(const Queued& queued, Duration took) {
@@ -120,6 +124,8 @@ bool Pipeline::answer(Queued& queued, std::optional<Taken>& taken) {
   switch (queued.kind) {
     case Kind::kRead:
       return answer_read(queued, taken);
+    case Kind::kBlock:
+      return answer_block(queued);
     case Kind::kWrite:
       return answer_write(queued);
     case Kind::kCall:
@@ -230,7 +236,7 @@ bool Pipeline::answer_call(Queued& queued) {
   if (!front_.calls().is_done(queued.call)) return false;
   return reply([&](Reply& to) {
     front_.calls().answer(queued.call, to);
-    return true;
+    return group_ == nullptr || !group_->restarts || restart_alone(queued, to);
   });
 }
 

@@ -172,6 +172,7 @@ bool Pipeline::dispatch() {
   }
   if (client_.in_multi()) {
     if (!command->has(kUnqueued)) return defer(*command, words);
+    if (unacknowledged_ > 0 && !command->is<Exec>()) return false;
     if (command->has(kWrite) || command->has(kAdmin)) {
       return reject("ERR Command not allowed inside a transaction");
     }
@@ -221,7 +222,7 @@ bool Pipeline::refuse(std::string_view error) {
 }
 
 bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, Words words) {
-  if (!queue_.empty()) return false;
+  if (!queue_.empty()) return open_block_early(command);
   ClientCall call(front_, connection_, words, /*in_transaction=*/false);
   const auto run = [&](Reply& to) {
     if (command.blocks == nullptr || check_numkeys(command, words, to)) handler(call, to);

@@ -26,8 +26,12 @@ std::string transaction_too_large() {
 
 bool Pipeline::defer(const Command& command, Words words) {
   // WATCH, which is refused here, may be waiting for its turn.
-  if (!queue_.empty()) return false;
+  if (!queue_.empty() && unacknowledged_ == 0) return false;
   if (!client_.transaction->add(command, words)) return refuse(transaction_too_large());
+  if (unacknowledged_ > 0) {
+    ++unacknowledged_;
+    return true;
+  }
   return reply([](Reply& to) {
     to.simple("QUEUED");
     return true;
@@ -35,45 +39,58 @@ bool Pipeline::defer(const Command& command, Words words) {
 }
 
 bool Pipeline::dispatch_exec(const Command& command, Words words) {
-  if (!queue_.empty()) return false;
-  if (!client_.in_multi()) return refuse_exec("ERR EXEC without MULTI");
-  std::unique_ptr<Transaction> transaction = std::move(client_.transaction);
+  if (!client_.in_multi()) return refuse("ERR EXEC without MULTI");
+  const std::string denial = connection_.login().lost_rights(*client_.transaction);
+  const bool is_pipelined =
+      (!queue_.empty() || has_more_input()) && denial.empty() && may_pipeline(*client_.transaction);
+  if (!queue_.empty() && !is_pipelined) return false;
+  const std::shared_ptr<Transaction> transaction = std::move(client_.transaction);
   if (transaction->is_refused) {
     return refuse_exec("EXECABORT Transaction discarded because of previous errors.");
   }
-  if (const std::string why = connection_.login().lost_rights(*transaction); !why.empty())
-    return refuse_exec(why);
+  if (!denial.empty()) return refuse_exec(denial);
   if (transaction->has_failed_watch) return refuse_exec({});
   if (front_.monitors().are_on()) [[unlikely]] {
     for (const Deferred& one : transaction->commands) {
       front_.monitors().note(client_, one.table(), one.command(), one.words());
     }
   }
-  execute(command, words, std::move(transaction), /*is_alone=*/false);
+  if (is_pipelined) {
+    enqueue_block(command, words, make_execution(transaction, /*is_alone=*/false));
+  } else {
+    execute(command, words, transaction, /*is_alone=*/false);
+  }
   return true;
 }
 
 // The client's watched keys stay watched.
 [[gnu::noinline]] bool Pipeline::dispatch_alone(const Command& command, Words words) {
   if (!queue_.empty()) return false;
-  auto alone = std::make_unique<Transaction>();
+  const auto alone = std::make_shared<Transaction>();
   alone->table = client_.table;
   if (!alone->add(command, words)) return refuse(transaction_too_large());
-  execute(command, words, std::move(alone), /*is_alone=*/true);
+  execute(command, words, alone, /*is_alone=*/true);
   return true;
 }
 
-void Pipeline::execute(const Command& command, Words words,
-                       std::unique_ptr<Transaction> transaction, bool is_alone) {
+std::unique_ptr<Execution> Pipeline::make_execution(const std::shared_ptr<Transaction>& transaction,
+                                                    bool is_alone) {
   const bool is_tracked = client_.tracked != nullptr && client_.tracked->remembers();
   const bool owns = std::ranges::any_of(transaction->commands, [this](const Deferred& one) {
     return connection_.owner_for(one.command()) != nullptr;
   });
-  execution_ = std::make_unique<Execution>(
-      front_, connection_, context(front_.key_events()), std::move(transaction),
+  return std::make_unique<Execution>(
+      front_, connection_, context(front_.key_events()), transaction,
       Execution::Options{.is_alone = is_alone,
                          .is_tracked = is_tracked,
                          .owner = owns ? connection_.owner() : nullptr});
+}
+
+void Pipeline::execute(const Command& command, Words words,
+                       const std::shared_ptr<Transaction>& transaction, bool is_alone) {
+  execution_ = make_execution(transaction, is_alone);
+  if (has_more_input()) share_attempt(transaction, is_alone);
+  execution_->start();
   enqueue({.command = &command,
            .kind = Kind::kRead,  // which holds no call: the Execution has its own
            .exclusive = true,
@@ -96,6 +113,7 @@ bool Pipeline::answer_exec(const Queued& exec) {
   if (!execution_->executor().run({.keys = keys_budget_, .bytes = bytes_budget_})) return false;
   const std::unique_ptr<Execution> execution = std::move(execution_);
   Executor& executor = execution->executor();
+  if (group_ != nullptr) take_shared_replies(executor);
   if (executor.refusal()) return refuse_exec(*executor.refusal());
   CommandReplies& replies = executor.replies();
   if (execution->is_alone()) {

@@ -1,0 +1,122 @@
+// MULTI blocks that are pipelined like plain writes. Each is a logged transaction of its own, and
+// is sent before the earlier ones have their results.
+//
+// Such a block cannot run again, because later writes may have been applied by then. So it must not
+// watch keys, and must be far below the limits of a logged transaction.
+#include <utility>
+
+#include "base/level.h"
+#include "ram/detail.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
+#include "resp/session/connection.h"
+#include "resp/session/execution.h"
+#include "resp/session/front.h"
+#include "resp/session/pipeline.h"
+
+namespace ram::resp {
+namespace {
+
+constexpr size_t kPipelinedBlocksMax = 128;
+// Each Moment takes a reader's slot, and one for all blocks would hold back memory for ever.
+constexpr size_t kBlocksPerMoment = 32;
+// Of a block's commands, and of the values that it reads.
+constexpr size_t kPipelinedBlockBytesMax = size_t{64} << 10;
+
+// False for reads such as LLEN and ZSCORE, whose cost does not depend on the size of the value.
+bool may_return_much(const Command& read, const View& found) {
+  if (read.capture != Capture::kValue && read.capture != Capture::kSmallValue) return false;
+  if (found.kind() == Kind::kString) return true;
+  const bool has_members = read.group == Group::kSet || read.group == Group::kSortedSet;
+  return read.keys.begin()->use != use::kMetadata && !(has_members && read.has(kFast));
+}
+
+}  // namespace
+
+const Command& Pipeline::multi_command() {
+  static const Command& multi = *find_command("multi");
+  return multi;
+}
+
+// A pending read may be a WATCH.
+bool Pipeline::open_block_early(const Command& command) {
+  if (&command != &multi_command() || client_.transaction != nullptr || reads_.has_any(done_)) {
+    return false;
+  }
+  client_.transaction = std::make_unique<Transaction>();
+  client_.transaction->is_open = true;
+  client_.transaction->table = client_.table;
+  unacknowledged_ = 1;
+  return true;
+}
+
+bool Pipeline::may_pipeline(const Transaction& block) {
+  if (block.is_refused || block.has_failed_watch || !block.watches.empty() ||
+      block.bytes > kPipelinedBlockBytesMax || reads_.has_any(done_) ||
+      blocks_.size() >= kPipelinedBlocksMax || !has_room()) {
+    return false;
+  }
+  const Moment now = front_.node().moment();
+  bool writes = false;
+  size_t values = 0;
+  uint64_t bytes = 0;
+  bool may_grow = false;
+  for (const Deferred& one : block.commands) {
+    const Command& command = one.command();
+    if (!command.is_data_command() || command.is<UpdateHandler>() ||
+        (command.flags & (kSolo | kWraps)) != 0) {
+      return false;
+    }
+    writes |= command.has(kWrite);
+    if (!command.is<ReadHandler>()) continue;
+    for_each_key(command, one.words(), [&](std::string_view key) {
+      const View found = now.peek(one.table(), key);
+      if (!may_return_much(command, found)) return;
+      ++values;
+      bytes += found.exists() ? found.bytes() : 0;
+      may_grow |= writes_.has_any(done_) && writes_.may_have(key);
+    });
+  }
+  // One value fits into a transaction, whatever the pending writes make of it.
+  return writes && bytes <= kPipelinedBlockBytesMax && (values <= 1 || !may_grow) &&
+         Level{Detail::level(now)} >= kLevelTwo;
+}
+
+void Pipeline::enqueue_block(const Command& exec, Words words,
+                             std::unique_ptr<Execution> execution) {
+  if (queue_.empty()) list_growth_ = 0;
+  if (++blocks_sent_ % kBlocksPerMoment == 0) blocks_moment_.reset();
+  const bool is_sent = execution->start_pipelined(list_growth_, blocks_moment_);
+  enqueue({.command = &exec,
+           .kind = Kind::kBlock,
+           .exclusive = !is_sent,
+           .words = 0,
+           .call = 0,
+           .fence = 0,
+           .answer = nullptr,
+           .begin = parsed_ + parser_.size()},
+          words);
+  for (const Deferred& one : execution->executor().transaction().commands) {
+    for_each_key(one.command(), one.words(), [this](std::string_view key) { writes_.add(key); });
+  }
+  blocks_.push({std::move(execution), std::exchange(unacknowledged_, 0)});
+}
+
+bool Pipeline::answer_block(const Queued& exec) {
+  acknowledge_block(blocks_.front().unacknowledged);
+  execution_ = std::move(blocks_.front().execution);
+  blocks_.pop();
+  if (exec.exclusive) execution_->start();
+  return answer_exec(exec);
+}
+
+void Pipeline::acknowledge_block(size_t requests) {
+  for (size_t i = 0; i < requests; ++i) {
+    reply([i](Reply& to) {
+      to.simple(i == 0 ? "OK" : "QUEUED");
+      return true;
+    });
+  }
+}
+
+}  // namespace ram::resp
