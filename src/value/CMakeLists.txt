@@ -10,7 +10,7 @@ ram_layer(NAME value
           streams/stream_deletion.cc streams/stream_view.cc streams/stream_walk.cc
           strings/bits.cc strings/byte_kernels.cc strings/hyperloglog.cc
           strings/hyperloglog_cache.cc strings/paged_string.cc strings/patch.cc
-          strings/string.cc strings/value_condition.cc
+          strings/hyperloglog_runs.cc strings/string.cc strings/value_condition.cc
           tables/import_mode.cc tables/ordered_tables.cc tables/owned_rows.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
@@ -20,4 +20,5 @@ ram_test(NAME value
           collections/editor_test.cc collections/list_test.cc collections/sets_test.cc
           keys/key_events_test.cc keys/key_test.cc
           strings/byte_kernels_test.cc strings/hyperloglog_cache_test.cc strings/string_test.cc
+          strings/hyperloglog_runs_test.cc
   DEPENDS value)

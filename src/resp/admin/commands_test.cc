@@ -1,6 +1,7 @@
 // Transcripts: what each command answers, in RESP2 unless said otherwise.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 #include <sstream>
 #include <string>
@@ -24,6 +25,28 @@ std::multiset<std::string> bulks(std::string_view reply) {
     values.insert(line.substr(0, line.size() - 1));
   }
   return values;
+}
+
+TEST_F(Commands, RandomKeyFavorsNoKey) {
+  int keys = 0;
+  // The number of keys, and how often one may be drawn. The means are 1,500 and 3.
+  for (const auto& [wanted, most] : {std::pair(2, 1'700), std::pair(1'000, 40)}) {
+    for (; keys < wanted; ++keys) ask("SET " + std::to_string(keys) + " v");
+    std::map<std::string, int> draws;
+    for (int i = 0; i < 3'000; ++i) ASSERT_LE(++draws[ask("RANDOMKEY")], most);
+  }
+}
+
+TEST_F(Commands, DbsizeNeedsNoOtherThreadUnderALease) {
+  ask("MSET a 1 b 2");
+  fake_node().lease = true;
+  type("DBSIZE\r\nDBSIZE\r\n");
+  EXPECT_EQ(one().replies(), ":2\r\n:2\r\n");
+  fake_node().lease = false;
+  type("DBSIZE\r\n");
+  EXPECT_EQ(one().replies(), "");
+  settle();
+  EXPECT_EQ(one().replies(), ":2\r\n");
 }
 
 TEST_F(Commands, ReadAndWriteStrings) {

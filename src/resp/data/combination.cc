@@ -46,6 +46,19 @@ Combination::Combination(Plan plan, size_t bytes_max)
   most = std::min<uint64_t>(most, bytes_max / kEmptyBulkBytes + 1);
   if (plan_.of == Of::kUnion) seen_.reserve(most);
   if (plan_.has_scores) gathered_.reserve(most);
+  if (plan_.of != Of::kUnion && !plan_.has_scores) walk_in_hash_order();
+}
+
+// Does nothing unless all sources have that order, and their sizes are similar.
+void Combination::walk_in_hash_order() {
+  constexpr uint64_t kSizeRatioMax = 4;
+  View& visited = plan_.sources[0].view;
+  for (const Source& source : plan_.sources) {
+    const std::optional<View> members = value::members_by_hash(source.view);
+    if (!members || members->size() > kSizeRatioMax * visited.size()) return walks_.clear();
+    walks_.emplace_back(*members);
+  }
+  visited = value::members_by_hash(visited).value_or(visited);
 }
 
 bool Combination::advance(size_t budget, Emit emit) {
@@ -97,6 +110,11 @@ bool Combination::is_in_result(std::string_view member, double& score) {
     }
     return is_new;
   }
+  if (!walks_.empty()) {
+    return std::all_of(walks_.begin() + 1, walks_.end(), [&](value::AscendingLookup& other) {
+      return other.contains(member) == (plan_.of == Of::kIntersection);
+    });
+  }
   for (size_t other = 1; other < plan_.sources.size(); ++other) {
     const std::optional<Element> found = plan_.sources[other].view.find(member);
     if (found.has_value() != (plan_.of == Of::kIntersection)) return false;
@@ -123,16 +141,20 @@ bool Combination::emit_sorted(Emit emit) {
   const auto is_later = [](const Scored& one, const Scored& other) {
     return std::tie(one.score, one.member) > std::tie(other.score, other.member);
   };
-  const bool sorts = bytes_ <= bytes_max_;
+  for (; is_sorted_ && checked_ < gathered_.size(); ++checked_, spend(1)) {
+    if (budget_ == 0) return false;
+    is_sorted_ = is_later(gathered_[checked_], gathered_[checked_ - 1]);
+  }
+  const bool sorts = !is_sorted_ && bytes_ <= bytes_max_;
   for (; sorts && heap_size_ < gathered_.size(); spend(1)) {
     if (budget_ == 0) return false;
     std::push_heap(gathered_.data(), gathered_.data() + ++heap_size_, is_later);
   }
-  for (; !gathered_.empty(); spend(1)) {
+  for (; emitted_ < gathered_.size(); ++emitted_, spend(1)) {
     if (budget_ == 0) return false;
-    if (sorts) std::ranges::pop_heap(gathered_, is_later);
-    const Scored next = gathered_.back();
-    gathered_.pop_back();
+    const size_t left = gathered_.size() - emitted_;
+    if (sorts) std::pop_heap(gathered_.data(), gathered_.data() + left, is_later);
+    const Scored next = gathered_[sorts ? left - 1 : emitted_];
     if (!emit({.key = next.member, .score = next.score})) budget_ = 0;
   }
   return true;

@@ -13,6 +13,7 @@
 
 #include "base/function_ref.h"
 #include "ram/view.h"
+#include "value/collections/ascending_lookup.h"
 
 namespace ram::resp {
 
@@ -53,6 +54,7 @@ class Combination {
     std::string_view member;
   };
 
+  void walk_in_hash_order();
   bool visit_sources(Emit emit);
   bool visit(const Element& element, Emit emit);
   bool is_in_result(std::string_view member, double& score);
@@ -71,11 +73,17 @@ class Combination {
   uint64_t count_ = 0;  // of the result so far
   size_t bytes_ = 0;    // of `gathered_`, as a reply at least
 
+  // One for each source, if all are walked in the order of their hashes.
+  std::vector<value::AscendingLookup> walks_;
   // A union's members, with their places in `gathered_`.
   boost::unordered_flat_map<std::string_view, size_t, std::hash<std::string_view>> seen_;
   // Sorted by way of a heap, which can pause after any element.
   std::vector<Scored> gathered_;
   size_t heap_size_ = 0;
+  // The members often come in order. They then need no heap.
+  bool is_sorted_ = true;
+  size_t checked_ = 1;
+  size_t emitted_ = 0;
 };
 
 }  // namespace ram::resp

@@ -1,5 +1,7 @@
 // DEL UNLINK EXISTS TOUCH TYPE KEYS SCAN RANDOMKEY DBSIZE FLUSHDB FLUSHALL.
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <optional>
 #include <random>
 
@@ -95,7 +97,11 @@ void dbsize(ReadCall& call, Reply& reply) {
       count_alone);
 }
 
-void dbsize_from_node(ControlCall& call, Reply&) {
+void dbsize_from_node(ControlCall& call, Reply& reply) {
+  if (call.node().may_read_table(call.table, call.read_options())) {
+    const std::optional<uint64_t> known = call.node().attempt().known_size(call.table);
+    if (known) return reply.integer(*known);
+  }
   call.node()
       .table(call.table)
       .size(call.read_options(),
@@ -144,20 +150,25 @@ void scan(ReadCall& call, Reply& reply) {
   reply.raw(encoded);
 }
 
-// One of some that are near a place by chance.
+// Picks one of the few keys that follow a random cursor, and wraps around at the table's end.
 void randomkey(ReadCall& call, Reply& reply) {
   thread_local Random random(std::random_device{}());  // tidy: chance: any key will do
+  constexpr uint64_t kEnough = 5;
+  std::array<std::string_view, kEnough> first;
   std::string_view chosen;
   uint64_t seen = 0;
+  uint64_t seen_before_wrap = 0;
   const auto see = [&](std::string_view key, const View&) {
+    if (std::count(first.data(), first.data() + seen_before_wrap, key) > 0) return;
+    if (seen < kEnough) first[seen] = key;
     if (random.below(++seen) == 0) chosen = key;
   };
-  constexpr uint64_t kEnough = 16;
-  // The place may be behind the last one: then also from the first on.
   for (uint64_t cursor : {random.next(), uint64_t{0}}) {
     do {
-      cursor = call.moment->scan_all(call.table, cursor, kEnough, see);
+      cursor = call.moment->scan_all(call.table, cursor, kEnough - seen, std::ref(see));
     } while (cursor != 0 && seen < kEnough);
+    if (seen >= kEnough) break;
+    seen_before_wrap = seen;
   }
   seen == 0 ? reply.null() : reply.bulk(chosen);
 }

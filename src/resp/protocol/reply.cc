@@ -59,6 +59,9 @@ void Reply::error(const Status& status) {
 [[gnu::flatten]] void Reply::bulk(std::string_view bytes) {
   const size_t size = bytes.size();
   if (size >= 1000) {
+    // Otherwise the CRLF may make the output grow, which copies the string again.
+    constexpr size_t kFramingBytesMax = 32;
+    out_.reserve(out_.size() + size + kFramingBytesMax);
     header('$', static_cast<int64_t>(size));
     out_.append(bytes);
     return crlf();

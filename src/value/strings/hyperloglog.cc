@@ -10,6 +10,7 @@
 #include "value/arguments.h"
 #include "value/operation_table.h"
 #include "value/strings/byte_kernels.h"
+#include "value/strings/hyperloglog_runs.h"
 #include "value/strings/paged_string.h"
 
 namespace ram::value {
@@ -134,11 +135,23 @@ using Histogram = std::array<uint32_t, kRegisterMask + 1>;
 Histogram histogram_of(const Registers& registers) {
   // Neighbours are often equal. With one histogram, each increment would wait for the last.
   std::array<Histogram, 8> parts{};
-  for (size_t first = 0; first < kRegisters; first += parts.size()) {
-#pragma GCC unroll 8
-    for (size_t i = 0; i < 8; ++i) ++parts[i][registers[first + i]];
-  }
   Histogram sum{};
+  constexpr size_t kBlock = 64;
+  for (size_t first = 0; first < kRegisters; first += kBlock) {
+    uint64_t any = 0;
+#pragma GCC unroll 8
+    for (size_t i = 0; i < kBlock; i += sizeof any) {
+      uint64_t word = 0;
+      std::memcpy(&word, &registers[first + i], sizeof word);
+      any |= word;
+    }
+    if (any == 0) {
+      sum[0] += kBlock;
+      continue;
+    }
+#pragma GCC unroll 64
+    for (size_t i = 0; i < kBlock; ++i) ++parts[i % parts.size()][registers[first + i]];
+  }
   for (const Histogram& part : parts) {
     for (size_t value = 0; value < sum.size(); ++value) sum[value] += part[value];
   }
@@ -266,6 +279,27 @@ std::string* raise_dense(std::string_view value, const Operation& operation, Wor
   return raised;
 }
 
+// Edits the runs for a few updates, and sets `raised` if that changes them. Returns false if all
+// registers have to be decoded instead.
+bool raise_sparse(std::string_view value, const Operation& operation, Work& work,
+                  std::string*& raised) {
+  constexpr size_t kUpdatesMax = 8;  // each reads the runs again
+  if (ArgumentReader(operation).next().size() > kUpdatesMax * kUpdateBytes || !has_header(value) ||
+      !are_canonical(value.substr(kHeaderBytes))) {
+    return false;
+  }
+  std::string runs(value.substr(kHeaderBytes));
+  bool fits = true;
+  bool has_changed = false;
+  for_each_update(operation, [&](Update update) {
+    fits &= update.value <= kSparseValueMax;
+    has_changed |= fits && raise_in_runs(runs, update);
+  });
+  if (!fits || kHeaderBytes + runs.size() > kSparseBytesMax) return false;
+  if (has_changed) raised = &work.new_text().append(new_header(kSparse)).append(runs);
+  return true;
+}
+
 void spend_on_change(const Cell& before, std::string_view after, Work& work) {
   if (!work.counts_as_level_three()) return work.spend(after.size());
   // This stands for the time that it takes to decode and encode the runs.
@@ -283,7 +317,7 @@ Outcome raise_registers(Cell& cell, const Operation& operation, AnswerWriter& an
   work.spend(copy.size());
   if (is_dense(before)) {
     raised = raise_dense(before, operation, work);
-  } else {
+  } else if (!raise_sparse(before, operation, work, raised)) {
     Registers registers{};
     const Damage damage = cell.exists() ? merge_into(registers, before) : Damage::kNone;
     if (damage == Damage::kHeader) return Outcome::kNotANumber;
