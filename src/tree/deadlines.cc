@@ -55,7 +55,7 @@ std::vector<uint64_t> due_positions(const Version& version, ElapsedMs time, size
 }
 
 void update_deadlines(const Node& root, uint64_t birth) {
-  if (root.birth != birth) return;
+  if (root.birth != birth || root.earliest_deadline != 0) return;
   if (root.level > 0) {
     const Node* const* const children = root.inner().children();
     for (size_t i = 0; i < root.slots; ++i) {
@@ -63,6 +63,14 @@ void update_deadlines(const Node& root, uint64_t birth) {
     }
   }
   const_cast<Node&>(root).earliest_deadline = earliest_below(root);
+}
+
+void infer_deadline(const Node& parent, uint64_t of_parent, const Node& child, uint64_t of_child) {
+  update_deadlines(child, parent.birth);
+  const uint64_t now = deadline_of(child);
+  if (now <= of_parent || of_child != of_parent) {
+    const_cast<Node&>(parent).earliest_deadline = std::min(now, of_parent);
+  }
 }
 
 bool has_correct_deadline(const Node& node) {

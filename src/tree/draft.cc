@@ -204,6 +204,28 @@ bool Draft::append(std::span<const Element> more) {
   return are_new;
 }
 
+size_t Draft::append_some(std::span<const Element> more) {
+  std::optional<Bound> last;
+  if (!version_.empty()) last = version_.at(version_.count() - 1).bound();
+  begin_edit();
+  size_t count = 0;
+  for (; count < more.size(); ++count) {
+    const Element& element = more[count];
+    if (version_.order != Order::kPosition && last && element.bound() <= *last) break;
+    last = element.bound();
+    may_have_deadlines_ |= element.flag;
+    if (version_.order != Order::kScored) continue;
+    const Bound bound = bound_of(Order::kHashed, element.key);
+    Path path;
+    if (is_found(version_.index, bound, path)) break;
+    index().insert(path, indexed_as(bound, element));
+    free_unused();
+  }
+  elements().append(more.first(count));
+  end_edit();
+  return count;
+}
+
 bool Draft::append_members(std::span<const Element> members) {
   // First, so that a member that comes twice is confirmed in the score tree.
   elements().append(members);

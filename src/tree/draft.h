@@ -92,6 +92,9 @@ class Draft {
   // the order, or the elements do not ascend, or a member is there twice; the draft is then only
   // good for undo or discarding. Requires: the elements do not lie in this tree.
   [[nodiscard]] bool append(std::span<const Element> elements);
+  // Appends only up to the first element that append() would refuse, or that is a stale member.
+  // Returns how many it has appended. Requires: their prefixes are right, and they lie elsewhere.
+  size_t append_some(std::span<const Element> elements);
 
   // The version as it is now, which later edits, undo and discarding leave valid: from here on its
   // blocks go through Allocator::retire().

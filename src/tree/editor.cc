@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "tree/deadlines.h"
 
 namespace ram::tree {
 namespace {
@@ -351,13 +352,18 @@ const Node* Editor::widen(const Inner& parent, size_t i, const Summary& before,
 
 void Editor::replace_leaf(const Path& path, Parts& parts, Change change) {
   Summary before = path.node[0]->summary();
+  uint64_t deadline = path.node[0]->earliest_deadline;
   for (size_t level = 1; level <= path.top; ++level) {
     const Inner& parent = path.node[level]->inner();
     const size_t i = path.index[level];
     const Summary of_child = std::exchange(before, parent.summary());
+    const uint64_t deadline_of_child = std::exchange(deadline, parent.earliest_deadline);
     const Node*& first = parts.child[0].node;
     if (parts.size == 1 && !(change == Change::kShrank && can_join(parent, i, *first))) {
-      first = repoint(parent, i, of_child, *first);
+      const Node& child = *first;
+      first = repoint(parent, i, of_child, child);
+      if (deadline != 0) [[unlikely]]
+        infer_deadline(*first, deadline, child, deadline_of_child);
     } else if (parts.size == 2 && parent.slots < shape_.children) {
       first = widen(parent, i, of_child, parts);
       parts.size = 1;

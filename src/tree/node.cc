@@ -28,10 +28,36 @@ constexpr auto kPowers = [] {
   return powers;
 }();
 
-uint64_t big_endian(std::string_view bytes) {
+// The first eight bytes, padded with zeros. The loads of a shorter string overlap.
+[[gnu::always_inline]] inline uint64_t big_endian(std::string_view bytes) {
+  const size_t size = bytes.size();
   uint64_t word = 0;
-  if (!bytes.empty()) std::memcpy(&word, bytes.data(), std::min(bytes.size(), sizeof word));
+  if (size >= 8) {
+    word = load<uint64_t>(bytes.data());
+  } else if (size >= 4) {
+    const uint64_t last = load<uint32_t>(bytes.data() + size - 4);
+    word = load<uint32_t>(bytes.data()) | last << 8 * (size - 4);
+  } else if (size > 0) {
+    const auto byte = [&](size_t at) {
+      return uint64_t{static_cast<uint8_t>(bytes[at])} << 8 * at;
+    };
+    word = byte(0) | byte(size / 2) | byte(size - 1);
+  }
   return __builtin_bswap64(word);
+}
+
+// key < other, without a call if they differ in their first 16 bytes.
+[[gnu::always_inline]] inline bool is_less(std::string_view key, std::string_view other) {
+#pragma GCC unroll 2
+  for (int word = 0; word < 2; ++word) {
+    const uint64_t own = big_endian(key);
+    const uint64_t others = big_endian(other);
+    if (own != others) return own < others;
+    if (key.size() <= 8 || other.size() <= 8) return key.size() < other.size();
+    key.remove_prefix(8);
+    other.remove_prefix(8);
+  }
+  return key < other;
 }
 
 // The first of [0, count) for which `is_before` is false, without branches that go by chance.
@@ -63,7 +89,7 @@ template <class IsBefore>
   return low == count || heads[low] != head ? low : child_among_equal_heads(node, low, bound);
 }
 
-uint64_t head_of(Order order, const Bound& bound) {
+[[gnu::always_inline]] inline uint64_t head_of(Order order, const Bound& bound) {
   return order == Order::kBytes ? big_endian(bound.key) : bound.prefix;
 }
 
@@ -92,9 +118,9 @@ bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
     return comparison == 0;
   }
   index += static_cast<uint32_t>(partition_point(leaf.slots - low, [&](size_t i) {
-    return has_prefix(low + i) && elements[low + i].key < bound.key;
+    return has_prefix(low + i) && is_less(elements[low + i].key, bound.key);
   }));
-  return has_prefix(index) && leaf.element(index).key == bound.key;
+  return has_prefix(index) && elements[index].key == bound.key;
 }
 
 // The child that has `position`, which becomes the position in it. From the nearer end.

@@ -13,6 +13,8 @@ constexpr uint64_t kCachedTreeBytes = 256 << 10;
 }  // namespace
 
 void Prefetch::add(const Version& version, const Target& target) {
+  // The first argument of an operation on a stream is not the key of a row.
+  if (version.order == Order::kBytes && last_root_ == version.root) return;
   const bool is_keyed = target.key && version.order != Order::kPosition;
   if (std::exchange(last_root_, version.root) == version.root) {
     if (!is_keyed || version.root->memory <= kCachedTreeBytes) return;

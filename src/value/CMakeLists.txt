@@ -2,7 +2,7 @@ ram_layer(NAME value
   SOURCES answer.cc cell.cc now.cc operation_families.cc transaction_codec.cc transaction_reader.cc
           work.cc
           collections/collection_prefetch.cc collections/editor.cc collections/hash.cc
-          collections/field_ttl.cc collections/hash_fields.cc
+          collections/bulk_add.cc collections/field_ttl.cc collections/hash_fields.cc
           collections/inline_collection.cc collections/list.cc collections/set.cc
           collections/sorted_set.cc collections/views.cc
           keys/generic.cc keys/key.cc keys/key_events.cc
@@ -20,5 +20,5 @@ ram_test(NAME value
           collections/editor_test.cc collections/list_test.cc collections/sets_test.cc
           keys/key_events_test.cc keys/key_test.cc
           strings/byte_kernels_test.cc strings/hyperloglog_cache_test.cc strings/string_test.cc
-          strings/hyperloglog_runs_test.cc
+          strings/hyperloglog_runs_test.cc collections/bulk_add_test.cc
   DEPENDS value)

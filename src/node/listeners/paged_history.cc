@@ -20,6 +20,8 @@ constexpr size_t kOverheadBytes = 96;
 // A reader holds the lock of a log while it copies this much.
 constexpr size_t kCopyAtOnceBytes = size_t{64} << 10;
 constexpr size_t kCompareAtOnceBytes = 64;
+// Most of a page is unchanged, and is skipped in these steps.
+constexpr size_t kSkipAtOnceBytes = 512;
 
 struct OldBytes {
   uint64_t offset = 0;
@@ -37,6 +39,11 @@ static std::vector<OldBytes> overwritten_by(const tree::Draft& draft) {
     const std::string_view before = draft.base().at(page).value;
     const std::string_view after = draft.version().at(page).value;
     for (size_t at = 0; at < before.size(); at += kCompareAtOnceBytes) {
+      if (at % kSkipAtOnceBytes == 0 &&
+          after.substr(at).starts_with(before.substr(at, kSkipAtOnceBytes))) {
+        at += kSkipAtOnceBytes - kCompareAtOnceBytes;
+        continue;
+      }
       const std::string_view old = before.substr(at, kCompareAtOnceBytes);
       if (old == after.substr(at, old.size())) continue;
       const uint64_t offset = page * value::kPageBytes + at;

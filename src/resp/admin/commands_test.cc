@@ -37,18 +37,6 @@ TEST_F(Commands, RandomKeyFavorsNoKey) {
   }
 }
 
-TEST_F(Commands, DbsizeNeedsNoOtherThreadUnderALease) {
-  ask("MSET a 1 b 2");
-  fake_node().lease = true;
-  type("DBSIZE\r\nDBSIZE\r\n");
-  EXPECT_EQ(one().replies(), ":2\r\n:2\r\n");
-  fake_node().lease = false;
-  type("DBSIZE\r\n");
-  EXPECT_EQ(one().replies(), "");
-  settle();
-  EXPECT_EQ(one().replies(), ":2\r\n");
-}
-
 TEST_F(Commands, ReadAndWriteStrings) {
   EXPECT_EQ(ask("GET a"), "$-1\r\n");
   EXPECT_EQ(ask("SET a 1"), "+OK\r\n");

@@ -105,7 +105,7 @@ void dbsize_from_node(ControlCall& call, Reply& reply) {
   call.node()
       .table(call.table)
       .size(call.read_options(),
-            answer_with(call.later(), [](uint64_t size, Reply& reply) { reply.integer(size); }));
+            answer_with(call.later(), [](uint64_t size, Reply& out) { out.integer(size); }));
 }
 
 void scan(ReadCall& call, Reply& reply) {

@@ -33,7 +33,15 @@ void mget(ReadCall& call, Reply& reply) {
     found.exists() && found.kind() == Kind::kString ? reply_with_string(found, out) : out.null();
     return true;
   };
-  stream(call, reply, each_of(keys), element, array_of_count, "ask for fewer keys at once");
+  // The header comes first, because inserting it later would move all values.
+  const size_t start = reply.output().size();
+  reply.array(keys.size());
+  const size_t header_bytes = reply.output().size() - start;
+  bool is_complete = false;
+  stream(
+      call, reply, each_of(keys), element, [&](Reply&, uint64_t) { is_complete = true; },
+      "ask for fewer keys at once");
+  if (!is_complete) reply.output().erase(start, header_bytes);
 }
 
 // ---- replies to writes ----

@@ -59,9 +59,11 @@ void Reply::error(const Status& status) {
 [[gnu::flatten]] void Reply::bulk(std::string_view bytes) {
   const size_t size = bytes.size();
   if (size >= 1000) {
-    // Otherwise the CRLF may make the output grow, which copies the string again.
+    // The output grows before the string is in it, or the CRLF would cause a second copy. As with
+    // any growth, it gets twice the room.
     constexpr size_t kFramingBytesMax = 32;
-    out_.reserve(out_.size() + size + kFramingBytesMax);
+    const size_t needed = out_.size() + size + kFramingBytesMax;
+    if (needed > out_.capacity()) out_.reserve(2 * needed);
     header('$', static_cast<int64_t>(size));
     out_.append(bytes);
     return crlf();

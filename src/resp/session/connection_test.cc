@@ -203,6 +203,18 @@ TEST_F(ConnectionTest, StaleReadsAskNobody) {
   EXPECT_EQ(replies(), "+OK\r\n$1\r\n1\r\n");
 }
 
+TEST_F(ConnectionTest, DbsizeNeedsNoOtherThreadUnderALease) {
+  ask("MSET a 1 b 2");
+  fake_node().lease = true;
+  type("DBSIZE\r\nDBSIZE\r\n");
+  EXPECT_EQ(one().replies(), ":2\r\n:2\r\n");
+  fake_node().lease = false;
+  type("DBSIZE\r\n");
+  EXPECT_EQ(one().replies(), "");
+  settle();
+  EXPECT_EQ(one().replies(), ":2\r\n");
+}
+
 TEST_F(ConnectionTest, CommandsAboutMoreThanKeysRunAlone) {
   type(
       "SET a 1\r\nSET b 2\r\nPING\r\nDBSIZE\r\nFLUSHALL\r\nGET a\r\nSELECT t\r\nSET c 3\r\nKEYS "

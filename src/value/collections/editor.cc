@@ -214,6 +214,10 @@ void Editor::erase_ranges(std::span<const tree::Positions> ranges) {
   splice(kind_, stored(), inline_range(kind_, stored(), first, count), count, nullptr);
 }
 
+size_t Editor::append(std::span<const tree::Element> elements) {
+  return draft().append_some(elements);
+}
+
 std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
                                 const Element* added, const End* end) {
   RAM_CHECK(range.end <= old.size());

@@ -81,6 +81,9 @@ class Editor {
 
   // ---- every kind ----
 
+  bool is_tree() const { return cell_.is_tree(); }
+  // As tree::Draft::append_some(). Requires: is_tree(), and this operation has changed the key.
+  size_t append(std::span<const tree::Element> elements);
   // Erases `count` elements from the rank `first` on. O(log n). Requires: they exist.
   void erase_range(uint64_t first, uint64_t count);
   // The key counts as written, though no element has changed. Does nothing if it is absent.

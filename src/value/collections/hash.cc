@@ -4,6 +4,7 @@
 #include <span>
 
 #include "value/arguments.h"
+#include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
 #include "value/collections/hash_fields.h"
 #include "value/decimal.h"
@@ -15,6 +16,11 @@ namespace hash_family {
 
 Outcome set(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   const bool if_absent = (operation.flags & kHashSetIfAbsent) != 0;
+  if (operation.count >= kBulkArgumentsMin && !if_absent) [[unlikely]] {
+    answers.number(add_all(hash, Kind::kHash, operation));
+    hash.touch();
+    return Outcome::kApplied;
+  }
   int64_t added = 0;
   for (ArgumentReader in(operation); in.more();) {
     const Element field{.key = in.next(), .value = in.next()};

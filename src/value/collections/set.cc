@@ -5,6 +5,7 @@
 
 #include "base/random.h"
 #include "value/arguments.h"
+#include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
 #include "value/operation_table.h"
 
@@ -16,6 +17,10 @@ constexpr Kind kKind = Kind::kSet;
 constexpr uint8_t kParts = parts_of_element(kKind);
 
 Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  if (operation.count >= kBulkArgumentsMin) [[unlikely]] {
+    answers.number(add_all(set, Kind::kSet, operation));
+    return Outcome::kApplied;
+  }
   int64_t added = 0;
   for (ArgumentReader in(operation); in.more();) {
     if (set.put({.key = in.next()}) == Editor::Put::kAdded) ++added;

@@ -7,6 +7,7 @@
 
 #include "tree/draft.h"
 #include "value/arguments.h"
+#include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
 #include "value/operation_table.h"
 
@@ -28,6 +29,11 @@ bool allows(const Operation& operation, const std::optional<Element>& before, do
 }
 
 Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  if (operation.count >= kBulkArgumentsMin && !has(operation, kConditions | kScoreCountsChanges))
+      [[unlikely]] {
+    answers.number(add_all(set, Kind::kSortedSet, operation));
+    return Outcome::kApplied;
+  }
   int64_t count = 0;
   for (ArgumentReader in(operation); in.more();) {
     const double score = in.next_score();

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "tree/lookup.h"
+#include "tree/node.h"
 #include "tree/version.h"
 #include "value/cell.h"
 #include "value/collections/inline_collection.h"
@@ -189,6 +190,11 @@ uint64_t View::count_below(std::string_view key, bool or_equal) const {
   const uint64_t count = size();
   if (!is_tree_ || count == 0) return value::count_inline({kind_, stored_}, is_below);
   const tree::Version tree = Views::tree_of(*this);
+  if (tree.order == tree::Order::kBytes) {
+    tree::Path path;
+    const bool is_found = tree::descend(*tree.root, tree::Bound{.key = key}, path);
+    return tree::position_of(path) + (or_equal && is_found ? 1 : 0);
+  }
   // If the scores differ, the members need not ascend. Those of the lowest score are searched
   // then, so that the result never depends on the tree's shape.
   const uint64_t rank = tree.rank({.prefix = tree.at(0).prefix, .key = key});

@@ -3,6 +3,7 @@
 #include <cmath>
 #include <span>
 
+#include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
 #include "value/collections/inline_collection.h"
 #include "value/operation_table.h"
@@ -45,17 +46,7 @@ Outcome place(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
 
 template <Kind kKind>
 Outcome add_elements(Editor& collection, const Operation& operation, AnswerWriter& answers) {
-  for (ArgumentReader in(operation); in.more();) {
-    if (kKind == Kind::kList) {
-      collection.insert_at(collection.size(), in.next());
-      continue;
-    }
-    Element element;
-    if (kKind == Kind::kSortedSet) element.score = in.next_score();
-    element.key = in.next();
-    if (has_key_and_value(kKind)) element.value = in.next();
-    collection.put(element);
-  }
+  add_all(collection, kKind, operation);
   answers.nothing();
   return Outcome::kApplied;
 }

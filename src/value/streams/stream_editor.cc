@@ -35,9 +35,15 @@ uint64_t GroupEditor::see_consumer(std::string_view name, bool is_active) {
 
 uint64_t GroupEditor::erase_consumer(const StreamConsumer& consumer) {
   using enum stream_rows::OfGroup;
-  const uint64_t count = stream().pending_of(group_, consumer.number).count;
   editor_.erase(stream_rows::consumer_key(group_.number, consumer.name));
   editor_.erase(prefix(group_.number, kConsumerNames, consumer.number));
+  const RowRange own = stream().pending_of(group_, consumer.number);
+  const uint64_t count = own.count;
+  if (group_.orphans == 0 && count <= kOrphansErasedLater &&
+      stream().deleted_consumers(group_).count == 0) {
+    erase_indexed(own);
+    return count;
+  }
   if (count > 0) editor_.put({.key = prefix(group_.number, kDeletedConsumers, consumer.number)});
   group_.orphans += count;
   erase_orphans(kOrphansErasedAtOnce);
@@ -77,6 +83,16 @@ void GroupEditor::save(uint64_t handled_entries) {
   editor_.put({.key = stream_rows::group_key(group_.name), .value = stream_rows::encode(group_)});
 }
 
+void GroupEditor::erase_indexed(RowRange rows) {
+  std::vector<StreamId> ids;
+  stream().for_each(rows, [&ids](const Element& row) {
+    ids.push_back(stream_rows::indexed_id_in(row));
+    return true;
+  });
+  editor_.erase_range(rows.first, rows.count);
+  for (const StreamId id : ids) editor_.erase(stream_rows::pending_key(group_.number, id));
+}
+
 void GroupEditor::erase_orphans(uint64_t most) {
   // If only orphans are left, they go in one cut, with their index and their consumers' marks.
   if (const RowRange all = stream().pending_rows(group_); all.count == group_.orphans) {
@@ -90,15 +106,9 @@ void GroupEditor::erase_orphans(uint64_t most) {
     const RowRange all =
         view.pending_of(group_, stream_rows::deleted_consumer_in(view.rows().at(deleted.first)));
     const RowRange some = all.at_most(most);
-    std::vector<StreamId> ids;
-    view.for_each(some, [&ids](const Element& row) {
-      ids.push_back(stream_rows::indexed_id_in(row));
-      return true;
-    });
     // From the highest rank down, so that the ranks stay valid.
     if (some.count == all.count) editor_.erase_range(deleted.first, 1);
-    editor_.erase_range(some.first, some.count);
-    for (const StreamId id : ids) editor_.erase(stream_rows::pending_key(group_.number, id));
+    erase_indexed(some);
     group_.orphans -= std::min(group_.orphans, some.count);
     most -= std::max<uint64_t>(some.count, 1);
   }

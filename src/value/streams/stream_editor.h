@@ -26,7 +26,8 @@ inline StreamHeader header_for_removal(const StreamView& stream) {
   return header;
 }
 
-// One consumer group, during one operation. Call save() at its end.
+// One consumer group, during one operation. Call save() at its end, unless the group is unchanged
+// and has no orphans.
 //
 // Pending entries are ordered by id, so those of one consumer cannot be cut out at once. A deleted
 // consumer leaves them behind as orphans, which nothing shows, and save() removes a few each time.
@@ -63,6 +64,8 @@ class GroupEditor {
 
  private:
   void erase_orphans(uint64_t most);
+  // Erases rows of the index by consumer, and their pending entries.
+  void erase_indexed(RowRange rows);
 
   Editor& editor_;
   StreamGroup group_;

@@ -233,13 +233,15 @@ Outcome acknowledge(GroupEditor& editor, const Operation&, ArgumentReader& in,
     editor.erase_pending(*pending);
     ++acknowledged;
   }
-  editor.save(acknowledged);
+  // Without orphans, the group's own row stays as it is.
+  if (editor.group().orphans > 0) editor.save(acknowledged);
   answers.number(static_cast<int64_t>(acknowledged));
   return Outcome::kApplied;
 }
 
 Outcome release(GroupEditor& editor, const Operation& operation, ArgumentReader& in,
                 AnswerWriter& answers) {
+  const bool has_orphans = editor.group().orphans > 0;
   uint64_t released = 0;
   while (in.more()) {
     const StreamId id = id_in(in.next());
@@ -253,7 +255,7 @@ Outcome release(GroupEditor& editor, const Operation& operation, ArgumentReader&
     editor.put_pending({id, kNoConsumer, kTimeOfReleased, deliveries});
     ++released;
   }
-  editor.save(released);
+  if (has_orphans) editor.save(released);
   answers.number(static_cast<int64_t>(released));
   return Outcome::kApplied;
 }

@@ -1,6 +1,7 @@
 #include "value/strings/paged_string.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/limits.h"
 #include "tree/draft.h"
@@ -59,15 +60,16 @@ void StringEditor::overwrite_pages(uint64_t offset, std::string_view bytes) {
   const uint64_t size = std::max(old_size, end);
   work_.spend(cell_.is_tree() ? end - first : size);
   tree::Draft& draft = this->draft();
-  std::string page;
+  std::array<char, kPageBytes> buffer;
   for (uint64_t number = first / kPageBytes; number * kPageBytes < end; ++number) {
     const uint64_t start = number * kPageBytes;
     const bool exists = number < draft.version().count();
-    page.assign(exists ? draft.version().at(number).value : std::string_view());
-    page.resize(std::min<uint64_t>(kPageBytes, size - start));
+    const std::string_view page(buffer.data(), std::min<uint64_t>(kPageBytes, size - start));
+    const size_t kept =
+        exists ? draft.version().at(number).value.copy(buffer.data(), page.size()) : 0;
+    std::fill(buffer.data() + kept, buffer.data() + page.size(), '\0');
     if (const uint64_t from = std::max(offset, start); from < start + page.size()) {
-      const std::string_view part = bytes.substr(from - offset, start + page.size() - from);
-      page.replace(from - start, part.size(), part);
+      bytes.copy(buffer.data() + (from - start), start + page.size() - from, from - offset);
     }
     exists ? draft.replace(number, page) : draft.insert(number, page);
   }
