@@ -9,7 +9,7 @@ mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -p
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
   seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
-  stability-busy stability-distant
+  stability-busy stability-distant seeds-delayed tsan-replies
   "${long_cluster_tests[@]}")
 
 long_usage() {
@@ -19,11 +19,14 @@ long_usage() {
   seeds-3, seeds-5, seeds-short, seeds-collections
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
   seeds-disks  up to 20,000 seeds with data directories and power losses
+  seeds-delayed
+               up to 20,000 seeds in which the leader delays the stable index
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
   asan-slow    the slowest unit tests under the address sanitizer
+  tsan-replies the protocol tests that CI does not run under the thread sanitizer
   io-threads   all protocol tests with three I/O threads, on the release build
-  subproject   the server library as part of another project, shared and static
+  subproject   both libraries, built and run as part of another project
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
   generated    1,000 generated command sequences for each family, against Redis 7.0
@@ -91,9 +94,11 @@ long_step() {
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     seeds-disks) many_seeds --from 40001 --seconds 10 --disks ;;
+    seeds-delayed) many_seeds --from 30001 --seconds 10 --delay-stable ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     asan-slow) build_preset asan unit_tests && run_ctest build/asan -R "$slow_under_asan" ;;
+    tsan-replies) build_preset tsan ram && run_ctest build/tsan -R "$tests_of_replies" ;;
     io-threads) build_preset release ram && run_ctest build/release -L io-threads -j "$jobs" ;;
     subproject) run_command env RAM_LONG=1 tests/package/subproject build/release ;;
     deb-source) run_command tests/package/deb_source build/release ;;

@@ -34,8 +34,9 @@ step_beam() {
   end suites
 }
 
+# Every seed that ever failed, and the first seeds of each range of `./test long`.
 step_seeds() {
-  local seeds=250 short_seeds=2000 nodes
+  local seeds=60 short_seeds=500 nodes
   [[ $mode != quick ]] || seeds=20 short_seeds=20
   if build_preset release ram-sim; then
     run_seeds build/release --replay-file sim/seeds.txt
@@ -46,8 +47,8 @@ step_seeds() {
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
     run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
-    run_seeds build/release --from 40001 --count "$((seeds * 7 / 10))" --seconds 10 --disks
-    run_seeds build/release --from 60001 --count "$((seeds / 10))" --seconds 10 --disks \
+    run_seeds build/release --from 40001 --count "$seeds" --seconds 10 --disks
+    run_seeds build/release --from 60001 --count "$((seeds / 4))" --seconds 10 --disks \
       --collections
     catch_injected_bugs
   fi
@@ -100,10 +101,11 @@ catch_injected_bugs() {
   done
 }
 
-# These take minutes each under the address sanitizer. CI runs them on the release build, and the
-# step asan-slow runs them sanitized. That build lacks StoreSteps, so CI runs four seeds here.
-slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
-slow_under_asan+='sim.(Run|Teeth|HalfAlive|OutageSteps|LifeCycle|CacheHitRate|WritePauses))$'
+# Long runs of simulated clusters and disks, whose code the sanitized seeds below run too. CI runs
+# them on the release build, and the step asan-slow runs them sanitized. The release build lacks
+# StoreSteps, so CI runs four seeds of it here.
+slow_under_asan='^(sim[.].*|store.StoreSteps|consensus.ReplicaSim|disk.Crashes|'
+slow_under_asan+='node.(NodeCore(States|Members|Recovery)|CoreHealth|Founding|FoundingByName))$'
 
 step_asan() {
   local nodes seed
@@ -113,7 +115,7 @@ step_asan() {
       run_command env RAM_SEED=$seed build/asan/src/store/store_test '--gtest_filter=StoreSteps.*'
     done
     for nodes in 3 5; do
-      run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
+      run_seeds build/asan --from 1 --count 12 --nodes "$nodes" --seconds 10
     done
     run_seeds build/asan --from 20001 --count 8 --seconds 10 --collections
     run_seeds build/asan --from 40001 --count 6 --seconds 10 --disks
@@ -121,13 +123,20 @@ step_asan() {
   end
 }
 
-# No seeds: a simulated cluster is one thread, and so are StoreSteps and Crashes.
+# These miss the node's deadlines under the thread sanitizer.
+tests_of_large_data='^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
+# These check replies, on the same threads as the other tests. The step tsan-replies runs them.
+tests_of_replies='^resp_(transcripts|differential|newer_commands|migration|deadlines|roles|'
+tests_of_replies+='field_expiry|redis_cluster|redis_cluster_failover|clients)_3_threads$'
+
+# No seeds: a simulated cluster is one thread.
 step_tsan() {
+  local one_thread='^(store.Store(Steps|Model|Tables|Ends)?|disk.Crashes|net.(Address|FrameReader)|'
+  one_thread+='resp.(Parser|RdbPayload|TrackingModelTest))$'
   if build_preset tsan unit_tests ram; then
-    run_ctest build/tsan -LE 'long|process' -E '^(store.StoreSteps|disk.Crashes)$' -j "$jobs"
-    # Not the tests of large data, which miss the node's deadlines under the sanitizer.
+    run_ctest build/tsan -LE 'long|process' -E "$one_thread" -j "$jobs"
     run_ctest build/tsan -L io-threads -LE long -j "$jobs" \
-      -E '^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
+      -E "$tests_of_large_data|$tests_of_replies"
   fi
   end
 }
