@@ -147,8 +147,17 @@ class Hollow {
         value_ = request.substr(words[1].offset + words[1].size + 2);
         writers_.push_back(fd);
         ++unsent_;
+      } else if (name == "HSET" && words.size() >= 4) {
+        if (words.size() > 4) {
+          hash_ = '*' + std::to_string(words.size() - 2);
+          hash_ += request.substr(words[1].offset + words[1].size);
+        }
+        writers_.push_back(fd);
+        ++unsent_;
+      } else if (name == "HGETALL") {
+        say(fd, hash_);
       } else {
-        say(fd, name == "GET" ? std::string_view(value_) : "-ERR only GET and SET\r\n");
+        say(fd, name == "GET" ? std::string_view(value_) : "-ERR unknown command\r\n");
       }
     }
     return at;
@@ -203,6 +212,7 @@ class Hollow {
   std::deque<int> writers_;   // one for each SET that is not answered; -1: gone
   uint32_t unsent_ = 0;       // the last of them
   std::string value_ = "$-1\r\n";
+  std::string hash_ = "*0\r\n";  // the last HSET of several fields, as HGETALL returns it
   std::array<epoll_event, 1024> events_{};
   std::array<char, 65'536> scratch_{};
 };

@@ -97,7 +97,7 @@ class Hollow(RedisProtocol):
             nodes.wait_until(lambda log=log: b"listening" in log.read_bytes(), "it listens")
 
     def can(self, load: Load) -> bool:
-        return load.asks[0] != "--command"
+        return load.asks[0] not in ("--command", "ycsb-e")
 
     def fill(self, records: int, value_bytes: int) -> None:
         for port in self.ports:

@@ -13,7 +13,8 @@ ELEMENTS = 10  # in each collection
 # ram's figure divided by the best peer's should be at most this.
 READ_TARGETS = {1: 0.9, 16: 0.6, 64: 0.55}  # by pipeline depth
 WRITE_TARGET = 0.75
-LONE_WRITE_TARGET = 1.5
+LONE_WRITE_TARGET = 1.2
+ROW_TARGETS = {"get1": 0.82, "get16": 0.5, "get64": 0.4, "set1": 0.6, "set16": 0.5, "set64": 0.45}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,9 +60,9 @@ def _row(command: str, asks: tuple[str, ...], pipeline: int, only_reads: bool,
          data: str = "") -> Row:
     load = Load(f"{command}, pipeline {pipeline}", asks, pipeline=pipeline, at_leader=True,
                 only_reads=only_reads)
-    return Row(f"{command.lower()}{pipeline}", load,
-               READ_TARGETS[pipeline] if only_reads else WRITE_TARGET, data,
-               undoes=f"lpush{pipeline}" if command == "LPOP" else "")
+    name = f"{command.lower()}{pipeline}"
+    target = ROW_TARGETS.get(name, READ_TARGETS[pipeline] if only_reads else WRITE_TARGET)
+    return Row(name, load, target, data, undoes=f"lpush{pipeline}" if command == "LPOP" else "")
 
 
 ROWS = [*(_row("GET", READ, pipeline, True) for pipeline in (1, 16, 64)),
