@@ -12,6 +12,7 @@ from command_cases import Case, element, filling
 from servers import nodes
 
 PIPELINE = 16
+SMALL_ELEMENTS_MAX = 1000
 _STRIDE = 38_197  # a prime, so that its multiples reach every element once
 _ARRAY = re.compile(rb"\n\*(\d+)")
 _MISS = re.compile(rb"(\*1\r\n)?(:0|:-1|:-2|\$-1|\$0\r\n|\*-1|\*0|\+none)\r\n")
@@ -38,8 +39,13 @@ class Shape:
 
 @functools.lru_cache(maxsize=2)
 def fill_requests(kind: str, shape: Shape) -> list[bytes]:
-    return [encode("FLUSHALL SYNC"), *(encode(command) for key in range(shape.keys_of(kind))
-                                       for command in filling(kind, f"k{key}", shape.elements))]
+    commands = ["FLUSHALL SYNC"]
+    for key in range(shape.keys_of(kind)):
+        if key and shape.elements > SMALL_ELEMENTS_MAX:
+            commands.append(f"COPY k0 k{key}")
+        else:
+            commands += filling(kind, f"k{key}", shape.elements)
+    return list(map(encode, commands))
 
 
 @functools.lru_cache(maxsize=4)
