@@ -14,6 +14,7 @@
 #include "ram/moment.h"
 #include "ram/view.h"
 #include "resp/data/key_type.h"
+#include "value/shard_access.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::http {
@@ -211,6 +212,9 @@ class DataRequest {
     // One refusal for all causes, so that it does not reveal whether the key exists.
     if (!may_run(command_that_reads(view.kind()), key)) {
       return one_line(403, "this user may not read this key");
+    }
+    if (!served_slots(moment).range.has_key(key)) {
+      return one_line(404, "this shard does not serve the key's hash slot");
     }
     if (!view.exists()) return not_found("key");
     const bool has_elements = view.kind() != Kind::kString && view.kind() != Kind::kStream;

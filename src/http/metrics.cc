@@ -197,6 +197,10 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   out.family(families::kTables);
   out.sample({}, snapshot.tables);
   write_disk(snapshot.node.disk, out);
+  out.family(families::kShardState);
+  if (const resp::ShardView& shard = snapshot.shard; !shard.name().empty()) {
+    out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}}, uint64_t{1});
+  }
   write_members(snapshot, out);
   write_commands(snapshot, out);
   return text;

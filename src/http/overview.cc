@@ -1,5 +1,6 @@
 #include "http/overview.h"
 
+#include <algorithm>
 #include <chrono>
 #include <variant>
 
@@ -31,6 +32,18 @@ void write_command(const StatusSnapshot::Counted& counted, JsonWriter& json) {
   });
 }
 
+void write_shard(const resp::ShardView::Listed& shard, const std::vector<Member>& members,
+                 JsonWriter& json) {
+  const auto leader = std::ranges::find_if(members, &Member::leader);
+  const std::string own_leader = leader == members.end() ? "" : leader->client;
+  json.object([&] {
+    json.key("name").value(shard.name).key("own").value(uint64_t{shard.row == nullptr});
+    json.key("first").value(uint64_t{shard.slots.first});
+    json.key("last").value(uint64_t{shard.slots.end} - 1);
+    json.key("leader").value(shard.row == nullptr ? own_leader : resp::redirect_target(*shard.row));
+  });
+}
+
 }  // namespace
 
 std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events) {
@@ -52,6 +65,9 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
           }
         });
       }
+    });
+    json.key("shards").array([&] {
+      for (const auto& shard : snapshot.shard.list()) write_shard(shard, snapshot.members, json);
     });
     json.key("tables").array([&] {
       for (const TableInfo& table : snapshot.largest_tables) {

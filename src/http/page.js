@@ -202,6 +202,17 @@ function showFigures({status, members, pulse}) {
   ]);
 }
 
+function showShards({shards}) {
+  const own = shards.find((shard) => shard.own);
+  $('shards-section').hidden = !own;
+  put($('cluster-title'), own ? `Shard ${own.name}` : 'Whole cluster');
+  each($('shards'), shards, (shard) => shard.name,
+      (shard) => make('tr', '', rowHead(shard.name), make('td'), make('td')), (row, shard) => {
+        put(row.children[1], `${shard.first}–${shard.last}`);
+        put(row.children[2], shard.leader || '–');
+      });
+}
+
 function showTables({status, tables}) {
   put($('tables-note'), tables.length === 0 ? 'There are no keys.'
       : tables.length < status.tables ? `The ${tables.length} largest of ${amount(status.tables)} tables.`
@@ -236,11 +247,12 @@ function say(mood, headline, detail) {
 
 function show(data) {
   latest = data;
-  say(...newsOf(data.status, data.members));
+  say(...shardNewsOf(data) ?? newsOf(data.status, data.members));
   put($('name'), data.status.name);
   showFigures(data);
   chart.show(data.at_ms, data.pulse, data.events);
   showNodes(data);
+  showShards(data);
   showTables(data);
   showCommands(data);
   showEvents(data);

@@ -121,6 +121,9 @@ Answer Site::readiness(const Visit&) {
   if (!snapshot.ok()) return one_line(503, "no answer");
   const NodeStatus& node = (*snapshot)->node;
   const bool serves = resp::health_of(node) == resp::Health::kServes;
+  if (const resp::ShardView& shard = (*snapshot)->shard; serves && !shard.why_unserved().ok()) {
+    return one_line(503, std::string(shard.state_name(node)));
+  }
   return one_line(serves ? 200 : 503, std::string(state_name(node.state)));
 }
 

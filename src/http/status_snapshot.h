@@ -14,6 +14,7 @@
 #include "ram/node.h"
 #include "resp/admin/metrics.h"
 #include "resp/server.h"
+#include "resp/session/shard_view.h"
 #include "resp/stats/command_stats.h"
 #include "resp/stats/rate_history.h"
 
@@ -32,6 +33,7 @@ struct StatusSnapshot {
   Instant at{};
   WallMs wall{};
   NodeStatus node;
+  resp::ShardView shard;
   std::vector<Member> members;
   std::vector<Sample> metrics;
   std::vector<Counted> commands;        // those that were called

@@ -69,6 +69,19 @@ const toleranceOf = (members) => {
       : 'If one more voter fails, the quorum is lost.';
 };
 
+// As newsOf(), for a node that is up but serves no slots.
+const shardNewsOf = ({status, shards}) => {
+  if (status.health === 'down') return undefined;
+  const own = shards.find((shard) => shard.own);
+  return {
+    copy: ['care', `This node is a copy of ${own?.name}`,
+      `It serves after \`ram shard split ${status.shard}\`.`],
+    waiting: ['care', `Shard ${status.shard} waits for its slots`, 'A split is in progress.'],
+    doubt: ['bad', `Shard ${status.shard} is in doubt`,
+      `It serves no keys. Run \`ram shard repair\`${own ? '' : ', or `ram shard init` if it is new'}.`],
+  }[status.shard_state];
+};
+
 // The cluster's health: [mood, headline, detail].
 const newsOf = (status, all) => {
   const waiting = status.waiting_for ? `Waiting: ${status.waiting_for}.` : '';

@@ -43,6 +43,9 @@ void ping(ControlCall& call, Reply& now) {
   if (call.words.size() > 1) message = call.words[1];
   if (call.in_script()) return pong(message, /*listens=*/false, now);
   const bool listens = call.connection().client().only_listens();
+  if (const ShardView& shard = call.front().shard_router().view(); shard.is_copy()) {
+    return now.error(shard.why_unserved());
+  }
   const bool owns = call.connection().owner() != nullptr;
   ReadOptions options = call.read_options();
   if (owns && options.reads == Reads::kStale) options.reads = Reads::kLocal;

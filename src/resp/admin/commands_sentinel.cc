@@ -220,7 +220,7 @@ void my_id(ControlCall& call, Reply&) {
       call.later(), [](const NodeStatus& status, Reply& reply) { reply.bulk(hex_of(status.id)); }));
 }
 
-constexpr uint32_t kAboutUs = kLoading | kStale;
+constexpr uint32_t kAboutUs = kLoading | kStale | kUnsharded;
 
 const Command kRows[] = {
     row("sentinel", "subcommand ...", -2, kContainer, "",

@@ -9,6 +9,7 @@
 #include "resp/push/completions.h"
 #include "resp/push/watchers.h"
 #include "resp/registry/command_table.h"
+#include "resp/registry/request_slots.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
 
@@ -70,7 +71,15 @@ void watch(ControlCall& call, Reply& now) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
       Connection& connection = *front->find(id);
-      answer_watch(front->watchers().begin(connection, watched, after, wants_progress), reply);
+      const Result<Place> begun =
+          front->watchers().begin(connection, watched, after, wants_progress);
+      // In this order, because the node ends only the watches that exist when a slot leaves.
+      if (front->options().shard.empty() || watched.is_prefix ||
+          serves_slots(front->node().moment(), slots_of_key(watched.key))) {
+        return answer_watch(begun, reply);
+      }
+      front->watchers().end(connection, watched);
+      reply.error(kNotServedLine);
     });
   });
 }

@@ -19,7 +19,8 @@ constexpr Failure kFailures[] = {
     {"ERR", "kInvalid", "no, [unless it says so](#err-after-a-write-was-applied)",
      "the call is wrong, or exceeds a [limit](limits.md)", "correct it; the same call fails again"},
     {"CLUSTERDOWN", "kUnavailable", "no",
-     "there is no quorum, the node is leaving, or the write could not be sent before its deadline",
+     "there is no quorum, the node is leaving, the slot is not served, or the write could not be "
+     "sent before its deadline",
      "retry later, or on another node"},
     {"LOADING", "kJoining", "no", "the node is loading its data, or is not part of a cluster yet",
      "retry later, or on another node"},
@@ -47,13 +48,15 @@ struct ProtocolError {
 constexpr ProtocolError kProtocolErrors[] = {
     {"BUSYGROUP", "the consumer group exists already"},
     {"BUSYKEY", "the key of a `RESTORE` exists already"},
+    {"CROSSSLOT",
+     "the node has `--shard`, and the keys of the request are in different hash slots"},
     {"DENIED", "the node has no password, so it serves only its own machine, at 127.0.0.1 or ::1"},
     {"EXECABORT", "a command was refused between `MULTI` and `EXEC`"},
     {"GONE",
      "the position given to `RAM.WATCH` is too old, or from another cluster; watch without it"},
     {"INVALIDOBJ", "the key holds a corrupt HyperLogLog"},
     {"MOVED",
-     "the node is leaving, and has "
+     "another shard has the key, or the node is leaving and has "
      "[`--redis-cluster`](../operating/clients.md#redis-cluster-clients); retry on the named node, "
      "as cluster clients do"},
     {"NOAUTH", "the connection must authenticate first (`AUTH`)"},

@@ -50,10 +50,12 @@ inline constexpr MetricFamily kDisk{
 inline constexpr MetricFamily kSyncDuration{
     "ram_disk_sync_duration_seconds", "histogram", "",
     "How long it takes to write and sync a batch of the log."};
+inline constexpr MetricFamily kShardState{"ram_shard_state", "gauge", "shard state",
+                                          "On a node of a shard: 1 for its `shard_state`."};
 
-inline constexpr std::array kAll{kInfo,       kState,    kHealth,    kRole,        kKeys,
-                                 kTables,     kMemberUp, kMemberLag, kMemberDelay, kFailures,
-                                 kRejections, kDuration, kDisk,      kSyncDuration};
+inline constexpr std::array kAll{kInfo,       kState,    kHealth,    kRole,         kKeys,
+                                 kTables,     kMemberUp, kMemberLag, kMemberDelay,  kFailures,
+                                 kRejections, kDuration, kDisk,      kSyncDuration, kShardState};
 
 }  // namespace metric_families
 }  // namespace ram::resp

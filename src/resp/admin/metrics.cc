@@ -116,6 +116,19 @@ Value cluster_health(const MetricSource& source) {
   return std::string(cluster_health_name(cluster_health_of(source.node)));
 }
 
+Value shard_name(const MetricSource& source) {
+  return source.front.server().shard_view().name();
+}
+
+Value shard_state(const MetricSource& source) {
+  return std::string(source.front.server().shard_view().state_name(source.node));
+}
+
+Value shard_slots(const MetricSource& source) {
+  const ShardView view = source.front.server().shard_view();
+  return view.why_unserved().ok() ? uint64_t{view.served().range.size()} : 0;
+}
+
 // -1: the member reports no server.
 template <auto kField>
 Value server_figure(const Member& member) {
@@ -160,6 +173,13 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::members>},
     {.name = "voters", .help = "Members that count towards the quorum.",
      .of_node = field<&NodeStatus::voters>},
+    {.name = "shard", .measure = Measure::kText,
+     .help = "The name of this node's shard; empty: the cluster is not sharded.",
+     .of_server = shard_name},
+    {.name = "shard_state", .measure = Measure::kText,
+     .help = "serving, stopped, granted, waiting, doubt, copy, joining; empty: not sharded.",
+     .of_server = shard_state},
+    {.name = "shard_slots", .help = "Hash slots that this node serves.", .of_server = shard_slots},
 
     // ---- reads and writes ----
     {.name = "lease",

@@ -76,6 +76,19 @@ std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
   return nodes;
 }
 
+std::vector<ShardNode> shard_of(const ShardRow& row) {
+  std::vector<Member> members;
+  for (const ShardMember& known : row.members) {
+    Member& member = members.emplace_back();
+    member.id = known.id.value;
+    member.address = known.address;
+    member.client = known.client;
+    member.state = MemberState{known.state};
+    member.leader = known.id == row.leader;
+  }
+  return shard_of(0, std::move(members), {});
+}
+
 std::string successor_of(uint64_t self, const std::vector<Member>& members) {
   for (const ShardNode& node : shard_of(self, members, {})) {
     if (node.id != self && node.takes_clients()) return node.host + ":" + std::to_string(node.port);

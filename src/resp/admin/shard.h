@@ -1,4 +1,4 @@
-// A ram cluster as clients of Redis Cluster see it: one shard that has all slots.
+// A ram cluster as clients of Redis Cluster see it: one shard. Without --shard it has all slots.
 //
 // It has one master, although every node accepts writes. With several masters, SCAN and DBSIZE
 // would count each key once for each of them, and clients would refuse pipelines across them.
@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "base/shard_rows.h"
 #include "ram/node.h"
 
 namespace ram::resp {
@@ -41,6 +42,9 @@ struct ReachedAt {
 // replicas by address. Empty if there is none. Requires: the node `self` serves.
 std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
                                 const ReachedAt& reached);
+
+// The same for another shard.
+std::vector<ShardNode> shard_of(const ShardRow& row);
 
 // HOST:PORT of the first node after `self` has left the shard; empty if no other is up.
 std::string successor_of(uint64_t self, const std::vector<Member>& members);

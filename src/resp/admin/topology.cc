@@ -1,11 +1,33 @@
 #include "resp/admin/topology.h"
 
+#include <utility>
+
 #include "resp/admin/health.h"
 #include "resp/session/connection.h"
 #include "resp/session/redirect.h"
 #include "resp/session/server_state.h"
 
 namespace ram::resp {
+namespace {
+
+void list_shards(const ShardView& view, Topology& topology) {
+  if (health_of(topology.status) == Health::kServes || view.table().self) {
+    topology.why_unlisted = view.why_unserved();
+  }
+  if (!topology.why_unlisted.ok() || topology.nodes.empty()) return;
+  std::vector<ShardView::Listed> all = view.list();
+  if (all.empty()) all.push_back({"", kAllSlots, nullptr});
+  for (const ShardView::Listed& one : all) {
+    if (one.row == nullptr) {
+      topology.shards.push_back(
+          {one.slots, topology.nodes, topology.status.applied, topology.status.term});
+    } else if (std::vector<ShardNode> nodes = shard_of(*one.row); !nodes.empty()) {
+      topology.shards.push_back({one.slots, std::move(nodes), one.row->version.applied.value});
+    }
+  }
+}
+
+}  // namespace
 
 std::vector<ShardNode> Topology::own_replicas() const {
   if (other_master() != nullptr) return {};
@@ -50,6 +72,7 @@ Topology TopologyQuery::topology_of(const NodeStatus& status,
   if (server_->redirect()->has_begun()) {
     std::erase_if(topology.nodes, [&status](const ShardNode& one) { return one.id == status.id; });
   }
+  if (lists_nodes_) list_shards(server_->shard_view(), topology);
   return topology;
 }
 

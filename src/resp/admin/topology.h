@@ -15,9 +15,20 @@
 
 namespace ram::resp {
 
+// A shard in the replies of CLUSTER.
+struct ListedShard {
+  SlotRange slots;
+  std::vector<ShardNode> nodes;  // the master first; not empty
+  uint64_t applied = 0;
+  uint64_t epoch = 0;
+};
+
 struct Topology {
   NodeStatus status;
   std::vector<ShardNode> nodes;  // the master first; empty if this node does not serve
+  // By slot. Empty if this node does not serve; if its shard is the reason, `why_unlisted` has it.
+  std::vector<ListedShard> shards = {};
+  Status why_unlisted = {};
 
   // The master, if that is another node.
   const ShardNode* other_master() const {

@@ -172,7 +172,7 @@ const Command kRows[] = {
         "are those of RAM.RANGE.",
         "integer", count, "0.3.0")
         .inspected_by(needs_prefix<use::kRead>),
-    row("ram.create", "table ORDERED", 3, kDeclares, {}, "O(1)",
+    row("ram.create", "table ORDERED", 3, kDeclares | kUnsharded, {}, "O(1)",
         "Makes an empty table ordered, so that its keys can be read by range. It does nothing if "
         "the table is ordered already. The table stays ordered until RAM.DROP. Not allowed in "
         "MULTI or scripts.",

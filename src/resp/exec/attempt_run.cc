@@ -1,6 +1,9 @@
 #include "resp/exec/attempt_run.h"
 
+#include "ram/attempt.h"
 #include "resp/exec/import_transaction.h"
+#include "resp/registry/request_slots.h"
+#include "value/shard_access.h"
 
 namespace ram::resp {
 
@@ -35,7 +38,24 @@ AttemptRun::AttemptRun(const RequestContext& context, Attempt& attempt,
   replies_.reset(transaction.commands.size());
 }
 
-AttemptRun::End AttemptRun::run(MayRun may_run, RunOther run_other) {
+// The attempt has the shard's row in its read set, so its commit confirms these checks.
+[[gnu::noinline]] AttemptRun::End AttemptRun::run_on_shard(MayRun may_run, RunOther run_other) {
+  if (next_ == 0 && !serves_slots(call_.attempt, transaction_.slots())) {
+    refusal_ = kNotServedLine;
+    return End::kNotServed;
+  }
+  // If an earlier job of a group has met such a key, the others run again without it.
+  const bool is_void = has_unserved_key(call_.attempt);
+  const End end = run_commands(may_run, run_other);
+  if (is_void || !has_unserved_key(call_.attempt)) return end;
+  // In the other states, it may have been a flush, or a key that will be served again.
+  const ShardState state = served_slots(call_.attempt).state;
+  const bool is_final = state == ShardState::kServing || state == ShardState::kStopped;
+  refusal_ = is_final ? kNonLocalKey : kNotServedLine;
+  return End::kNotServed;
+}
+
+AttemptRun::End AttemptRun::run_commands(MayRun may_run, RunOther run_other) {
   for (; next_ < transaction_.commands.size(); ++next_) {
     const Deferred& one = transaction_.commands[next_];
     call_.table = one.table();

@@ -35,9 +35,10 @@ class AttemptRun {
  public:
   enum class End : uint8_t {
     kDone,
-    kStopped,   // by may_run()
-    kPaused,    // a long read has finished a slice
-    kTooLarge,  // for one transaction; see refusal()
+    kStopped,    // by may_run()
+    kPaused,     // a long read has finished a slice
+    kTooLarge,   // for one transaction; see refusal()
+    kNotServed,  // it needs a slot that this shard does not serve; see refusal()
   };
   // Asked before each command and before each further slice of it.
   using MayRun = FunctionRef<bool(const Deferred& command)>;
@@ -51,15 +52,20 @@ class AttemptRun {
 
   // What the commands are given. run() sets its table and words for each.
   UpdateCall& call() { return call_; }
-  End run(MayRun may_run, RunOther run_other);
+  End run(MayRun may_run, RunOther run_other) {
+    return call_.context.is_shard ? run_on_shard(may_run, run_other)
+                                  : run_commands(may_run, run_other);
+  }
 
   // The size of the finished replies.
   size_t bytes() const { return bytes_; }
-  // After End::kTooLarge, the error for the whole transaction.
+  // After End::kTooLarge or End::kNotServed, the error for the whole transaction.
   const std::string& refusal() const { return refusal_; }
 
  private:
   bool run_data_command(const Command& command);
+  End run_commands(MayRun may_run, RunOther run_other);
+  End run_on_shard(MayRun may_run, RunOther run_other);
 
   const Transaction& transaction_;
   CommandReplies& replies_;

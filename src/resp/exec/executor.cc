@@ -274,6 +274,7 @@ bool Executor::run_attempt(Budget budget) {
     case AttemptRun::End::kDone:
       break;
     case AttemptRun::End::kTooLarge:
+    case AttemptRun::End::kNotServed:
       refuse_unless_shared(run_->refusal());
       return true;
     case AttemptRun::End::kStopped:

@@ -140,6 +140,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   AttemptRun::End ran = AttemptRun::End::kPaused;
   while (ran == AttemptRun::End::kPaused) {
     ran = commands.run(may_run, run_other);
+    if (ran == AttemptRun::End::kNotServed) return refuse(job, commands.refusal());
     if (call.needs_worker) return End::kSlow;
   }
   job.replies.lookups += call.lookups;

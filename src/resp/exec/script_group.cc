@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/registry/key_words.h"
+#include "resp/registry/request_slots.h"
 
 namespace ram::resp {
 namespace {
@@ -22,6 +23,8 @@ constexpr size_t kTogetherBytes = size_t{1} << 20;
 // Whether what it watches has not changed, and does not until this takes effect.
 bool keeps_watched(const ScriptJob& job, Attempt& attempt) {
   if (job.said->watches.empty()) return true;
+  // Its run refuses it, and leaves the attempt untouched.
+  if (job.context.is_shard && !serves_slots(attempt, job.said->slots())) return true;
   Batch conditions;
   job.said->guard(conditions);
   const Result<BatchResult> held = attempt.apply(std::move(conditions));

@@ -15,6 +15,8 @@
 #include "resp/registry/key_words.h"
 #include "resp/registry/missing_commands.h"
 #include "resp/registry/monitor_line.h"
+#include "resp/registry/request_slots.h"
+#include "value/shard_access.h"
 
 namespace ram::resp {
 namespace {
@@ -147,6 +149,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (is_too_much_) {
     return to.error("ERR the script exceeds the size limit of a transaction");
   }
+  // The attempt is void by now. This ends a script that would go on with wrong values.
+  if (job_->context.is_shard && has_unserved_key(outer_->attempt)) return to.error(kNonLocalKey);
   if (writes) wake_check_.before_write(*job_, *command, table_, words);
   UpdateCall call = outer_->nested(words);
   call.table = table_;

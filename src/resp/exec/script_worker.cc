@@ -11,6 +11,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/random.h"
+#include "base/served_slots.h"
 #include "base/waiter.h"
 #include "ram/detail.h"
 #include "resp/exec/await.h"
@@ -28,7 +29,7 @@ constexpr uint32_t kOutrunsTogether = 3;
 
 // Nothing was applied, perhaps for what went with it.
 bool may_be_anothers(const Status& why) {
-  return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory;
+  return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory || is_not_served(why);
 }
 
 void refuse_job(ScriptJob& job, std::string why) {

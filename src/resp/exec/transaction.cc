@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "resp/registry/bootstrap.h"
+#include "resp/registry/request_slots.h"
 
 namespace ram::resp {
 
@@ -22,6 +23,20 @@ Deferred::Deferred(const Command& command, std::string_view table, Words words)
     std::construct_at(view++, at, word.size());
     at = std::copy(word.begin(), word.end(), at);
   }
+}
+
+SlotRange slots_of_commands(std::span<const Deferred> commands) {
+  SlotRange slots;
+  for (const Deferred& one : commands) {
+    add_slots(slots, slots_of_request(one.command(), one.words()));
+  }
+  return slots;
+}
+
+SlotRange Transaction::slots() const {
+  SlotRange all = slots_of_commands(commands);
+  for (const auto& [name, watch] : watches) add_slots(all, slots_of_key(name.second));
+  return all;
 }
 
 bool Transaction::add(const Command& command, Words words) {

@@ -7,11 +7,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "base/hash_slot.h"
 #include "ram/batch.h"
 #include "ram/moment.h"
 #include "resp/registry/command.h"
@@ -34,6 +36,8 @@ class Deferred {
   std::string_view table_;
   Words words_;
 };
+
+SlotRange slots_of_commands(std::span<const Deferred> commands);
 
 struct Transaction {
   // The state of a watched key at the time of WATCH.
@@ -58,6 +62,8 @@ struct Transaction {
   bool renew(const Moment& moment, uint64_t followed_to);
   // Makes `batch` conditional on all watched keys being unchanged.
   void guard(Batch& batch) const;
+  // Of its commands and watched keys (registry/request_slots.h).
+  SlotRange slots() const;
 
   bool is_open = false;     // MULTI was received
   bool is_refused = false;  // a command was refused while it was queued

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/glob.h"
+#include "base/served_slots.h"
 
 namespace ram::resp {
 namespace {
@@ -195,12 +196,38 @@ void Channels::deliver(const Completed::Heard& heard) {
   if (found == by_number_.end()) return;  // nobody wants it any more
   auto& [topic, group] = *found->second;
   if (heard.ended.ok()) return tell(topic, group, heard);
+  if (is_not_served(heard.ended)) return unsubscribe_all(found->second);
   group.at_node.reset();
   if (SentinelEvents::is_known(topic)) {
     some_wait_ = true;
   } else {
     dismiss(group, heard.ended.message());
   }
+}
+
+void Channels::end_outside(SlotRange range) {
+  for (const auto& [topic, group] : by_topic_) {
+    if (topic.kind == ChannelKind::kSharded && !range.has_key(topic.name)) {
+      completions_->push_heard(group.number, not_served());
+    }
+  }
+}
+
+// As in Redis Cluster, whose clients then subscribe at the slot's new shard.
+void Channels::unsubscribe_all(SubscribersByTopic::iterator group) {
+  const Topic& topic = group->first;
+  for (const auto& [id, subscriber] : group->second.clients) {
+    SubscriberState& state = subscriber->state();
+    state.topics.remove(topic);
+    std::string bytes;
+    Reply reply(bytes, state.version);
+    reply.push(3);
+    reply.bulk(as_said(topic.kind, "unsubscribe"));
+    reply.bulk(topic.name);
+    reply.integer(uint64_t{state.topics.count(topic.kind)});
+    subscriber->tell(share(std::move(bytes)));
+  }
+  drop(group);
 }
 
 void Channels::tell_here(std::string_view channel, std::string_view text) {

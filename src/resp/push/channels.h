@@ -23,6 +23,7 @@
 
 #include "base/bytes.h"
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "base/log.h"
 #include "ram/node.h"
 #include "ram/status.h"
@@ -71,6 +72,8 @@ class Channels {
   void dismiss_all(std::string_view why);
   // Closes the subscribers of all topics that may match a keyspace notification.
   void dismiss_key_event_subscribers(std::string_view why);
+  // Ends the subscriptions to shard channels outside `range`, after the messages on their way.
+  void end_outside(SlotRange range);
   // Delivers a message only to the subscribers on this front.
   void tell_here(std::string_view channel, std::string_view text);
   // Call it about once a second.
@@ -88,6 +91,7 @@ class Channels {
   Status listen(const Topic& topic, TopicSubscribers& group);
   static void leave(Subscriber& subscriber, TopicSubscribers& group);
   void drop(SubscribersByTopic::iterator group);
+  void unsubscribe_all(SubscribersByTopic::iterator group);
   static void count(TopicSubscribers& group);
   void tell(const Topic& topic, const TopicSubscribers& group, const Completed::Heard& heard);
   void tell_sentinel_events();

@@ -72,6 +72,7 @@ enum Flag : uint32_t {
   kWrapsScripts = 1U << 25U,     // that command may be a script
   kAllTables = 1U << 26U,        // needs the ACL right to every table
   kReadsAllKeys = 1U << 27U,     // needs the ACL right to read every key
+  kUnsharded = 1U << 28U,        // a node with --shard refuses it
 };
 
 enum class Group : uint8_t {

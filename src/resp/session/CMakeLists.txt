@@ -4,5 +4,7 @@ ram_folder(
           pipeline_replies.cc pipeline_requests.cc pipeline_transactions.cc redirect.cc
           monitors.cc server_state.cc
           pipeline_blocks.cc pipeline_groups.cc pop_group.cc
+          pipeline_shards.cc shard_router.cc shard_view.cc
   TESTS access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
-        output_limit_test.cc server_state_test.cc shared_commits_test.cc)
+        output_limit_test.cc server_state_test.cc
+        shard_router_test.cc shared_commits_test.cc)

@@ -51,6 +51,7 @@ class Connection final : public Subscriber {
 
   // For the front, when something may have changed: answers, parses and runs as much as possible.
   void pump();
+  void wake_within(Duration time) { wire_.wake_within(time); }
   // As in Pipeline.
   std::optional<std::string_view> peek_lone_key() {
     // pump() may be about to raise the parser's limits.

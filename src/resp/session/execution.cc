@@ -173,9 +173,10 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
   job.context.client = connection.client().id;
   job.done = [completions = front.calls().completions().get(), &front, call = request.call,
               id = job.context.client, count = job.said->commands.size(),
-              is_tracked = request.is_tracked, into = request.replies](ScriptJob::Replies done) {
+              routed = context.is_shard ? job.said : nullptr, is_tracked = request.is_tracked,
+              into = request.replies](ScriptJob::Replies done) {
     // This runs on the front's thread, and only if the caller still waits.
-    auto answer = [&front, id, count, is_tracked, into,
+    auto answer = [&front, id, count, routed, is_tracked, into,
                    replies = std::move(done)](Reply& reply) mutable {
       note_script_job(replies, front, id, is_tracked);
       if (into != nullptr) {
@@ -183,7 +184,13 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
         return;
       }
       for (size_t i = 0; i < count; ++i) {
-        replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
+        if (replies.is_refused) {
+          reply.error(replies.refusal);
+        } else if (routed != nullptr) {
+          front.shard_router().write_reply(routed->commands[i], replies.each[i], reply);
+        } else {
+          reply.raw(replies.each[i]);
+        }
       }
     };
     completions->push_without_waking(call, std::move(answer));

@@ -166,6 +166,7 @@ void Front::turn() {
   // Of the last turn's replies the kernel has taken by now what it can.
   if (output_budget_.is_exceeded()) stats_.connections_evicted += output_budget_.evict();
   if (calls_.completions()->has_any() || !completed_.heard.empty()) collect();
+  if (!options_.shard.empty()) follow_shard();
   if (watchers_.is_active()) watchers_.turn(options_.turn_bytes_max);
   loop_link_->run();
   if (tracking_->is_active()) tracking_->turn();
@@ -257,6 +258,14 @@ void Front::collect() {
   calls_.collect(completed_);
 }
 
+// The node ends the subscriptions that it has at the end of a split. This ends those that were on
+// their way to it then.
+[[gnu::noinline]] void Front::follow_shard() {
+  if (const std::optional<SlotRange> range = shard_router_.begin_turn()) {
+    channels_.end_outside(*range);
+  }
+}
+
 void Front::publish_misses() {
   // Shared by the tasks of all fronts.
   const auto misses = std::make_shared<const std::vector<Looked>>(key_events_.take_misses());
@@ -291,6 +300,7 @@ void Front::sweep() {
     server_.sweep(now);
   }
   acl_.begin_turn();
+  if (!options_.shard.empty()) shard_router_.refresh();
   recheck_rights();
   for (const auto& [id, connection] : connections_) connection->sweep(now);
   output_budget_.sweep();

@@ -35,6 +35,7 @@
 #include "resp/session/output_budget.h"
 #include "resp/session/run_queue.h"
 #include "resp/session/server_state.h"
+#include "resp/session/shard_router.h"
 #include "resp/stats/command_stats.h"
 #include "resp/stats/front_report.h"
 
@@ -113,6 +114,7 @@ class Front {
   RunQueue& run_queue() { return run_queue_; }
   NodeCalls& calls() { return calls_; }
   OutputBudget& output_budget() { return output_budget_; }
+  ShardRouter& shard_router() { return shard_router_; }
   AclCache& acl() { return acl_; }
   const value::KeyEvents& key_events() const { return key_events_.setting(); }
   void note_misses(std::span<const Looked> looked) { key_events_.note_misses(looked); }
@@ -140,6 +142,7 @@ class Front {
   void limit_tracking();
   void count_tracking();
   void collect();
+  void follow_shard();
   void check_lone_reads();
   void publish_misses();
   void sample_rate(Instant now);
@@ -162,6 +165,7 @@ class Front {
   size_t recent_time_uses_ = 0;  // in this turn
   Completed completed_;  // kept for its memory, and for messages that wait for the next turn
   const std::shared_ptr<LoopLink> loop_link_;
+  ShardRouter shard_router_{node_, clock_, options_};
   AclCache acl_;
   KeyEventCache key_events_;
   std::vector<std::string_view> scratch_;

@@ -18,9 +18,11 @@ Pipeline::Pipeline(Front& front, Connection& connection, Client& client, Input& 
       client_(client),
       input_(input),
       output_(output),
+      is_shard_(!front.options().shard.empty()),
       parser_(front.options().parser) {}
 
 Pipeline::~Pipeline() {
+  if (route_fence_ != 0) front_.calls().leave_fence(route_fence_);
   execution_.reset();
   for (size_t i = 0; i < queue_.size(); ++i) release(queue_[i]);
 }
@@ -47,6 +49,7 @@ void Pipeline::run(bool may_parse) {
   context_.version = client_.version;
   context_.reads = client_.reads;
   context_.no_touch = client_.no_touch;
+  context_.is_shard = is_shard_;
   context_.user_name = connection_.login().claimed().name;
   context_.owner = connection_.owner();
   context_.reply_bytes_max = options.reply_bytes_max;
@@ -110,6 +113,7 @@ bool Pipeline::must_wait(const Command& command, Words words) {
   queue_.prefetch_space();
   Queued& queued = queue_.back();
   queued.asked = client_.active_at;
+  queued.slots = slots_;
   ++number_;
   front_.calls().on_queued();
   if (queued.kind != Kind::kCall) {

@@ -34,6 +34,7 @@
 
 #include "base/clock.h"
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "resp/exec/transaction.h"
 #include "resp/protocol/input.h"
 #include "resp/protocol/parser.h"
@@ -118,6 +119,7 @@ class Pipeline {
     bool is_unchecked = false;  // kRead: check_reads() has yet to decide on its barrier
     uint32_t words;             // its number of entries in words_; 0: it has one in arguments_
     uint32_t call;              // kWrite, kCall: its index in NodeCalls
+    SlotRange slots{};          // empty without --shard
     uint64_t fence;             // kRead: the barrier to wait for; 0: none
     AnswerWriter answer;        // kWrite
     uint64_t begin;             // the input it still needs begins here
@@ -199,6 +201,20 @@ class Pipeline {
   bool restart_alone(Queued& queued, Reply& to);
   void answer_followers();
 
+  // pipeline_shards.cc. All require is_shard_.
+  enum class Routed : uint8_t { kHere, kWaits, kRefused };
+  Routed route(const Command& command, Words words);
+  // Whether a request may join a group. If not, route() decides when its turn comes.
+  bool route_follower(std::span<const Deferred> commands);
+  bool await_route_fence();
+  // Whether it waits for a split. If so, the connection is run again soon.
+  bool is_held(SlotRange slots);
+  // The same for a queued command. It must precede any reply that may be kNotServedLine.
+  bool holds_reply(const Queued& queued);
+  bool answer_unserved(const Queued& queued);
+  // Replaces the last reply if it is kNotServedLine.
+  void redirect_unserved(size_t reply_begin);
+
   // Whether something follows the request that is being started.
   bool has_more_input() const { return parser_.size() < unparsed_bytes(); }
   bool has_room();
@@ -230,6 +246,14 @@ class Pipeline {
 
   RequestContext context_;
   bool is_context_stale_ = true;
+
+  const bool is_shard_;
+  SlotRange slots_;           // of the request that is being started
+  SlotRange follower_slots_;  // of the requests that have joined the queued one
+  // A barrier that route() waits for, the end of the input that it covers, and its outcome.
+  uint64_t route_fence_ = 0;
+  uint64_t route_fence_covers_ = 0;
+  bool was_joining_ = false;
 
   Parser parser_;
   uint64_t parsed_ = 0;  // the stream offset of the request being parsed

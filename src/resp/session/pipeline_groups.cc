@@ -135,6 +135,7 @@ std::shared_ptr<RequestGroup> Pipeline::look_ahead(std::shared_ptr<Transaction> 
       break;
     }
     if (in_block) continue;
+    if (is_shard_ && !route_follower(std::span(commands).subspan(accepted))) break;
     if (commands.size() == accepted || !accept(std::span(commands).subspan(accepted), closes))
       break;
     followers.push_back({accepted, commands.size(), position, closes});
@@ -240,7 +241,7 @@ void Pipeline::answer_followers() {
       if (follower.is_block) to.array(follower.end - follower.begin);
       for (size_t i = follower.begin; i < follower.end; ++i) {
         const std::string& its = group->replies[i];
-        its.empty() ? to.null() : to.raw(its);
+        its.empty() ? to.null() : front_.shard_router().write_reply(commands[i], its, to);
         count(commands[i].command(), its.starts_with('-'));
       }
       return true;

@@ -10,6 +10,7 @@
 #include "resp/exec/turn_timer.h"
 #include "resp/push/tracking.h"
 #include "resp/registry/key_words.h"
+#include "resp/registry/request_slots.h"
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
@@ -55,6 +56,7 @@ bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
     return false;
   }
   if (output_.tail().size() > before && output_.tail()[before] == '-') {
+    if (is_shard_) redirect_unserved(before);
     front_.stats().count_error(std::string_view(output_.tail()).substr(before + 1));
   }
   if (client_.skips_this_reply || client_.replies_off) output_.tail().resize(before);
@@ -89,7 +91,9 @@ void Pipeline::drain() {
     if (!answer(queued, taken)) break;
     const bool has_failed = front_.stats().errors_replied != errors_before_it;
     front_.command_stats().answered(*queued.command, queued.asked, has_failed);
-    if (has_failed) on_failed(*queued.command, client_);
+    if (has_failed && !front_.shard_router().has_moved(queued.slots)) {
+      on_failed(*queued.command, client_);
+    }
     // Those behind it in a pipeline have waited for the same, and would fill the log.
     if (!has_slow) {
       // What ran alone may have taken long here.
@@ -164,6 +168,7 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
+  if (is_shard_ && !serves_slots(state.moment, read.slots)) return answer_unserved(read);
   if (is_on_collection(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
     prefetch_collections(state.moment);
   }
@@ -226,6 +231,7 @@ void Pipeline::prefetch_collections(const Moment& moment) {
 [[gnu::flatten]] bool Pipeline::answer_write(Queued& write) {
   if (!front_.calls().is_done(write.call)) return false;
   const Result<BatchResult>& result = front_.calls().peek_result(write.call);
+  if (!result.ok() && is_shard_ && holds_reply(write)) return false;
   return reply([&](Reply& to) {
     result.ok() ? reply_to_write(write.answer, *result, to) : to.error(result.status());
     return true;
@@ -233,7 +239,7 @@ void Pipeline::prefetch_collections(const Moment& moment) {
 }
 
 bool Pipeline::answer_call(Queued& queued) {
-  if (!front_.calls().is_done(queued.call)) return false;
+  if (!front_.calls().is_done(queued.call) || (is_shard_ && holds_reply(queued))) return false;
   return reply([&](Reply& to) {
     front_.calls().answer(queued.call, to);
     return group_ == nullptr || !group_->restarts || restart_alone(queued, to);

@@ -165,6 +165,10 @@ bool Pipeline::dispatch() {
   if (!command->has(kLoading) && !front_.server().serves()) {
     return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
   }
+  if (is_shard_) {
+    const Routed routed = route(*command, words);
+    if (routed != Routed::kHere) return routed == Routed::kRefused;
+  }
   if (const Redirect& redirect = *front_.server().redirect(); redirect.has_begun()) [[unlikely]] {
     const std::string moved = redirect.error_for(*command, words);
     // A client of the other port, with or without TLS, could not use the address.

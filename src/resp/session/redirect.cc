@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "resp/protocol/hash_slot.h"
+#include "base/hash_slot.h"
 
 namespace ram::resp {
 

@@ -105,6 +105,9 @@ bool ServerState::look_up_serves() const {
 }
 
 NodeStatus ServerState::as_served(NodeStatus status) const {
+  if (status.state == NodeState::kOk && shard_view().is_in_doubt()) {
+    status.impairments.emplace_back("this shard is in doubt, and serves no keys");
+  }
   if (status.state != NodeState::kOk || serves()) return status;
   status.state = NodeState::kJoining;
   status.role = NodeRole::kJoining;

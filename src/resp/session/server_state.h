@@ -23,6 +23,7 @@
 #include "resp/session/front_group.h"
 #include "resp/session/memory_figures.h"
 #include "resp/session/options.h"
+#include "resp/session/shard_view.h"
 #include "resp/session/shared_total.h"
 #include "resp/stats/acl_log.h"
 #include "resp/stats/rate_history.h"
@@ -102,6 +103,7 @@ class ServerState {
   bool serves() const {
     return is_bootstrapped_.load(std::memory_order_relaxed) || look_up_serves();
   }
+  ShardView shard_view() const { return {node_.moment(), options()->shard}; }
   // `status` as clients should see it.
   NodeStatus as_served(NodeStatus status) const;
   // Null: another client is running a dump.

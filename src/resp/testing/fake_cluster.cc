@@ -79,6 +79,17 @@ Result<BatchResult> FakeCluster::apply(HeadroomBuffer transaction) {
   return BatchAccess::result_of(reply_, expected_);
 }
 
+void FakeCluster::set_shard(const ShardSelf& self, const ShardMap& rows) {
+  const SharedBytes record(
+      machine::encode_set_shard(kSelf, {.expected = machine_.shards().self_revision,
+                                        .self = self,
+                                        .rows = rows,
+                                        .revision_floor = {}}));
+  watches_->history().begin(record);
+  RAM_CHECK(machine_.apply(machine_.applied().next(), record.view(), this, kSelf, this));
+  watches_->history().add(machine_.revision());
+}
+
 void FakeCluster::on_reply(Sequence sequence, const value::Reply& reply) {
   RAM_CHECK(sequence == last_);
   reply_ = reply;

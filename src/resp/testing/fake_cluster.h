@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/cluster_time.h"
 #include "base/ids.h"
+#include "base/shard_rows.h"
 #include "changes/watches.h"
 #include "channels/subscriptions.h"
 #include "machine/change_sink.h"
@@ -36,6 +37,7 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   Result<BatchResult> commit(Batch batch);
   // The same, of its bytes (value/transaction_codec.h).
   Result<BatchResult> apply(HeadroomBuffer transaction);
+  void set_shard(const ShardSelf& self, const ShardMap& rows);
   // Of what was applied last.
   const value::Reply& last_reply() const { return reply_; }
 
