@@ -11,6 +11,8 @@ import browser
 import support
 from support import nodes, port_of
 
+import shards
+
 PICTURES = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"), "page")
 ARROW_LEFT = "\ue012"
 TAB = "\ue004"
@@ -36,6 +38,19 @@ class Page(unittest.TestCase):
             page.resize(width, 1500)
             self.assertEqual(page.run("return document.documentElement.scrollWidth"), width)
         self.save("phone-long-command")
+
+    def test_shards(self):
+        deployment = self.enterContext(shards.Deployment(1, support.FLAGS))
+        page = self.browser
+        page.open(f"http://127.0.0.1:{port_of(*deployment.add_shard('a'))}/")
+        page.wait_for("#headline", "Shard a is in doubt")
+        deployment.must("init", "a")
+        page.open(f"http://127.0.0.1:{port_of(*deployment.add_shard('b', parent='a'))}/")
+        page.wait_for("#headline", "copy of a")
+        deployment.split("b")
+        page.wait_for("#shards", "8192–16383")
+        self.save("shards")
+        self.assertEqual(page.complaints(), [])
 
     def check_the_titles_of_the_charts(self):
         page = self.browser

@@ -69,10 +69,10 @@ def redis_py(*ports, **options):
 class NodeClient:
     """cluster.cjs, with one library."""
 
-    def __init__(self, library, port, modules):
+    def __init__(self, library, port, modules, script="cluster.cjs"):
         self.library = library
         self.process = subprocess.Popen(
-            ["node", str(test_ioredis.SOURCE / "cluster.cjs"), library, str(port)],
+            ["node", str(test_ioredis.SOURCE / script), library, str(port)],
             env={**os.environ, "NODE_PATH": str(modules)},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
 
