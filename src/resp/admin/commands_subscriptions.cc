@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "resp/registry/command_table.h"
+#include "resp/registry/request_slots.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
 
@@ -34,6 +35,11 @@ void begin(ControlCall& call, Reply& reply) {
       // Closed, too: some libraries ignore an error when they subscribe again after a reconnect.
       call.connection().close_after_reply();
       return reply.error(Status::unavailable(std::string(kWhyCutOff)));
+    }
+    // In a MULTI, the slot may have left since EXEC was checked.
+    if (const ShardRouter& router = call.front().shard_router();
+        kind == ChannelKind::kSharded && router.has_moved(slots_of_key(name))) {
+      return reply.error(router.error_for(slots_of_key(name)));
     }
     const Status done = call.front().channels().subscribe(call.connection(), topic);
     if (!done.ok()) return reply.error(done);
