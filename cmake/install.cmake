@@ -19,7 +19,8 @@ ram_strip_installed("${CMAKE_INSTALL_BINDIR}/ram" COMPONENT server)
 
 # The documents, and the files that they link to, keep their relative paths.
 foreach(file IN ITEMS README.md CHANGELOG.md CONTRIBUTING.md THIRD_PARTY_NOTICES.md
-                      deploy/kubernetes.yaml deploy/kubernetes-durable.yaml examples/ram.toml
+                      deploy/kubernetes.yaml deploy/kubernetes-durable.yaml
+                      deploy/kubernetes-shard.yaml examples/ram.toml
                       packaging/debian/ram.service)
   cmake_path(GET file PARENT_PATH directory)
   install(FILES "${file}" DESTINATION "${CMAKE_INSTALL_DOCDIR}/${directory}" COMPONENT server)

@@ -235,6 +235,35 @@ class DurableKubernetes(Durable, Kubernetes):
     FILE = "deploy/kubernetes-durable.yaml"
 
 
+class ShardedKubernetes(Kubernetes):
+    def test_scenario(self):
+        self.container["env"].append({"name": "RAM_SHARD", "value": "a"})
+        parent = [self.start(number) for number in range(3)]
+        self.assertEqual(parent[0].execute(["ram", "shard", "init", "a"]), 0)
+        self.wait_for(parent[0], self.is_ready, "ready")
+        self.assertEqual(self.ask(parent[0], "SET", "foo", "green"), "OK")  # in slot 12182
+
+        text = (ROOT / "deploy/kubernetes-shard.yaml").read_text("utf-8")
+        service, budget, self.set = yaml.safe_load_all(
+            text.replace("SHARD", "b").replace("PARENT", "ram"))
+        pod = self.set["spec"]["template"]
+        for labels in (service["spec"]["selector"], budget["spec"]["selector"]["matchLabels"],
+                       pod["metadata"]["labels"]):
+            self.assertEqual(labels, {"app": "ram-b"})
+        [self.container] = pod["spec"]["containers"]
+        child = [self.start(number) for number in range(3)]
+        self.wait_for(child[0], lambda node: get(node, self.http_port, "/health")[0] == 200, "up")
+        self.assertFalse(self.is_ready(child[0]), "a copy is ready")
+        self.assertEqual(parent[0].execute(["ram", "shard", "split", "b", "ram-0.ram:6379"]), 0)
+        for node in child:
+            self.wait_for(node, self.is_ready, "ready after the split")
+        child[0].kill()
+        child[0] = self.start(0)
+        self.wait_for(child[0], self.is_ready, "ready after a crash")
+        self.assertEqual(self.ask(child[0], "GET", "foo"), "green")
+        self.assertRegex(self.ask(parent[0], "GET", "foo"), r"^MOVED 12182 ram-b-\d.ram-b:6379")
+
+
 if __name__ == "__main__":
     ENGINE = containers.Engine(sys.argv.pop(1))
     unittest.main()
