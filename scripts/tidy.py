@@ -61,6 +61,9 @@ LAYERS = {
     "examples": {"examples", "public"},
 }
 
+# Exceptions: a pure function over types of `base`, which the simulator runs too.
+SHARED_HEADERS = {("cli", "node/shards/repair_plan.h")}
+
 # The folders of a layer, and which of its other folders each may include. Tests may include all.
 FOLDERS = {
     "resp/protocol": set(),
@@ -263,6 +266,7 @@ def check_includes(path, text, files):
                 fine = "public" in allowed or (is_vocabulary and "status" in allowed)
             else:
                 fine = other in allowed or (other == "resp_fake" and is_test(path))
+                fine = fine or (layer, target) in SHARED_HEADERS
             if not fine:
                 yield Finding(path, number, f'{layer} must not include "{target}" ({other})',
                               f"{layer} may include {', '.join(sorted(allowed))}")

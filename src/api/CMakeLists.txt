@@ -2,7 +2,7 @@ ram_layer(NAME api
   SOURCES async.cc attempt.cc batch.cc blocking.cc list.cc list_edits.cc
           lock.cc memory_limit.cc moment.cc node.cc reads.cc
           reservation.cc snapshot.cc table.cc table_expiry.cc table_update.cc transact.cc
-          set.cc sorted_set.cc watch.cc
+          set.cc shard_calls.cc sorted_set.cc watch.cc
           collection.cc commit_queue.cc frozen_keys.cc detail.cc hash.cc
           moment_ranges.cc table_ranges.cc write_grouper.cc staged_parts.cc
   DEPENDS runtime node machine value store changes channels owners base)

@@ -5,6 +5,7 @@
 
 #include "api/batch_access.h"
 #include "api/node_inside.h"
+#include "api/table_access.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/waiter.h"
@@ -114,10 +115,14 @@ Status Node::leave() {
 }
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
-  auto inside = std::make_unique<Inside>();
+  return TableAccess::start_node(std::move(options), {});
+}
+
+Result<std::unique_ptr<Node>> TableAccess::start_node(NodeOptions options, ShardFlags shard) {
+  auto inside = std::make_unique<Node::Inside>();
   inside->request_timeout = options.request_timeout;
   inside->reads = options.reads;
-  Result<std::unique_ptr<Runtime>> runtime = Runtime::start(std::move(options));
+  Result<std::unique_ptr<Runtime>> runtime = Runtime::start(std::move(options), std::move(shard));
   if (!runtime.ok()) return runtime.status();
   inside->runtime = std::move(*runtime);
   return std::unique_ptr<Node>(new Node(std::move(inside)));

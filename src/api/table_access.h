@@ -4,8 +4,10 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 
 #include "api/node_inside.h"
+#include "base/shard_calls.h"
 #include "changes/index.h"
 #include "ram/node.h"
 #include "ram/snapshot.h"
@@ -18,6 +20,7 @@ class TableAccess {
   static Node& node(const Table& table) { return *table.node_; }
   static const auto& inside(const Table& table) { return *table.node_->inside_; }
   static const auto& inside(const Node& node) { return *node.inside_; }
+  static Result<std::unique_ptr<Node>> start_node(NodeOptions options, ShardFlags shard);
 
   // Calls `look` with a Moment, which may be stale, and returns the position of that Moment.
   static Place read(const Table& table, const std::function<void(const Moment&)>& look) {

@@ -49,7 +49,7 @@ int run(int argc, char** argv) {
   const std::vector<Verb> verbs = {add_serve(ram),   add_status(ram),   add_leave(ram),
                                    add_evict(ram),   add_transfer(ram), add_raise(ram),
                                    add_recover(ram), add_dump(ram),     add_load(ram),
-                                   add_bench(ram),   add_version(ram)};
+                                   add_shard(ram),   add_bench(ram),    add_version(ram)};
 
   // `ram help [SUBCOMMAND]` is `ram [SUBCOMMAND] --help`.
   std::string help_flag = "--help";

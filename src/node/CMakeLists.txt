@@ -26,7 +26,7 @@ ram_layer(NAME node
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
-          report/reporter.cc report/text.cc
+          report/reporter.cc report/text.cc shards/repair_plan.cc
           shards/slot_sweep.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
@@ -47,7 +47,7 @@ ram_test(NAME node
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
           memory/memory_gate_test.cc
           peer/peer_message_test.cc
-          persistence/stored_values_test.cc
+          persistence/stored_values_test.cc shards/repair_plan_test.cc
           progress/member_progress_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc

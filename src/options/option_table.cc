@@ -7,6 +7,7 @@
 #include "base/eviction_policy.h"
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
+#include "base/shard_rows.h"
 #include "base/timeouts.h"
 
 namespace ram {
@@ -19,6 +20,7 @@ constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kCluster = "Cluster";
 constexpr std::string_view kPersistence = "Persistence";
 constexpr std::string_view kLimits = "Limits";
+constexpr std::string_view kShards = "Shards";
 constexpr std::string_view kAddress = "HOST:PORT";
 constexpr std::string_view kFile = "FILE";
 
@@ -320,6 +322,19 @@ constexpr OptionRow kRows[] = {
               (options.watch_history_bytes >= kWatchHistoryBytesMin &&
                options.watch_history_bytes <= SIZE_MAX / 2);  // beyond: below zero
      }},
+
+    {"shard", kShards, &ServeOptions::shard, "NAME",
+     "The shard that this node belongs to; see ram shard --help.\n"
+     "Implies --redis-cluster and --redis-roles leader",
+     "1 to 64 of a-z, 0-9 and -",
+     [](const ServeOptions& options) {
+       return options.shard.empty() || is_shard_name(options.shard);
+     }},
+    {"split-from", kShards, &ServeOptions::split_from, "HOST:PORT,...",
+     "The peer addresses of the shard whose data this node\n"
+     "copies until ram shard split. Keep the flag afterwards",
+     "at most 64 addresses",
+     [](const ServeOptions& options) { return options.split_from.size() <= kJoinListMax; }},
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "base/limits.h"
 #include "base/log_format.h"
@@ -20,6 +21,8 @@ struct ServeOptions : ServerOptions {
   std::string found_from;
   // --script-timeout, which has a value even while ServerOptions::script_timeout is empty.
   std::chrono::nanoseconds script_limit = kScriptTimeout;
+  std::string shard;  // empty: unsharded
+  std::vector<std::string> split_from;
 };
 
 }  // namespace ram

@@ -216,6 +216,13 @@ Status check_options(const NodeOptions& options) {
   return check_memory(options);
 }
 
+Status check_split_from(const std::vector<std::string>& addresses) {
+  for (const std::string& address : addresses) {
+    if (Status status = check_destination(address, "split-from"); !status.ok()) return status;
+  }
+  return {};
+}
+
 bool lets_strangers_in(const NodeOptions& options) {
   const Result<net::Address> listen =
       parse_address(options.cluster_listen, "cluster-listen", kPeerPort);

@@ -106,14 +106,17 @@ Overloaded(Fs...) -> Overloaded<Fs...>;
 
 // ---- life ----
 
-Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options) {
-  return start(std::move(options), net::read_clocks);
+Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ShardFlags shard) {
+  return start(std::move(options), net::read_clocks, std::move(shard));
 }
 
-Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks read_clocks) {
+Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks read_clocks,
+                                                ShardFlags shard) {
   if (Status status = check_options(options); !status.ok()) return status;
+  if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
   if (Status status = net::Loop::check_room(); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
+  runtime->shard_ = std::move(shard);
   if (Status status = runtime->open_data_directory(); !status.ok()) return status;
   if (Status status = runtime->listen(); !status.ok()) return status;
   runtime->thread_ = named_thread("ram-node", [&self = *runtime] { self.run(); });
@@ -298,8 +301,12 @@ void Runtime::make_core() {
   core.client = client_address_;
   core.join = canonical(join_);
   join_changed_ = false;
-  const std::vector<std::string> names = Directory::names_in(core.join);
-  core.names = {names.begin(), names.end()};
+  core.shard = shard_.name;
+  core.split_from = canonical(shard_.split_from);
+  for (const auto* list : {&core.join, &core.split_from}) {
+    for (const std::string& name : Directory::names_in(*list)) core.names.insert(name);
+  }
+  const std::vector<std::string> names(core.names.begin(), core.names.end());
   // A core that expects a founder, and has no address to ask, bootstraps nothing.
   core.expect = waits_for_join_list() ? 1 : options_.expect;
   core.former = former_;
@@ -678,6 +685,33 @@ void Runtime::save(NodeCore::FenceDone done) {
     if (!status.ok()) return done(status);
     if (!core_->cluster()) return done(Status::joining("this node has no data to save yet"));
     core_->save(done);
+    news_ = true;
+  });
+}
+
+void Runtime::shard_report(Instant deadline, Callback<Result<ShardReport>> done) {
+  // A callback of the core must not call the core, so this takes another pass.
+  const auto report = [this, done = std::move(done)](const Status& barrier) {
+    look([done, is_current = barrier.ok()](const Status& status, const NodeCore* core, Instant at) {
+      if (!status.ok()) return done(status);
+      ShardReport found = core->shard_report(at);
+      if (!is_current) found.listened = {};
+      done(std::move(found));
+    });
+  };
+  look([this, deadline, report](const Status& status, const NodeCore* core, Instant at) {
+    if (status.ok() && core->shard_report(at).listened > Duration()) {
+      return fence(deadline, NodeCore::Trust::kQuorum, report);
+    }
+    report(Status::unavailable("this node does not lead"));
+  });
+}
+
+void Runtime::shard_admin(ShardRequest request, Instant deadline, NodeCore::FenceDone done) {
+  look([this, request = std::move(request), deadline, done = std::move(done)](const Status& status,
+                                                                              auto, Instant at) {
+    if (!status.ok()) return done(status);
+    core_->shard_admin(at, request, deadline, done);
     news_ = true;
   });
 }

@@ -25,6 +25,8 @@
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/shard_admin.h"
+#include "base/shard_calls.h"
 #include "base/sized_thread.h"
 #include "changes/watches.h"
 #include "channels/subscriptions.h"
@@ -96,10 +98,11 @@ class Runtime {
 
   // Returns once it listens.
   // Errors: kInvalid, an option is out of range; kUnavailable, the address is taken or not ours.
-  static Result<std::unique_ptr<Runtime>> start(NodeOptions options);
+  static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ShardFlags shard = {});
   // Tests read other clocks than the machine's, to see whether they misbehave.
   using ReadClocks = std::function<ClockReading()>;
-  static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks);
+  static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks,
+                                                ShardFlags shard = {});
 
   ~Runtime();
   // Leaves the cluster, within leave_timeout; then ends calls under way, kUnknownOutcome where a
@@ -128,6 +131,9 @@ class Runtime {
   void when_ok(Instant deadline, NodeCore::FenceDone done);
   void operate(AdminCall admin);
   void recover(Recover recover);
+  // As in base/shard_calls.h.
+  void shard_report(Instant deadline, Callback<Result<ShardReport>> done);
+  void shard_admin(ShardRequest request, Instant deadline, NodeCore::FenceDone done);
   // Node::set_join.
   Status set_join(std::vector<std::string> addresses);
   // kOverloaded: it has kListenersMax.
@@ -227,6 +233,7 @@ class Runtime {
   static void refuse(Call& call, const Status& why);
 
   const NodeOptions options_;
+  ShardFlags shard_;
   Former former_;  // of the incarnation that runs, or will
   const ReadClocks read_clocks_;
   const uint64_t hash_seed_;  // CoreOptions::hash_seed

@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/shard_calls.h"
 #include "http/server.h"
 #include "ram/server_options.h"
 #include "ram/status.h"
@@ -19,6 +20,7 @@ struct Plan {
   resp::ServerOptions front;
   http::ServerOptions page;  // without an address: none
   std::shared_ptr<PasswordFile> passwords;
+  ShardFlags shard;
 };
 
 // Reads the password and TLS files, and tries the ports. The node checks its own options when it

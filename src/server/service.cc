@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "access/users.h"
+#include "base/shard_calls.h"
 #include "resp/registry/access_request.h"
 #include "server/server_status.h"
 
@@ -19,7 +20,7 @@ Result<std::unique_ptr<Service>> Service::start(Plan plan) {
 
   std::unique_ptr<Service> service(new Service());
   const NodeOptions& node_options = plan.options;
-  Result<std::unique_ptr<Node>> started = Node::start(node_options);
+  Result<std::unique_ptr<Node>> started = start_shard_node(node_options, plan.shard);
   if (!started.ok()) return started.status();
   service->node_ = std::move(*started);
   Node& node = *service->node_;

@@ -239,7 +239,7 @@ class ShardedKubernetes(Kubernetes):
     def test_scenario(self):
         self.container["env"].append({"name": "RAM_SHARD", "value": "a"})
         parent = [self.start(number) for number in range(3)]
-        self.assertEqual(parent[0].execute(["ram", "shard", "init", "a"]), 0)
+        self.assertEqual(parent[0].execute(["ram", "shard", "init", "a", "ram-0.ram:6379"]), 0)
         self.wait_for(parent[0], self.is_ready, "ready")
         self.assertEqual(self.ask(parent[0], "SET", "foo", "green"), "OK")  # in slot 12182
 

@@ -10,10 +10,7 @@
 #include "resp/admin/metrics.h"
 
 namespace ram::cli {
-namespace {
 
-// Columns as wide as their widest cell, two spaces between; the first row is the heading. What is
-// in them came from other machines.
 std::string aligned(std::vector<std::vector<std::string>> rows) {
   std::vector<size_t> widths;
   for (std::vector<std::string>& row : rows) {
@@ -34,6 +31,8 @@ std::string aligned(std::vector<std::vector<std::string>> rows) {
   }
   return out;
 }
+
+namespace {
 
 std::string duration_of(int64_t ms) {
   return format_duration(std::chrono::milliseconds(std::max<int64_t>(ms, 0)));

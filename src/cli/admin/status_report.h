@@ -20,6 +20,10 @@
 
 namespace ram::cli {
 
+// Columns as wide as their widest cell, two spaces between; the first row is the heading. What is
+// in them came from other machines.
+std::string aligned(std::vector<std::vector<std::string>> rows);
+
 class StatusReport {
  public:
   // The replies, as RESP2 has maps: flat arrays. What is malformed is left out.

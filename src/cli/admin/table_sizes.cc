@@ -57,6 +57,12 @@ TableSizes::TableSizes(std::string_view info) {
   std::ranges::stable_sort(tables_, std::greater<>(), &Table::keys);
 }
 
+uint64_t TableSizes::keys() const {
+  uint64_t sum = unlisted_keys_;
+  for (const Table& table : tables_) sum += table.keys;
+  return sum;
+}
+
 std::string TableSizes::line() const {
   if (tables_.empty()) return "none";
   std::string line;

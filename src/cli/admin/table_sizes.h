@@ -17,6 +17,7 @@ class TableSizes {
   // Lines that are not about a table are ignored.
   explicit TableSizes(std::string_view info);
 
+  uint64_t keys() const;
   // One readable line with the largest few tables.
   std::string line() const;
   // Writes an array of all tables that INFO lists, the largest first.

@@ -10,6 +10,16 @@
 namespace ram::cli {
 namespace {
 
+// As in "ram shard split".
+std::string typed_command(const CLI::App& app) {
+  const CLI::App* const parent = app.get_parent();
+  return (parent == nullptr ? "" : typed_command(*parent) + " ") + app.get_name();
+}
+
+const CLI::App& innermost_command(const CLI::App& app) {
+  return app.get_subcommands().empty() ? app : innermost_command(*app.get_subcommands().front());
+}
+
 std::vector<std::string> flags_of(const CLI::App& app) {
   std::vector<std::string> flags;
   for (const CLI::Option* option : app.get_options()) {
@@ -32,7 +42,7 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
       return "write " + option + (meant->value.empty() ? "" : " " + meant->value);
     }
     if (meant->option == "listen" && app.get_name() != "ram") {
-      return "write ram " + app.get_name() + " " + meant->value;
+      return "write " + typed_command(app) + " " + meant->value;
     }
   }
   if (flag == "--tls") {  // of redis-cli
@@ -47,6 +57,7 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
 
 // `word` is no flag, and no flag or positional argument took it.
 std::string explain_extra_word(const std::string& word, const CLI::App& app) {
+  if (app.get_name() == "shard") return "'" + word + "' is not a subcommand";
   const CLI::Option* const join = app.get_option_no_throw("--join");
   if (join == nullptr) {
     std::string what = "'" + word + "' is one word too many";
@@ -87,7 +98,7 @@ std::string explain_unknown(const std::vector<std::string>& words, const CLI::Ap
   const std::string instead = instead_of(name, value, app);
   std::string what = name + ": there is no such flag";
   if (instead.empty()) return what;
-  return what + "; " + instead + " (ram " + app.get_name() + " --help lists all)";
+  return what + "; " + instead + " (" + typed_command(app) + " --help lists all)";
 }
 
 bool is(const CLI::Error& error, CLI::ExitCodes kind) {
@@ -98,7 +109,7 @@ bool is(const CLI::Error& error, CLI::ExitCodes kind) {
 
 std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
   const std::vector<CLI::App*> chosen = ram.get_subcommands();
-  const CLI::App& app = chosen.empty() ? ram : *chosen.front();
+  const CLI::App& app = innermost_command(ram);
   const std::vector<std::string> unknown = app.remaining();
   std::string what = error.what();
   if (!unknown.empty()) {
@@ -113,7 +124,7 @@ std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
   std::ranges::replace(what, '\n', ' ');
   // Where a line says what to do it needs no more.
   if (what.find("; ") != std::string::npos) return what;
-  return what + "; ram " + (chosen.empty() ? "" : app.get_name() + " ") + "--help shows the usage";
+  return what + "; " + typed_command(app) + " --help shows the usage";
 }
 
 }  // namespace ram::cli

@@ -70,6 +70,13 @@ Status check(const ServeOptions& options) {
       return Status::invalid("--" + std::string(row.name) + ": " + bad.message());
     }
   }
+  if (options.shard.empty() && !options.split_from.empty()) {
+    return Status::invalid("split-from: the new shard has no name; add --shard NAME");
+  }
+  if (!options.shard.empty() && !options.found_from.empty()) {
+    return Status::invalid(
+        "found-from: a shard cannot bootstrap from a file; run ram shard init, and then ram load");
+  }
   return check_ranges(options);
 }
 
@@ -91,6 +98,10 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
 
 // The plan of any server, and what only a process of its own can offer.
 Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator) {
+  if (!options.shard.empty()) {
+    options.redis_cluster = true;
+    options.redis_roles = RedisRoles::kLeader;
+  }
   ServerOptions for_server = static_cast<const ServerOptions&>(options);
   for_server.log_from = Severity::kDebug;  // the log itself knows from which level on
   Result<server::Plan> plan = server::make_plan(std::move(for_server));
@@ -98,6 +109,8 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   resp::FrontOptions& limits = plan->front.limits;
   limits.allocator = allocator;
   limits.bootstraps_from_dump = !options.found_from.empty();
+  limits.shard = options.shard;
+  plan->shard = {options.shard, options.split_from};
 
   // CONFIG shows the values that are in effect.
   options.advertise_client = plan->options.advertise_client;

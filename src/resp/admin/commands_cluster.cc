@@ -1,8 +1,12 @@
-// RAM.EVICT RAM.LEAVE RAM.RAISE RAM.RECOVER RAM.TRANSFER: what operators want of members.
+// RAM.EVICT RAM.LEAVE RAM.RAISE RAM.RECOVER RAM.SHARD RAM.TRANSFER: what operators want of members.
+#include <optional>
 #include <string>
 
 #include "base/ascii.h"
+#include "base/shard_calls.h"
+#include "resp/protocol/shard_messages.h"
 #include "resp/push/completions.h"
+#include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
@@ -55,6 +59,24 @@ void leave(ControlCall& call, Reply& error) {
   options.leave(answer_status(call.later()));
 }
 
+void allow_cross_slot(ControlCall& call, Reply& reply) {
+  call.connection().client().allows_cross_slot = true;
+  reply.ok();
+}
+
+void shard_report(ControlCall& call, Reply&) {
+  const auto write = [](const ShardReport& report, Reply& reply) {
+    reply.bulk(encode_shard_report(report));
+  };
+  ask_shard_report(call.node(), answer_with(call.later(), write));
+}
+
+void shard_request(ControlCall& call, Reply& error) {
+  const std::optional<ShardRequest> request = decode_shard_request(call.words[2]);
+  if (!request) return error.error("ERR malformed request; use the ram shard of this version");
+  send_shard_request(call.node(), *request, answer_status(call.later()));
+}
+
 constexpr uint32_t kByOperators = kAdmin | kLoading | kStale;
 
 const Command kRows[] = {
@@ -79,6 +101,16 @@ const Command kRows[] = {
         "with the most recent data then continues as a cluster of one. Without OTHERS-ARE-DEAD "
         "nothing changes, and the error lists the missing nodes and the survivors.",
         "bulk: what was done", recover),
+    row("ram.shard", "subcommand ...", -2, kContainer, "",
+        "Used by `ram shard` and `ram load`. Its arguments may change.", "", {}, "0.4.0"),
+    row("ram.shard|crossslot", "", 2, kLoading | kStale, {}, "O(1)",
+        "Lets this connection use several slots of this shard in one request.", "OK",
+        allow_cross_slot, "0.4.0"),
+    help_row("ram.shard|help"),
+    row("ram.shard|report", "", 2, kByOperators, {}, "O(n), n: nodes",
+        "What this node knows of the shards.", "bulk", shard_report, "0.4.0"),
+    row("ram.shard|request", "bytes", 3, kByOperators | kAsksOthers, {}, "O(n), n: nodes",
+        "Sets up, splits or repairs the shard that this node leads.", "OK", shard_request, "0.4.0"),
     row("ram.transfer", "[name]", -1, kByOperators | kAsksOthers, {}, "O(1)",
         "Transfers leadership to the named voter, or to any voter that is ready.",
         "OK, once leadership has moved", transfer),

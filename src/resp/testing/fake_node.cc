@@ -7,6 +7,8 @@
 #include "api/frozen_keys.h"
 #include "api/write_grouper.h"
 #include "base/check.h"
+#include "base/shard_admin.h"
+#include "base/shard_calls.h"
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
@@ -184,6 +186,14 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
 }
 
 // As with keys, no read here removes what is due.
+void ask_shard_report(const Node&, const std::function<void(Result<ShardReport>)>& done) {
+  done(ShardReport());
+}
+
+void send_shard_request(const Node&, const ShardRequest&, const std::function<void(Status)>& done) {
+  done(Status::invalid("a fake node does not split"));
+}
+
 bool remove_overdue_fields(const Node&, std::string_view, std::string_view, ReadFields, Duration) {
   return false;
 }

@@ -1,0 +1,26 @@
+#include "base/shard_calls.h"
+
+#include <utility>
+
+#include "api/table_access.h"
+#include "base/shard_admin.h"
+#include "runtime/runtime.h"
+
+namespace ram {
+
+Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard) {
+  return TableAccess::start_node(std::move(options), std::move(shard));
+}
+
+void ask_shard_report(const Node& node, const std::function<void(Result<ShardReport>)>& done) {
+  const auto& inside = TableAccess::inside(node);
+  inside.runtime->shard_report(inside.deadline({}), done);
+}
+
+void send_shard_request(const Node& node, const ShardRequest& request,
+                        const std::function<void(Status)>& done) {
+  const auto& inside = TableAccess::inside(node);
+  inside.runtime->shard_admin(request, inside.deadline({}), done);
+}
+
+}  // namespace ram

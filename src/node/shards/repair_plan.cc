@@ -1,0 +1,226 @@
+#include "node/shards/repair_plan.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+namespace {
+
+// More than a shard can have used up since the last version that others know of it.
+constexpr uint64_t kRepairRevisionJump = uint64_t{1} << 40U;
+
+class RepairPlanner {
+ public:
+  explicit RepairPlanner(const RepairInput& input)
+      : input_(input), self_(input.own.table.self), name_(input.own.own.name) {}
+
+  Result<RepairStep> next() {
+    if (!input_.own.in_doubt) return unless_child_is_dead();
+    if (input_.own.listened < kShardListenTime) return RepairStep{.kind = Kind::kListen};
+    if (Status foreign = gather(); !foreign.ok()) return foreign;
+    for (const ShardRow& row : named_) {
+      if (!has_answered(row) && !was_asked(row)) return RepairStep{Kind::kAsk, row};
+    }
+    if (Status missing = check_all_answered(); !missing.ok()) return missing;
+    const Result<ShardSelf> self = self_ ? kept_self(*self_) : lost_self();
+    if (!self.ok()) return self.status();
+    if (Status rival = check_no_rival(self->range.first); !rival.ok()) return rival;
+    // A new revision of the child's row voids any grant that is still on its way.
+    for (const ShardReport* other : others_) {
+      const std::optional<ShardSelf>& child = other->table.self;
+      if (child && child->parent == name_ && child->state == ShardState::kWaiting &&
+          std::ranges::count(input_.fenced, other->cluster) == 0 && !input_.faults.nofence) {
+        return rewrite(Kind::kFence, *other, *child);
+      }
+    }
+    return repair(*self);
+  }
+
+ private:
+  using Kind = RepairStep::Kind;
+
+  static RepairStep rewrite(Kind kind, const ShardReport& at, const ShardSelf& self) {
+    return {kind, at.own, {.cluster = at.cluster, .change = {at.table.self_revision, self}}};
+  }
+
+  static ShardRow child_row(const ShardSplit& split) {
+    ShardRow row{.name = split.name, .first = split.first, .split_id = split.id};
+    for (const ShardFounder& founder : split.founders) {
+      if (const auto said = decode_description(founder.description)) {
+        row.members.push_back({.id = founder.id, .address = said->address, .client = said->client});
+      }
+    }
+    return row;
+  }
+
+  bool is_dead(const std::string& name) const {
+    return std::ranges::count(input_.without, name) > 0;
+  }
+
+  RepairStep unless_child_is_dead() const {
+    if (!self_ || self_->state != ShardState::kGranted || !is_dead(self_->split->name)) return {};
+    ShardSelf doubting = *self_;
+    doubting.state = ShardState::kDoubt;
+    return rewrite(Kind::kSend, input_.own, doubting);
+  }
+
+  void add_started(const ShardRow& row) {
+    named_.push_back(row);
+    merge_row(started_, row);
+  }
+
+  Status gather() {
+    if (self_) deployment_ = self_->deployment;
+    for (const ShardRow& row : input_.own.table.map) add_started(row);
+    for (const ShardReport& other : input_.answers) {
+      if (other.cluster == input_.own.cluster) continue;
+      others_.push_back(&other);
+      const std::optional<ShardSelf>& self = other.table.self;
+      if (!self) continue;
+      if (!deployment_) deployment_ = self->deployment;
+      if (self->deployment != deployment_) {
+        return Status::invalid("the nodes that answer as shard " + self->name +
+                               " belong to another deployment; check --also, or stop them");
+      }
+      for (const ShardRow& row : other.table.map) add_started(row);
+      // A recovered shard may have a START that never committed. Only its parent may accept that.
+      if (self->state != ShardState::kWaiting && (!other.in_doubt || self->parent == name_)) {
+        add_started(other.own);
+      }
+    }
+    for (const ShardCaller& caller : input_.own.callers) {
+      if (deployment_ && caller.deployment != deployment_) continue;
+      caller.is_waiting ? named_.push_back(caller.row) : add_started(caller.row);
+    }
+    if (self_ && self_->split) named_.push_back(child_row(*self_->split));
+    return {};
+  }
+
+  // The children of two splits may have the same name, but only one of them can start.
+  bool has_answered(const ShardRow& row) const {
+    const auto is_it = [&row](const ShardReport* other) {
+      const std::optional<ShardSelf>& self = other->table.self;
+      return other->own.name == row.name &&
+             (!self || self->split_id == row.split_id || self->state != ShardState::kWaiting);
+    };
+    return row.cluster == input_.own.cluster || std::ranges::any_of(others_, is_it);
+  }
+
+  bool was_asked(const ShardRow& row) const {
+    return std::ranges::any_of(input_.asked, [&row](const ShardRow& asked) {
+      return asked.name == row.name && asked.members == row.members;
+    });
+  }
+
+  Status check_all_answered() const {
+    for (const ShardRow& row : named_) {
+      // Other maps still have the cluster that this one replaces, which is expected to be dead.
+      const auto has_called = [&row](const ShardCaller& caller) { return caller.row == row; };
+      if (row.name == name_ && std::ranges::none_of(input_.own.callers, has_called)) continue;
+      if (has_answered(row) || is_dead(row.name)) continue;
+      return Status::unavailable("shard " + row.name +
+                                 " does not answer; start its nodes, or name one with --also if "
+                                 "it has moved. If you are sure that it is not running, add "
+                                 "--without " +
+                                 row.name);
+    }
+    return {};
+  }
+
+  Status check_no_rival(uint16_t first) const {
+    for (const ShardReport* other : others_) {
+      if (other->in_doubt || other->own.first != first) continue;
+      if (other->table.self->state == ShardState::kWaiting) continue;
+      return Status::invalid("another cluster serves slot " + std::to_string(first) + " as shard " +
+                             other->own.name +
+                             "; save the data of this one with ram dump --stale, and stop it");
+    }
+    return {};
+  }
+
+  Result<ShardSelf> kept_self(ShardSelf self) const {
+    const ShardRow* const known = find_shard(started_, name_);
+    bool may_serve = self.parent.empty() || (known != nullptr && known->split_id == self.split_id);
+    bool has_parent = false;
+    for (const ShardReport* other : others_) {
+      if (self.parent.empty() || other->own.name != self.parent) continue;
+      if (other->in_doubt && !input_.faults.childfirst) {
+        return Status::invalid("the parent shard " + self.parent +
+                               " is in doubt too; run ram shard repair at one of its nodes first");
+      }
+      const std::optional<ShardSelf>& parent = other->table.self;
+      has_parent = true;
+      may_serve |=
+          parent && parent->state == ShardState::kGranted && parent->split->id == self.split_id;
+    }
+    // If it waited instead, a parent that returns empty would cancel it, and its data would be
+    // lost.
+    if (!may_serve && !has_parent) {
+      return Status::invalid("only the parent shard " + self.parent + " can confirm that " + name_ +
+                             " has started; start its nodes, even if they are empty, and repair "
+                             "it first, with --also and an address of " +
+                             name_);
+    }
+    if (input_.faults.ghoststart) may_serve = self.state != ShardState::kWaiting;
+    self.state = may_serve ? ShardState::kServing : ShardState::kWaiting;
+    return self;
+  }
+
+  Result<ShardSelf> lost_self() const {
+    const ShardRow* const known = find_shard(started_, name_);
+    if (known == nullptr || !deployment_) {
+      return Status::invalid("no other shard knows shard " + name_ +
+                             "; name a node of one with --also. If there is no other shard, run "
+                             "ram shard init " +
+                             name_);
+    }
+    if (!input_.accept_loss) {
+      return Status::invalid("shard " + name_ +
+                             " has lost its data; to serve its slots empty, add --accept-loss, "
+                             "and then restore a backup with ram load --shard " +
+                             name_ + " --users");
+    }
+    return ShardSelf{.deployment = deployment_,
+                     .name = name_,
+                     .range = {known->first, kSlotCount},
+                     .split_id = known->split_id};
+  }
+
+  RepairStep repair(ShardSelf self) const {
+    Revision highest = input_.own.own.version.revision;
+    for (const ShardReport* other : others_) {
+      highest = std::max(highest, other->own.version.revision);
+    }
+    for (const ShardRow& row : started_) {
+      highest = std::max(highest, row.version.revision);
+      if (row.name != name_ && row.first > self.range.first) {
+        self.range.end = std::min(self.range.end, row.first);
+      }
+    }
+    self.cluster = input_.own.cluster;
+    self.unswept = !input_.faults.nosweep;
+    self.split.reset();
+    RepairStep step = rewrite(Kind::kSend, input_.own, self);
+    step.request.change.rows = started_;
+    step.request.change.revision_floor = highest + kRepairRevisionJump;
+    return step;
+  }
+
+  const RepairInput& input_;
+  const std::optional<ShardSelf>& self_;
+  const std::string& name_;
+  ClusterId deployment_;
+  std::vector<const ShardReport*> others_;
+  std::vector<ShardRow> named_;  // by anybody, so each has to answer
+  ShardMap started_;
+};
+
+}  // namespace
+
+Result<RepairStep> plan_repair(const RepairInput& input) {
+  return RepairPlanner(input).next();
+}
+
+}  // namespace ram::node
