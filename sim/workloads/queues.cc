@@ -421,6 +421,9 @@ class Queues final : public Workload {
         .count = pop.verb == Verb::kCapture ? 0 : static_cast<uint64_t>(pop.first),
         .barrier_needs_quorum = random.one_in(6)};
     if (pop.verb == Verb::kListMove) request.keys.pop_back();
+    if (pop.keys.front() != kStream) {
+      request.group = pop.verb == Verb::kScorePop ? node::kSortedSetWaiters : node::kListWaiters;
+    }
     if (scene_.faults.ignores_queue) request.group = std::to_string(begun);
     const Instant now = place.clock().now();
     const bool is_brief = random.one_in(4);

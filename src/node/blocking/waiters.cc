@@ -106,7 +106,7 @@ bool Waiters::is_in_served_slots(const Waiter& waiter) const {
 
 // ---- a turn ----
 
-void Waiters::turn(Instant now) {
+void Waiters::turn(Instant now, bool is_idle_leader) {
   for (Pointer& waiter : std::exchange(postponed_, {})) {
     waiter->is_postponed_ = false;
     unsettled_.push_back(std::move(waiter));
@@ -128,7 +128,7 @@ void Waiters::turn(Instant now) {
   expire(now);
   admit_early();
   for (const auto queue : std::exchange(changed_, {})) look(queue, now);
-  for (const Pointer& waiter : std::exchange(arrived_, {})) greet(waiter, now);
+  for (const Pointer& waiter : std::exchange(arrived_, {})) greet(waiter, now, is_idle_leader);
   for (const Pointer& waiter : settled) {
     const bool is_idle = waiter->is_queued() && !waiter->popped_in_ && !waiter->result_;
     if (is_idle && waiter->is_started_) waiter->on_blocked();
@@ -184,6 +184,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
   }
   const std::string& key = std::get<1>(queue->first);
   ++series_;
+  const uint64_t announced = std::exchange(queue->second.announced, 0);
   uint64_t claimed = 0;  // by the pops in flight
   for (const Place& place : queue->second.places) {
     const Waiter& waiter = *place.waiter;
@@ -194,8 +195,12 @@ void Waiters::look(Queues::iterator queue, Instant now) {
     }
     if (!waiter.popped_in_) {
       if (waiter.result_ || waiter.is_early_ || waiter.is_postponed_) return;
-      if (waiter.available(key) <= claimed) return;
-      pop(place.waiter, now, /*all_keys=*/false);
+      const uint64_t available = waiter.available(key);
+      if (available > claimed) {
+        pop(place.waiter, now, /*all_keys=*/false);
+      } else if (announced <= claimed - available || !pop_speculatively(place, now)) {
+        return;
+      }
     }
     // An earlier pop can lose its element to another node, and a later one could then overtake it
     // with a new element. So waiters that are already blocked pop together, or one after the other.
@@ -205,13 +210,18 @@ void Waiters::look(Queues::iterator queue, Instant now) {
 }
 
 // A new waiter must learn the current state of its keys. If nobody is ahead of it, a pop does that
-// in the same round trip that serves it.
-void Waiters::greet(const Pointer& waiter, Instant now) {
+// in the same round trip that serves it. A read barrier costs less than a pop that will find
+// nothing.
+void Waiters::greet(const Pointer& waiter, Instant now, bool is_idle_leader) {
   if (!waiter->is_queued() || waiter->popped_in_ || waiter->result_) return;
   const auto is_first = [](const Link& link) {
     return link.place == link.queue->second.places.begin();
   };
-  if (waiter->request_.count > 0 && std::ranges::all_of(waiter->links_, is_first)) {
+  const Waiter::Request& request = waiter->request_;
+  const bool finds_nothing =
+      is_idle_leader && (request.group == kListWaiters || request.group == kSortedSetWaiters) &&
+      !waiter->has_any();
+  if (request.count > 0 && !finds_nothing && std::ranges::all_of(waiter->links_, is_first)) {
     return pop(waiter, now, /*all_keys=*/true);
   }
   const auto on_barrier = [this, waiter](const Status& status) {
@@ -220,7 +230,6 @@ void Waiters::greet(const Pointer& waiter, Instant now) {
     if (!status.ok()) waiter->result_ = status;
     unsettled_.push_back(waiter);
   };
-  const Waiter::Request& request = waiter->request_;
   // The time behind earlier writes does not count.
   const Duration waited = std::max(now - waiter->arrived_at_, Duration::zero());
   const Instant deadline = std::min(request.barrier_deadline, kNever - waited) + waited;
@@ -270,9 +279,13 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
     unsettled_.push_back(waiter);
     return;
   }
+  send_pop(waiter, now, std::move(*transaction));
+}
+
+void Waiters::send_pop(const Pointer& waiter, Instant now, HeadroomBuffer transaction) {
   waiter->popped_in_ = series_;
   waiter->last_pop_ = ++pops_sent_;
-  port_.submit_pop(now, std::move(*transaction), series_,
+  port_.submit_pop(now, std::move(transaction), series_,
                    [this, waiter](const Status& status, const value::Reply* reply) {
                      on_popped(waiter, status, reply);
                    });
@@ -280,6 +293,7 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
 
 void Waiters::on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply) {
   ++pops_ended_;
+  const bool was_speculative = std::exchange(waiter->is_speculating_, false);
   waiter->popped_in_.reset();
   bool named_all_keys = true;
   for (const Link& link : waiter->links_) {
@@ -296,6 +310,8 @@ void Waiters::on_popped(const Pointer& waiter, const Status& status, const value
   }
   waiter->is_current_ = true;
   if (reply->outcome == value::Outcome::kOverloaded) return;  // it took nothing, and tries again
+  // The key may have got another kind instead of the element, which does not end a wait.
+  if (was_speculative && reply->outcome == value::Outcome::kWrongKind) return;
   Result<bool> served = waiter->accept(*reply);
   waiter->holds_elements_ = served.ok() && *served;
   if (!served.ok() || *served) waiter->result_ = std::move(served);

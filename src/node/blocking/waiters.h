@@ -6,6 +6,8 @@
 // ordinary transaction without a deadline, so it is applied at most once, and its reply is awaited
 // through failovers. A waiter whose pop finds nothing keeps its place.
 //
+// When this node itself sends a push, speculative pops follow it at once, and share its round trip.
+//
 // Waiters and this node's writes keep their order of arrival. A waiter pops only after the earlier
 // writes have been sent, and a later write is held while it could take the waiter's element away.
 //
@@ -45,6 +47,10 @@ namespace ram::node {
 inline constexpr size_t kWaitedKeysMax = size_t{1} << 20;
 // The most for one waiter. The node's thread handles all of them in one step.
 inline constexpr size_t kKeysOfWaiterMax = 10'000;
+
+// The groups whose waiters pop the elements of a list or a sorted set, as in kind_name().
+inline constexpr std::string_view kListWaiters = "list";
+inline constexpr std::string_view kSortedSetWaiters = "sorted set";
 
 class Waiter;
 
@@ -107,7 +113,10 @@ class Waiters {
   // Requires: the last call of holds() was for this write.
   void on_sent(std::string_view transaction, Sequence sequence);
 
-  void turn(Instant now);
+  // Whether a turn() now could send pops.
+  bool has_changes() const { return !changed_.empty(); }
+  // `is_idle_leader`: the node leads, and has applied its whole log.
+  void turn(Instant now, bool is_idle_leader = false);
   Instant next_deadline() const;
 
  private:
@@ -135,6 +144,7 @@ class Waiters {
   };
   struct Queue {
     Additions additions;
+    uint64_t announced = 0;  // the elements of the pushes that were sent since the last look
     std::list<Place> places;
     bool is_changed = false;  // it is in changed_
   };
@@ -157,19 +167,22 @@ class Waiters {
   void settle(const Pointer& waiter, Instant now);
   void expire(Instant now);
   void look(Queues::iterator queue, Instant now);
-  void greet(const Pointer& waiter, Instant now);
+  void greet(const Pointer& waiter, Instant now, bool is_idle_leader);
   // Marks the places that its next pop may name, and returns their keys.
   std::vector<std::string_view> choose_keys(const Waiter& waiter, bool all_keys) const;
   // Whether a pop that is sent now cannot overtake a blocked waiter in this queue.
   bool is_next(const Link& link) const;
   // `all_keys`: also those for which earlier waiters are ahead of it.
   void pop(const Pointer& waiter, Instant now, bool all_keys);
+  // For an element that is on its way to the key of `place`. Returns whether others may follow.
+  bool pop_speculatively(const Place& place, Instant now);
+  void send_pop(const Pointer& waiter, Instant now, HeadroomBuffer transaction);
   void on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply);
   void end(Pointer waiter, const Result<bool>& result);
   void end_all(const Status& why, bool awaits_pops);
   void repair(Waiter& waiter);
   void send_repairs();
-  // Calls each(key, queue, operation, effect) for each edit and each queue that it concerns.
+  // Calls each(queue, operation, effect) for each edit and each queue that it concerns.
   template <class Each>
   void for_each_edited(std::string_view transaction, Each each);
   static Demand demand_of(std::string_view key, const Queue& queue, uint64_t arrival);
@@ -248,6 +261,7 @@ class Waiter {
   bool is_current_ = false;             // the store has all writes acknowledged before the call
   bool is_started_ = false;             // it has been current, and found no reason to fail
   bool is_early_ = false;               // it is in early_
+  bool is_speculating_ = false;         // with its pop in flight
   bool is_stopped_ = false;
   bool is_postponed_ = false;    // it is in postponed_
   bool holds_elements_ = false;  // that have not been given back

@@ -1,10 +1,12 @@
-// The half of Waiters that keeps this node's writes from taking elements away from its waiters.
+// The half of Waiters that looks at this node's writes. It keeps them from taking elements away
+// from the waiters, and sends pops behind the pushes.
 #include <algorithm>
 #include <chrono>
 
 #include "node/blocking/element_effect.h"
 #include "node/blocking/waiters.h"
 #include "value/arguments.h"
+#include "value/collections/list.h"
 #include "value/collections/sorted_set.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
@@ -22,6 +24,19 @@ void for_each_added_member(const value::Operation& add, Each each) {
     in.next();  // the score
     each(in.next());
   }
+}
+
+bool is_push_for(std::string_view group, value::OperationKind kind) {
+  if (group == kSortedSetWaiters) return kind == value::kSortedSetAdd;
+  return group == kListWaiters && (kind == value::kListPush || kind == value::kListPushHand);
+}
+
+bool moves_an_element(std::string_view transaction) {
+  value::TransactionReader reader(transaction);
+  for (value::Operation operation; reader.next(operation);) {
+    if (operation.kind == value::kListPushHand) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -58,7 +73,7 @@ void Waiters::for_each_edited(std::string_view transaction, Each each) {
       const std::string& key = std::get<1>(queue->first);
       if (names != value::Names::kEverything && std::get<0>(queue->first) != operation.table) break;
       if (names == value::Names::kOneKey && key != operation.key) break;
-      each(key, queue->second, operation, element_effect(operation, previous));
+      each(queue, operation, element_effect(operation, previous));
     }
     previous.kind = operation.kind;
     previous.flags = operation.flags;
@@ -71,8 +86,10 @@ bool Waiters::holds(std::string_view transaction, uint64_t arrival, Sequence app
   uint64_t added = 0;  // by the transaction's earlier operations
   const Queue* searched = nullptr;
   Demand demand;
-  for_each_edited(transaction, [&](std::string_view key, Queue& queue,
-                                   const value::Operation& operation, ElementEffect effect) {
+  for_each_edited(transaction, [&](Queues::iterator edited, const value::Operation& operation,
+                                   ElementEffect effect) {
+    const std::string& key = std::get<1>(edited->first);
+    Queue& queue = edited->second;
     if (queue.additions.last <= applied) queue.additions = {};
     if (effect.keeps != ElementEffect::kAll) {
       if (std::exchange(searched, &queue) != &queue) demand = demand_of(key, queue, arrival);
@@ -116,12 +133,32 @@ Waiters::Demand Waiters::demand_of(std::string_view key, const Queue& queue, uin
 
 void Waiters::on_sent(std::string_view transaction, Sequence sequence) {
   if (!next_write_adds_) return;
-  for_each_edited(transaction, [sequence](std::string_view, Queue& queue,
-                                          const value::Operation& operation, ElementEffect effect) {
+  for_each_edited(transaction, [&](Queues::iterator edited, const value::Operation& operation,
+                                   ElementEffect effect) {
     if (effect.adds == 0) return;
+    Queue& queue = edited->second;
     queue.additions.last = sequence;
     queue.additions.add(operation, effect.adds);
+    if (!is_push_for(std::get<3>(edited->first), operation.kind)) return;
+    queue.announced += effect.adds;
+    mark(edited);
   });
+}
+
+bool Waiters::pop_speculatively(const Place& place, Instant now) {
+  const Pointer& waiter = place.waiter;
+  const std::vector<std::string_view> keys = choose_keys(*waiter, /*all_keys=*/false);
+  Result<HeadroomBuffer> transaction = HeadroomBuffer();
+  if (place.is_popped) transaction = waiter->take(keys);
+  if (!transaction.ok() || transaction->size() == 0) {
+    for (const Link& link : waiter->links_) link.place->is_popped = false;
+    return false;
+  }
+  // A move that fails for its destination is told so only while the element is still there.
+  const bool is_move = moves_an_element(transaction->view());
+  waiter->is_speculating_ = true;
+  send_pop(waiter, now, std::move(*transaction));
+  return !is_move;
 }
 
 }  // namespace ram::node
