@@ -1,0 +1,309 @@
+"""Splits under faults, repairs, and the way from the released version to shards."""
+
+import concurrent.futures
+import itertools
+import os
+import random
+import re
+import signal
+import subprocess
+import time
+import unittest
+
+import clients
+import nodes
+import released
+import resp
+import shards
+from shard_load import MOVING, Load
+from shards import address_of
+
+ROUNDS = int(os.environ.get("RAM_SHARD_ROUNDS", 1))
+
+
+def state_of(node):
+    return node.status().get("shard_state")
+
+
+def each(members, *actions):
+    for action in actions:
+        for node in members:
+            getattr(node, action)()
+
+
+class Case(clients.Checks, unittest.TestCase):
+    def deploy(self, *names, size=3, durable=False, failover="1500ms"):
+        self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        flags = ("--failover-after", failover, "--request-timeout", "10s")
+        self.deployment = self.enterContext(shards.Deployment(size, flags, durable))
+        return self.deployment.start(*names) if names else self.deployment
+
+    def wait_for_copies(self, parent):
+        nodes.wait_until(lambda: [copy["waiting_for"] for copy in self.deployment.status()[parent][
+            "copies"]] == [""] * self.deployment.size, "the copies are ready")
+
+    def stop_parent(self):
+        """Returns the copies for b, frozen, once a has logged STOP."""
+        deployment = self.deployment
+        copies = deployment.add_shard("b", parent="a")
+
+        def is_stopped():
+            each(copies, "resume")
+            self.wait_for_copies("a")
+            each(copies, "pause")
+            deployment.run("split", "b", "--nodes", deployment.size, "--timeout", "1ms")
+            return state_of(nodes.leader_of(deployment["a"])) == "stopped"
+        nodes.wait_until(is_stopped, "a is stopped")
+        return copies
+
+    def grant(self):
+        """Returns the only nodes of a and b. The child is frozen before it hears of its grant."""
+        [a], [b] = self.deployment["a"], self.stop_parent()
+        a.pause()
+        b.resume()
+        nodes.wait_until(lambda: state_of(b) == "waiting" and b.is_ok(), "b has forked")
+        b.pause()
+        a.resume()
+        nodes.wait_until(lambda: state_of(a) == "granted", "a has granted")
+        return a, b
+
+    def refusal(self, *words, at):
+        code, output, error = self.deployment.run(*words, at=at)
+        self.assertEqual(code, 1, output + error)
+        return error
+
+    def call(self, *words):
+        with self.deployment.client() as client:
+            return client.call(*words)
+
+
+class Splits(Case):
+    def test_a_split_whose_founders_are_frozen_cancels_itself(self):
+        deployment = self.deploy("a")
+        load = Load(self, deployment)
+        copies = self.stop_parent()
+        self.assertEqual(self.call("SET", MOVING, 1), b"OK")
+        self.assertIn("cancelled", deployment.must("status"))
+        self.assertIn("b1", self.refusal("split", "b", "--timeout", "1s", at=deployment["a"][0]))
+        each(copies, "resume")
+        deployment.split("b")
+        load.finish()
+
+    def test_the_leader_of_a_stopped_parent_is_killed(self):
+        deployment = self.deploy("a")
+        load = Load(self, deployment)
+        copies = self.stop_parent()
+        leader = nodes.leader_of(deployment["a"])
+        leader.kill()
+        each(copies, "resume")
+        deployment.split("b")
+        leader.start()
+        load.finish()
+
+    def split_with(self, fault, durable=False):
+        """Splits twice, and calls `fault` at a random point soon after each STOP."""
+        for _ in range(ROUNDS):
+            deployment = self.deploy("a", durable=durable, failover="500ms")
+            load = Load(self, deployment)
+            for parent, child in ("ab", "bc"):
+                copies = deployment.add_shard(child, parent)
+                self.wait_for_copies(parent)
+                split = self.pool.submit(deployment.split, child)
+                with copies[0].connect() as client:
+                    while client.map("RAM.STATUS")["shard_state"] == "copy" and not split.done():
+                        pass
+                time.sleep(random.choice((0, 0, 0.002, 0.01, 0.05)))
+                fault(deployment[parent], copies, split)
+                split.result()
+                deployment.wait_ok()
+                for node in deployment.all:
+                    self.assertEqual(nodes.run("status", "--wait", address_of(node))[0], 0)
+            load.finish()
+            self.doCleanups()
+
+    def test_both_leaders_are_killed(self):
+        self.split_with(lambda parent, child, _: each([child[0], nodes.leader_of(parent)], "kill",
+                                                      "start"))
+
+    def test_a_node_of_each_side_is_frozen(self):
+        def freeze(parent, child, split):
+            frozen = [random.choice(child), nodes.leader_of(parent)]
+            each(frozen, "pause")
+            concurrent.futures.wait([split], timeout=3)
+            each(frozen, "resume")
+        self.split_with(freeze)
+
+    def test_all_nodes_restart_from_disk(self):
+        self.split_with(lambda *_: each(self.deployment.all, "pause", "kill", "start"), True)
+
+    def test_a_granted_split_finishes_after_a_restart_from_disk(self):
+        deployment = self.deploy("a", size=1, durable=True, failover="5s")
+        self.call("SET", MOVING, 1)
+        each(self.grant(), "kill", "start")
+        deployment.wait_ok().must("status")
+        self.assertEqual(deployment["b"][0].ask("GET", MOVING), b"1")
+
+    def test_a_busy_list_of_100_mb_moves(self):
+        deployment = self.deploy("a")
+        values = (b"%01000d" % number for number in itertools.count())
+        with deployment.client() as client:
+            for _ in range(200):
+                client.call("RPUSH", MOVING, *itertools.islice(values, 500))
+            deployment.add_shard("b", parent="a")
+            split = self.pool.submit(deployment.split, "b")
+            expected = itertools.count()
+
+            def pop(count):
+                self.assertEqual(list(map(int, client.call("LPOP", MOVING, count))),
+                                 list(itertools.islice(expected, count)))
+            while not split.done():
+                client.call("RPUSH", MOVING, *itertools.islice(values, 10))
+                pop(10)
+            split.result()
+            self.check_copies_equal(deployment["b"])
+            self.assertEqual(deployment.status()["a"]["keys"], 0)
+            self.assertEqual(client.call("LLEN", MOVING), 100_000)
+            for _ in range(200):
+                pop(500)
+
+
+class Repairs(Case):
+    def recover(self, node):
+        nodes.wait_until(lambda: nodes.run("recover", "--others-are-dead", address_of(node))[0]
+                         == 0, f"{node.name} recovers")
+        nodes.wait_until(lambda: state_of(node) == "doubt", f"{node.name} is in doubt")
+        self.assertRaises(resp.NotApplied, node.ask, "GET", MOVING)
+
+    def forget_split(self):
+        """Returns a node of a that was down during the split, after killing the other two."""
+        deployment = self.deploy("a", durable=True, failover="500ms")
+        survivor, *others = deployment["a"]
+        survivor.ask("SET", MOVING, "old")
+        survivor.kill(signal.SIGTERM)
+        deployment.add_shard("b", parent="a")
+        deployment.split("b")
+        self.call("SET", MOVING, "new")
+        each(others, "kill")
+        return survivor
+
+    def test_a_recovered_parent_hears_of_a_split_that_it_missed(self):
+        a = self.forget_split()
+        self.recover(a.start())
+        self.assertIn("ram shard repair", self.refusal("split", "c", at=a))
+        for output in self.pool.map(lambda _: self.deployment.must("repair", at=a), range(2)):
+            self.assertEqual(output, "shard a serves slots 0-8191\n")
+        self.assertEqual(self.call("GET", MOVING), b"new")
+        nodes.wait_until(lambda: a.ask("DBSIZE") == 0, "the old value is deleted")
+        each(self.deployment["a"][1:], "start")
+        self.deployment.wait_ok().must("status")
+
+    def test_parent_and_child_are_both_recovered(self):
+        a = self.forget_split()
+        b, *others = self.deployment["b"]
+        self.assertEqual(b.ask("GET", MOVING), b"new")
+        each(others, "kill")
+        self.recover(b)
+        self.assertIn("--without a", self.refusal("repair", at=b))
+        self.assertIn("--also", self.refusal("repair", "--without", "a", at=b))
+        self.recover(a.start())
+        self.assertIn("in doubt too", self.refusal("repair", at=b))
+        self.deployment.must("repair", "--also", address_of(b), at=a)
+        self.deployment.must("repair", at=b)
+        self.assertEqual(self.call("GET", MOVING), b"new")
+        each(others + self.deployment["a"][1:], "start")
+        self.deployment.wait_ok().must("status")
+
+    def test_a_parent_takes_its_slots_back_from_a_dead_child(self):
+        deployment = self.deploy("a", size=1, failover="5s")
+        self.call("SET", MOVING, 1)
+        a, b = self.grant()
+        b.kill()
+        advice = re.search("run ram (shard repair .*)", deployment.run("status")[1])[1]
+        self.assertEqual(nodes.run(*advice.split())[1], "shard a serves slots 0-16383\n")
+        self.assertEqual(a.ask("GET", MOVING), b"1")
+        b.start()
+        deployment.split("b")
+        self.assertEqual(b.ask("GET", MOVING), b"1")
+
+    def test_lost_shards_are_restored_from_a_backup(self):
+        deployment = self.deploy("a", "b", failover="500ms")
+        keys = {name: deployment.key_in(name) for name in "ab"}
+        for key in keys.values():
+            self.call("SET", key, 1)
+        dump = str(deployment.directory / "backup.ram")
+        self.assertEqual(nodes.run("dump", address_of(deployment["b"][1]), "--output", dump)[0], 0)
+        for name, key in keys.items():
+            each(deployment[name], "kill", "start", "wait_ok")
+            node = deployment[name][0]
+            self.assertIn("repair", self.refusal("init", name, at=node))
+            self.assertIn("--accept-loss", self.refusal("repair", at=node))
+            deployment.must("repair", "--accept-loss", at=node)
+            deployment.wait_ok()
+            self.assertIsNone(self.call("GET", key))
+            code, _, error = nodes.run("load", dump, address_of(node), "--shard", name, "--users")
+            self.assertEqual(code, 0, error)
+            self.assertEqual(self.call("GET", key), b"1")
+
+
+class Setups(Case):
+    def test_a_released_cluster_becomes_the_first_shard(self):
+        try:
+            old = released.binary()
+        except released.Missing as why:
+            self.skipTest(str(why))
+        deployment = self.deploy()
+        cluster = deployment.shards["a"] = deployment.cluster(3, deployment.flags, program=old)
+
+        def restart(members, *flags):
+            for node in members:
+                self.assertEqual(node.kill(signal.SIGTERM), 0)
+                node.become(nodes.BINARY)
+                node.told(*flags).start()
+                self.assertEqual(nodes.run("status", "--wait", address_of(node))[0], 0)
+        load = Load(self, deployment)
+        self.assertIn("upgrade", self.refusal("init", "a", at=cluster[0]))
+        restart(cluster, "--redis-cluster")
+        self.assertIn("ram raise", self.refusal("init", "a", "--timeout", "5s", at=cluster[0]))
+        self.assertEqual(nodes.run("raise", address_of(cluster[0]))[0], 0)
+        deployment.must("init", "a")
+        restart(cluster, "--shard", "a")
+        restart(cluster[:1])
+        self.assertEqual(cluster[0].ask("MSET", "x", 1, "y", 2), b"OK")
+        self.assertIn("--shard", self.refusal("split", "b", at=cluster[1]))
+        restart(cluster[:1], "--shard", "a")
+        deployment.add_shard("b", parent="a")
+        deployment.split("b")
+        load.finish()
+        cluster[0].kill(signal.SIGTERM)
+        cluster[0].told().start()
+        nodes.wait_until(lambda: "--shard" in cluster[0].status().get("waiting_for", ""),
+                         "a node without the flag is refused")
+
+    def test_with_a_password_a_secret_and_tls(self):
+        deployment = self.deploy()
+        secret, cert, key = (deployment.directory / name for name in ("secret", "cert", "key"))
+        secret.write_text(os.urandom(32).hex())
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x",
+                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert],
+                       check=True, capture_output=True)
+        parent, addresses = [], []
+        for name in "ab":
+            client, peer, tls = nodes.free_ports(3)
+            addresses.append(f"127.0.0.1:{tls}")
+            node = deployment.add(name, client, peer, flags=(
+                "--shard", name, *parent, "--password-file", secret, "--cluster-secret-file",
+                secret, "--tls-cert", cert, "--tls-key", key, "--tls-listen", addresses[-1],
+                "--advertise-client", addresses[-1])).start()
+            nodes.wait_until(lambda: "serves clients" in node.log(), "it listens")
+            parent = ["--split-from", node.peer]
+        init = ("shard", "init", "a", "b", addresses[0], "--nodes", "1")
+        login = ("--tls-ca", cert, "--password-file", secret)
+        self.assertIn("--tls-ca", nodes.run(*init)[2])
+        self.assertIn("--password-file", nodes.run(*init, *login[:2])[2])
+        for words in (init, ("shard", "status", addresses[1])):
+            code, _, error = nodes.run(*words, *login)
+            self.assertEqual(code, 0, error)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,89 @@
+"""`ram shard`, and one split under load. test_shard_faults.py has the faults."""
+
+import unittest
+
+import clients
+import nodes
+import resp
+import shard_load
+import shards
+
+PATIENT = (*nodes.STEADY, "--request-timeout", "30s")
+
+
+class Shards(clients.Checks, unittest.TestCase):
+    def assert_fails(self, outcome, code, text):
+        self.assertEqual(outcome[0], code, outcome)
+        self.assertIn(text, outcome[2])
+
+    def test_a_split_under_load_keeps_its_promises(self):
+        deployment = self.enterContext(shards.Deployment(flags=PATIENT)).start("a")
+        load = shard_load.Load(self, deployment)
+        deployment.add_shard("b", parent="a")
+        self.assertEqual(deployment.split("b"),
+                         "shard a serves slots 0-8191\nshard b serves slots 8192-16383\n")
+        load.finish()
+
+    def test_init_split_status_and_repair(self):
+        deployment = self.enterContext(shards.Deployment(1, PATIENT)).start("a", "b", "c")
+        [b], [c] = deployment["b"], deployment["c"]
+        keys = [f"key{number}" for number in range(100)]
+        with deployment.client() as client:
+            for key in keys:
+                client.call("SET", key, 1)
+        for words, text in (("init b a c", "is a node of shard a"), ("init a b", "exists already"),
+                            ("split a", "name the new shard"), ("split d --at 5461", "0-5460"),
+                            ("split d --timeout 1ms", "timed out")):
+            self.assert_fails(deployment.run(*words.split()), 1, text)
+        deployment.add_shard("d", parent="b")
+        self.assertEqual(deployment.split("d", "--at", 7000), deployment.split("d"))
+        deployment.wait_ok().must("init", "a", "b", "c")
+        deployment.must("repair")
+        deployment.must("status")
+
+        c.ask("ACL", "SETUSER", "ada")
+        rows = deployment.status(at=c)
+        self.assertEqual([(row["first"], row["last"], row["leader"]) for row in rows.values()],
+                         [(0, 5460, "a1"), (5461, 6999, "b1"), (7000, 10921, "d1"),
+                          (10922, 16383, "c1")])
+        for name, row in rows.items():
+            self.assertEqual(row["keys"], sum(row["first"] <= shards.slot_of(key) <= row["last"]
+                                              for key in keys))
+            self.assertEqual("users differ" in str(row["warnings"]), name == "c")
+
+        key = deployment.key_in("b")
+        token = b.ask("RAM.OWN", key, 1)
+        b.kill()
+        self.assert_fails(deployment.run("status"), 1, "slots 5461-6999 are not served")
+        self.assertEqual(deployment.status()["b"]["state"], "unreachable")
+        b.start()
+        nodes.wait_until(lambda: deployment.status()["b"]["state"] == "doubt", "b is in doubt")
+        self.assertRaisesRegex(resp.NotApplied, "not served", b.ask, "GET", key)
+        repair = ("repair", "--also", shards.address_of(c))
+        self.assert_fails(deployment.run(*repair, at=b), 1, "add --accept-loss")
+        self.assertEqual(deployment.must(*repair, "--accept-loss", at=b),
+                         "shard b serves slots 5461-6999\n")
+        self.assertGreater(b.ask("RAM.OWN", key, 1), token)
+        deployment.must("status")
+
+    def test_misuse_is_explained(self):
+        [node] = self.enterContext(nodes.Nodes()).cluster(1, PATIENT)
+        node.ask("RAM.CREATE", "events", "ORDERED")
+        for words, code, text in (
+                ("status", 1, "not sharded"), ("repair", 1, "not sharded"),
+                ("split b", 1, "ram shard init"), ("init a", 1, "ordered"),
+                ("merge", 2, "not a subcommand"), ("init a a", 2, "twice"), ("init A", 2, "a-z"),
+                ("split b --at 0", 2, "--at"), ("split b --timeout soon", 2, "not a duration"),
+                ("status --jsn", 2, "write --json (ram shard status --help")):
+            self.assert_fails(nodes.run("shard", *words.split(), shards.address_of(node)), code,
+                              text)
+        self.assertRaisesRegex(resp.CommandError, "malformed", node.ask, "RAM.SHARD", "REQUEST", 1)
+        for words, text in (("--shard A", "a-z"), (f"--split-from {node.peer}", "add --shard"),
+                            ("--shard a --found-from x", "ram load"),
+                            ("--shard a --split-from 127.0.0.1", "split-from: ")):
+            self.assert_fails(nodes.run("serve", "--listen", "127.0.0.1:0", "--cluster-listen",
+                                        "127.0.0.1:0", *words.split()), 2, text)
+
+
+if __name__ == "__main__":
+    unittest.main()
