@@ -1,6 +1,7 @@
 """Sharded deployments of real nodes, and a client that follows their redirects."""
 
 import binascii
+import contextlib
 import itertools
 import json
 import random
@@ -112,8 +113,9 @@ class Deployment(nodes.Nodes):
     def wait_ok(self):
         """Waits until each running node serves, and knows all shards."""
         def is_ready(node):
-            return (node.is_ok() and node.status().get("shard_state") == "serving"
-                    and len(node.ask("CLUSTER", "SLOTS")) == len(self.shards))
+            with contextlib.suppress(resp.NotApplied):
+                return (node.is_ok() and node.status().get("shard_state") == "serving"
+                        and len(node.ask("CLUSTER", "SLOTS")) == len(self.shards))
         for node in self.running():
             nodes.wait_until(lambda: is_ready(node), f"{node.name} serves, and knows all shards")
         return self
