@@ -155,6 +155,18 @@ TEST_F(WaiterQueues, SendsOnePopForEachElementInOrderOfArrival) {
   EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axay");
 }
 
+TEST_F(WaiterQueues, ThoseOfSlotsThatLeaveEndAfterTheirPops) {
+  const auto popping = block("a"), idle = block("a"), stays = block("b");
+  set('a', "x");
+  waiters.set_served({0, slot_of("a")});
+  waiters.turn(now);
+  EXPECT_EQ(idle->outcome, code_name(Code::kUnavailable));
+  EXPECT_EQ(arrive("a")->outcome, idle->outcome);
+  settle();
+  EXPECT_EQ(popping->outcome, "ax");
+  EXPECT_EQ(stays->outcome, "");
+}
+
 TEST_F(WaiterQueues, ANewWaiterDoesNotOvertakeABlockedOne) {
   const auto first = block("a");
   const auto second = arrive("a");
