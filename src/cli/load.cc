@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
@@ -19,6 +20,7 @@
 #include "cli/backup/load_feed.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_redis_check.h"
+#include "cli/backup/load_shards.h"
 #include "cli/backup/load_source.h"
 #include "cli/backup/load_survey.h"
 #include "cli/backup/load_target.h"
@@ -47,6 +49,7 @@ struct LoadFlags {
   std::string source;
   std::string address = "127.0.0.1:6379";
   std::string from;
+  std::string shard;
   bool partial = false;
   bool users = false;
   bool follows = false;
@@ -61,13 +64,14 @@ struct LoadFlags {
 
 using Counts = LoadTarget::Counts;
 
-int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint64_t users = 0) {
+int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint64_t users = 0,
+        const std::string& shard = "") {
   for (const auto& [what, count] : target.not_taken()) left_out[what] += count;
   const int told = finish(
-      "load", std::to_string(target.taken()) + " writes of " + printable(flags.source) +
-                  " are in the cluster of " + flags.address +
-                  (users == 0 ? "" : "; users skipped without --users: " + std::to_string(users)) +
-                  "\n");
+      "load",
+      std::to_string(target.taken()) + " writes of " + printable(flags.source) +
+          (shard.empty() ? " are in the cluster of " + flags.address : " are in shard " + shard) +
+          (users == 0 ? "" : "; users skipped without --users: " + std::to_string(users)) + "\n");
   if (left_out.empty()) return told;
   for (const std::string& example : target.examples()) note("load", example);
   return fail(kFailed, "load", "not loaded: " + list_counts(left_out));
@@ -83,6 +87,7 @@ std::string same_again(const LoadFlags& flags, const std::string& stream) {
     add(value);
   };
   add_value("--from", stream);
+  add_value("--shard", flags.shard);
   if (flags.aborts) add("--abort");
   if (flags.partial) add("--partial");
   if (flags.users) add("--users");
@@ -238,35 +243,53 @@ Status check_kept(const DumpCheck& dump, LoadTarget& target) {
                          "them, load it again without --from");
 }
 
-int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
-  const auto refuse = [&](const Status& why) {
-    progress.clear();
-    if (interrupt_signal() != 0) exit_by_interrupt();
-    return fail("load", Status(why.code(), flags.source + ": " + why.message()));
-  };
-  const Result<LoadSource> source = LoadSource::open(flags.source, /*copies_text=*/flags.users);
-  if (!source.ok()) return refuse(source.status());
-  const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
-  if (!surveyed.ok()) return refuse(with_pipe_advice(*source, surveyed.status()));
-  const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
+// One pass over a file, into a cluster or into one shard.
+struct FilePass {
+  FilePass(const LoadFlags& flags, LoadTarget::Connect connect, LoadTarget::Tell tell)
+      : target(std::move(connect), kLoadConnectTimeout, std::move(tell)),
+        last_users(flags.credentials.user) {}
 
+  LoadTarget target;
+  std::string shard;  // empty: the cluster is not sharded
+  SlotRange slots = kAllSlots;
+
+  // What send_file() leaves for finish_file().
+  LastUsers last_users;
   uint64_t from = 0;
   std::string stream;
+  CommandPlace place;
+  DumpCheck dump;
+  SourceInfo read;
+  uint64_t skipped_users = 0;
+};
+
+int refuse_file(const LoadFlags& flags, Progress& progress, const Status& why) {
   progress.clear();
-  if (Status begun = begin(flags, known, target, from, stream); !begun.ok()) {
+  if (interrupt_signal() != 0) exit_by_interrupt();
+  return fail("load", Status(why.code(), flags.source + ": " + why.message()));
+}
+
+// `known` is null if there was no survey.
+int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* known, FilePass& pass,
+              Progress& progress) {
+  const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
+  LoadTarget& target = pass.target;
+  progress.clear();
+  if (Status begun = begin(flags, known, target, pass.from, pass.stream); !begun.ok()) {
     return fail("load", begun);
   }
-  LastUsers last_users(flags.credentials.user);
+  const uint64_t from = pass.from;
   Feed feed(target, {.survey = known,
                      .first = resp::parse_u64(flags.from).value_or(1),
                      .from = from,
                      .takes_users = flags.users,
-                     .last_users = &last_users});
+                     .last_users = &pass.last_users,
+                     .slots = pass.slots});
   const auto stop = [&](const Status& why) {
     progress.clear();
     if (feed.postpones_deadlines())
       note("load", "its keys do not expire until the load is finished");
-    return stopped(flags, target, why, stream);
+    return stopped(flags, target, why, pass.stream);
   };
   // Why the input was not read to its end, if it is not damaged.
   enum class Halt : uint8_t { kNone, kTarget, kBadDump, kNeedsFile };
@@ -275,17 +298,17 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
     if (!why.ok()) halt = by;
     return why;
   };
-  CommandPlace place;
-  DumpCheck dump;
+  CommandPlace& place = pass.place;
+  pass.dump.count_only(pass.slots);
   StreamedTransaction held;
   const auto take = [&](const FileCommand& command) { return feed.take(command, place.in_dump()); };
-  const Result<SourceInfo> read = source->read([&](const SourceCommand& next) {
+  const Result<SourceInfo> read = source.read([&](const SourceCommand& next) {
     if (Status wish = asked_to_stop(); !wish.ok()) return halted(Halt::kTarget, wish);
     const FileCommand command = place.step(next);
-    if (Status bad = dump.step(place, next.words, command.words); !bad.ok()) {
+    if (Status bad = pass.dump.step(place, next.words, command.words); !bad.ok()) {
       return halted(Halt::kBadDump, bad);
     }
-    if (place.in_dump() && is_doubtful_nopass(next.words)) last_users.doubt_nopass();
+    if (place.in_dump() && is_doubtful_nopass(next.words)) pass.last_users.doubt_nopass();
     if (progress.due()) {
       progress.show(std::to_string(place.number()) +
                     (known != nullptr ? " of " + std::to_string(known->commands) : "") +
@@ -319,21 +342,52 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   }
   if (halt == Halt::kBadDump && from == 1) (void)target.end();  // there is nothing to resume
   if (!read.ok()) return refuse(read.status());
-  if (Status done = target.end(); !done.ok()) return stop(done);
-  if (!read->is_cut && place.number() == 0) {
-    return refuse(with_pipe_advice(*source, nothing_there()));
+  if (Status done = target.flush(); !done.ok()) return stop(done);
+  pass.read = *read;
+  pass.skipped_users = feed.skipped_users();
+  return kDone;
+}
+
+int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass,
+                Progress& progress) {
+  LoadTarget& target = pass.target;
+  const CommandPlace& place = pass.place;
+  progress.clear();
+  if (Status done = target.end(); !done.ok()) return stopped(flags, target, done, pass.stream);
+  if (!pass.read.is_cut && place.number() == 0) {
+    return refuse_file(flags, progress, with_pipe_advice(source, nothing_there()));
   }
-  Counts left_out = cut_off(*read, place);
-  Status all = check_end(place, dump);
-  const bool went_on = from > 1 && !resp::parse_u64(flags.from);
-  if (all.ok() && went_on) all = check_kept(dump, target);
-  if (place.number() > 0 && feed.skipped_users() == place.number()) {
+  Counts left_out = cut_off(pass.read, place);
+  Status all = check_end(place, pass.dump);
+  const bool went_on = pass.from > 1 && !resp::parse_u64(flags.from);
+  if (all.ok() && went_on) all = check_kept(pass.dump, target);
+  if (place.number() > 0 && pass.skipped_users == place.number()) {
     all = Status::invalid("it has only users, so nothing was loaded; add --users");
   }
-  progress.clear();
-  last_users.take(target, left_out);
-  const int told = end(flags, target, std::move(left_out), feed.skipped_users());
+  pass.last_users.take(target, left_out);
+  const int told = end(flags, target, std::move(left_out), pass.skipped_users, pass.shard);
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
+}
+
+int load_file(const LoadFlags& flags, std::deque<FilePass>& passes, Progress& progress) {
+  const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
+  const Result<LoadSource> source = LoadSource::open(flags.source, /*copies_text=*/flags.users);
+  if (!source.ok()) return refuse(source.status());
+  if (passes.size() > 1 && !source->can_be_read_twice()) {
+    return refuse(only_from_a_file("it must be read once for each shard"));
+  }
+  const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
+  if (!surveyed.ok()) return refuse(with_pipe_advice(*source, surveyed.status()));
+  const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
+
+  // Every shard keeps its place until all have their data, so a second run writes nothing twice.
+  for (FilePass& pass : passes) {
+    if (const int sent = send_file(flags, *source, known, pass, progress); sent != kDone)
+      return sent;
+  }
+  int code = kDone;
+  for (FilePass& pass : passes) code = std::max(code, finish_file(flags, *source, pass, progress));
+  return code;
 }
 
 // ---- from Redis ----
@@ -457,24 +511,43 @@ bool lacks_its_scheme(const std::string& source) {
 int run_load(const LoadFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("load", credentials.status());
+  Result<std::vector<LoadShard>> shards =
+      find_load_shards(flags.address, *credentials, flags.shard);
+  if (!shards.ok()) return fail("load", shards.status());
+  if (!shards->empty() && is_redis_url(flags.source) && !flags.aborts) {
+    return fail(kWrongUsage, "load",
+                "shards cannot copy a running Redis; load its RDB file instead");
+  }
   catch_interrupts();
   if (flags.follows || flags.cuts_over || flags.aborts) return migrate(flags, *credentials);
   const auto connect = [&] {
     return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
   };
   Progress progress("ram load");
-  LoadTarget target(connect, kLoadConnectTimeout, [&progress](const std::string& why) {
+  const auto tell = [&progress](const std::string& why) {
     progress.clear();
     note("load", why + "; trying again");
-  });
-  if (is_redis_url(flags.source)) return load_redis(flags, target, progress);
+  };
+  if (is_redis_url(flags.source)) {
+    LoadTarget target(connect, kLoadConnectTimeout, tell);
+    return load_redis(flags, target, progress);
+  }
   if (lacks_its_scheme(flags.source)) {
     return fail(kWrongUsage, "load",
                 "there is no file " + printable(flags.source) +
                     "; to copy from the Redis there write " + std::string(kRedisScheme) +
                     printable(flags.source));
   }
-  return load_file(flags, target, progress);
+  std::deque<FilePass> passes;
+  if (shards->empty()) passes.emplace_back(flags, connect, tell);
+  for (LoadShard& shard : *shards) {
+    FilePass& pass = passes.emplace_back(
+        flags, [&] { return shard.connect(kLoadReplyTimeout, *credentials); }, tell);
+    pass.shard = shard.name;
+    pass.slots = shard.range;
+    pass.target.set_hash_tag(hash_tag_of(shard.range.first));
+  }
+  return load_file(flags, passes, progress);
 }
 
 }  // namespace
@@ -504,6 +577,9 @@ Verb add_load(CLI::App& ram) {
                 "Accept a truncated or damaged file, or a Redis\n"
                 "that has only part of the data");
   app->add_flag("--users", flags->users, "Also load the users, replacing those of the same names");
+  app->add_option("--shard", flags->shard, "Load only the keys of this shard")
+      ->check(check_not_empty)
+      ->type_name("NAME");
   add_migration_flags(*app, *flags);
   app->add_option("--source-password-file", flags->source_password_file,
                   "A file with the password of the source Redis")

@@ -265,8 +265,8 @@ class Dump(unittest.TestCase):
 
     def test_a_dump_from_a_pipe_is_checked_too(self):
         node = self.one_node()
-        self.assertIn("from a newer ram (format 4)",
-                      self.pipe(node, "ECHO 'ram dump 4 of 2027'\nSET a 1\n", code=2))
+        self.assertIn("from a newer ram (format 5)",
+                      self.pipe(node, "ECHO 'ram dump 5 of 2027'\nSET a 1\n", code=2))
         self.assertEqual(node.ask("RAM.TABLES"), [])
         dump = "ECHO 'ram dump 1 of 2026'\nSET a 1\nECHO 'ram dump whole, keys: %d'\n"
         self.assertIn("says that it has 2 keys, and has 1", self.pipe(node, dump % 2, code=1))

@@ -18,6 +18,7 @@
 
 #include "base/text.h"
 #include "cli/backup/dump_rdb.h"
+#include "cli/backup/dump_shards.h"
 #include "cli/client/credentials.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
@@ -26,6 +27,7 @@
 #include "cli/common/verb.h"
 #include "options/units.h"
 #include "resp/protocol/dump_format.h"
+#include "resp/protocol/dump_part.h"
 
 namespace ram::cli {
 namespace {
@@ -130,11 +132,13 @@ Status finish_rdb(RdbExport& rdb, DumpFile& file) {
                       : Status::unavailable("the file is written, but it lacks: " + list);
 }
 
-Status dump(RespClient& node, const DumpFlags& flags) {
+Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credentials) {
   if (flags.stale) {
     if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
   }
-  if (const auto begun = node.call({"RAM.DUMP", "START"}); !begun.ok()) return begun.status();
+  const Result<RespValue> begun = node.call({"RAM.DUMP", "START"});
+  if (!begun.ok() && !begun.status().message().ends_with(resp::kDumpNeedsShards))
+    return begun.status();
   DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
   std::unique_ptr<RdbExport> rdb;
@@ -143,21 +147,24 @@ Status dump(RespClient& node, const DumpFlags& flags) {
                                       [&file](std::string_view text) { return file.write(text); });
   }
   Progress progress("ram dump");
-  for (size_t bytes = 0;;) {
-    const Result<RespValue> piece = node.call({"RAM.DUMP", "NEXT"});
-    if (interrupt_signal() != 0) return Status::unavailable("stopped");
-    if (!piece.ok()) return piece.status();
-    if (piece->kind == RespValue::Kind::kNull) return rdb ? finish_rdb(*rdb, file) : file.finish();
-    Status written = rdb ? rdb->take(piece->text) : file.write(piece->text);
+  size_t bytes = 0;
+  const auto write = [&](const std::string& piece) {
+    Status written = rdb ? rdb->take(piece) : file.write(piece);
     if (!written.ok()) return written;
-    if (bytes == 0 && !rdb && lacks_users(piece->text)) {
+    if (bytes == 0 && !rdb && lacks_users(piece)) {
       note("dump",
            "the cluster's users are not in this dump, because this user may not run ACL LIST; to "
            "include them, grant it +acl|list");
     }
-    bytes += piece->text.size();
+    bytes += piece.size();
     if (progress.due()) progress.show(format_size(bytes));
-  }
+    return Status();
+  };
+  Status read = begun.ok()
+                    ? read_dump(node, write)
+                    : dump_shards({flags.address, credentials, kDumpTimeout, flags.stale}, write);
+  if (!read.ok()) return read;
+  return rdb ? finish_rdb(*rdb, file) : file.finish();
 }
 
 int run_dump(DumpFlags flags) {
@@ -178,7 +185,7 @@ int run_dump(DumpFlags flags) {
   (void)std::signal(SIGPIPE, SIG_IGN);  // it is an error of write() then
   Result<RespClient> node = RespClient::connect(flags.address, kDumpTimeout, *credentials);
   if (!node.ok()) return fail("dump", node.status());
-  const Status done = dump(*node, flags);
+  const Status done = dump(*node, flags, *credentials);
   if (interrupt_signal() != 0) exit_by_interrupt();
   return done.ok() ? kDone : fail(kFailed, "dump", done.message());
 }

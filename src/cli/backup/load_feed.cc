@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/saved_text.h"
 #include "cli/backup/load_logged.h"
+#include "cli/backup/load_shards.h"
 #include "cli/backup/load_tables.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
@@ -129,7 +130,14 @@ Status Feed::send(const FileCommand& command, bool in_dump, uint64_t next) {
   std::vector<std::string_view> translated;
   resp::Words words = translate_acl_line(command.words, translated);
   if (is_aside(words[0]) && command.fault != SourceCommand::Fault::kLeftOut) return {};
-  const std::string why = why_not_loadable(command.table, words, command.fault);
+  std::string why = why_not_loadable(command.table, words, command.fault);
+  std::vector<std::string_view> reduced;
+  if (why.empty() && options_.slots != kAllSlots) {
+    const Share share = share_of(options_.slots, words, reduced);
+    if (share == Share::kOther) return {};
+    if (share == Share::kAcrossShards)
+      why = to_upper(words[0]) + " (its keys are in several shards)";
+  }
   // Also of skipped commands, which an earlier run sent. A dump or a snapshot sets each TTL last.
   if (why.empty() && !in_dump && !is_snapshot_) words = deadlines_.postpone(command.table, words);
   if (command.number < options_.first) return {};

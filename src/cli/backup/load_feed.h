@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "cli/backup/load_deadlines.h"
 #include "cli/backup/load_sink.h"
 #include "cli/backup/load_survey.h"
@@ -32,6 +33,7 @@ class Feed {
     uint64_t from = 1;               // the number of the first that the cluster does not have
     bool takes_users = false;
     LastUsers* last_users = nullptr;  // null: no user is kept for the end
+    SlotRange slots = kAllSlots;      // keys of other slots are skipped
   };
 
   Feed(LoadSink& sink, Options options);

@@ -90,10 +90,11 @@ void DumpCheck::count(const std::string& table, resp::Words command, resp::Words
   }
   // A string is one SET. A collection begins with a DEL, and ends with its TTL if it has one.
   const bool is_string = is_word(words[0], "SET");
+  const bool counts = words.size() < 2 || slots_.has_key(words[1]);
   if (is_string || is_word(words[0], "DEL")) {
     ++keys_;
-    if (!is_string || words.size() == 3) ++lasting_keys_[table];
-  } else if (is_word(words[0], "PEXPIREAT")) {
+    if (counts && (!is_string || words.size() == 3)) ++lasting_keys_[table];
+  } else if (counts && is_word(words[0], "PEXPIREAT")) {
     uint64_t& lasting = lasting_keys_[table];
     if (lasting > 0) --lasting;
   }

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "cli/backup/load_source.h"
 #include "cli/backup/load_tables.h"
 #include "ram/status.h"
@@ -94,11 +95,14 @@ class DumpCheck {
   bool is_whole() const { return has_tail_; }
   // The number of keys without a TTL in each table of the dump.
   const std::map<std::string, uint64_t>& lasting_keys() const { return lasting_keys_; }
+  // Makes lasting_keys() count only those of `slots`.
+  void count_only(SlotRange slots) { slots_ = slots; }
 
  private:
   void count(const std::string& table, resp::Words command, resp::Words words);
   Status compare(const resp::DumpTail& tail) const;
 
+  SlotRange slots_ = kAllSlots;
   std::string time_;
   uint64_t version_ = 0;
   bool has_tail_ = false;

@@ -81,7 +81,7 @@ TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
   EXPECT_TRUE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\n")->whole);
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->damage.empty());
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n")->damage.empty());
-  EXPECT_FALSE(survey_of("ECHO 'ram dump 4 of 2027'\n").ok());
+  EXPECT_FALSE(survey_of("ECHO 'ram dump 5 of 2027'\n").ok());
   EXPECT_FALSE(survey_of("SET a 1\n")->whole);
 }
 

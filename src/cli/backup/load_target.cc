@@ -61,7 +61,7 @@ Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
     const auto waited = steady_clock::now() - begun;
     const auto patience = answered_ ? patience_ : std::min(patience_, kPatienceWithStrangers);
     if (verdict == Verdict::kOver || interrupt_signal() != 0 || waited >= patience) return why_;
-    if (imports_) node_.reset();  // it may be cut off from the others
+    if (imports_ || !hash_tag_.empty()) node_.reset();  // it may be cut off from the others
     if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
     std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
   }
@@ -104,7 +104,8 @@ LoadTarget::Verdict LoadTarget::judge(const RespValue& reply) {
                        {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT", "MISCONF"})) {
     return Verdict::kAgain;
   }
-  const bool is_over = begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS"});
+  const bool is_over =
+      begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS", "CROSSSLOT"});
   return is_over ? Verdict::kOver : Verdict::kDone;
 }
 
@@ -136,7 +137,7 @@ Status LoadTarget::read_mark(RespValue& found) {
 
 Status LoadTarget::begin(const std::string& source, const std::string& from,
                          const std::string& first) {
-  key_ = source;
+  key_ = hash_tag_ + source;
   RespValue found;
   if (Status asked = read_mark(found); !asked.ok()) return asked;
   if (from.empty() && found.kind == Kind::kText) {

@@ -49,6 +49,10 @@ class LoadTarget final : public LoadSink {
   LoadTarget(Connect connect, std::chrono::milliseconds patience, Tell tell)
       : connect_(std::move(connect)), patience_(patience), tell_(std::move(tell)) {}
 
+  // For a shard: its place is stored under `hash_tag`, and `connect` is called again after any
+  // temporary failure.
+  void set_hash_tag(std::string hash_tag) { hash_tag_ = std::move(hash_tag); }
+
   // An error from any function below means that the load cannot continue.
   //
   // Call this first. `source` identifies the input. Afterwards place() is `from` if that is not
@@ -147,6 +151,7 @@ class LoadTarget final : public LoadSink {
   bool imports_ = false;
   bool is_replaced_ = false;
   std::string_view places_ = kPlaces;  // the table of key_
+  std::string hash_tag_;
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a
   // line "COUNT WHAT" for each kind of item that was not loaded before that place.

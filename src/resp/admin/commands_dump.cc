@@ -5,13 +5,16 @@
 #include <utility>
 #include <variant>
 
+#include "base/ascii.h"
 #include "resp/admin/health.h"
+#include "resp/protocol/dump_part.h"
 #include "resp/push/completions.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
 #include "resp/session/dump_stream.h"
 #include "resp/session/front.h"
+#include "value/shard_access.h"
 
 namespace ram::resp {
 namespace {
@@ -32,7 +35,7 @@ bool may_list_users(Front& front, uint64_t client) {
   return user != nullptr && user->may_run("acl|list", catalogue());
 }
 
-void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& reply) {
+void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& node, Reply& reply) {
   // A stale read passes whatever the node has. What it has before it has any state would look like
   // the whole dump of an empty cluster, and a later one than any other.
   if (node.cluster.empty() || !front.server().serves()) {
@@ -40,22 +43,31 @@ void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& re
     return reply.error(Status::joining("this node has no data to dump yet" +
                                        (unwell.ok() ? "" : ": " + unwell.message())));
   }
+  const ServedSlots served = served_slots(front.node().moment());
+  if (!served.is_shard() && (is_part || !front.options().shard.empty())) {
+    return reply.error("CLUSTERDOWN this cluster has no slots; see ram shard status");
+  }
+  if (!is_part && served.range != kAllSlots)
+    return reply.error("ERR " + std::string(kDumpNeedsShards));
   ServerState::DumpPermit permit = front.server().permit_dump(client);
   if (permit == nullptr) {
     return reply.error(
         "TRYAGAIN another client is running a dump on this node; ask another node, or wait");
   }
   const DumpStream::Options options{.with_users = may_list_users(front, client),
-                                    .has_password_file = front.acl().users().has_passwords()};
+                                    .has_password_file = front.acl().users().has_passwords(),
+                                    .is_part = is_part};
   client_of(front, client).dump =
       std::make_unique<DumpStream>(front.node(), front.clock(), options, std::move(permit));
   reply.ok();
 }
 
-void start(ControlCall& call, Reply&) {
-  const auto begin = [front = &call.front(), id = call.connection().client().id](
+void start(ControlCall& call, Reply& error) {
+  const bool is_part = call.words.size() == 3 && is_word(call.words[2], "SHARD");
+  if (!is_part && call.words.size() > 2) return error.error(wrong_arity(*find_command(call.words)));
+  const auto begin = [front = &call.front(), id = call.connection().client().id, is_part](
                          const NodeStatus& node, Reply& reply) {
-    begin_dump(*front, id, node, reply);
+    begin_dump(*front, id, is_part, node, reply);
   };
   const Finish finish = call.later();
   call.node().fence(call.read_options(),
@@ -120,10 +132,11 @@ const Command kRows[] = {
         "The next commands of the dump, about 512 KiB, or none if it has none ready. The dump is "
         "abandoned if the client reads nothing for 20 s.",
         "bulk; null at the end", next, "0.2.0"),
-    row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys,
-        "O(n), n: tables",
+    row("ram.dump|start", "[SHARD]", -2,
+        kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys, "O(n), n: tables",
         "Starts a dump of the current snapshot for this connection. Each node runs one dump at a "
-        "time. The dump contains the users only if the connection may run ACL LIST.",
+        "time. The dump contains the users only if the connection may run ACL LIST. A shard "
+        "requires SHARD.",
         "OK", start, "0.2.0"),
     row("ram.in", "table command key [argument [argument ...]]", -4,
         kWrite | kDenyOom | kWraps | kNamesTable, {key_at(3, use::kRW)}, "O(1)",

@@ -15,13 +15,15 @@
 
 namespace ram::resp {
 
-// The latest version. A cluster below level 3 writes an older one.
-inline constexpr uint64_t kDumpVersion = 3;
+// The latest version. An unsharded cluster writes an older one.
+inline constexpr uint64_t kDumpVersion = 4;
+inline constexpr uint64_t kDumpVersionOfShards = 4;
 inline constexpr uint64_t kFirstDumpVersionWithChecksum = 3;
 inline constexpr std::string_view kDumpHead = "ram dump ";
 inline constexpr std::string_view kDumpHeadTime = " of ";
 // The word of an ECHO that follows the head if the cluster has users and the dump leaves them out.
 inline constexpr std::string_view kDumpWithoutUsers = "ram dump without users";
+inline constexpr std::string_view kDumpShard = "ram dump of shard ";
 inline constexpr std::string_view kDumpTail = "ram dump whole, keys: ";
 inline constexpr std::string_view kDumpTailCommands = ", commands: ";
 inline constexpr std::string_view kDumpTailChecksum = ", crc64: ";

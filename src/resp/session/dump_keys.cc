@@ -41,6 +41,8 @@ struct DumpKeys::Shared {
     fetched.has_more_than_strings =
         frozen.has_collections() || has(value::kLibrariesTable) || has(value::kKeyOrdersTable);
     fetched.has_users = has(access::kUsersTable);
+    fetched.served = frozen.served_slots();
+    fetched.shards = frozen.shard_table();
     std::erase_if(tables, [&](std::string_view name) {
       if (name == access::kUsersTable) return !with_users;
       return is_system_table(name) && name != value::kLibrariesTable &&

@@ -26,6 +26,8 @@ class DumpKeys {
     // Of the whole dump, from the first batch on that has keys or is the last.
     bool has_more_than_strings = false;
     bool has_users = false;  // even if they are left out
+    ServedSlots served;
+    ShardTable shards;
   };
 
   // Freezes the keys before the node takes any later call. It keeps them while this lives, or a

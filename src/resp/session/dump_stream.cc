@@ -9,6 +9,7 @@
 #include "access/users.h"
 #include "base/level.h"
 #include "ram/detail.h"
+#include "resp/protocol/dump_part.h"
 #include "resp/rdb/dump_text.h"
 #include "resp/rdb/view_export.h"
 #include "resp/session/dump_keys.h"
@@ -52,12 +53,21 @@ class DumpStream::Running {
     if (!std::exchange(is_fetching_, false)) return {};
     batch_ = keys_.take();
     written_ = 0;
+    if (batch_.status.ok() && !options_.is_part && batch_.served.range != kAllSlots) {
+      return Status::invalid(std::string(kDumpNeedsShards));
+    }
     return batch_.status;
   }
-  bool is_complete() const { return batch_.is_last && written_ == batch_.keys.size(); }
+  bool is_complete() const { return text_ && batch_.is_last && written_ == batch_.keys.size(); }
 
   std::string write(size_t bytes) {
     if (batch_.keys.empty() && !batch_.is_last) return {};
+    if (options_.is_part && !std::exchange(has_told_part_, true)) {
+      DumpPart part{batch_.shards.self.value_or(ShardSelf()), batch_.shards.map};
+      part.self.state = batch_.served.state;
+      slots_ = part.self.range;
+      return encode_dump_part(part);
+    }
     if (!text_) {
       text_.emplace(
           DumpText::Head{.has_checksum = Level{Detail::level(node_.moment())} >= kLevelThree,
@@ -84,7 +94,7 @@ class DumpStream::Running {
       text.function_library(row.bytes());
     } else if (row.table == access::kUsersTable) {
       text.user(row.key, rules_of(row));
-    } else if (!is_ephemeral(row)) {
+    } else if (slots_.has_key(row.key) && !is_ephemeral(row)) {
       if (std::exchange(table_, row.table) != row.table) text.table(row.table);
       if (row.kind != Kind::kString) return write_collection(row, text, bytes);
       std::string pages;
@@ -142,6 +152,8 @@ class DumpStream::Running {
   const WallMs began_;
   DumpKeys keys_;
   bool is_fetching_ = false;
+  bool has_told_part_ = false;
+  SlotRange slots_ = kAllSlots;
   DumpKeys::Fetched batch_;
   size_t written_ = 0;  // of its keys
   std::optional<DumpText> text_;

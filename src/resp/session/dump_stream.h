@@ -24,6 +24,8 @@ class DumpStream {
   struct Options {
     bool with_users = false;         // and their password hashes
     bool has_password_file = false;  // so `default` needs a password, whatever its rules say
+    // The first piece is a DumpPart. Without this, a dump fails unless it has all slots.
+    bool is_part = false;
   };
 
   // Dumps what `node` has applied by now. `node` and `clock` outlive this. `permit` is held until

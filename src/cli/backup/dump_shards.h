@@ -1,0 +1,36 @@
+// Reads the dumps of all shards in the order of their slots, and joins them into one
+// (docs/formats/dump.md).
+//
+// Each part must begin at the slot where the one before has ended, by the ranges of their own
+// snapshots. So a split during the dump neither loses a key nor repeats one.
+//
+// Blocking; not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <string>
+
+#include "base/function_ref.h"
+#include "cli/client/credentials.h"
+#include "cli/client/resp_client.h"
+#include "ram/status.h"
+
+namespace ram::cli {
+
+// Gets whole commands, or an empty string while none is ready.
+using DumpOutput = FunctionRef<Status(std::string commands)>;
+
+// Reads the rest of the dump that `node` has started.
+Status read_dump(RespClient& node, const DumpOutput& output);
+
+struct ShardDumpOptions {
+  std::string address;  // of any node
+  Credentials credentials;
+  std::chrono::milliseconds timeout;
+  bool stale = false;  // reads only that node's shard, in whatever state it is
+};
+
+// The output has its tail only if the result is OK.
+Status dump_shards(const ShardDumpOptions& options, const DumpOutput& output);
+
+}  // namespace ram::cli
