@@ -3,12 +3,11 @@
 #include <algorithm>
 #include <tuple>
 
-#include "ram/node.h"
-
 namespace ram {
 namespace {
 
-constexpr size_t kShardListMax = 1024;  // members, founders or rows
+constexpr size_t kShardListMax = 1024;       // members, founders or rows
+constexpr uint8_t kShardMemberStateMax = 4;  // MemberState::kJoining
 // Leaves room for the revision to rise; a snapshot takes none from 2^63 on.
 constexpr uint64_t kShardRevisionMax = uint64_t{1} << 62U;
 
@@ -134,7 +133,7 @@ ShardRow decode_shard_row(Reader& reader) {
     member.state = reader.u8();
     member.address = reader.bytes();
     member.client = reader.bytes();
-    if (member.state > static_cast<uint8_t>(MemberState::kJoining)) reader.fail();
+    if (member.state > kShardMemberStateMax) reader.fail();
   }
   if (row.first >= kSlotCount || row.version.revision.value >= kShardRevisionMax) reader.fail();
   return row;
