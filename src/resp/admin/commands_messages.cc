@@ -157,8 +157,8 @@ constexpr uint32_t kFlags = kPubsub | kLoading | kStale | kInScripts;
 const Command kRows[] = {
     row("publish", "channel message", 3, kFast | kPubsub, "O(n), n: patterns, beside a write",
         "Sends a message to the subscribers of a channel. The message is ordered with the writes, "
-        "but not stored.",
-        "integer: the number of subscribers in the whole cluster, as far as this node knows",
+        "but not stored. Other shards get it at most once.",
+        "integer: the number of subscribers in the cluster or shard, as far as this node knows",
         publish, "0.2.0")
         .inspected_by(needs_of_publish),
     row("pubsub", "subcommand ...", -2, kContainer, "",
@@ -181,8 +181,8 @@ const Command kRows[] = {
         "0.2.0"),
     row("spublish", "channel message", 3, kFast | kPubsub, one_key(use::kNotKey),
         "O(1), beside a write",
-        "Like PUBLISH, for the subscribers of SSUBSCRIBE. Ram has no shards, so sharded channels "
-        "are only a separate namespace.",
+        "Like PUBLISH, for the subscribers of SSUBSCRIBE. These channels are a separate namespace. "
+        "With `--shard`, they have slots as keys do.",
         "integer: the number of subscribers", say<&Batch::publish_sharded>, "0.2.0")
         .inspected_by(needs_of_publish),
 };

@@ -33,7 +33,7 @@ constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram: keys are not indexed by slot; use SCAN and DBSIZE)",
      .names = "CLUSTER|COUNTKEYSINSLOT CLUSTER|FLUSHSLOT CLUSTER|GETKEYSINSLOT CLUSTER|SLOT-STATS "
               "CLUSTERSCAN"},
-    {.why = "(not supported by ram: one shard has all slots)",
+    {.why = "(not supported by ram: only ram shard split moves slots)",
      .names = "CLUSTER|ADDSLOTS CLUSTER|ADDSLOTSRANGE CLUSTER|CANCELSLOTMIGRATIONS "
               "CLUSTER|DELSLOTS CLUSTER|DELSLOTSRANGE CLUSTER|FLUSHSLOTS CLUSTER|GETSLOTMIGRATIONS "
               "CLUSTER|MIGRATESLOTS CLUSTER|MIGRATION CLUSTER|MYSHARDID CLUSTER|SETSLOT "
