@@ -47,9 +47,12 @@ class Client:
         """Half of a call: what takes the command need not run just now."""
         self._send(_encoded(words))
 
+    def send_all(self, commands):
+        self._send(b"".join(_encoded(words) for words in commands))
+
     def call_all(self, commands):
         """The replies of commands that are sent together, up to the first that raises."""
-        self._send(b"".join(_encoded(words) for words in commands))
+        self.send_all(commands)
         return [self.reply() for _ in commands]
 
     def _send(self, data):

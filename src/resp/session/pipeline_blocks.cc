@@ -22,6 +22,8 @@ constexpr size_t kPipelinedBlocksMax = 128;
 constexpr size_t kBlocksPerMoment = 32;
 // Of a block's commands, and of the values that it reads.
 constexpr size_t kPipelinedBlockBytesMax = size_t{64} << 10;
+// Of the values that the writes of a block may return, as GETDEL and LPOP do.
+constexpr size_t kPipelinedTakenBytesMax = size_t{1} << 20;
 
 // False for reads such as LLEN and ZSCORE, whose cost does not depend on the size of the value.
 bool may_return_much(const Command& read, const View& found) {
@@ -61,6 +63,9 @@ bool Pipeline::may_pipeline(const Transaction& block) {
   size_t values = 0;
   uint64_t bytes = 0;
   bool may_grow = false;
+  size_t taken_values = 0;
+  // The pending requests may add to them.
+  uint64_t taken_bytes = queue_.empty() ? 0 : parsed_ - queue_.front().begin;
   for (const Deferred& one : block.commands) {
     const Command& command = one.command();
     if (!command.is_data_command() || command.is<UpdateHandler>() ||
@@ -68,7 +73,19 @@ bool Pipeline::may_pipeline(const Transaction& block) {
       return false;
     }
     writes |= command.has(kWrite);
-    if (!command.is<ReadHandler>()) continue;
+    if (!command.is<ReadHandler>()) {
+      for_each_named_key(command, one.words(), [&](std::string_view key, KeyUse its_use) {
+        if ((its_use & use::kAccess) == 0) return;
+        const View found = now.peek(one.table(), key);
+        // HINCRBY and ZINCRBY return a number.
+        if (found.exists() && found.kind() != ram::Kind::kString && its_use == use::kModify &&
+            command.arity > 0)
+          return;
+        ++taken_values;
+        taken_bytes += found.exists() ? found.bytes() : 0;
+      });
+      continue;
+    }
     for_each_key(command, one.words(), [&](std::string_view key) {
       const View found = now.peek(one.table(), key);
       if (!may_return_much(command, found)) return;
@@ -79,6 +96,7 @@ bool Pipeline::may_pipeline(const Transaction& block) {
   }
   // One value fits into a transaction, whatever the pending writes make of it.
   return writes && bytes <= kPipelinedBlockBytesMax && (values <= 1 || !may_grow) &&
+         (taken_values <= 1 || taken_bytes <= kPipelinedTakenBytesMax) &&
          Level{Detail::level(now)} >= kLevelTwo;
 }
 

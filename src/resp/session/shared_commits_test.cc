@@ -192,6 +192,9 @@ TEST_F(SharedCommits, ABlockThatReadsMuchKeepsItsFallback) {
   run("SET large " + std::string(100'000, 'x'));
   fail_writes({Status::invalid("too large")});
   EXPECT_THAT(run("MULTI,GET large,INCR a,EXEC,INCR a"), testing::EndsWith("x :1 :2 "));
+  run("SET large " + std::string(2'000'000, 'x'));
+  fail_writes({Status::invalid("too large")});
+  EXPECT_TRUE(run("MULTI,GETDEL large,GETDEL a,EXEC,INCR a").ends_with("x $1 2 :1 "));
 }
 
 TEST_F(SharedCommits, AWatchSeesTheWritesOfItsOwnPipeline) {
