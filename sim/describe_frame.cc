@@ -162,6 +162,9 @@ class Describe {
   }
 
   // Of a kind that came later.
+  void operator()(const ShardHint& m) { out_ << "hint of " << m.sender.name; }
+  void operator()(const SplitQuestion& m) { out_ << (m.is_ready ? "child ready" : "child waits"); }
+  void operator()(const SplitAnswer& m) { out_ << (m.is_granted ? "granted" : "cancelled"); }
   template <class Other>
   void operator()(const Other&) {
     out_ << "message";

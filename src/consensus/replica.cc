@@ -147,6 +147,14 @@ void Replica::presume_leader_dead(Instant now) {
   in.turn.on_leader_dead(in.now);
 }
 
+void Replica::campaign(Instant now) {
+  Inside& in = *inside_;
+  if (in.engine.state() != Engine::State::kFollower && !in.engine.pre_voting()) return;
+  in.start -= std::chrono::milliseconds(Engine::kCampaignAfter);
+  in.take(in.engine.campaign(in.tick(now)), {});
+  in.finish();
+}
+
 void Replica::lost(Instant now, NodeId member) {
   Inside& in = *inside_;
   in.tick(now);

@@ -97,6 +97,8 @@ class Replica {
   // The leader of this term is known to be dead: its silence counts as long enough for an election.
   // A further message from it undoes that. It has no effect before rank_candidates().
   void presume_leader_dead(Instant now);
+  // Starts a pre-vote now, or repeats it. It has no effect in a real election, or on a leader.
+  void campaign(Instant now);
   // What is on its way to `member` is lost: the stream that carried it broke.
   void lost(Instant now, NodeId member);
   // Once at the end of each pass of the loop, after its submits and receives: what was appended

@@ -1,5 +1,5 @@
 ram_layer(NAME node
-  SOURCES core_blocking.cc core_disk.cc
+  SOURCES core_blocking.cc core_disk.cc core_shards.cc
           core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
           core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
           blocking/element_effect.cc blocking/waiters.cc blocking/waiters_writes.cc
@@ -18,7 +18,7 @@ ram_layer(NAME node
           memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
-          peer/progress_messages.cc
+          peer/progress_messages.cc peer/shard_messages.cc
           persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
           persistence/replay.cc persistence/snapshot_saver.cc persistence/stored_values.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
@@ -28,6 +28,8 @@ ram_layer(NAME node
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/reporter.cc report/text.cc shards/repair_plan.cc
           shards/slot_sweep.cc
+          shards/copies.cc shards/hints.cc shards/parent_search.cc shards/publish_forwarding.cc
+          shards/shard_log.cc shards/shard_requests.cc shards/split.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
           writes/work_estimate.cc
@@ -40,7 +42,7 @@ ram_test(NAME node
           core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
-          outbox_test.cc
+          core_split_test.cc outbox_test.cc
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc

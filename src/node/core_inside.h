@@ -5,12 +5,13 @@
 // node_core.cc has its life and its calls, core_pass.cc the passes, core_receive.cc what messages
 // do, core_reads.cc what readers wait for, core_lead.cc what is done with each heartbeat,
 // core_membership.cc how it takes on a cluster's state, core_time.cc how keys expire,
-// core_reservations.cc reservations, core_disk.cc the data directory.
+// core_reservations.cc reservations, core_disk.cc the data directory, core_shards.cc shards.
 #pragma once
 
 #include <chrono>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -44,7 +45,12 @@
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
 #include "node/report/reporter.h"
+#include "node/shards/hints.h"
+#include "node/shards/publish_forwarding.h"
+#include "node/shards/shard_log.h"
+#include "node/shards/shard_requests.h"
 #include "node/shards/slot_sweep.h"
+#include "node/shards/split.h"
 #include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
 #include "node/writes/own_reservations.h"
@@ -91,6 +97,8 @@ class NodeCore::Inside final : public consensus::Transport,
                FenceDone done);
   void wait_for_copies(Instant now, size_t wanted, Instant deadline, ReplicationWaits::Done done);
   void wait_for_syncs(bool local, size_t others, Instant deadline, SyncsDone done);
+  ShardReport shard_report(Instant now) const;
+  void shard_admin(Instant now, ShardRequest request, Instant deadline, FenceDone done);
   void end_owners() { ephemeral_.end_owners(); }
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -233,6 +241,16 @@ class NodeCore::Inside final : public consensus::Transport,
   // Starts a replica from what was loaded. Requires: Found::has_state.
   void start_from_disk(Instant now);
 
+  // ---- shards (core_shards.cc) ----
+  std::optional<LogIndex> append_shard_record(Instant now, SharedBytes record);
+  void beat_shards(Instant now);
+  // A `set shard` record was applied to the revision `before`. True: apply nothing further.
+  bool on_shard_record(LogIndex index, Term term, Revision before);
+  void on_shard_snapshot();
+  bool stop_if_wrong_shard();
+  void turn_shards(Instant now);
+  void fork_child(Instant now);
+
   LocalNode node_;
   ReadGate& gate_;
   Remains remains_;
@@ -267,6 +285,7 @@ class NodeCore::Inside final : public consensus::Transport,
   SilenceMarks silence_marks_;
   Failover failover_{node_, silence_marks_};
   EphemeralKeys ephemeral_;
+  PublishForwarding forwarding_{node_, own_};
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;
   SlotSweep slot_sweep_{node_, own_};
@@ -282,6 +301,15 @@ class NodeCore::Inside final : public consensus::Transport,
   Administration admin_;
   QuorumRecovery recovery_;
   Reporter reporter_;
+
+  ShardLog shard_log_{node_, silence_marks_, [this](Instant now, SharedBytes record) {
+                        return append_shard_record(now, std::move(record));
+                      }};
+  ShardHints hints_{node_, shard_log_};
+  Split split_{node_, shard_log_, hints_, membership_, reads_.asker()};
+  ShardRequests shard_requests_{node_, shard_log_, hints_, membership_.admission()};
+  bool are_shards_due_ = false;  // for a turn
+  bool must_fork_ = false;
 
   ClockReport clock_report_;
   Instant next_heartbeat_{};

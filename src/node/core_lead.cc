@@ -38,6 +38,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
                                            node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
+  beat_shards(now);
   admin_.ask_leader(now);
   const bool leads = node_.leads() && node_.leader_watch().led();
   for (const NodeId rerouted : node_.peers().beat(now, leads)) resend_to(now, rerouted);

@@ -99,6 +99,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
     follow_served_slots();
     node_.log().info("caught up with a snapshot as of log index " +
                      std::to_string(node_.applied().value));
+    on_shard_snapshot();
     return;
   }
   become_member(node_.machine().parameters());
@@ -107,6 +108,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   node_.leader_watch().restart(now);
   node_.replica().resume(now, token);
   node_.log().info("received a snapshot as of log index " + std::to_string(node_.applied().value));
+  on_shard_snapshot();
   if (const size_t bytes = node_.state_bytes(); bytes > node_.options().memory_bytes_max) {
     node_.log().warning("the data takes " + std::to_string(bytes >> 20) +
                         " MiB, more than --max-memory lets this node have (" +

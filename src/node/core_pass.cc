@@ -77,6 +77,8 @@ void NodeCore::Inside::turn(Instant now) {
     availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
+    forwarding_.turn();
+    if (are_shards_due_) turn_shards(now);
     if (!node_.is_described()) incarnations_.check_own(now);
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
@@ -148,6 +150,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
                      ", term " + std::to_string(node_.replica().term().value));
   }
   rounds_.restart();
+  shard_log_.stop();
   membership_.on_leader_change(now, begins);
   availability_.on_leader_change();
   node_.leader_watch().note(node_.replica());
@@ -323,7 +326,7 @@ void NodeCore::Inside::send_before_applying(Instant now) {
 }
 
 void NodeCore::Inside::apply_visible() {
-  if (node_.replica().installing()) return;
+  if (node_.replica().installing() || must_fork_) return;
   LogIndex visible = node_.stable();
   if (!node_.leads())
     visible = std::min(visible, std::max(node_.replica().commit(), node_.replica().verified()));
@@ -351,13 +354,17 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       if (header.elapsed != ElapsedMs{}) node_.slot().set_wall(header.time, header.elapsed);
       // An undecodable committed entry: to go on would be to diverge.
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
+      const Revision before = node_.machine().revision();
       node_.machine().apply_checked(
           index, record.view(), this, node_.incarnation(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
       outbox_.expedite(node_.peers().incarnations().member_of(header.origin));  // its clients wait
       ephemeral_.losses().end();
-      if (header.kind == machine::RecordKind::kSetShard) follow_served_slots();
+      if (header.kind == machine::RecordKind::kSetShard) {
+        follow_served_slots();
+        if (on_shard_record(index, entry.term, before)) visible = index;
+      }
       const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
         silence_marks_.on_applied(header, node_.clock());

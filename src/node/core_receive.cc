@@ -23,6 +23,16 @@ Term term_of(const consensus::Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);
 }
 
+// The sender of these is neither a member nor a survivor of this cluster.
+bool is_between_shards(const PeerMessage& message) {
+  return std::holds_alternative<ShardHint>(message) ||
+         std::holds_alternative<SplitQuestion>(message) ||
+         std::holds_alternative<SplitAnswer>(message) ||
+         std::holds_alternative<ShardProbe>(message) ||
+         std::holds_alternative<ShardProbeAnswer>(message) ||
+         std::holds_alternative<ShardPublish>(message);
+}
+
 // What the leader submits, all must be able to apply.
 bool may_submit(std::string_view record, NodeId origin) {
   const machine::RecordHeader header = machine::RecordReader(record).header();
@@ -64,6 +74,16 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     recovery_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Availability, Message>) {
     availability_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<ShardHints, Message>) {
+    are_shards_due_ = true;
+    hints_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<Split, Message>) {
+    are_shards_due_ = true;
+    split_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<ParentSearch, Message>) {
+    membership_.parent_search().on_message(now, from, heading, message);
+  } else if constexpr (Handles<PublishForwarding, Message>) {
+    if (!membership_.departure().closed()) forwarding_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Reporter, Message>) {
     reporter_.on_message(now, from, heading, message);
   } else if constexpr (!std::is_same_v<Message, Deferral>) {  // which only older versions need
@@ -79,6 +99,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   Restart& restart = membership_.restart();
   if (!restart.is_over() && restart.consume(now, from.address, *frame)) return;
   if (persistence_ && is_frozen()) return;
+  if (is_between_shards(frame->message)) return take(now, from, std::move(*frame));
   // A link knows the incarnation. From here on a peer goes by its member id.
   std::optional<Peer> resumed;
   if (incarnations_.concerns(frame->heading)) {

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/shards/copies.h"
 
 namespace ram::node {
 namespace {
@@ -83,6 +84,12 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
   leases_.reset();                       // which closes the gate
   leases_ = std::make_unique<Leases>(id_, times, gate, options_.mistakes.lease, trusted);
   if (!is_described_) leases_->resume(clock_.now());
+  if (is_copy()) leases_->release(clock_.now());  // so no write waits for it
+}
+
+bool LocalNode::is_copy() const {
+  return machine_ && machine_->shards().self ? is_copy_in(machine_->shards(), options_)
+                                             : joins_parent_;
 }
 
 consensus::ReplicaOptions LocalNode::replica_options() const {

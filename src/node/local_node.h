@@ -81,6 +81,8 @@ class LocalNode {
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // The committed configuration has this node.
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
+  // It copies the shard of --split-from, or asks to.
+  bool is_copy() const;
   bool no_quorum(Instant now) const { return replica_ && silence(now) >= timeouts_.no_quorum; }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
   // The message is of this node's cluster, and addressed to this member.
@@ -127,6 +129,7 @@ class LocalNode {
   void resume_as(NodeId member, uint64_t starts);
   void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
+  void set_joins_parent(bool joins) { joins_parent_ = joins; }
   void set_described() { is_described_ = true; }
   void set_outdated() { is_outdated_ = true; }
   // Creates the replica and the leases for the cluster of `parameters`. The references outlive
@@ -153,6 +156,7 @@ class LocalNode {
   bool has_disk_ = false;
   bool is_described_ = true;
   bool is_outdated_ = false;
+  bool joins_parent_ = false;
   store::StoreSlot& slot_;
   const Clock& clock_;
   Log& log_;

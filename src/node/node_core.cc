@@ -34,7 +34,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       expiry_(node_.options().limits.expired_per_round),
       ephemeral_(node_.incarnation(), node_.options().owners, silence_marks_, log,
                  [this] { node_.wake(); }),
-      listeners_(audience, watches, waiters_, node_.options().mistakes),
+      listeners_(audience, watches, waiters_, forwarding_, node_.options().mistakes),
       subscriber_counts_(audience),
       snapshots_(
           node_, remains_,
@@ -63,6 +63,7 @@ NodeCore::Inside::~Inside() {
   reads_.fail_all(Status::unavailable("the node stopped"));
   waiters_.close();
   admin_.stop();
+  shard_log_.stop();
   recovery_.stop();
   replication_waits_.stop();
   disk_reports_.end_waits(kNever);
@@ -255,6 +256,7 @@ Instant NodeCore::Inside::next_deadline() const {
     return std::min(next_heartbeat_, next_call_deadline_);
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
   next = std::min(next, waiters_.next_deadline());
+  next = std::min(next, split_.next_deadline());
   if (membership_.founding().phase() != Phase::kMember)
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/table_name.h"
+#include "node/shards/publish_forwarding.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
 
@@ -65,6 +66,7 @@ void Listeners::follow_shard(const machine::Machine& machine) {
   const std::optional<ShardSelf>& self = machine.shards().self;
   const SlotRange served = machine.served().range;
   const SlotRange owned = self ? self->range : kAllSlots;
+  has_other_shards_ = !machine.shards().map.empty() || (self && self->split);
   has_unserved_keys_ =
       self && (self->unswept || served != owned) && !mistakes_.machine.shards.loudsweep;
   if (served == served_ && owned == owned_) return;
@@ -91,10 +93,11 @@ void Listeners::close() {
 
 machine::ChangeSink* Listeners::begin(const SharedBytes& record, const machine::Machine& machine) {
   machine_ = &machine;
+  record_ = &record;
   watches_.history().begin(record);
   paged_.begin_record();
-  const bool is_heard =
-      watches_.history().keeps_any() || !audience_.is_empty() || !waiters_.empty();
+  const bool is_heard = watches_.history().keeps_any() || !audience_.is_empty() ||
+                        !waiters_.empty() || has_other_shards_;
   return is_heard ? this : nullptr;
 }
 
@@ -120,6 +123,7 @@ void Listeners::tell() {
 }
 
 void Listeners::on_published(const value::Operation& message) {
+  if (has_other_shards_) forwarding_.on_published(record_->view(), message);
   if (audience_.is_empty()) return;
   if (mistakes_.tells_early) {
     audience_.tell(channel_of(message), message.value);

@@ -24,14 +24,17 @@
 
 namespace ram::node {
 
+class PublishForwarding;
+
 class Listeners final : public machine::ChangeSink {
  public:
-  // The first three outlive this.
+  // The first four outlive this.
   Listeners(channels::Subscriptions& audience, changes::Watches& watches, Waiters& waiters,
-            const Mistakes& mistakes)
+            PublishForwarding& forwarding, const Mistakes& mistakes)
       : audience_(audience),
         watches_(watches),
         waiters_(waiters),
+        forwarding_(forwarding),
         mistakes_(mistakes),
         paged_(watches.history(), mistakes.forgets_old_bytes) {}
 
@@ -79,14 +82,17 @@ class Listeners final : public machine::ChangeSink {
   channels::Subscriptions& audience_;
   changes::Watches& watches_;
   Waiters& waiters_;
+  PublishForwarding& forwarding_;
   const Mistakes mistakes_;
   PagedHistory paged_;
   bool is_replaying_ = false;
+  bool has_other_shards_ = false;
   bool has_unserved_keys_ = false;  // nobody hears of their changes
   SlotRange served_ = kAllSlots;
   SlotRange owned_ = kAllSlots;                // with the slots of a granted child
   const machine::Machine* machine_ = nullptr;  // of the record at hand
-  std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet
+  const SharedBytes* record_ = nullptr;
+  std::vector<value::KeyEffect> deeds_;  // in it, messages too, and not told yet
 };
 
 }  // namespace ram::node

@@ -208,6 +208,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
   for (const Server& server : replica.committed().servers) {
     if (server.id == replica.id() || stalled(now, server.id) || leaving(server.id)) continue;
     if (replica.match(server.id) < replica.barrier()) continue;
+    if (describes_copy(server.description)) continue;  // it may have the data of a child by now
     sources.push_back(described_address(server.description));
   }
   // Nor do all who join at once begin with the same.
@@ -227,6 +228,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
 void Admission::beat(Instant now, const Replica& replica) {
   last_before_ = last_now_;
   last_now_ = replica.last();
+  dismissed_.clear();
   const auto stale = [&](Instant asked) {
     return now - asked > rules_.timeouts.membership_request_lifetime;
   };
@@ -321,7 +323,7 @@ std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& repl
   std::vector<NodeId> current;
   for (const Server& server : replica.latest().servers) {
     if (!could_vote(now, server)) continue;
-    if (last_before_ && replica.match(server.id) >= last_before_) current.push_back(server.id);
+    if (keeps_up(server.id, replica)) current.push_back(server.id);
   }
   std::stable_partition(current.begin(), current.end(), [&](NodeId id) {
     return has_disk(replica.latest().find(id)->description);
@@ -373,6 +375,7 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
 }
 
 bool Admission::is_given_up(Instant now, const Server& server, const Replica& replica) const {
+  if (dismissed_.contains(server.id)) return true;
   if (server.id == replica.id() || !stalled(now, server.id)) return false;
   if (evicted_.contains(server.id)) return true;
   const Duration silence = stalled_for(now, server.id);
@@ -429,8 +432,7 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
   // away, or receives a state, and cannot.
   const bool takes_one_more = members.voters() % 2 == 1;
   const bool all_can = std::ranges::all_of(members.servers, [&](const Server& server) {
-    return server.role != Role::kVoter || server.id == replica.id() ||
-           (last_before_ && replica.match(server.id) >= last_before_);
+    return server.role != Role::kVoter || server.id == replica.id() || keeps_up(server.id, replica);
   });
   if (takes_one_more && !all_can) return {};
   return next;

@@ -94,6 +94,13 @@ class Admission {
   // `member` has been silent for --evict-after, counting the terms of earlier leaders.
   void on_long_silence(NodeId member) { long_silent_.insert(member); }
 
+  // `member` is removed even if it answers.
+  void dismiss(NodeId member) { dismissed_.insert(member); }
+  // Whether `member` follows the log at the speed of writing.
+  bool keeps_up(NodeId member, const consensus::Replica& replica) const {
+    return last_before_ && replica.match(member) >= last_before_;
+  }
+
   // What to answer a node that wants in. Requires: `replica` leads.
   JoinAnswer on_request(Instant now, NodeId joiner, const JoinRequest& request,
                         const consensus::Replica& replica);
@@ -171,6 +178,7 @@ class Admission {
   std::map<NodeId, Leaver> leaving_;
   std::set<NodeId> crashed_;
   std::set<NodeId> long_silent_;
+  std::set<NodeId> dismissed_;  // until the next heartbeat
   std::set<NodeId> newcomers_;  // members that joined under this leader, and were never current
   std::map<NodeId, Instant> evicted_;  // by operators; when that was last asked for
   // Our last index at the previous two heartbeats: a standby that has reached the older one follows

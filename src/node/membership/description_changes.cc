@@ -54,6 +54,8 @@ MemberDescription own_description(const LocalNode& node) {
       .non_voting = options.non_voting,
       .disk = node.has_disk()};
   description.disk_pending = options.disk != nullptr && !description.disk;
+  description.shard = options.shard;
+  description.is_copy = node.is_copy();
   // A bootstrap knows only member ids.
   if (node.starts() != 0 && node.has_replica()) {
     description.incarnation = node.incarnation();

@@ -74,6 +74,7 @@ class Founding {
     Duration dead_after{};  // silence of an address that is no founder's, or of a leader, any more
     // Null without a disk. Queues a step for the disk; on_saved() follows.
     std::function<void(const FoundingNote&)> save = nullptr;
+    bool may_bootstrap = true;
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;
@@ -94,6 +95,8 @@ class Founding {
   void on_cluster_seen(ClusterId cluster);
   // A state was received instead: this node is fresh no more, and founds nothing.
   void joined();
+  // While false, this node neither proposes nor accepts.
+  void set_may_bootstrap(Instant now, bool may);
 
   // ---- with a disk ----
 

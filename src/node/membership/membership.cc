@@ -14,6 +14,7 @@
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
 #include "node/report/text.h"
+#include "node/shards/copies.h"
 
 namespace ram::node {
 
@@ -75,6 +76,7 @@ void Membership::enter(const machine::Parameters& parameters) {
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!restart_.is_over()) restart_.beat(now, snapshots_.is_fetching());
+  if (!restart_.is_starting() && !node_.options().split_from.empty()) seek_parent(now);
   if (!restart_.is_starting() && !restart_.is_survivor()) seek_membership(now);
   if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
@@ -86,6 +88,9 @@ bool Membership::turn_disk(Instant now) {
   Persistence& disk = *node_.persistence();
   if (founding_.is_saving() && disk.is_synced()) founding_.on_saved();
   const bool starts_replica = !spent() && !restart_.is_over() && restart_.turn(now);
+  if (restart_.own_cluster() && disk.found().is_copy && !spent()) {
+    discard_data("the shard that this node has copied was recovered");
+  }
   // The files of an abandoned bootstrap hold nothing but its steps.
   if (founding_.abandoned() && !std::exchange(has_closed_disk_, true) && disk.is_resumable()) {
     disk.remove_files();
@@ -130,6 +135,10 @@ Founding::Self Membership::founding_self() const {
   }
   self.list = node_.options().join;
   self.names = node_.options().names;
+  for (const std::string& parent : node_.options().split_from) {
+    if (std::ranges::count(self.list, parent) == 0) self.names.erase(parent);
+  }
+  self.may_bootstrap = node_.options().split_from.empty();
   self.expect = node_.options().expect;
   self.known = node_.options().former.members;
   self.parameters = [parameters = node_.options().parameters, order = node_.options().hash_seed](
@@ -158,6 +167,7 @@ void Membership::resolved(Instant now, const std::string& name,
                           std::vector<std::string> addresses) {
   if (spent()) return;
   descriptions_.on_resolved(name, addresses);
+  parent_search_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));
   node_.wake();
 }
@@ -166,6 +176,35 @@ void Membership::suggest_addresses(const std::vector<std::string>& addresses) {
   descriptions_.suggest(addresses);
   const bool resumes_bootstrap = node_.starts() != 0 && !node_.has_replica();
   if (!restart_.is_over() || resumes_bootstrap) founding_.add_known(addresses);
+}
+
+// A node joins the cluster that its --join list leads to, or else the parent.
+void Membership::seek_parent(Instant now) {
+  if (!node_.has_replica()) {
+    parent_search_.ask(now, node_.options().split_from);
+    if (snapshots_.is_fetching()) return;
+    founding_.set_may_bootstrap(now, may_bootstrap());
+    const bool joins_parent = founding_.phase() == Phase::kFresh && !restart_.own_cluster() &&
+                              founding_.members_seen(now).empty() &&
+                              !parent_search_.parents().empty();
+    if (joins_parent != node_.is_copy()) joining_.forget_members();
+    node_.set_joins_parent(joins_parent);
+  } else if (node_.is_copy() && (!node_.is_member() || node_.no_quorum(now))) {
+    // No leader of the parent may ever tell this copy that it has been removed.
+    parent_search_.ask(now, where_members_may_be());
+    if (parent_search_.has_shard_started()) {
+      discard_data("shard " + node_.options().shard + " has started without this copy");
+    }
+  }
+}
+
+// Copies for this node's shard are members of its parent. Former members may be in a child by now.
+bool Membership::is_outside_own_shard(const std::string& description) const {
+  const std::string& shard = node_.options().shard;
+  const std::optional<MemberDescription> other = decode_description(description);
+  if (shard.empty() || !other || other->shard.empty()) return false;
+  if (other->is_copy) return other->shard == shard;
+  return other->shard != shard && !founding_.is_listed(other->address);
 }
 
 void Membership::seek_membership(Instant now) {
@@ -189,6 +228,8 @@ void Membership::seek_membership(Instant now) {
   // Of the list it may be that only this node itself answers, as where a name stands for several.
   std::vector<std::string> seen =
       node_.has_replica() ? where_members_may_be() : founding_.members_seen(now);
+  const bool joins_parent = !node_.has_replica() && node_.is_copy();
+  if (joins_parent) seen = parent_search_.parents();
   joining_.forget_refusal(now - node_.timeouts().membership_request_lifetime);
   if (!node_.has_replica() && !snapshots_.is_fetching() && !founding_.two_clusters(now).empty()) {
     // Once one is silent at our list, nobody that it named leads there.
@@ -205,7 +246,8 @@ void Membership::seek_membership(Instant now) {
     meant = restart_.own_cluster();
   } else if (whom->was_seen) {
     // Where others lived another cluster may be by now; one that our list leads to is meant.
-    meant = founding_.is_listed(whom->address) ? ClusterId() : node_.options().former.cluster;
+    meant = joins_parent || founding_.is_listed(whom->address) ? ClusterId()
+                                                               : node_.options().former.cluster;
   }
   // Also while the state comes, so that the leader knows who does not get on, and who is gone.
   JoinRequest request{description(), have,
@@ -222,6 +264,7 @@ bool Membership::may_join(ClusterId cluster) const {
 }
 
 Former Membership::former() const {
+  if (has_discarded_ || node_.is_copy()) return {};
   return departure_.expelled() && node_.has_replica()
              ? Former{node_.cluster(), addresses_of_members()}
              : node_.options().former;
@@ -240,6 +283,8 @@ std::vector<std::string> Membership::addresses_of_members() const {
 std::vector<std::string> Membership::where_members_may_be() const {
   std::vector<std::string> addresses = addresses_of_members();
   addresses.insert(addresses.end(), node_.options().join.begin(), node_.options().join.end());
+  const std::vector<std::string>& parents = node_.options().split_from;
+  if (node_.is_copy()) addresses.insert(addresses.end(), parents.begin(), parents.end());
   return addresses;
 }
 
@@ -256,11 +301,13 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
         node_.has_replica() && node_.leader() && !node_.no_quorum(now)
             ? node_.peers().address_of(node_.leader())
             : "";
-    node_.peers().post(
-        from.address, from.id,
-        founding_.standing(standing.question, leader_address, level_of(standing.description)));
+    Standing answer =
+        founding_.standing(standing.question, leader_address, level_of(standing.description));
+    if (node_.has_replica() && node_.is_copy()) answer.description = description();
+    node_.peers().post(from.address, from.id, answer);
   }
   if (standing.answer && heading.destination == node_.id()) {
+    if (founding_.phase() == Phase::kFresh && is_outside_own_shard(standing.description)) return;
     founding_.on_standing(now, from.id, heading.cluster, standing);
     // Where others lived another cluster may be by now; one that our list leads to is meant.
     if (standing.phase == Phase::kMember && !standing.leader.empty() && !restart_.own_cluster() &&
@@ -286,6 +333,12 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
               "the node at " + node_.options().address + " is of cluster " +
                   text_of(node_.cluster()) + ", not of " + text_of(meant) +
                   ", nor of one that was recovered from it"};
+  } else if (std::string why = why_shard_refuses(
+                 node_.machine(),
+                 decode_description(request.description).value_or(MemberDescription()),
+                 memory_.limit().bytes);
+             node_.leads() && !why.empty()) {
+    answer = {JoinAnswer::Kind::kRefused, "", std::move(why)};
   } else if (node_.leads()) {
     set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());

@@ -23,6 +23,7 @@
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
+#include "node/shards/parent_search.h"
 #include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
 
@@ -69,6 +70,17 @@ class Membership {
   bool uncommitted() const {
     return restart_.is_over() && founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
   }
+
+  // ---- with --split-from ----
+
+  ParentSearch& parent_search() { return parent_search_; }
+  // Such a node bootstraps only a shard that has lost all its nodes.
+  bool may_bootstrap() const {
+    return node_.options().split_from.empty() || parent_search_.has_shard_started();
+  }
+  void on_forked() { joining_.forget_members(); }
+  // Ends this incarnation, and deletes its files. The next one starts like a new node.
+  void discard_data(const std::string& why);
 
   // ---- leaving ----
 
@@ -139,6 +151,8 @@ class Membership {
  private:
   Founding::Self founding_self() const;
   void seek_membership(Instant now);
+  void seek_parent(Instant now);
+  bool is_outside_own_shard(const std::string& description) const;
   bool may_join(ClusterId cluster) const;
   // Addresses, not our own, of members of our cluster; and those of the list as well.
   std::vector<std::string> addresses_of_members() const;
@@ -175,6 +189,8 @@ class Membership {
 
   Founding founding_;
   Joining joining_;
+  ParentSearch parent_search_{node_};
+  bool has_discarded_ = false;
   Departure departure_;
   Restart restart_{node_, founding_, joining_, departure_};
   bool has_closed_disk_ = false;  // the last write of this incarnation is queued

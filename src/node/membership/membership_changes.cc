@@ -7,6 +7,7 @@
 #include "node/ephemeral/sweep.h"
 #include "node/membership/membership.h"
 #include "node/peer/member_description.h"
+#include "node/shards/copies.h"
 
 namespace ram::node {
 
@@ -21,11 +22,15 @@ void Membership::on_leader_change(Instant now, bool begins) {
 }
 
 void Membership::beat_changes(Instant now, Submit submit) {
-  if (!node_.leases().clock_trusted() || node_.options().non_voting ||
+  if (!node_.leases().clock_trusted() || node_.options().non_voting || node_.is_copy() ||
       admission_.surplus_voter(now, node_.replica()) == node_.id()) {
     begin_hand_over(now, NodeId());
   }
   admission_.beat(now, node_.replica());
+  for (const Server& server : node_.replica().latest().servers) {
+    if (node_.options().mistakes.split.straggler && !admission_.silent(now, server.id)) continue;
+    if (belongs_elsewhere(node_.machine().shards(), server)) admission_.dismiss(server.id);
+  }
   mark_silent_nodes(now, submit);
   evict_marked_members(now);
   manage(now);
@@ -115,6 +120,8 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
     }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
+    if (belongs_elsewhere(node_.machine().shards(), server))
+      return who(server) + " belongs to another shard";
     return who(server) + " is removed, unreachable for " +
            std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
                               now - std::min(admission_.last_heard(server.id),

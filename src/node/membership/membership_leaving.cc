@@ -265,6 +265,8 @@ void Membership::end_as_removed() {
 void Membership::give_up_id(const Former& next) {
   Persistence* const disk = node_.persistence();
   if (disk == nullptr || std::exchange(has_closed_disk_, true)) return;
+  // A copy's files would tie it to the parent.
+  if (node_.is_copy() && !node_.options().mistakes.split.copyfiles) return disk->remove_files();
   // A survivor's damage may pass. It must not then resume in the cluster that was given up.
   if (disk->is_resumable() || restart_.is_survivor()) disk->give_up_id(next);
 }
@@ -273,6 +275,15 @@ void Membership::on_refused(const std::string& why) {
   node_.log().warning("this node gives up its member id: " + why);
   give_up_id({node_.cluster(), addresses_of_members()});
   be_removed();
+}
+
+void Membership::discard_data(const std::string& why) {
+  node_.log().warning(why + "; this node discards its data, and joins again");
+  has_discarded_ = true;
+  departure_.expel();
+  if (node_.persistence() != nullptr && !std::exchange(has_closed_disk_, true)) {
+    node_.persistence()->remove_files();
+  }
 }
 
 void Membership::restart_empty() {

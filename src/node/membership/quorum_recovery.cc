@@ -284,6 +284,9 @@ void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
   const ClusterId other = frame.heading.cluster;
   if (!node_.is_member() || !other || other == node_.cluster()) return;
   if (std::holds_alternative<Refounded>(frame.message)) return;
+  // Parent and child meet in each split. Hints detect two clusters with the same slots.
+  const bool is_shard = !node_.options().shard.empty() && node_.machine().served().is_shard();
+  if (is_shard && !node_.machine().parameters().goes_on_from(other)) return;
   if (!others_.may_tell_of(now, from.address)) return;
   if (!node_.machine().parameters().goes_on_from(other)) {
     node_.log().warning("the node at " + from.address + " is of another cluster, " +

@@ -197,6 +197,8 @@ bool Restart::take_answer(Instant now, const std::string& address, ClusterId clu
   node_.wake();
   if (cluster && found().cluster && cluster != found().cluster) {
     const bool is_ancestor = std::ranges::count(found().ancestors, cluster) > 0;
+    // A founder may meet a copy that has not forked, and the other way round.
+    if (!node_.options().split_from.empty()) return true;
     if (!is_ancestor && unrelated_.size() < kMembersMax && unrelated_.insert(cluster).second) {
       node_.log().warning("the node at " + address + " is of cluster " + text_of(cluster) +
                           ", but " + found().directory + " has the data of cluster " +

@@ -7,6 +7,7 @@
 
 #include "base/hex.h"
 #include "base/limits.h"
+#include "base/shard_rows.h"
 
 namespace ram::node {
 namespace {
@@ -18,6 +19,8 @@ constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemory
 constexpr std::string_view kNonVotingMark = "+non-voting";
 constexpr std::string_view kDiskMark = "+disk";
 constexpr std::string_view kPendingMark = "+pending";
+constexpr char kShardSeparator = '\x1d';
+constexpr std::string_view kCopyMark = "+copy";
 
 // A resumed member's description ends with this separator, its incarnation and its start counter.
 constexpr char kResumedSeparator = '\x1e';
@@ -98,6 +101,8 @@ std::string encode_description(const MemberDescription& description) {
     bytes += *field;
   }
   if (!description.token_hash.empty()) bytes += kSeparator + description.token_hash;
+  if (!description.shard.empty()) bytes += kShardSeparator + description.shard;
+  if (description.is_copy) bytes += kCopyMark;
   if (description.incarnation) {
     bytes += kResumedSeparator + hex_of(description.incarnation.value) + hex_of(description.starts);
   }
@@ -112,6 +117,14 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
     starts = trailing_number(bytes, kNumberDigits);
     if (!incarnation || starts == 0) return std::nullopt;
     bytes.remove_suffix(kResumedBytes);
+  }
+  std::string shard;
+  bool is_copy = false;
+  if (const size_t at = bytes.find(kShardSeparator); at != std::string_view::npos) {
+    shard = bytes.substr(at + 1);
+    is_copy = take_suffix(kCopyMark, shard);
+    if (!is_shard_name(shard)) return std::nullopt;
+    bytes = bytes.substr(0, at);
   }
   std::string_view fields[5];
   size_t found = 0;
@@ -137,12 +150,19 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   description.disk_pending = !description.disk && take_suffix(kPendingMark, description.version);
   description.incarnation = incarnation;
   description.starts = starts;
+  description.shard = std::move(shard);
+  description.is_copy = is_copy;
   return description;
 }
 
 bool may_vote(std::string_view description) {
   const auto decoded = decode_description(description);
-  return !decoded || !decoded->non_voting;
+  return !decoded || !(decoded->non_voting || decoded->is_copy);
+}
+
+bool describes_copy(std::string_view description) {
+  const auto decoded = decode_description(description);
+  return decoded && decoded->is_copy;
 }
 
 bool has_disk(std::string_view description) {

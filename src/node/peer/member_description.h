@@ -40,6 +40,9 @@ struct MemberDescription {
   NodeId incarnation = {};
   uint64_t starts = 0;
   bool disk_pending = false;  // it has a data directory, but not yet `disk`
+  // Its --shard, and whether it only copies this cluster. Only nodes of level 3 parse them.
+  std::string shard = {};
+  bool is_copy = false;
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -51,8 +54,9 @@ std::string encode_description(const MemberDescription& description);
 // address.
 std::optional<MemberDescription> decode_description(std::string_view bytes);
 
-// False for the description of a non-voting node.
+// False for the description of a non-voting node, or of a copy.
 bool may_vote(std::string_view description);
+bool describes_copy(std::string_view description);
 
 bool has_disk(std::string_view description);
 

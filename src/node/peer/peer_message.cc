@@ -411,6 +411,20 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return SyncQuery{LogIndex(in.varint()), Term(in.varint())};
     case 52:
       return DiskReport{LogIndex(in.varint()), in.flag()};
+    case 53:
+      return ShardHint{read_cluster(in), in.flag(), decode_shard_row(in), decode_shard_map(in)};
+    case 54:
+      return SplitQuestion{read_cluster(in), text(in, kShardNameBytesMax), decode_shard_row(in),
+                           Revision(in.varint()), in.flag()};
+    case 55:
+      return SplitAnswer{read_cluster(in), Revision(in.varint()), in.flag()};
+    case 56:
+      return ShardProbe{text(in, kShardNameBytesMax)};
+    case 57:
+      return ShardProbeAnswer{text(in, kShardNameBytesMax), in.flag()};
+    case 58:
+      return ShardPublish{read_cluster(in), in.varint(), text(in, kKeyBytesMax),
+                          text(in, kValueBytesMax)};
     default:
       return read_membership(kind, in);
   }
@@ -424,7 +438,8 @@ Lane lane_of(const PeerMessage& message) {
     return Lane::kBulk;
   }
   if (std::holds_alternative<RecordForward>(message) ||
-      std::holds_alternative<KeyTouches>(message)) {
+      std::holds_alternative<KeyTouches>(message) ||
+      std::holds_alternative<ShardPublish>(message)) {
     return Lane::kLog;
   }
   if (const auto* answer = std::get_if<ProgressAnswer>(&message)) {

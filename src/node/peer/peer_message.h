@@ -32,6 +32,7 @@
 #include "node/membership/admin_kind.h"
 #include "node/network.h"
 #include "node/peer/progress_messages.h"
+#include "node/peer/shard_messages.h"
 #include "node/peer/status_report.h"
 #include "store/key_usage.h"
 
@@ -469,6 +470,8 @@ struct DiskReport {
   bool is_full = false;
 };
 
+// 53 to 58: shard_messages.h.
+
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
@@ -477,7 +480,8 @@ using PeerMessage = std::variant<
     Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
     StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
-    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport>;
+    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
+    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -43,6 +43,13 @@ consensus::Configuration configuration() {
 
 // One of each kind, no field zero.
 std::vector<PeerMessage> all_kinds() {
+  const ShardRow shard{"b",
+                       8192,
+                       {1, 2},
+                       {1, 2},
+                       {Revision(3), LogIndex(4)},
+                       NodeId(5),
+                       {{NodeId(5), 1, "a:1", "b:2"}}};
   consensus::AppendEntries append;
   append.term = Term(3);
   append.previous = LogIndex(4);
@@ -142,7 +149,13 @@ std::vector<PeerMessage> all_kinds() {
           IncarnationRefused{IncarnationRefused::Reason::kClone},
           MemberAddresses{{"a:1", "b:2"}},
           SyncQuery{LogIndex(9), Term(3)},
-          DiskReport{LogIndex(9), true}};
+          DiskReport{LogIndex(9), true},
+          ShardHint{{1, 2}, true, shard, {shard}},
+          SplitQuestion{{1, 2}, "a", shard, Revision(300), true},
+          SplitAnswer{{1, 2}, Revision(300), true},
+          ShardProbe{"b"},
+          ShardProbeAnswer{"b", true},
+          ShardPublish{{1, 2}, 9, "c", "hi"}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -210,12 +223,15 @@ TEST(PeerMessage, GoldenBytes) {
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
-  static_assert(std::variant_size_v<PeerMessage> == 52, "a new kind needs golden bytes");
+  static_assert(std::variant_size_v<PeerMessage> == 58, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
     written.push_back(hex(flat(encode_frame({}, message)).view().substr(33)));
   }
+  const std::string id = "0100000000000000 0200000000000000";
+  const std::string row = "0162 0020" + id + id + "0300000000000000 0400000000000000" +
+                          "0500000000000000 01 0500000000000000 01 03613a31 03623a32";
   std::vector<std::string> golden = {
       "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
       "22 06 01",
@@ -237,7 +253,13 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "31 02",
       "32 02 03613a31 03623a32",
       "33 09 03",
-      "34 09 01"};
+      "34 09 01",
+      "35" + id + "01" + row + "01" + row,
+      "36" + id + "0161" + row + "ac02 01",
+      "37" + id + "ac02 01",
+      "38 0162",
+      "39 0162 01",
+      "3a" + id + "09 0163 026869"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }
@@ -367,6 +389,21 @@ TEST(MemberDescription, TheTokenHashIsAFifthField) {
   EXPECT_EQ(decode_description(bytes), described);
   EXPECT_FALSE(decode_description(bytes + 'f'));
   EXPECT_FALSE(decode_description(bytes + '\x1f'));
+}
+
+TEST(MemberDescription, NamesAShardAndACopy) {
+  MemberDescription described{"a", "h:1", "", "0.4.0", kLevelThree};
+  const std::string prefix = encode_description(described) + '\x1d';
+  described.shard = "b";
+  EXPECT_EQ(encode_description(described), prefix + "b");
+  EXPECT_TRUE(may_vote(prefix + "b"));
+  described.is_copy = true;
+  EXPECT_EQ(encode_description(described), prefix + "b+copy");
+  EXPECT_FALSE(may_vote(prefix + "b+copy"));
+  described.incarnation = NodeId(7);
+  described.starts = 2;
+  EXPECT_EQ(decode_description(encode_description(described)), described);
+  for (const char* const bad : {"", "+copy", "B"}) EXPECT_FALSE(decode_description(prefix + bad));
 }
 
 TEST(MemberDescription, WhatIsNoLevelIsText) {

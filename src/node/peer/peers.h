@@ -80,6 +80,7 @@ class Peers {
   void carry_to_leader(NodeId source, const PeerMessage& message);
   // Opens the links that this node would need after an election, so that no handshake delays it.
   void connect_voters();
+  void connect(const std::string& address, Lane lane) { network_.connect(address, lane); }
 
   // ---- what is known ----
 

@@ -25,6 +25,8 @@ struct Found {
   std::optional<FoundingNote> bootstrap;  // the last step that was saved
   Former heir;                            // as passed to Persistence::give_up_id()
   std::string damage;                     // the file, the offset and the cause
+  bool is_copy = false;                   // the data is that of the shard of --split-from
+  std::string wrong_shard;                // why this node may not use the data with its --shard
 };
 
 }  // namespace ram::node

@@ -85,6 +85,12 @@ void Persistence::switch_cluster() {
   node_.wake();
 }
 
+// A restart finds both or neither, because they are in one group of records.
+void Persistence::save_fork(LogIndex index, const consensus::LogEntry& entry) {
+  append(index, std::span(&entry, 1));
+  directory_.set_applied(index);
+}
+
 void Persistence::give_up_id(const Former& heir) {
   // A node that has not used the directory yet may still join with it.
   if (stage_ != Stage::kUnused) close();
@@ -260,10 +266,14 @@ void Persistence::ask_for_dropped_entries() {
 
 bool Persistence::freezes_node() const {
   if (is_recovering_ && !node_.options().mistakes.persistence.recoverearly) return true;
-  return is_loading() || node_.is_outdated() || !directory_.failure().ok();
+  return is_loading() || node_.is_outdated() || !directory_.failure().ok() ||
+         !found_.wrong_shard.empty();
 }
 
 Status Persistence::failure() const {
+  if (!found_.wrong_shard.empty()) {
+    return Status::invalid("cannot use " + found_.directory + ": " + found_.wrong_shard);
+  }
   if (!node_.is_outdated()) return directory_.failure();
   return Status::invalid(
       "the data in " + found_.directory +

@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <memory>
 #include <span>
+#include <string>
+#include <utility>
 
 #include "consensus/ports.h"
 #include "node/local_node.h"
@@ -49,6 +51,9 @@ class Persistence final : public consensus::Storage {
   void save_bootstrap(const FoundingNote& note);
   // The replica is that of a recovered cluster. The node is frozen until that is saved.
   void switch_cluster();
+  // Replaces the parent's entries from `index` on by the child's first, which counts as committed.
+  // Requires: is_logging().
+  void save_fork(LogIndex index, const consensus::LogEntry& entry);
   // Nothing is written after any of these three.
   void give_up_id(const Former& heir);
   void remove_files();
@@ -84,6 +89,7 @@ class Persistence final : public consensus::Storage {
   // The node must neither send nor serve.
   bool freezes_node() const;
   Status failure() const;
+  void on_wrong_shard(std::string why) { found_.wrong_shard = std::move(why); }
   bool is_full() const { return directory_.is_full() || snapshots_.lacks_room(); }
   // The full disk has made the replica drop entries.
   bool is_blocked() const { return refused_bytes_ > 0 && is_full(); }

@@ -9,6 +9,7 @@
 #include "machine/record.h"
 #include "machine/state_items.h"
 #include "node/persistence/stored_values.h"
+#include "node/shards/copies.h"
 
 namespace ram::node {
 namespace {
@@ -22,6 +23,17 @@ constexpr char kAnySegment[] = "log-*";
 consensus::Configuration members_in(const consensus::LogEntry& change) {
   return consensus::decode_configuration(change.payload.view())
       .value_or(consensus::Configuration());
+}
+
+bool sets_shard(const consensus::LogEntry& entry) {
+  return entry.kind == consensus::EntryKind::kRecord &&
+         machine::RecordReader(entry.payload.view()).header().kind ==
+             machine::RecordKind::kSetShard;
+}
+
+// No configuration of the parent equals that of the child, in which the founders are no copies.
+bool is_fork_record(const consensus::LogEntry& entry, const machine::Machine& machine) {
+  return entry.kind == consensus::EntryKind::kChange && members_in(entry) == founders_of(machine);
 }
 
 }  // namespace
@@ -49,6 +61,7 @@ void Replay::turn(disk::Directory& directory) {
     state_.store->tick(kReplayFreedPerTurn);
   } else if (has_read_all_) {
     finish();
+    check_shard();
   } else if (std::optional<disk::LoadStep> step = directory.take_loaded()) {
     read_step(*step);
   } else {
@@ -136,12 +149,18 @@ void Replay::read_entry(disk::Entry& stored) {
     on_damage(kAnySegment, "entry " + std::to_string(stored.index.value) + cause);
   };
   consensus::EntryLog& log = state_.raft.log;
+  if (node_.options().mistakes.split.refork && log.size() > 0 && last_shard_record_ &&
+      log.last() == last_shard_record_.next() &&
+      log.at(log.last()).kind == consensus::EntryKind::kChange) {
+    return;
+  }
   if (stored.index != log.last().next()) return fail(" follows a gap");
   consensus::LogEntry entry{stored.term, static_cast<consensus::EntryKind>(stored.kind),
                             std::move(stored.payload)};
   const Term previous = log.size() > 0 ? log.at(log.last()).term : state_.raft.token.term;
   if (entry.term < std::max(previous, Term(1))) return fail(" is of an earlier term");
   if (!check(entry)) return fail(" is invalid");
+  if (sets_shard(entry)) last_shard_record_ = stored.index;
   log.push(std::move(entry));
 }
 
@@ -163,7 +182,12 @@ size_t Replay::apply_next() {
   const CoreLimits& limits = node_.options().limits;
   consensus::EntryLog& log = state_.raft.log;
   const LogIndex index = state_.machine->applied().next();
-  if (log.last() - index < std::min(limits.log_forgotten_entries, limits.log_entries) &&
+  // The node must know its cluster before the core applies anything.
+  const std::optional<ShardSelf>& self = state_.machine->shards().self;
+  const bool may_precede_fork = last_shard_record_ && index <= last_shard_record_.next() &&
+                                (!self || self->name != node_.options().shard);
+  if (!may_precede_fork &&
+      log.last() - index < std::min(limits.log_forgotten_entries, limits.log_entries) &&
       log.bytes_after(index.previous()) <= std::min(limits.log_forgotten_bytes, limits.log_bytes) &&
       estimated_work_ <= kWorkInFlightMax) {
     return estimate_next();
@@ -179,6 +203,7 @@ size_t Replay::apply_next() {
   if (entry.kind == consensus::EntryKind::kRecord) {
     state_.machine->apply_checked(index, entry.payload.view(), nullptr, NodeId(), nullptr);
   } else {
+    if (is_fork_record(entry, *state_.machine)) state_.machine->fork();
     state_.machine->apply_barrier(index);
   }
   state_.applied_term = entry.term;
@@ -240,6 +265,24 @@ void Replay::finish() {
     if (entry.kind == consensus::EntryKind::kChange) found_.members = members_in(entry);
   }
   raft.advance_to(committed_);
+}
+
+void Replay::check_shard() {
+  const CoreOptions& options = node_.options();
+  if (state_.machine) {
+    const ShardTable& table = state_.machine->shards();
+    if (!is_copy_in(table, options)) {
+      found_.wrong_shard = why_wrong_shard(table, options.shard);
+      return;
+    }
+    if (options.mistakes.split.copyfiles) return;
+    found_.is_copy = true;
+  }
+  if (options.split_from.empty() || found_.start == DiskStatus::Start::kResumed) return;
+  // The readable files name the parent, but the node may belong to the child.
+  found_.has_state = false;
+  found_.cluster = {};
+  found_.members = {};
 }
 
 }  // namespace ram::node

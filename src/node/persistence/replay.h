@@ -61,6 +61,7 @@ class Replay {
   size_t apply_next();
   size_t estimate_next();
   void finish();
+  void check_shard();
   bool is_damaged() const { return !found_.damage.empty(); }
   void on_damage(const std::string& file, const std::string& cause);
 
@@ -71,6 +72,7 @@ class Replay {
   std::unique_ptr<machine::StateLoader> snapshot_;  // while its pieces come
   std::string snapshot_file_;
   LogIndex committed_;
+  LogIndex last_shard_record_;  // in the log
   WorkEstimator estimator_;
   std::deque<size_t> estimates_;  // of the entries that follow the applied one
   size_t estimated_work_ = 0;     // their sum

@@ -28,7 +28,7 @@ std::optional<Member> describe(NodeId id, const std::string& description) {
   member.name = std::move(decoded->name);
   member.id = id.value;
   member.address = std::move(decoded->address);
-  member.client = std::move(decoded->client);
+  if (!decoded->is_copy) member.client = std::move(decoded->client);
   member.version = std::move(decoded->version);
   member.level = static_cast<uint64_t>(decoded->level);
   member.holds_level = decoded->holds;
@@ -94,6 +94,10 @@ NodeStatus Reporter::status(Instant now) const {
       status.waiting_for = "the cluster of " + seen.front() +
                            " to let this node in; if that node is in state no-quorum, run "
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
+    }
+    if (membership_.joining().refusal().empty() && seen.empty() && !membership_.may_bootstrap()) {
+      status.waiting_for =
+          "the shard at " + as_line(node_.options().split_from) + " to admit this node as a copy";
     }
     if (status.disk.state == DiskState::kFull) status.waiting_for = "room in its data directory";
     if (std::string awaited = membership_.restart().waiting_for(now); !awaited.empty()) {

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -121,6 +122,7 @@ class Village {
     options.limits = limits_;
     options.mistakes = mistakes_;
     options.former = std::exchange(house.former, {});
+    if (configure_) configure_(at, options);
     house.id = options.id;
     house.network.village = this;
     house.network.at = at;
@@ -261,6 +263,10 @@ class Village {
   uint64_t order(size_t at) const { return houses_[at].slot->current().hash_seed(); }
   // Keys there that have an end.
   size_t ending(size_t at) const { return houses_[at].slot->current().ending(); }
+  // Changes the options of every later incarnation.
+  void configure(std::function<void(size_t at, CoreOptions&)> edit) {
+    configure_ = std::move(edit);
+  }
   // All three from the next process on.
   void set_memory(size_t at, size_t bytes_max, WhenFull when_full = WhenFull::kRefuse) {
     houses_[at].memory_bytes_max = bytes_max;
@@ -387,6 +393,7 @@ class Village {
 
   const CoreLimits limits_;
   const Mistakes mistakes_;
+  std::function<void(size_t, CoreOptions&)> configure_;
   uint64_t last_seed_ = 0;
   std::vector<std::string> list_;
   std::set<std::pair<std::string, std::string>> cuts_;

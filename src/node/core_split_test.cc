@@ -1,0 +1,161 @@
+// Splits without random faults. The simulator has those, and disks.
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/shard_admin.h"
+#include "node/testing/test_village.h"
+
+namespace ram::node {
+namespace {
+
+// Node 0 is shard a. Nodes 1 to 3 are for shard b, and node 4 is spare.
+class NodeCoreSplit : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    village.configure([this](size_t at, CoreOptions& options) {
+      options.shard = at == 0 ? "a" : spare_shard;
+      options.join = {"n0:1"};
+      if (at == 0 || at == 4) return;
+      options.shard = "b";
+      options.join = {"n1:1", "n2:1", "n3:1"};
+      options.split_from = {"n0:1"};
+    });
+    for (size_t at = 0; at < 5; ++at) village.kill(at);
+    village.run(5ms);
+    for (size_t at = 0; at < 4; ++at) village.start(at);
+    ASSERT_TRUE(waits_for(1, "ram shard init"));
+    ASSERT_TRUE(request(0, {.kind = ShardRequest::Kind::kInit, .name = "a"}).ok());
+  }
+
+  ShardReport report(size_t at) { return village.core(at).shard_report(village.now()); }
+  ShardSelf self(size_t at) { return report(at).table.self.value_or(ShardSelf()); }
+  // Retries until the result is final.
+  Status request(size_t at, ShardRequest asked) {
+    const auto result = std::make_shared<Status>(Status::unavailable("not asked"));
+    (void)village.until([&] {
+      if (result->ok() || result->code() == Code::kInvalid) return true;
+      asked.cluster = report(at).cluster;
+      asked.change.expected = report(at).table.self_revision;
+      village.core(at).shard_admin(village.now(), asked, kNever,
+                                   [result](const Status& status) { *result = status; });
+      return false;
+    });
+    return *result;
+  }
+  Status split(const std::string& name = "b", uint16_t first = 8192) {
+    return request(0, {.kind = ShardRequest::Kind::kSplit, .name = name, .first = first});
+  }
+  ::testing::AssertionResult finishes() {
+    return village.until([this] { return !report(0).table.map.empty(); });
+  }
+  ::testing::AssertionResult waits_for(size_t at, const std::string& words) {
+    return village.until([&] {
+      return village.core(at).status(village.now()).waiting_for.find(words) != std::string::npos;
+    });
+  }
+
+  std::string spare_shard;
+  Village village{5};
+};
+
+TEST_F(NodeCoreSplit, TheChildStartsWithTheDataBeforeAnyElectionTimeout) {
+  ASSERT_GE(slot_of("foo"), 8192);
+  ASSERT_TRUE(village.write_and_wait(0, "foo", "v"));
+  ASSERT_TRUE(split().ok());
+  EXPECT_FALSE(village.leased(1));
+  const Instant stopped = village.now();
+  ASSERT_TRUE(finishes());
+  EXPECT_LT(village.now() - stopped, 40ms);
+  EXPECT_EQ(village.read(3, "foo"), "v");
+  EXPECT_EQ(self(0).range, (SlotRange{0, 8192}));
+  EXPECT_EQ(self(3).range, (SlotRange{8192, kSlotCount}));
+  EXPECT_TRUE(village.until([&] { return village.core(0).members(village.now()).size() == 1; }));
+  EXPECT_EQ(village.lines_with("another cluster"), 0U);
+}
+
+TEST_F(NodeCoreSplit, FoundersWithoutALeaderAreCancelledAndCopyAgain) {
+  village.cut(1, 2);
+  village.cut(1, 3);
+  village.cut(2, 3);
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(village.until([&] { return village.lines_with("has cancelled the split") == 3; }));
+  EXPECT_NE(report(0).why_cancelled.find("no leader"), std::string::npos);
+  EXPECT_EQ(self(0).state, ShardState::kServing);
+  village.mend();
+  ASSERT_TRUE(split().ok());
+  EXPECT_TRUE(finishes());
+}
+
+TEST_F(NodeCoreSplit, ImpossibleSplitsFailAtOnce) {
+  EXPECT_EQ(split("a").code(), Code::kInvalid);
+  EXPECT_EQ(split("B").code(), Code::kInvalid);
+  EXPECT_EQ(split("b", 0).code(), Code::kInvalid);
+  EXPECT_EQ(split("b", kSlotCount).code(), Code::kInvalid);
+  village.start(4);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  EXPECT_EQ(split().message(), "node n4 runs without --shard; restart it with --shard a");
+}
+
+TEST_F(NodeCoreSplit, ASmallCopyIsRefused) {
+  village.kill(1);
+  village.set_memory(1, size_t{1} << 20U);
+  village.start(1);
+  EXPECT_TRUE(waits_for(1, "would lower the memory limit"));
+}
+
+TEST_F(NodeCoreSplit, AfterASplitAJoinerNeedsTheShardsName) {
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(finishes());
+  for (const char* const flag : {"", "c"}) {
+    spare_shard = flag;
+    village.start(4);
+    EXPECT_TRUE(waits_for(4, "start this node with --shard a"));
+    village.kill(4);
+  }
+}
+
+TEST_F(NodeCoreSplit, AChildThatHasLostAllNodesReturnsInDoubt) {
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(finishes());
+  for (size_t at = 1; at < 4; ++at) village.kill(at);
+  for (size_t at = 1; at < 4; ++at) village.start(at);
+  ASSERT_TRUE(village.until([&] { return !report(1).callers.empty(); }));
+  EXPECT_TRUE(report(1).in_doubt);
+  EXPECT_EQ(report(1).callers.front().row.name, "a");
+}
+
+TEST_F(NodeCoreSplit, AnEmptyParentCannotBeInitializedAgain) {
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(finishes());
+  village.kill(0);
+  village.start(0);
+  EXPECT_EQ(request(0, {.kind = ShardRequest::Kind::kInit, .name = "a"}).code(), Code::kInvalid);
+}
+
+TEST_F(NodeCoreSplit, AForwardedMessageIsLoggedOnceAndGoesNoFurther) {
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(finishes());
+  ASSERT_TRUE(village.until([&] { return !self(0).unswept && !self(1).unswept; }));
+  const auto writes_after = [&](ClusterId deployment, uint64_t number) {
+    const Peer from{NodeId(99), "elsewhere:1"};
+    village.core(0).receive(
+        village.now(), from,
+        frame_of({{1, 1}, from.id, NodeId()}, ShardPublish{deployment, number, "channel", "text"}));
+    village.run(50ms);
+    uint64_t writes = 0;
+    for (size_t at = 0; at < 4; ++at) writes += village.core(at).status(village.now()).writes;
+    return writes;
+  };
+  const uint64_t before = writes_after(self(0).deployment, 1);
+  EXPECT_EQ(writes_after(self(0).deployment, 2), before + 1);
+  EXPECT_EQ(writes_after(self(0).deployment, 2), before + 1);
+  EXPECT_EQ(writes_after({7, 7}, 3), before + 1);
+}
+
+}  // namespace
+}  // namespace ram::node

@@ -1,0 +1,144 @@
+#include "node/shards/hints.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+namespace ram::node {
+namespace {
+
+constexpr Duration kHintInterval = kShardListenTime / 2;
+constexpr Duration kForeignHintWarningInterval = std::chrono::minutes(1);
+// A repair jumps far enough above a revision in a map if that is at most this old.
+constexpr uint64_t kMapRevisionLagMax = uint64_t{1} << 30U;
+
+bool differ_beyond_version(ShardRow one, const ShardRow& other) {
+  one.version = other.version;
+  return one != other;
+}
+
+}  // namespace
+
+void ShardHints::beat(Instant now) {
+  leads_since_ = log_.leads() ? std::min(leads_since_, now) : kNever;
+  if (log_.is_in_doubt()) return;
+  std::erase_if(calls_, [&](const auto& call) { return now - call.second.at > kShardListenTime; });
+  if (!log_.leads() || log_.state() != ShardState::kGranted) return;
+  // Clients wait for FINISH, and the child's first hint may be lost.
+  const PeerMessage hint = own_hint(/*is_reply=*/false);
+  for (const ShardFounder& founder : log_.split().founders) {
+    const std::string address = node_.peers().address_of(founder.id);
+    if (!address.empty()) node_.peers().post(address, NodeId(), hint);
+  }
+}
+
+void ShardHints::turn(Instant now) {
+  if (!log_.has_started() || !log_.leads()) return heard_.clear();
+  if (!heard_.empty() && log_.may_propose()) log_news(now, std::exchange(heard_, {}));
+  if (now >= next_send_ || differ_beyond_version(log_.own_row(), sent_)) send(now);
+}
+
+ShardHint ShardHints::own_hint(bool is_reply) const {
+  return {log_.self().deployment, is_reply, log_.own_row(), log_.table().map};
+}
+
+// A follower only notes the caller, so it needs no map.
+void ShardHints::send(Instant now) {
+  next_send_ = now + kHintInterval;
+  sent_ = log_.own_row();
+  const PeerMessage full = own_hint(/*is_reply=*/false);
+  const PeerMessage brief = ShardHint{log_.self().deployment, /*is_reply=*/false, sent_, {}};
+  for (const ShardRow& row : log_.table().map) {
+    for (const ShardMember& member : row.members) {
+      node_.peers().post(member.address, NodeId(), member.id == row.leader ? full : brief);
+      if (node_.options().mistakes.split.parentancestor && row.name == log_.self().parent) {
+        node_.peers().post(member.address, member.id, Refounded{row.cluster});
+      }
+    }
+  }
+}
+
+void ShardHints::on_message(Instant now, const Peer& from, const Heading&, const ShardHint& hint) {
+  if (!node_.has_replica() || hint.sender.cluster == node_.cluster()) return;
+  if (log_.table().self && hint.deployment != log_.self().deployment) {
+    if (now < next_warning_) return;
+    next_warning_ = now + kForeignHintWarningInterval;
+    node_.log().warning("ignoring shard " + hint.sender.name + " at " + from.address +
+                        ", which belongs to another `ram shard init`; stop one of the deployments");
+    return;
+  }
+  note_caller(now, {hint.deployment, hint.sender, /*is_waiting=*/false});
+  if (!log_.has_started() || !log_.leads()) return;
+  if (!hint.is_reply) node_.peers().post(from.address, NodeId(), own_hint(/*is_reply=*/true));
+  const CoreOptions& options = node_.options();
+  if (options.mistakes.split.fullhint && node_.state_bytes() >= options.memory_bytes_max) return;
+  merge_row(heard_, hint.sender);
+  for (const ShardRow& row : hint.map) merge_row(heard_, row);
+}
+
+void ShardHints::log_news(Instant now, const ShardMap& rows) {
+  const SplitFaults& faults = node_.options().mistakes.split;
+  const ShardRow own = log_.own_row();
+  // Granted slots are not served. A shard among them may be a child of the child.
+  const SlotRange served = node_.machine().served().range;
+  const ClusterId child = log_.state() == ShardState::kGranted ? log_.split().id : ClusterId();
+  ShardSelf next = log_.self();
+  if (child && std::ranges::count(rows, child, &ShardRow::split_id) > 0) {
+    next.range = served;
+    next.state = ShardState::kServing;
+    next.split.reset();
+    next.unswept = true;
+  }
+  ShardMap news;
+  for (const ShardRow& row : rows) {
+    const bool is_twin = row.first == own.first || row.name == own.name;
+    const SlotRange claimed =
+        faults.grandchild && row.split_id != child ? log_.self().range : served;
+    const bool is_rival = is_twin ? row.cluster != own.cluster && row.version > own.version
+                                  : claimed.contains(row.first);
+    if (is_rival && !faults.deaf) {
+      node_.log().error("another cluster claims slot " + std::to_string(row.first) + " as shard " +
+                        row.name + ", so this shard stops serving");
+      if (next.state == ShardState::kStopped) next.split.reset();
+      next.state = ShardState::kDoubt;
+    } else if (!is_twin && !next.range.contains(row.first) && is_news(row)) {
+      news.push_back(row);
+    }
+  }
+  if (next != log_.self()) {
+    log_.propose(now, std::move(next), std::move(news));
+  } else if (!news.empty()) {
+    log_.propose(now, std::nullopt, std::move(news));
+  }
+}
+
+bool ShardHints::is_news(const ShardRow& row) const {
+  const ShardRow* const known = find_shard(log_.table().map, row.name);
+  if (known == nullptr) return true;
+  return row.version > known->version &&
+         (differ_beyond_version(row, *known) ||
+          row.version.revision - known->version.revision >= kMapRevisionLagMax);
+}
+
+void ShardHints::note_caller(Instant now, const ShardCaller& caller) {
+  if (calls_.size() >= kPeerLinksMax && !calls_.contains(caller.row.split_id)) return;
+  Call& call = calls_[caller.row.split_id];
+  if (caller.row.version >= call.caller.row.version) call.caller = caller;
+  call.at = now;
+}
+
+std::vector<ShardCaller> ShardHints::callers(Instant since) const {
+  std::vector<ShardCaller> found;
+  for (const auto& [split_id, call] : calls_) {
+    if (call.at >= since) found.push_back(call.caller);
+  }
+  return found;
+}
+
+Duration ShardHints::listened(Instant now) const {
+  return log_.leads() ? now - std::min(now, leads_since_) : Duration();
+}
+
+}  // namespace ram::node

@@ -1,0 +1,46 @@
+#include "node/shards/parent_search.h"
+
+#include <algorithm>
+
+namespace ram::node {
+
+void ParentSearch::ask(Instant now, const std::vector<std::string>& list) {
+  std::erase_if(answers_, [&](const auto& answer) {
+    return now - answer.second.at > node_.timeouts().silence;
+  });
+  for (const std::string& name : list) {
+    for (const std::string& address : resolved_.try_emplace(name, 1, name).first->second) {
+      node_.peers().post(address, NodeId(), ShardProbe{node_.options().shard});
+    }
+  }
+}
+
+bool ParentSearch::has_shard_started() const {
+  return std::ranges::any_of(answers_,
+                             [](const auto& answer) { return answer.second.has_started; });
+}
+
+std::vector<std::string> ParentSearch::parents() const {
+  if (has_shard_started()) return {};
+  std::vector<std::string> addresses;
+  addresses.reserve(answers_.size());
+  for (const auto& answer : answers_) addresses.push_back(answer.first);
+  return addresses;
+}
+
+void ParentSearch::on_message(Instant, const Peer& from, const Heading&, const ShardProbe& probe) {
+  if (!node_.is_member() || node_.is_copy()) return;
+  const ShardTable& table = node_.machine().shards();
+  const bool is_this_shard =
+      table.self && table.self->name == probe.name && table.self->state != ShardState::kWaiting;
+  const bool has_started = is_this_shard || find_shard(table.map, probe.name) != nullptr;
+  node_.peers().post(from.address, NodeId(), ShardProbeAnswer{probe.name, has_started});
+}
+
+void ParentSearch::on_message(Instant now, const Peer& from, const Heading&,
+                              const ShardProbeAnswer& answer) {
+  if (answer.name != node_.options().shard || answers_.size() >= kPeerLinksMax) return;
+  answers_[from.address] = {now, answer.has_started};
+}
+
+}  // namespace ram::node

@@ -1,0 +1,179 @@
+#include "node/shards/split.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "node/peer/member_description.h"
+#include "node/report/text.h"
+
+namespace ram::node {
+namespace {
+
+// The other founders drop a pre-vote until they have forked, which is usually a moment later.
+constexpr Duration kFirstCampaignGap = std::chrono::milliseconds(2);
+
+}  // namespace
+
+void Split::turn(Instant now) {
+  if (std::exchange(self_revision_, log_.table().self_revision) != log_.table().self_revision) {
+    self_since_ = now;
+  }
+  if (std::exchange(logged_state_, log_.state()) != log_.state()) log_state();
+  if (next_campaign_ != kNever) campaign(now);
+  if (log_.state() == ShardState::kWaiting) ask_parent(now);
+  if (!log_.has_started() || !node_.leads()) return questions_.clear();
+  if (log_.may_propose()) decide(now);
+}
+
+void Split::log_state() {
+  if (!log_.table().self) return;
+  const std::string shard = "shard " + log_.self().name;
+  const SlotRange slots = node_.machine().served().range;
+  if (log_.state() == ShardState::kDoubt) {
+    node_.log().error(shard + " is in doubt, and serves no keys; run `ram shard repair`");
+  } else if (log_.state() == ShardState::kStopped) {
+    why_cancelled_.clear();
+    node_.log().info(shard + " pauses writes to split off " + log_.split().name);
+  } else if (log_.state() == ShardState::kWaiting) {
+    node_.log().info(shard + " waits for its slots from " + log_.self().parent);
+  } else if (log_.state() == ShardState::kServing) {
+    node_.log().info(shard + " serves slots " + std::to_string(slots.first) + " to " +
+                     std::to_string(slots.end - 1));
+  }
+}
+
+// ---- as the child ----
+
+void Split::on_forked(Instant now) {
+  const std::vector<consensus::Server>& founders = node_.replica().latest().servers;
+  const auto first = std::ranges::find(founders, consensus::Role::kVoter, &consensus::Server::role);
+  if (first->id != node_.id()) return;
+  forked_in_ = node_.replica().term();
+  next_campaign_ = now;
+  campaign_gap_ = kFirstCampaignGap;
+}
+
+// A pre-vote that has passed raises the term. Repeating a real election could prevent its end.
+void Split::campaign(Instant now) {
+  if (node_.leader() || node_.replica().term() != forked_in_ || node_.no_quorum(now)) {
+    next_campaign_ = kNever;
+  } else if (now >= next_campaign_) {
+    node_.replica().campaign(now);
+    next_campaign_ = now + campaign_gap_;
+    campaign_gap_ = std::min(2 * campaign_gap_, node_.timeouts().heartbeat);
+  }
+}
+
+// Followers ask too, because each must learn of a CANCEL.
+void Split::ask_parent(Instant now) {
+  const bool is_ready = log_.leads();
+  if (std::exchange(was_ready_, is_ready) == is_ready && now < next_question_) return;
+  next_question_ = now + node_.timeouts().heartbeat_gap_min;
+  if (node_.options().mistakes.split.nogrant) start(now);
+  const ShardSelf& self = log_.self();
+  const std::vector<std::string>& listed = node_.options().split_from;
+  std::set<std::string> addresses(listed.begin(), listed.end());
+  if (const ShardRow* const parent = find_shard(log_.table().map, self.parent)) {
+    for (const ShardMember& member : parent->members) addresses.insert(member.address);
+  }
+  // The parent's nodes may have moved since STOP.
+  for (const ShardCaller& caller : hints_.callers()) {
+    if (caller.row.name != self.parent) continue;
+    for (const ShardMember& member : caller.row.members) addresses.insert(member.address);
+  }
+  const PeerMessage question =
+      SplitQuestion{self.deployment, self.parent, log_.own_row(), self_revision_, is_ready};
+  for (const std::string& address : addresses) node_.peers().post(address, NodeId(), question);
+}
+
+void Split::on_message(Instant now, const Peer&, const Heading&, const SplitAnswer& answer) {
+  if (!node_.has_replica() || log_.state() != ShardState::kWaiting) return;
+  if (answer.split_id != log_.self().split_id) return;
+  // A repair of the parent rewrites this row to void the answers in flight.
+  if (answer.revision != log_.table().self_revision && !node_.options().mistakes.split.oldgrant) {
+    return;
+  }
+  if (answer.is_granted) return start(now);
+  membership_.discard_data("shard " + log_.self().parent + " has cancelled the split");
+}
+
+void Split::start(Instant now) {
+  if (!log_.may_propose()) return;
+  ShardSelf next = log_.self();
+  next.state = ShardState::kServing;
+  next.unswept = true;
+  log_.propose(now, std::move(next));
+}
+
+// ---- as the parent ----
+
+void Split::on_message(Instant now, const Peer& from, const Heading&,
+                       const SplitQuestion& question) {
+  if (!node_.has_replica()) return;
+  if (log_.table().self &&
+      (question.deployment != log_.self().deployment || question.parent != log_.self().name)) {
+    return;
+  }
+  hints_.note_caller(now, {question.deployment, question.child, /*is_waiting=*/true});
+  if (node_.options().mistakes.split.hearsay) send_answer(from.address, question);
+  if (questions_.size() < kMembersMax) questions_[from.address] = question;
+}
+
+bool Split::is_undecided(const SplitQuestion& question) const {
+  return log_.state() == ShardState::kStopped && log_.split().id == question.child.split_id;
+}
+
+void Split::decide(Instant now) {
+  const bool is_child_ready = std::ranges::any_of(questions_, [this](const auto& asked) {
+    return asked.second.is_ready && is_undecided(asked.second);
+  });
+  if (is_child_ready) {
+    ShardSelf next = log_.self();
+    next.state = ShardState::kGranted;
+    return log_.propose(now, std::move(next));  // the questions wait for it
+  }
+  for (const auto& asked : std::exchange(questions_, {})) {
+    if (is_undecided(asked.second)) continue;
+    // A deposed leader may not know the split at all.
+    barriers_.add(kNever, /*quorum=*/true, [this, asked](const Status& status) {
+      if (status.ok()) send_answer(asked.first, asked.second);
+    });
+  }
+  const SplitFaults& faults = node_.options().mistakes.split;
+  const bool may_cancel = log_.state() == ShardState::kStopped
+                              ? !faults.nocancel
+                              : log_.state() == ShardState::kGranted && faults.latecancel;
+  if (may_cancel && now - self_since_ > node_.timeouts().election_max) cancel(now);
+}
+
+void Split::cancel(Instant now) {
+  std::vector<std::string> names;
+  for (const ShardFounder& founder : log_.split().founders) {
+    names.push_back(decode_description(founder.description).value_or(MemberDescription()).name);
+  }
+  if (why_cancelled_.empty()) {
+    why_cancelled_ = "the nodes of " + log_.split().name + " (" + as_line(names) +
+                     ") reported no leader within twice --failover-after; check that they run, "
+                     "and that they reach each other";
+    node_.log().warning("cancelling the split: " + why_cancelled_);
+  }
+  ShardSelf next = log_.self();
+  next.state = ShardState::kServing;
+  next.split.reset();
+  log_.propose(now, std::move(next));
+}
+
+void Split::send_answer(const std::string& address, const SplitQuestion& question) {
+  if (!log_.has_started() || is_undecided(question)) return;
+  const ClusterId id = question.child.split_id;
+  const bool is_granted = (log_.state() == ShardState::kGranted && log_.split().id == id) ||
+                          std::ranges::count(log_.table().map, id, &ShardRow::split_id) > 0 ||
+                          node_.options().mistakes.split.anychild;
+  node_.peers().post(address, NodeId(), SplitAnswer{id, question.revision, is_granted});
+}
+
+}  // namespace ram::node
