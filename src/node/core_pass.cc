@@ -100,7 +100,8 @@ void NodeCore::Inside::turn(Instant now) {
     node_.wake();
   }
   if (persistence_) persistence_->start_jobs(now);
-  waiters_.turn(now);
+  waiters_.turn(now, /*is_idle_leader=*/!waiters_.empty() && node_.has_replica() && node_.leads() &&
+                         node_.applied() == node_.replica().last());
   give_back();
 }
 
@@ -220,6 +221,11 @@ void NodeCore::Inside::send_own_records(Instant now) {
     const bool trickles = window == 0 && node_.machine().level() >= kLevelThree &&
                           own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
     own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    if (has_waiters && waiters_.has_changes() && !own_.has_deferred_dry_run()) {
+      // Their pops then leave in the same message as these writes.
+      waiters_.turn(now);
+      own_.pack(now, window, carry, &gate, &waiters_);
+    }
     if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());
   }

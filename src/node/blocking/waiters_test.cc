@@ -75,11 +75,11 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   }
 
   std::shared_ptr<Popper> arrive(std::string_view keys, Instant deadline = kNever) {
-    Waiter::Request request{.table = "t", .keys = {}, .deadline = deadline};
+    Waiter::Request request{.table = "t", .keys = {}, .group = group, .deadline = deadline};
     for (const char key : keys) request.keys.emplace_back(1, key);
     auto waiter = std::make_shared<Popper>(std::move(request), *this);
     waiters.add(now, waiter);
-    waiters.turn(now);
+    waiters.turn(now, is_idle_leader);
     return waiter;
   }
   std::shared_ptr<Popper> block(std::string_view keys, Instant deadline = kNever) {
@@ -139,6 +139,8 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   Instant now{1s};
   Status refused;
   bool leaves = false;
+  bool is_idle_leader = false;
+  std::string group;
   std::map<char, std::string> lists;
   std::deque<std::pair<std::string, PopDone>> log;
   std::vector<std::function<void(const Status&)>> barriers;
@@ -165,6 +167,42 @@ TEST_F(WaiterQueues, ThoseOfSlotsThatLeaveEndAfterTheirPops) {
   settle();
   EXPECT_EQ(popping->outcome, "ax");
   EXPECT_EQ(stays->outcome, "");
+}
+
+TEST_F(WaiterQueues, PopsFollowAPushOfThisNodeAtOnce) {
+  group = kListWaiters;
+  const auto first = block("a"), second = block("a"), third = block("a");
+  ASSERT_TRUE(sends({.kind = value::kSortedSetAdd}, {"x"}));
+  waiters.turn(now);
+  EXPECT_TRUE(log.empty());
+  ASSERT_TRUE(sends({.kind = value::kListPush}, {"x", "y"}));
+  waiters.turn(now);
+  EXPECT_EQ(log.size(), 2U);
+  set('a', "xy");
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axay");
+}
+
+TEST_F(WaiterQueues, APushThatFailsCostsOnePop) {
+  group = kListWaiters;
+  const auto waiter = block("a");
+  ASSERT_TRUE(sends({.kind = value::kListPush}, {"x"}));
+  waiters.turn(now);
+  ASSERT_EQ(log.size(), 1U);
+  apply_next();
+  waiters.turn(now);
+  EXPECT_TRUE(log.empty());
+  EXPECT_EQ(waiter->outcome, "");
+}
+
+TEST_F(WaiterQueues, AnIdleLeaderDoesNotPopAnEmptyKey) {
+  group = kListWaiters;
+  is_idle_leader = true;
+  const auto waiter = arrive("a", now);
+  EXPECT_TRUE(log.empty());
+  EXPECT_EQ(waiter->outcome, "");  // it may have been deposed
+  settle();
+  EXPECT_EQ(waiter->outcome, "nil");
 }
 
 TEST_F(WaiterQueues, ANewWaiterDoesNotOvertakeABlockedOne) {
