@@ -338,7 +338,7 @@ TEST(Until, IsRoundedUpAndNeverWraps) {
   EXPECT_EQ(Until(std::chrono::hours::max()).time(), Ms::max());
   EXPECT_EQ(Until(std::chrono::hours::min()).time(), Ms::min());
   EXPECT_FALSE(Until(1ms).is_wall());
-  const Until wall = system_clock::time_point(1'000'001ns);
+  const Until wall = system_clock::time_point(1ms + system_clock::duration(1));
   EXPECT_TRUE(wall.is_wall());
   EXPECT_EQ(wall.time(), 2ms);
 }
