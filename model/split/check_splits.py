@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Checks the rules of shard splits in every state of their models.
+
+usage: check_splits.py quick      the small state spaces, and all injected bugs
+       check_splits.py long       the large state spaces
+       check_splits.py NAME...    state spaces or bugs, with counterexamples
+"""
+
+import copy
+import gc
+import sys
+from typing import Any
+
+from node_rules import Founders, LeasedRead, LockOwner, MapRow, PipelinedWrites
+from slot_handover import SlotHandover
+from state_search import Rules, search
+
+# Each state space, and the injected bugs that it must catch.
+QUICK: dict[str, tuple[Rules[Any], str]] = {
+    "retries": (SlotHandover(slots=2, splits=3),
+                "frontcheck stopexpires nogrant anychild lategrant latecancel nocancel hearsay "
+                "earlysweep"),
+    "three-shards": (SlotHandover(slots=3, splits=2), "grandchild"),
+    "recovery": (SlotHandover(slots=2, splits=2, recoveries=1), "nodoubt nofence oldgrant"),
+    "two-recoveries": (SlotHandover(slots=2, splits=1, recoveries=2, repairs_at_once=2),
+                       "laterepair ghoststart childfirst"),
+    "false-death": (SlotHandover(slots=2, splits=1, may_lie=True), "deaf"),
+    "reads": (LeasedRead(), "untouched checkfirst dumprange"),
+    "pipeline": (PipelinedWrites(), "tryagain"),
+    "locks": (LockOwner(), "lateowner"),
+    "map": (MapRow(), "idlerow"),
+    "founders": (Founders(), "snapshotfork nofsync straggler copyfiles"),
+}
+LONG: dict[str, tuple[Rules[Any], str]] = {
+    "four-shards": (SlotHandover(slots=4, splits=3), ""),
+    "three-repaired": (SlotHandover(slots=3, splits=2, recoveries=1), ""),
+    "retries-repaired": (SlotHandover(slots=2, splits=2, recoveries=2), ""),
+}
+
+
+def checks_of(spaces: dict[str, tuple[Rules[Any], str]]) -> dict[str, Rules[Any]]:
+    checks = {}
+    for name, (rules, bugs) in spaces.items():
+        checks[name] = rules
+        for bug in bugs.split():
+            checks[bug] = copy.copy(rules)
+            checks[bug].bug = bug
+    return checks
+
+
+def main(arguments: list[str]) -> int:
+    checks = checks_of(QUICK | LONG)
+    group = {"quick": QUICK, "long": LONG}.get(" ".join(arguments))
+    names = list(checks_of(group)) if group else arguments
+    if not names or not checks.keys() >= set(names):
+        print(f"{__doc__}\nnames: {' '.join(checks)}", file=sys.stderr)
+        return 2
+    gc.disable()  # States have no cycles.
+    failed = 0
+    for name in names:
+        verdict = search(checks[name])
+        is_expected = bool(verdict.violation) == bool(checks[name].bug)
+        failed += not is_expected
+        result = "FAILED" if not is_expected else "caught" if verdict.violation else "ok"
+        print(f"{name:16} {result}: {verdict.violation or 'no violation'}, "
+              f"{verdict.states} states", flush=True)
+        for label in verdict.trace if not group or not is_expected else []:
+            print(f"  {label}")
+    print(f"{len(names) - failed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
