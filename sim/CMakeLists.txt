@@ -16,6 +16,9 @@ ram_layer(NAME sim
           workloads/patches.cc
           workloads/ranges.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
+          shards/cluster_clients.cc shards/deployment.cc shards/shard_disasters.cc
+          shards/shard_operator.cc shards/shard_run.cc shards/slot_history.cc
+          shards/split_strikes.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)
 ram_test(NAME sim

@@ -419,6 +419,7 @@ bool Faults::may_crash(const Place& victim, bool strict) const {
 }
 
 bool Faults::may_lose(const Victims& victims, bool strict) const {
+  if (loss_rule_) return loss_rule_(victims);
   if (!history_.anything_known) return swarm_.founding_crashes;
   // A directory that is not loaded may hold a configuration that no running node knows.
   for (const auto& place : places_) {

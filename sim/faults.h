@@ -20,9 +20,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "sim/place.h"
@@ -69,6 +71,8 @@ class Faults {
   bool may_crash(const Place& victim, bool strict) const;
   // Whether the cluster continues if these never return under their member ids.
   bool may_lose(const Victims& victims, bool strict) const;
+  // Replaces the rule of may_lose(), which knows only one cluster.
+  void set_loss_rule(std::function<bool(const Victims&)> rule) { loss_rule_ = std::move(rule); }
   // It restarts after a while.
   void crash(Place& place);
   bool is_active() const { return !stopped_ && !held_; }
@@ -120,6 +124,7 @@ class Faults {
   Random mutes_;
   Random operations_;
   Random power_;
+  std::function<bool(const Victims&)> loss_rule_;
   std::map<size_t, WorldTime> going_;   // places whose process may soon be no member, until when
   std::map<NodeId, WorldTime> doomed_;  // whom one took out that crashed since, until when
   bool stopped_ = false;

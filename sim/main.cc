@@ -16,12 +16,12 @@ namespace {
 
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--delay-stable] [--disks] [--twice]
+               [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--delay-stable] [--disks] [--twice] [--jobs J]
-               [--budget SECONDS] [--stop-at-first]
+               [--collections] [--delay-stable] [--disks] [--shards] [--twice]
+               [--jobs J] [--budget SECONDS] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -33,6 +33,8 @@ constexpr const char* kHelp =
                   simulated writes are otherwise too far apart for it to wait
   --disks         gives nodes data directories, and adds power losses of all nodes
                   and slow, full and damaged disks
+  --shards        splits the cluster twice, with --nodes in each shard; the
+                  network is healed as soon as that is done
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -103,6 +105,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
     if (flag == "--disks") {
       options.disks = true;
+      continue;
+    }
+    if (flag == "--shards") {
+      options.shards = true;
       continue;
     }
     if (flag == "--twice") {

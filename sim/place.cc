@@ -114,6 +114,8 @@ void Place::live() {
   has_disk_ = uses_disk_ && level_ == kLevelOfThis;
   if (has_disk_) options.disk = &disk_.open();
   options.count_downtime = swarm_.count_downtime;
+  options.shard = setup_.shard;
+  options.split_from = setup_.split_from;
   options.hash_token = plain_hash;
   process_->has_watchdog = swarm_.watchdogs.contains(number());
   if (process_->has_watchdog) options.token_hash = plain_hash(token());

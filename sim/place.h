@@ -39,6 +39,8 @@ class Place {
     std::string name_of_all;          // in both: stands for `doors`; empty: there is none
     std::vector<std::string> doors;
     size_t expect = 0;
+    std::string shard = {};
+    std::vector<std::string> split_from = {};
   };
   using Input = std::function<void(node::NodeCore& core, Instant now)>;
   using Listener = std::function<void(Place& place)>;

@@ -21,6 +21,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.collections) line += " --collections";
   if (options.delay_stable) line += " --delay-stable";
   if (options.disks) line += " --disks";
+  if (options.shards) line += " --shards";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -67,6 +68,11 @@ std::string describe(const RunCounters& c) {
     text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
          << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served
          << " served, " << c.repairs << " pushed back)\n";
+  }
+  if (c.splits != 0) {
+    text << "splits " << c.splits << " (" << c.splits_cancelled << " cancelled, " << c.split_faults
+         << " faults aimed at them), redirects " << c.redirects << ", shards emptied "
+         << c.shards_emptied << ", repairs " << c.shard_repairs << "\n";
   }
   if (c.file_operations != 0) {
     text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages
@@ -268,6 +274,53 @@ constexpr std::pair<const char*, bool disk::Faults::*> kDiskMistakes[] = {
     {"trimfirst", &disk::Faults::trimfirst},
 };
 
+// These imply --shards.
+std::vector<std::pair<const char*, bool*>> shard_mistakes(RunOptions& options) {
+  machine::ShardFaults& state = options.mistakes.machine.shards;
+  node::SplitFaults& split = options.mistakes.split;
+  ShardBugs& tools = options.shard_bugs;
+  return {
+      {"shard-frontcheck", &state.writes_unserved},
+      {"shard-stopexpires", &state.writes_while_stopped},
+      {"shard-tryagain", &state.refuses_while_stopped},
+      {"shard-lategrant", &state.ignores_expected},
+      {"shard-servegranted", &state.serves_granted},
+      {"shard-servewaiting", &state.serves_waiting},
+      {"shard-nodoubt", &state.no_doubt},
+      {"shard-untouched", &state.untouched},
+      {"shard-lateowner", &state.lateowner},
+      {"shard-lostwaiter", &state.lostwaiter},
+      {"shard-loudsweep", &state.loudsweep},
+      {"shard-earlysweep", &state.earlysweep},
+      {"shard-noself", &options.mistakes.attempt.omits_self},
+      {"shard-snapshotfork", &split.snapshotfork},
+      {"shard-nogrant", &split.nogrant},
+      {"shard-anychild", &split.anychild},
+      {"shard-latecancel", &split.latecancel},
+      {"shard-nocancel", &split.nocancel},
+      {"shard-hearsay", &split.hearsay},
+      {"shard-oldgrant", &split.oldgrant},
+      {"shard-deaf", &split.deaf},
+      {"shard-grandchild", &split.grandchild},
+      {"shard-idlerow", &split.idlerow},
+      {"shard-straggler", &split.straggler},
+      {"shard-parentancestor", &split.parentancestor},
+      {"shard-keepstable", &split.keepstable},
+      {"shard-nofsync", &split.nofsync},
+      {"shard-refork", &split.refork},
+      {"shard-copyfiles", &split.copyfiles},
+      {"shard-fullhint", &split.fullhint},
+      {"shard-nofence", &tools.repair.nofence},
+      {"shard-ghoststart", &tools.repair.ghoststart},
+      {"shard-childfirst", &tools.repair.childfirst},
+      {"shard-nosweep", &tools.repair.nosweep},
+      {"shard-laterepair", &tools.laterepair},
+      {"shard-checkfirst", &tools.checkfirst},
+      {"shard-dumprange", &tools.dumprange},
+      {"shard-noslot", &tools.noslot},
+  };
+}
+
 }  // namespace
 
 bool set_mistake(const std::string& name, node::Mistakes& mistakes) {
@@ -293,6 +346,12 @@ bool set_mistake(const std::string& name, RunOptions& options) {
     options.disks = true;
     return true;
   }
+  for (const auto& [known, flag] : shard_mistakes(options)) {
+    if (name != known) continue;
+    *flag = true;
+    options.shards = true;
+    return true;
+  }
   if (name != kOwnerLate) return set_mistake(name, options.mistakes);
   options.owners_late = true;
   return true;
@@ -307,6 +366,8 @@ std::vector<std::string> mistake_names() {
   names.emplace_back(kOwnerLate);
   for (const auto& [name, flag] : kCollectionMistakes) names.emplace_back(name);
   for (const auto& [name, flag] : kDiskMistakes) names.emplace_back(name);
+  RunOptions options;
+  for (const auto& [name, flag] : shard_mistakes(options)) names.emplace_back(name);
   return names;
 }
 

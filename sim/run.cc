@@ -17,6 +17,7 @@
 #include "sim/levels.h"
 #include "sim/loss.h"
 #include "sim/place.h"
+#include "sim/shards/shard_run.h"
 #include "sim/sim_transport.h"
 #include "sim/stage.h"
 #include "sim/swarm.h"
@@ -31,6 +32,10 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
+
+uint64_t whole_ms(Duration duration) {
+  return static_cast<uint64_t>(duration / milliseconds(1));
+}
 
 Swarm swarm_for(World& world, const RunOptions& options) {
   Swarm swarm = draw_swarm(world, options.nodes, options.length);
@@ -249,66 +254,25 @@ class Run {
     for (const auto& place : places_) {
       if (place->lives()) count_safeguards(*place);
     }
-    const auto ms = [](Duration duration) {
-      return static_cast<uint64_t>(std::chrono::duration_cast<milliseconds>(duration).count());
-    };
-    counters.runs = 1;
-    counters.virtual_ms = ms(world_.now().time_since_epoch());
-    counters.events = world_.events();
-    const SimNetwork::Counters& net = network_.counters();
-    counters.frames = net.frames;
-    counters.bytes = net.bytes;
-    counters.lost = net.lost;
-    counters.repeated = net.repeated;
-    counters.replayed = net.replayed;
-    counters.cut_off = net.cut_off;
-    counters.broken = net.broken;
-    counters.bulk_frames = net.bulk_frames;
-    const History::Counters& calls = history_.counters;
-    counters.reads = calls.reads;
-    counters.leased = calls.leased;
-    counters.waited = calls.waited;
-    counters.reads_done = calls.reads_done;
-    counters.writes = calls.writes;
-    counters.writes_done = calls.writes_done;
-    counters.writes_unknown = calls.writes_unknown;
-    counters.writes_refused = calls.writes_refused;
-    counters.groups = calls.groups;
-    counters.groups_split = calls.groups_split;
-    counters.conditions_failed = calls.conditions_failed;
+    count_basics(world_, network_, history_, faults_, counters);
     const Agreement::Counters& agreed = agreement_.counters();
     counters.elections = agreed.elections;
     counters.entries = agreed.entries;
     counters.compactions = agreed.compactions;
     counters.states_joined = agreed.states_joined;
     counters.states_installed = agreed.states_installed;
-    const Faults::Counters& faults = faults_.counters();
-    counters.crashes = faults.crashes;
-    counters.leader_crashes = faults.leader_crashes;
-    counters.founding_crashes = faults.founding_crashes;
-    counters.reliefs = faults.reliefs;
-    counters.partitions = faults.partitions;
-    counters.one_way_cuts = faults.one_way_cuts;
-    counters.storms = faults.storms;
-    counters.pauses = faults.pauses;
-    counters.drifts = faults.drifts;
     counters.ambushes = ambush_.plans();
-    counters.transfers = faults.transfers;
-    counters.evictions = faults.evictions;
     counters.upgrades = levels_.upgrades();
-    counters.leaves = faults.leaves;
     counters.sources_died = ambush_.orphans();
     counters.receivers_left = loss_.counters().to_receivers;
     counters.joiners_best = loss_.counters().to_joiners;
     counters.joiners_best_targeted = loss_.counters().to_joiners_targeted;
     counters.losses = loss_.counters().losses;
     counters.recoveries = loss_.counters().asked;
-    counters.writes_lost = calls.writes_lost;
     counters.resumes = durability_.resumes();
     counters.final_outages = finale_.has_lost_power() ? 1 : 0;
     disk_faults_.count(counters);
-    counters.heal_ms = ms(finale_.heal_time());
-    counters.quiet_ms = ms(faults_.quiet());
+    counters.heal_ms = whole_ms(finale_.heal_time());
     std::copy(std::begin(guarded_), std::end(guarded_), counters.guarded);
   }
 
@@ -343,8 +307,51 @@ class Run {
 
 }  // namespace
 
+void count_basics(const World& world, const SimNetwork& network, const History& history,
+                  const Faults& faults, RunCounters& counters) {
+  counters.runs = 1;
+  counters.virtual_ms = whole_ms(world.now().time_since_epoch());
+  counters.events = world.events();
+  const SimNetwork::Counters& net = network.counters();
+  counters.frames = net.frames;
+  counters.bytes = net.bytes;
+  counters.lost = net.lost;
+  counters.repeated = net.repeated;
+  counters.replayed = net.replayed;
+  counters.cut_off = net.cut_off;
+  counters.broken = net.broken;
+  counters.bulk_frames = net.bulk_frames;
+  const History::Counters& calls = history.counters;
+  counters.reads = calls.reads;
+  counters.leased = calls.leased;
+  counters.waited = calls.waited;
+  counters.reads_done = calls.reads_done;
+  counters.writes = calls.writes;
+  counters.writes_done = calls.writes_done;
+  counters.writes_unknown = calls.writes_unknown;
+  counters.writes_refused = calls.writes_refused;
+  counters.groups = calls.groups;
+  counters.groups_split = calls.groups_split;
+  counters.conditions_failed = calls.conditions_failed;
+  const Faults::Counters& struck = faults.counters();
+  counters.crashes = struck.crashes;
+  counters.leader_crashes = struck.leader_crashes;
+  counters.founding_crashes = struck.founding_crashes;
+  counters.reliefs = struck.reliefs;
+  counters.partitions = struck.partitions;
+  counters.one_way_cuts = struck.one_way_cuts;
+  counters.storms = struck.storms;
+  counters.pauses = struck.pauses;
+  counters.drifts = struck.drifts;
+  counters.transfers = struck.transfers;
+  counters.evictions = struck.evictions;
+  counters.leaves = struck.leaves;
+  counters.writes_lost = calls.writes_lost;
+  counters.quiet_ms = whole_ms(faults.quiet());
+}
+
 RunResult run(const RunOptions& options) {
-  return Run(options).go();
+  return options.shards ? run_shards(options) : Run(options).go();
 }
 
 }  // namespace ram::sim

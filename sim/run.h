@@ -10,8 +10,14 @@
 #include "disk/faults.h"
 #include "node/node_core.h"
 #include "sim/collection_faults.h"
+#include "sim/shards/shard_bugs.h"
 
 namespace ram::sim {
+
+class Faults;
+class SimNetwork;
+class World;
+struct History;
 
 struct RunOptions {
   uint64_t seed = 1;
@@ -26,6 +32,8 @@ struct RunOptions {
   bool owners_late = false;  // one more, of the loop around a core: it is slow to see who has gone
   std::ostream* trace = nullptr;  // null: none
   bool trace_frames = false;
+  bool shards = false;  // one cluster splits into three; `nodes` is the size of each
+  ShardBugs shard_bugs = {};
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -48,11 +56,17 @@ struct RunCounters {
   uint64_t blocking_calls = 0, blocking_calls_served = 0, repairs = 0;
   uint64_t file_operations = 0, outages = 0, final_outages = 0, resumes = 0, failed_syncs = 0;
   uint64_t disk_stalls = 0, full_disks = 0, damaged_disks = 0, moved_disks = 0;
+  uint64_t splits = 0, splits_cancelled = 0, split_faults = 0, redirects = 0;
+  uint64_t shards_emptied = 0, shard_repairs = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[20] = {};
 
   void add(const RunCounters& other);
 };
+
+// Sets the counters that every kind of run has.
+void count_basics(const World& world, const SimNetwork& network, const History& history,
+                  const Faults& faults, RunCounters& counters);
 
 struct RunResult {
   std::string failure;  // empty: all is well

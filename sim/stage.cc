@@ -6,6 +6,24 @@
 
 namespace ram::sim {
 
+namespace {
+
+void set_shard_flags(const Swarm& swarm, const std::vector<std::string>& all, Place::Setup& setup) {
+  const auto addresses_of = [&all](const ShardLayout& shard) {
+    const auto first = all.begin() + static_cast<std::ptrdiff_t>(shard.first_place);
+    return std::vector(first, first + static_cast<std::ptrdiff_t>(shard.nodes));
+  };
+  for (const ShardLayout& shard : swarm.shards) {
+    if (!shard.has_place(setup.number)) continue;
+    setup.shard = shard.name;
+    setup.name = shard.name + std::to_string(setup.number - shard.first_place + 1);
+    setup.join = setup.rejoin = shard.nodes == 1 ? std::vector<std::string>() : addresses_of(shard);
+    if (shard.first_place != 0) setup.split_from = addresses_of(swarm.shards[shard.parent]);
+  }
+}
+
+}  // namespace
+
 Stage::Stage(World& world, const Swarm& swarm, const node::Mistakes& mistakes,
              const Place::Listener& turned, const Place::Listener& dying)
     : network_(
@@ -45,6 +63,7 @@ Stage::Stage(World& world, const Swarm& swarm, const node::Mistakes& mistakes,
       setup.rejoin = all;
       std::erase(setup.rejoin, all[i]);
     }
+    set_shard_flags(swarm, all, setup);
     places_.push_back(
         std::make_unique<Place>(world, network_, swarm, mistakes, std::move(setup), turned, dying));
   }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/hash_slot.h"
 #include "disk/faults.h"
 #include "disk/values.h"
 #include "machine/parameters.h"
@@ -35,7 +36,19 @@ struct DiskSwarm {
   disk::Faults bugs;
 };
 
+// One shard of a run with several. Its nodes are at consecutive places.
+struct ShardLayout {
+  std::string name;
+  size_t parent = 0;  // the first shard has none
+  SlotRange range;    // after all splits
+  size_t first_place = 0;
+  size_t nodes = 3;
+
+  bool has_place(size_t place) const { return place >= first_place && place < first_place + nodes; }
+};
+
 struct Swarm {
+  std::vector<ShardLayout> shards;  // empty: one unsharded cluster
   // Places: the first `founders` found the cluster, the others join it later.
   size_t founders = 3;
   size_t joiners = 0;

@@ -102,6 +102,7 @@ void Claims::check_counted(const Place& leader) {
     if (place.get() == &leader || !place->lives() || place->core().replica() == nullptr) continue;
     const consensus::Replica& replica = *place->core().replica();
     if (replica.term() != counts.term()) continue;
+    if (place->core().cluster() != leader.core().cluster()) continue;
     if (place->member() == copied_ && !is_only_incarnation(*place, counts, places_)) continue;
     const LogIndex match = counts.match(place->member());
     const Term here = replica.term_at(match), there = counts.term_at(match);

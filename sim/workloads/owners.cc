@@ -88,6 +88,12 @@ class Locks final : public Workload {
     return found == locks_.end() ? nullptr : *found;
   }
 
+  static bool is_leaving(const Place& place, const std::string& key) {
+    const ShardTable* const table = place.core().shards();
+    return table != nullptr && table->self && table->self->split &&
+           slot_of(key) >= table->self->split->first;
+  }
+
   // Mutual exclusion alone rarely shows an early removal, as the owner's node tells the owner when
   // it applies that removal, a moment after the other nodes.
   void check_none_removed(const Place& place) {
@@ -97,6 +103,13 @@ class Locks final : public Workload {
       if (lock->key == kDeletedLock || !lock->holds() || shown < lock->revision) continue;
       if (!lock->place->lives() || lock->place->core().cluster() != place.core().cluster())
         continue;
+      // The child has the key then, and the sweep of the parent frees nothing.
+      if (lock->place != &place && !place.slot().current().served_slots().range.has_key(lock->key))
+        continue;
+      if (lock->place == &place && is_leaving(place, lock->key)) {
+        fail(lock->key + " may be freed by a child shard, while its owner at " + place.name() +
+             " holds");
+      }
       if (value_at(place, lock->key) == lock->token) continue;
       fail(lock->key + " is gone at " + place.name() + ", while its owner at " +
            lock->place->name() + " holds");
