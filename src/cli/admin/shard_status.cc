@@ -209,7 +209,7 @@ std::string shards_as_table(const std::vector<ShardSummary>& shards) {
     if (shard.address.empty()) rows.back().resize(3);
     for (const ShardCopy& copy : shard.copies) {
       notes += printable(shard.name + ": copy " + copy.name + " for shard " + copy.shard + ": " +
-                         (copy.waits_for.empty() ? "ready" : copy.waits_for));
+                         (copy.waits_for.empty() ? "ready" : "waits for " + copy.waits_for));
       notes += '\n';
     }
     for (const std::string& warning : shard.warnings) {
