@@ -12,6 +12,7 @@
 #include "value/collections/views.h"
 #include "value/keys/generic.h"
 #include "value/kind.h"
+#include "value/strings/string_copies.h"
 #include "value/transaction_codec.h"
 
 namespace ram {
@@ -19,7 +20,9 @@ namespace {
 
 constexpr Kind kFilledKinds[] = {Kind::kHash, Kind::kSet, Kind::kSortedSet, Kind::kList};
 
-void read_all(const View& view) {
+void read_all(View view) {
+  value::StringCopies copies;
+  value::Views::keep_copies_in(view, copies);
   uint64_t rank = 0;
   view.for_each([&](const Element& element) {
     RAM_CHECK(view.at(rank).value == element.value);

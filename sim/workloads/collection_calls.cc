@@ -321,8 +321,9 @@ Item item_of(const Element& element) {
 }
 
 void read_stream(const value::StreamView& stream, Contents& contents) {
+  std::string buffer;
   stream.for_each(stream.entries(), [&](const Element& row) {
-    contents.items.push_back(entry_of(value::stream_rows::entry_in(row)));
+    contents.items.push_back(entry_of(stream.entry_in(row, buffer)));
     return true;
   });
   contents.last_id = id_text(stream.last_id());

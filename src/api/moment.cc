@@ -34,13 +34,21 @@ View with_copies(View view, value::StringCopies& copies) {
   return view;
 }
 
+[[gnu::always_inline]] inline View inline_view_of(const store::Entry& entry,
+                                                  value::StringCopies& copies) {
+  View view =
+      value::Views::of(value::kind_of(entry.type()), entry.value(), entry.revision(), entry.ends());
+  value::Views::keep_copies_in(view, copies);
+  return view;
+}
+
 View view_of(const store::Entry& entry, value::StringCopies& copies) {
   const Kind kind = value::kind_of(entry.type());
   if (entry.is_tree()) {
     return with_copies(value::Views::of(kind, entry.tree(), entry.revision(), entry.ends()),
                        copies);
   }
-  return value::Views::of(kind, entry.value(), entry.revision(), entry.ends());
+  return inline_view_of(entry, copies);
 }
 
 View view_of(const value::Cell& cell, value::StringCopies& copies) {
@@ -265,7 +273,7 @@ int64_t Detail::cluster_time_ms(const Moment& moment) {
 }
 
 void Detail::drop_copies(Moment& moment) {
-  Moment::Inside::of(moment).copies.newest_first.clear();
+  Moment::Inside::of(moment).copies.clear();
 }
 
 void Detail::keep_long(Moment& moment) {

@@ -106,8 +106,9 @@ void write_entries(const value::StreamView& stream, uint64_t from, JsonWriter& j
   const uint64_t count = write_position("entry", all.count, from, kPageRows, json);
   write_columns({"id", "fields"}, json);
   json.key("rows").array([&] {
+    std::string buffer;
     stream.for_each({all.first + from, count}, [&](const Element& row) {
-      write_entry(value::stream_rows::entry_in(row), json);
+      write_entry(stream.entry_in(row, buffer), json);
       return true;
     });
   });

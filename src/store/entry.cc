@@ -74,11 +74,7 @@ void Entry::set_tree(const tree::Version& version) {
 }
 
 void Entry::set_index(const tree::Version& swept) {
-  size_t cost = sizeof(Tree) + swept.memory_bytes();
-  if (const uint64_t stale = swept.stale_members(); stale > 0) {
-    const tree::Version index = swept.member_index();
-    cost -= index.memory_bytes() / index.count() * stale;
-  }
+  const size_t cost = sizeof(Tree) + swept.memory_bytes() - swept.stale_bytes();
   tree_value().cost.store(cost, std::memory_order_relaxed);          // a statistic
   tree_value().index.store(swept.index, std::memory_order_release);  // publishes its blocks
 }

@@ -9,7 +9,7 @@
 //   - An edit cut off a subtree. That falls apart in steps, and each block goes on as above.
 //   - The last holder of its tree was freed. Nobody can see it then, and it is freed in steps.
 //
-// Views never read the member index of a sorted set, and keep none of its blocks.
+// Views never read the member index of a sorted set, and keep only its long members.
 //
 // Loop thread only.
 #pragma once

@@ -241,6 +241,36 @@ TEST(StoreTrees, AViewKeepsNoMoreThanWhatItSawAndCountsAnErasedTree) {
   EXPECT_EQ(view->kept_bytes(), kept + erased);
 }
 
+TEST(StoreTrees, LongMembersAreStoredOnceAndAViewKeepsThemAfterAnyRemoval) {
+  constexpr uint64_t kMembers = 3 * tree::Draft::kEagerCutMax;
+  const auto add_all = [](tree::Draft& draft, char letter) {
+    for (uint64_t i = 0; i < kMembers; ++i) {
+      draft.set_score(std::to_string(i) + std::string(400, letter), static_cast<double>(i));
+    }
+  };
+  for (const uint64_t removed : {uint64_t{1}, uint64_t{100}, kMembers / 2, kMembers}) {
+    TreeSubject s;
+    const auto edit = [&s](std::string_view key, auto change) {
+      tree::Draft& draft = s.open(key);
+      change(draft);
+      s.write(key, draft);
+      s.finish();
+    };
+    edit("z", [&](tree::Draft& draft) { add_all(draft, 'a'); });
+    ViewReader reader{s.store().freeze(), {{"z", scores_in(s.find("z")->tree())}}};
+    edit("z", [&](tree::Draft& draft) {
+      draft.cut(0, removed);
+      draft.set_score("new", 0);
+    });
+    EXPECT_LT(s.find("z")->cost(), (kMembers - removed + 1) * 550);
+    s.settle();
+    edit("other", [&](tree::Draft& draft) { add_all(draft, 'b'); });  // takes whatever was freed
+    while (reader.step()) {
+    }
+    EXPECT_TRUE(reader.read == reader.expected) << removed;
+  }
+}
+
 TEST(StoreTrees, ViewsShowTheirMomentWhateverHappensToTrees) {
   TreeSubject s;
   Random random(1);

@@ -31,6 +31,10 @@ Element indexed_as(const Bound& in_index, const Element& member) {
           member.flag};
 }
 
+bool is_long_member(const Element& member) {
+  return member.key.size() > Long::kInlineMemberBytesMax;
+}
+
 bool is_found(const Node* root, const Bound& bound, Path& path) {
   return root != nullptr && descend(*root, bound, path);
 }
@@ -101,11 +105,12 @@ std::optional<double> Draft::set_score(const Lookup& member, double score, bool 
   RAM_CHECK(version_.order == Order::kScored);
   RAM_CHECK(member.root_ == version_.index);
   RAM_CHECK(!std::isnan(score));
-  const Element element{.prefix = score_prefix(score), .key = member.bound_.key, .flag = flag};
+  Element element{.prefix = score_prefix(score), .key = member.bound_.key, .flag = flag};
   const std::optional<Element>& old = member.found();
   if (old == element) return element.score();
 
   begin_edit();
+  if (is_long_member(element)) element.key = index().store_member(element);
   if (old) elements().erase(path_to(version_.root, old->bound()));
   Path path;
   RAM_CHECK(!is_found(version_.root, element.bound(), path));
@@ -164,8 +169,8 @@ void Draft::cut(uint64_t first, uint64_t last) {
   } else if (version_.order == Order::kScored) {
     Cursor cursor = version_.cursor_at(first);
     for (uint64_t left = count; left > 0; --left, cursor.next()) {
+      free_unused();  // not after the last one: erase() below reads its member
       index().erase(path_to(version_.index, bound_of(Order::kHashed, cursor.element().key)));
-      free_unused();
     }
   }
   count == 1 ? elements().erase(path_to(version_.root, first)) : elements().cut(first, last);
@@ -208,6 +213,7 @@ size_t Draft::append_some(std::span<const Element> more) {
   std::optional<Bound> last;
   if (!version_.empty()) last = version_.at(version_.count() - 1).bound();
   begin_edit();
+  std::vector<Element> members;
   size_t count = 0;
   for (; count < more.size(); ++count) {
     const Element& element = more[count];
@@ -218,18 +224,26 @@ size_t Draft::append_some(std::span<const Element> more) {
     const Bound bound = bound_of(Order::kHashed, element.key);
     Path path;
     if (is_found(version_.index, bound, path)) break;
-    index().insert(path, indexed_as(bound, element));
+    Element& member = members.emplace_back(element);
+    if (is_long_member(member)) member.key = index().store_member(member);
+    index().insert(path, indexed_as(bound, member));
     free_unused();
   }
-  elements().append(more.first(count));
+  elements().append(members.empty() ? more.first(count) : std::span<const Element>(members));
   end_edit();
   return count;
 }
 
-bool Draft::append_members(std::span<const Element> members) {
+bool Draft::append_members(std::span<const Element> more) {
+  std::vector<Element> members(more.begin(), more.end());
+  for (Element& member : members) {
+    if (is_long_member(member)) member.key = index().store_member(member);
+  }
   // First, so that a member that comes twice is confirmed in the score tree.
   elements().append(members);
-  for (const Element& member : members) {
+  size_t indexed = 0;
+  for (; indexed < members.size(); ++indexed) {
+    const Element& member = members[indexed];
     const Bound bound = bound_of(Order::kHashed, member.key);
     Path path;
     if (!is_found(version_.index, bound, path)) {
@@ -237,12 +251,15 @@ bool Draft::append_members(std::span<const Element> members) {
     } else {
       const Bound old{load<uint64_t>(element_at(path).value.data()), member.key};
       Path unused;
-      if (old != member.bound() && is_found(version_.root, old, unused)) return false;
+      if (old != member.bound() && is_found(version_.root, old, unused)) break;
       index().replace(path, indexed_as(bound, member));
     }
     free_unused();
   }
-  return true;
+  for (const Element& member : std::span(members).subspan(indexed)) {
+    if (is_long_member(member)) index().drop_member(member.key);
+  }
+  return indexed == members.size();
 }
 
 uint64_t Draft::sweep(uint64_t position, size_t& budget) {

@@ -50,7 +50,7 @@ struct Shape {
 struct Replaced {
   const Block* block;
   bool with_children;  // a whole subtree was cut off
-  bool of_index;       // of a sorted set's member index
+  bool of_index;       // only a member index has it: it is no long member, and has none below it
 };
 
 // An edit invalidates the elements and cursors that were read from version(). They may still be the
@@ -124,7 +124,7 @@ class Draft {
   void end_edit();
   Editor elements();
   Editor index();
-  bool append_members(std::span<const Element> members);
+  bool append_members(std::span<const Element> more);
   // The tree no longer has this block.
   void unlink(const Block& block, bool with_children, bool of_index) {
     if (block.birth >= saved_at_) return peel({&block, with_children, of_index}, saved_at_);

@@ -190,5 +190,18 @@ TEST_F(Trees, ErasingMostElementsGivesTheirMemoryBack) {
   EXPECT_LE(commit(draft).memory_bytes(), 32 * 400);
 }
 
+TEST_F(Trees, AppendsThatStopAtARepeatedLongMemberLeakNothing) {
+  const std::string twice(100, 'a');
+  const std::string last(100, 'b');
+  const std::vector<Element> members = {
+      {score_prefix(1), twice}, {score_prefix(2), twice}, {score_prefix(3), last}};
+  EXPECT_FALSE(appends(Order::kScored, members));
+  Draft& draft = drafts_.create(Order::kScored);
+  EXPECT_EQ(draft.append_some(members), 1);
+  draft.version().check_invariants();
+  drafts_.clear();
+  EXPECT_EQ(allocator_.bytes(), 0);
+}
+
 }  // namespace
 }  // namespace ram::tree

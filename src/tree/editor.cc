@@ -26,8 +26,8 @@ char* write_word(char* to, const T& word) {
   return to + sizeof(T);              // NOLINT(bugprone-sizeof-expression)
 }
 
-bool is_long(const Element& element) {
-  return element.key.size() + element.value.size() > Long::kInlineBytesMax;
+const Long* block_with_key(std::string_view key) {
+  return reinterpret_cast<const Long*>(key.data()) - 1;
 }
 
 // Copies slots, and adds `shift` to their offsets. That is modulo 2^16, and every offset stays
@@ -121,15 +121,35 @@ template <class T>
   return node;
 }
 
-const Long* Editor::make_long(std::string_view key, std::string_view value) {
+const Long* Editor::make_long(std::string_view key, std::string_view value, uint64_t hash) {
   RAM_CHECK(key.size() + value.size() <= UINT32_MAX);
   const size_t bytes = Long::size_for(key.size() + value.size());
   Long* const block = make<Long>(draft_.drafts_.allocator_.allocate(bytes), Block::kLong);
   block->key_bytes = static_cast<uint32_t>(key.size());
   block->value_bytes = static_cast<uint32_t>(value.size());
-  block->hash = hash_of_strings(key, value);
+  block->hash = hash;
   write_bytes(write_bytes(reinterpret_cast<char*>(block + 1), key), value);
   return block;
+}
+
+std::string_view Editor::store_member(const Element& member) {
+  const std::string_view score(reinterpret_cast<const char*>(&member.prefix), sizeof member.prefix);
+  return make_long(member.key, score, hash_of_strings(member.key, {}))->key();
+}
+
+void Editor::drop_member(std::string_view stored) {
+  draft_.unlink(*block_with_key(stored), /*with_children=*/false, /*of_index=*/false);
+}
+
+[[gnu::always_inline]] inline bool Editor::is_long(const Element& element) const {
+  if (element.key.size() > Long::kInlineMemberBytesMax && is_of_sorted_set()) return true;
+  return element.key.size() + element.value.size() > Long::kInlineBytesMax;
+}
+
+// Requires: is_long(element).
+const Long* Editor::block_for(const Element& element) {
+  if (is_of_sorted_set()) return block_with_key(element.key);
+  return make_long(element.key, element.value, hash_of_strings(element.key, element.value));
 }
 
 size_t Editor::bytes_in_leaf(const Element& element) const {
@@ -153,7 +173,7 @@ size_t Editor::bytes_in_leaf(const Element& element) const {
   LeafWriter writer(*leaf);
   writer.copy(before);
   for (const Element& element : added) {
-    const Long* const apart = is_long(element) ? make_long(element.key, element.value) : nullptr;
+    const Long* const apart = is_long(element) ? block_for(element) : nullptr;
     writer.add(element, apart);
     of_added = joined(order_, of_added, summary_of(element, apart));
   }
@@ -187,7 +207,8 @@ Separator Editor::between(const Leaf& left, const Leaf& right) {
   high.key = high.key.substr(0, low.prefix == high.prefix ? static_cast<size_t>(same) + 1 : 0);
   Separator separator = Separator::of(order_, high);
   if (high.key.size() > Separator::inline_bytes_max(order_)) {
-    separator.rest = reinterpret_cast<uintptr_t>(make_long(high.key, {})) << 8 | Separator::kIsLong;
+    const Long* const whole = make_long(high.key, {}, /*hash=*/0);
+    separator.rest = reinterpret_cast<uintptr_t>(whole) << 8 | Separator::kIsLong;
   }
   return separator;
 }
@@ -197,7 +218,13 @@ void Editor::Children::add(const Inner& from, size_t first, size_t last) {
 }
 
 [[gnu::always_inline]] inline void Editor::unlink(const Block* block, bool with_children) {
-  if (block != nullptr) draft_.unlink(*block, with_children, of_index_);
+  if (block != nullptr) draft_.unlink(*block, with_children, of_index_ && !with_children);
+}
+
+[[gnu::always_inline]] inline void Editor::unlink_element(const Leaf& leaf, size_t i) {
+  if (const Long* const apart = leaf.owned_block(i)) {
+    draft_.unlink(*apart, /*with_children=*/false, /*of_index=*/false);
+  }
 }
 
 // ---- edits of one leaf ----
@@ -276,7 +303,7 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
     parts.child[0].node = leaf;
     if (!fits) parts = split(*leaf, change);
   }
-  if (removed > 0) unlink(old.long_block(i));
+  if (removed > 0) unlink_element(old, i);
   unlink(&old);
   replace_leaf(path, parts, change);
 }
@@ -461,7 +488,7 @@ const Leaf* Editor::cut_leaf(const Leaf& old, uint64_t start, std::span<const Po
   for (const Positions& range : ranges) {
     const size_t first = slot_at(range.first);
     const size_t last = slot_at(range.last);
-    for (size_t i = first; i < last; ++i) unlink(old.long_block(i));
+    for (size_t i = first; i < last; ++i) unlink_element(old, i);
     bytes -= old.bytes_of(first, last);
     slots -= last - first;
   }

@@ -29,6 +29,11 @@ class Editor {
         root_(root),
         of_index_(of_index) {}
 
+  // Copies a long member of a sorted set to a block, and returns its name there. Both trees require
+  // that name. The caller must add it to the index, or call drop_member().
+  std::string_view store_member(const Element& member);
+  void drop_member(std::string_view stored);
+
   // Each path is into this tree as it is now. That of insert() is not read if the tree is empty.
   void insert(const Path& path, const Element& element);
   void replace(const Path& path, const Element& element);
@@ -70,7 +75,10 @@ class Editor {
   T* make(void* memory, size_t level) const;
   template <class T>
   T* make_node(size_t bytes, size_t level, size_t slots);
-  const Long* make_long(std::string_view key, std::string_view value);
+  const Long* make_long(std::string_view key, std::string_view value, uint64_t hash);
+  bool is_of_sorted_set() const { return of_index_ || order_ == Order::kScored; }
+  bool is_long(const Element& element) const;
+  const Long* block_for(const Element& element);
   size_t bytes_in_leaf(const Element& element) const;
   Leaf* make_leaf(const Run& before, std::span<const Element> added, const Run& after,
                   Summary& of_added);
@@ -97,6 +105,7 @@ class Editor {
   void join(Children& children, size_t left);
 
   void unlink(const Block* block, bool with_children = false);
+  void unlink_element(const Leaf& leaf, size_t i);
 
   Draft& draft_;
   const Shape& shape_;

@@ -157,8 +157,10 @@ uint64_t list_weight(uint64_t position) {
 Summary summary_of(const Element& element, const Long* apart) {
   const uint64_t hash =
       apart == nullptr ? hash_of_strings(element.key, element.value) : apart->hash;
+  // A borrowed block has a score that is no part of the element.
+  const bool is_owned = apart != nullptr && apart->value_bytes == element.value.size();
   return {1, mix64(mix64(hash ^ element.prefix) + (element.flag ? 1 : 0)),
-          element.key.size() + element.value.size(), apart == nullptr ? 0 : apart->size()};
+          element.key.size() + element.value.size(), is_owned ? apart->size() : 0};
 }
 
 size_t Block::size() const {
@@ -178,7 +180,7 @@ void list_children(const Block& block, std::vector<const Block*>& children) {
   for (size_t i = 0; i < node.slots; ++i) {
     if (node.level > 0) children.push_back(node.inner().children()[i]);
     const Long* const apart =
-        node.level > 0 ? node.inner().separator(i).long_block() : node.leaf().long_block(i);
+        node.level > 0 ? node.inner().separator(i).long_block() : node.leaf().owned_block(i);
     if (apart != nullptr) children.push_back(apart);
   }
 }

@@ -8,6 +8,9 @@
 // and flags. An element is its key, or its value in a list, or `key length:u8, key, value`, or a
 // pointer to a long block. The inner nodes of lists have no separators (head and rest).
 //
+// A long member of a sorted set is stored once. The member index owns its block, which has the
+// score as its value, and the score tree borrows it. The index never loses a member first.
+//
 // Every node carries the summary of its subtree, so a root pointer is a whole tree, and a subtree
 // is cut off without reading it. All blocks are immutable once a reader can see them.
 //
@@ -88,6 +91,8 @@ T load(const char* at) {
 // A key and value that together exceed kInlineBytesMax, or the key of a long separator.
 struct Long : Block {
   static constexpr size_t kInlineBytesMax = 254;
+  // Of a sorted set's member. A longer one takes less in one block than in two leaves.
+  static constexpr size_t kInlineMemberBytesMax = 64;
 
   static size_t size_for(size_t bytes) { return (sizeof(Long) + bytes + 7) & ~size_t{7}; }
   std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
@@ -95,7 +100,7 @@ struct Long : Block {
 
   uint32_t key_bytes;
   uint32_t value_bytes;
-  uint64_t hash;  // hash_of_strings()
+  uint64_t hash;  // hash_of_strings(); of a member, without its score
 };
 
 // Of one element. `apart`: its block, if it is long.
@@ -164,6 +169,12 @@ struct Leaf : Node {
     return (slot_array()[i] & kIsLong) == 0 ? nullptr : load<const Long*>(data() + offset(i));
   }
 
+  // The same, but null if the block is borrowed.
+  const Long* owned_block(size_t i) const {
+    const Long* const apart = long_block(i);
+    return apart != nullptr && ordered_by() != Order::kScored ? apart : nullptr;
+  }
+
   // Has the addresses that reading an element needs, so that a loop computes them once.
   class Reader {
    public:
@@ -180,7 +191,9 @@ struct Leaf : Node {
       if ((slot & (kIsLong | kFlag)) != 0) [[unlikely]] {
         if ((slot & kIsLong) == 0) return unpack(i, slot, raw, /*flag=*/true);
         const Long& apart = *load<const Long*>(raw.data());
-        return {prefix(i), apart.key(), apart.value(), (slot & kFlag) != 0};
+        const std::string_view value =
+            order_ == Order::kScored ? std::string_view() : apart.value();
+        return {prefix(i), apart.key(), value, (slot & kFlag) != 0};
       }
       return unpack(i, slot, raw, /*flag=*/false);
     }

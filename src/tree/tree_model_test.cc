@@ -58,7 +58,7 @@ class TreeModel : public testing::TestWithParam<std::tuple<Order, Shape>> {
  protected:
   // Few different ones, so that they meet: short, with long common beginnings, and long.
   std::string text() {
-    static constexpr size_t kLengths[] = {0, 0, 1, 4, 5, 12, 13, 14, 40, 125, 251, 252, 600};
+    static constexpr size_t kLengths[] = {0, 0, 1, 4, 5, 12, 13, 14, 40, 63, 125, 251, 252, 600};
     std::string made(kLengths[random_.below(std::size(kLengths))], '\0');
     for (uint64_t left = random_.below(4); left > 0; --left)
       made += "\0a\x7f\xff"[random_.below(4)];

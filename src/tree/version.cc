@@ -96,6 +96,13 @@ uint64_t Version::stale_members() const {
   return index == nullptr ? 0 : index->count - count();
 }
 
+uint64_t Version::stale_bytes() const {
+  const uint64_t stale = stale_members();
+  if (stale == 0) return 0;
+  const uint64_t member_bytes = index->bytes - index->count * sizeof(double);
+  return member_bytes - bytes() + (index->memory - member_bytes) / index->count * stale;
+}
+
 uint64_t Version::rank(const Bound& bound) const {
   RAM_CHECK(order != Order::kPosition);
   if (root == nullptr) return 0;
@@ -140,7 +147,11 @@ void Version::check_invariants() const {
   for (Cursor cursor = cursor_at(0); cursor.valid(); cursor.next()) {
     const Element element = cursor.element();
     RAM_CHECK(rank(element.bound()) == cursor.position());
-    RAM_CHECK(find(element.key) == element);
+    const std::optional<Element> found = find(element.key);
+    RAM_CHECK(found == element);
+    if (found && element.key.size() > Long::kInlineMemberBytesMax) {
+      RAM_CHECK(found->key.data() == element.key.data());
+    }
   }
   if (index == nullptr) return;
   member_index().check_invariants();

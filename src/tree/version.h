@@ -85,6 +85,8 @@ struct Version {
   Version member_index() const { return {.order = Order::kHashed, .root = index}; }
   std::optional<Element> member_of(const Element& indexed) const;
   uint64_t stale_members() const;
+  // About the part of memory_bytes() that those take.
+  uint64_t stale_bytes() const;
 
   // O(elements).
   void check_invariants() const;

@@ -4,8 +4,9 @@ ram_layer(NAME value
           collections/collection_prefetch.cc collections/editor.cc collections/hash.cc
           collections/bulk_add.cc collections/field_ttl.cc collections/hash_fields.cc
           collections/inline_collection.cc collections/list.cc collections/set.cc
-          collections/sorted_set.cc collections/views.cc
+          collections/packed_set.cc collections/sorted_set.cc collections/views.cc
           keys/generic.cc keys/key.cc keys/key_events.cc
+          streams/packed_entry.cc
           streams/stream.cc streams/stream_editor.cc streams/stream_groups.cc streams/stream_rows.cc
           streams/stream_deletion.cc streams/stream_view.cc streams/stream_walk.cc
           strings/bits.cc strings/byte_kernels.cc strings/hyperloglog.cc
@@ -17,6 +18,7 @@ ram_layer(NAME value
 
 ram_test(NAME value
   SOURCES answer_test.cc decimal_test.cc operation_table_test.cc transaction_codec_test.cc
+          collections/compact_forms_test.cc
           collections/editor_test.cc collections/list_test.cc collections/sets_test.cc
           keys/key_events_test.cc keys/key_test.cc
           strings/byte_kernels_test.cc strings/hyperloglog_cache_test.cc strings/string_test.cc

@@ -30,13 +30,18 @@ using value::OperationKind;
 constexpr int64_t kNumberBytes = 20;
 
 // What the elements in an operation's arguments take besides their bytes, at most. A sorted set
-// keeps its members twice.
+// keeps its short members twice.
 int64_t overhead_of(const value::Operation& operation) {
   constexpr int64_t kArgumentOverheadBytes = 24;
   if (operation.count == 0) return 0;
   const bool has_index =
       value::row_of(operation.kind).arguments.parts == value::parts_of_element(Kind::kSortedSet);
   return operation.count * kArgumentOverheadBytes + (has_index ? std::ssize(operation.value) : 0);
+}
+
+// Members that wait for a sweep no longer count as data.
+uint64_t live_bytes_of(const tree::Version& tree) {
+  return tree.memory_bytes() - tree.stale_bytes();
 }
 
 // Other claims are limited by the stream's entries, and must work when memory is full.
@@ -62,7 +67,7 @@ class SizeOverlay {
   bool apply(const value::Operation& operation);
   void set(std::string_view table, std::string_view key, const value::Cell& cell) {
     const auto bytes =
-        static_cast<int64_t>(cell.is_tree() ? cell.tree().memory_bytes() : cell.value_bytes());
+        static_cast<int64_t>(cell.is_tree() ? live_bytes_of(cell.tree()) : cell.value_bytes());
     TableUse& use = use_of(table);
     resize(use, key, size_of(use, key), cell.exists() ? Size(Value{.bytes = bytes}) : std::nullopt);
   }
@@ -110,7 +115,7 @@ class SizeOverlay {
     const store::Entry* const entry = stored(use, key);
     if (entry == nullptr) return std::nullopt;
     if (!entry->is_tree()) return Value{.bytes = std::ssize(entry->value())};
-    const auto bytes = static_cast<int64_t>(entry->tree().memory_bytes());
+    const auto bytes = static_cast<int64_t>(live_bytes_of(entry->tree()));
     return Value{.bytes = bytes, .slack = bytes - static_cast<int64_t>(entry->tree().bytes())};
   }
   static void resize(TableUse& use, std::string_view key, Size before, Size after) {

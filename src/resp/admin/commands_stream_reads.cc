@@ -68,8 +68,9 @@ std::shared_ptr<const CopiedEntries> copy_entries(const StreamView& stream,
     if (auto copy = each.lock(); copy && copy->origin == origin) return copy;
   }
   const auto copy = std::make_shared<CopiedEntries>(CopiedEntries{std::move(origin)});
-  stream.for_each({copy->origin.first_row, copy->origin.rows}, [&copy](const Element& row) {
-    const value::StreamEntry entry = value::stream_rows::entry_in(row);
+  std::string buffer;
+  stream.for_each({copy->origin.first_row, copy->origin.rows}, [&](const Element& row) {
+    const value::StreamEntry entry = stream.entry_in(row, buffer);
     copy->entries.emplace_back(entry.id, entry.fields);
     copy->bytes += entry.fields.size();
     return copy->bytes < copy->origin.bytes_max;

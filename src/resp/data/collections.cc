@@ -15,6 +15,7 @@
 #include "resp/registry/stream.h"
 #include "value/collections/editor.h"
 #include "value/collections/field_ttl.h"
+#include "value/collections/view_walk.h"
 #include "value/keys/generic.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
@@ -50,8 +51,9 @@ auto each_random_element(const View& view, uint64_t count, bool may_repeat) {
     uint64_t index = cursor & UINT32_MAX;
     const uint64_t end = index + std::min<uint64_t>(most, count - index);
     for (bool more = true; more && index < end; ++index) {
-      more = visit(
-          view.at(may_repeat ? element_picker().below(size) : shuffled_rank(index, size, seed)));
+      const uint64_t rank =
+          may_repeat ? element_picker().below(size) : shuffled_rank(index, size, seed);
+      value::with_element(view, rank, [&](const Element& element) { more = visit(element); });
     }
     return index == count ? 0 : seed << 32U | index;
   };
@@ -107,7 +109,8 @@ void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) 
 
 void reply_random_element(const View& view, Reply& reply) {
   if (!view.exists()) return reply.null();
-  reply.bulk(view.at(element_picker().below(view.size())).key);
+  value::with_element(view, element_picker().below(view.size()),
+                      [&](const Element& element) { reply.bulk(element.key); });
 }
 
 void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64_t count,

@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "value/collections/views.h"
+
 namespace ram::resp {
 namespace {
 
@@ -39,6 +41,11 @@ Combination::Combination(Plan plan, size_t bytes_max)
   if (plan_.of != Of::kDifference) {
     std::ranges::stable_sort(plan_.sources, {},
                              [](const Source& source) { return source.view.size(); });
+  }
+  // Only members of the visited sources are kept.
+  for (Source& source : plan_.sources) source.view = value::Views::without_copies(source.view);
+  for (size_t i = 0; i < sources_to_visit_; ++i) {
+    value::Views::keep_copies_in(plan_.sources[i].view, copies_);
   }
   // Growing would move all members in one slice. Memory that is never written costs nothing.
   uint64_t most = 0;

@@ -14,6 +14,7 @@
 #include "base/function_ref.h"
 #include "ram/view.h"
 #include "value/collections/ascending_lookup.h"
+#include "value/strings/string_copies.h"
 
 namespace ram::resp {
 
@@ -42,6 +43,8 @@ class Combination {
   // A result with scores is gathered first. Once it has more than `bytes_max`, it is handed out as
   // it is, incomplete and unsorted: the caller must refuse a result of that size.
   Combination(Plan plan, size_t bytes_max);
+  Combination(const Combination&) = delete;
+  Combination& operator=(const Combination&) = delete;
 
   // Does about `budget` lookups, and calls `emit` for the next members of the result. Pauses when
   // that returns false. Returns whether the result is complete.
@@ -64,6 +67,7 @@ class Combination {
   void spend(size_t work) { budget_ -= std::min(budget_, work); }
 
   Plan plan_;
+  value::StringCopies copies_;  // those of a call may not outlive its slice
   const size_t bytes_max_;
   size_t budget_ = 0;  // that is left of this slice
 

@@ -13,6 +13,7 @@
 #include "value/answer.h"
 #include "value/arguments.h"
 #include "value/collections/set.h"
+#include "value/collections/views.h"
 
 namespace ram::resp {
 namespace {
@@ -73,7 +74,7 @@ void scard(ReadCall& call, Reply& reply) {
 }
 
 void write_membership(Reply& reply, const View& set, std::string_view member) {
-  reply.integer(int64_t{set.find(member) ? 1 : 0});
+  reply.integer(int64_t{value::Views::without_copies(set).find(member) ? 1 : 0});
 }
 
 void sismember(ReadCall& call, Reply& reply) {

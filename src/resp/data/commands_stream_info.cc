@@ -308,7 +308,8 @@ void write_brief_info(Reply& reply, const StreamView& view) {
   const auto write_entry = [&](string_view name, uint64_t rank) {
     reply.bulk(name);
     if (entries.count == 0) return reply.null();
-    write_stream_entry(reply, stream_rows::entry_in(view.rows().at(rank)));
+    std::string buffer;
+    write_stream_entry(reply, view.entry_in(view.rows().at(rank), buffer));
   };
   reply.map(10);
   write_summary(reply, view.summary());

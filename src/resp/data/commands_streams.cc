@@ -295,13 +295,15 @@ void xrange(ReadCall& call, Reply& reply) {
   const View rows = call.view(call.words[1], Kind::kStream);
   if (!rows.exists()) return reply.array(0);
   if (most <= 0) return reply.null_array();
-  const value::RowRange range = value::StreamView(rows).entries(from, to);
+  const value::StreamView view(rows);
+  const value::RowRange range = view.entries(from, to);
   const uint64_t count = std::min(range.count, static_cast<uint64_t>(most));
+  std::string buffer;
   stream(
       call, reply,
       each_element(rows, kIsForward ? range.first : range.end() - 1, count, kDirection),
-      [](Reply& out, const Element& row) {
-        write_stream_entry(out, value::stream_rows::entry_in(row));
+      [&](Reply& out, const Element& row) {
+        write_stream_entry(out, view.entry_in(row, buffer));
         return true;
       },
       array_of_count, "use COUNT");

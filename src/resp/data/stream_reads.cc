@@ -34,13 +34,13 @@ std::string only_for_groups(std::string_view option) {
 // The entries that XREAD returns of one key.
 struct Part {
   std::string_view key;
-  View rows;
+  value::StreamView stream;
   value::RowRange range;
 };
 
 struct Item {
   const Part* begins;  // not null for the first entry of a part
-  Element row;
+  value::StreamEntry entry;
 };
 
 // A source for stream(). The cursor counts the entries of all parts.
@@ -48,14 +48,17 @@ auto each_item(const std::vector<Part>& parts) {
   return [&parts](uint64_t cursor, size_t most, auto visit) {
     uint64_t before = 0;  // entries in earlier parts
     bool goes_on = true;
+    std::string buffer;
     for (const Part& part : parts) {
       const uint64_t end = before + part.range.count;
       if (goes_on && cursor < end) {
-        part.rows.for_each(
-            part.range.first + cursor - before, Direction::kForward, [&](const Element& row) {
-              goes_on = visit(Item{cursor == before ? &part : nullptr, row}) && --most > 0;
-              return ++cursor < end && goes_on;
-            });
+        part.stream.rows().for_each(part.range.first + cursor - before, Direction::kForward,
+                                    [&](const Element& row) {
+                                      const Item item{cursor == before ? &part : nullptr,
+                                                      part.stream.entry_in(row, buffer)};
+                                      goes_on = visit(item) && --most > 0;
+                                      return ++cursor < end && goes_on;
+                                    });
       }
       before = end;
     }
@@ -157,7 +160,7 @@ void xread(ReadCall& call, Reply& reply) {
     if (!after && read->ids[i] != "+") return reply.error(kInvalidStreamId);
     const value::StreamView view(rows);
     const value::RowRange range = after ? view.entries_after(*after) : view.entries().last();
-    if (range.count > 0) parts.push_back({read->keys[i], rows, range.at_most(read->count)});
+    if (range.count > 0) parts.push_back({read->keys[i], view, range.at_most(read->count)});
   }
   stream(
       call, reply, stream_reading::each_item(parts),
@@ -166,7 +169,7 @@ void xread(ReadCall& call, Reply& reply) {
           begin_stream(out, item.begins->key);
           out.array(item.begins->range.count);
         }
-        write_stream_entry(out, value::stream_rows::entry_in(item.row));
+        write_stream_entry(out, item.entry);
         return item.begins != nullptr;
       },
       begin_streams, "use COUNT");

@@ -10,6 +10,7 @@
 #include "ram/detail.h"
 #include "resp/registry/key_words.h"
 #include "value/collections/hash_fields.h"
+#include "value/collections/inline_collection.h"
 #include "value/collections/views.h"
 #include "value/keys/generic.h"
 
@@ -18,6 +19,9 @@ namespace {
 
 // Every node copies a captured value. That is too much for one bit of a large bitmap.
 constexpr size_t kSmallCaptureBytesMax = 4'096;
+// Inline sets and sorted sets are copied too, and more of them could exceed a transaction's limit.
+constexpr size_t kCommandsWithSetCapturesMax =
+    kTransactionBytesMax / value::kInlineSortedSetBytesMax / 2;
 
 Batch& add_capture(Batch& batch, std::string_view table, std::string_view key, uint32_t flags) {
   return Detail::add(batch, {.kind = value::kCapture, .flags = flags, .table = table, .key = key});
@@ -71,9 +75,14 @@ bool may_capture_tree(const Deferred& read) {
   return (what == Capture::kValue || what == Capture::kSmallValue) && !reads_one_string(read);
 }
 
-bool is_worth_capturing(const Deferred& read, const Node& node) {
+bool is_worth_capturing(const Deferred& read, const Node& node, size_t commands) {
   const Command& command = read.command();
   if (!command.keys.any() || command.capture == Capture::kNothing) return false;
+  if (commands > kCommandsWithSetCapturesMax &&
+      (command.group == Group::kSet || command.group == Group::kSortedSet ||
+       command.group == Group::kGeo)) {
+    return false;
+  }
   const bool may_read_hash = command.group == Group::kHash || command.group == Group::kGeneric;
   if (may_read_hash && has_many_due_fields(read, node)) return false;
   const bool copies_for_kind = command.capture == Capture::kKind && !has_kinds(node);

@@ -7,6 +7,7 @@
 // Any thread.
 #pragma once
 
+#include <cstddef>
 #include <string_view>
 
 #include "ram/batch.h"
@@ -19,7 +20,8 @@
 namespace ram::resp {
 
 // Whether a Read can be captured, and should be. `node` tells how large its strings are now.
-bool is_worth_capturing(const Deferred& read, const Node& node);
+// `commands`: how many its transaction has.
+bool is_worth_capturing(const Deferred& read, const Node& node, size_t commands);
 
 // Whether the caller needs that Moment for this read.
 bool may_capture_tree(const Deferred& read);

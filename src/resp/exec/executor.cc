@@ -130,7 +130,7 @@ bool Executor::try_logged(uint64_t* list_growth) {
   const bool fits = std::ranges::all_of(commands, [&](const Deferred& one) {
     if (!one.command().is<ReadHandler>()) return !one.command().is<UpdateHandler>();
     keeps_trees = keeps_trees || may_capture_tree(one);
-    return is_worth_capturing(one, *context_.node);
+    return is_worth_capturing(one, *context_.node, commands.size());
   });
   if (!fits) return false;
   replies_.reset(commands.size());

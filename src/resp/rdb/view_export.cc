@@ -36,7 +36,7 @@ class StreamToSink final : public value::StreamVisitor {
     sink_.stream_pending({.id = pending.id,
                           .delivered_ms = static_cast<int64_t>(pending.delivered.wall),
                           .deliveries = pending.deliveries,
-                          .is_deleted = !stream_.entry(pending.id)});
+                          .is_deleted = !stream_.has_entry(pending.id)});
   }
 
  private:

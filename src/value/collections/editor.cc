@@ -10,8 +10,11 @@
 #include "tree/lookup.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"
+#include "value/collections/packed_set.h"
+#include "value/collections/set.h"
 #include "value/collections/tree_element.h"
 #include "value/collections/views.h"
+#include "value/decimal.h"
 #include "value/kind.h"
 
 namespace ram::value {
@@ -38,6 +41,11 @@ InlineRange inline_range(Kind kind, std::string_view stored, uint64_t first, uin
 
 bool stays_inline(Kind kind, std::string_view stored, InlineRange erased, const Element& added) {
   return stored.size() - erased.bytes() + inline_size(kind, added) <= kInlineCollectionBytesMax;
+}
+
+bool has_room_for_scored(std::string_view stored, const Element& member) {
+  return inline_count(stored) < kInlineSortedSetMembersMax &&
+         stored.size() + inline_size(Kind::kSortedSet, member) <= kInlineSortedSetBytesMax;
 }
 
 [[gnu::noinline]] void lengthen(std::string& text, size_t size) {
@@ -96,7 +104,59 @@ uint64_t Editor::tree_size() const {
   if (cell_.is_tree()) return put_in_tree(element);
   if (kind_ == Kind::kHash) return put_inline(Kind::kHash, element);
   if (kind_ == Kind::kSortedSet) return put_inline(Kind::kSortedSet, element);
+  if (kind_ == Kind::kSet) {
+    if (const std::optional<Put> done = put_packed(element.key)) return *done;
+  }
   return put_inline(kind_, element);
+}
+
+void Editor::allow_packing(const Operation& operation) {
+  if (work_.now().level >= kLevelThree) {
+    may_pack_ = operation.second != kSetStaysUnpacked;
+  } else if (work_.on_attempt()) {
+    Operation marked = operation;
+    marked.second = kSetStaysUnpacked;
+    work_.send_instead(marked);
+  }
+}
+
+[[gnu::noinline]] std::optional<Editor::Put> Editor::put_packed(std::string_view member) {
+  const std::string_view bytes = stored();
+  const size_t count = inline_count(bytes);
+  const bool packs_now = may_pack_ && count > 0 && count % kPackedMembersStep == 0;
+  if (!is_packed(bytes) && !packs_now) return std::nullopt;
+  const std::optional<int64_t> number = parse_decimal(member);
+  std::optional<std::string> converted;
+  if (!is_packed(bytes)) {
+    if (number) converted = pack_set(bytes);
+    if (!converted) return std::nullopt;
+  }
+  if (PackedSet(converted ? *converted : bytes).rank_of(member)) return Put::kUnchanged;
+
+  std::string& text = own_text();
+  if (converted) text = *converted;
+  if (number && count < kPackedMembersMax) {
+    insert_packed(text, *number);
+  } else {
+    text = unpack_set(text);
+  }
+  cell_.change(kind_, text, work_);
+  return is_packed(text) ? std::optional(Put::kAdded) : std::nullopt;
+}
+
+[[gnu::noinline]] void Editor::erase_packed_range(uint64_t first, uint64_t count) {
+  std::string& text = own_text();
+  erase_packed(text, first, count);
+  cell_.change(kind_, text, work_);
+}
+
+std::string& Editor::own_text() {
+  if (text_ == nullptr) {
+    if (!cell_.has_text()) work_.spend_on_copy(cell_.value_bytes());
+    text_ = &work_.used_text().assign(stored());
+  }
+  text_->resize(cell_.value_bytes());
+  return *text_;
 }
 
 Editor::Put Editor::put_inline(Kind kind, const Element& element) {
@@ -107,7 +167,10 @@ Editor::Put Editor::put_inline(Kind kind, const Element& element) {
       !(kind == Kind::kHash && has_ttl_at(bytes, range.begin))) {
     return Put::kUnchanged;
   }
-  if (!stays_inline(kind, bytes, range, element)) {
+  const bool fits = kind == Kind::kSortedSet && work_.now().level >= kLevelThree
+                        ? !is_new || has_room_for_scored(bytes, element)
+                        : stays_inline(kind, bytes, range, element);
+  if (!fits) {
     draft();
     return put_in_tree(element);
   }
@@ -156,6 +219,11 @@ bool Editor::erase(std::string_view key) {
   if (cell_.is_tree()) {
     const tree::Lookup lookup(cell_.tree(), key);
     return lookup.found() && draft().erase(lookup);
+  }
+  if (is_packed(stored())) {
+    const std::optional<uint64_t> rank = PackedSet(stored()).rank_of(key);
+    if (rank) erase_packed_range(*rank, 1);
+    return rank.has_value();
   }
   const InlineRange old = find_inline(kind_, stored(), key);
   if (old.bytes() == 0) return false;
@@ -211,6 +279,7 @@ void Editor::erase_ranges(std::span<const tree::Positions> ranges) {
   RAM_CHECK(first <= size() && count <= size() - first);
   if (count == 0) return;
   if (cell_.is_tree()) return draft().cut(first, first + count);
+  if (is_packed(stored())) return erase_packed_range(first, count);
   splice(kind_, stored(), inline_range(kind_, stored(), first, count), count, nullptr);
 }
 

@@ -1,7 +1,7 @@
 // Editor: how an operation reads and changes the collection in its cell.
 //
 // It hides whether the collection is inline or a tree, and converts it when it outgrows
-// kInlineCollectionBytesMax. An absent key is an empty collection. If the operation leaves the
+// its inline form. An absent key is an empty collection. If the operation leaves the
 // collection empty, the key is erased. An operation that fails is undone by its caller, so it may
 // fail after it has edited.
 //
@@ -63,6 +63,13 @@ class Editor {
   // Returns whether there was an element with this key.
   bool erase(std::string_view key);
 
+  // ---- sets ----
+
+  // Lets put() pack a set of integers, if the level and `operation` allow it. A packed set has
+  // other ranks, so an attempt below level 3 marks the operation, in case the level rises before
+  // the commit.
+  void allow_packing(const Operation& operation);
+
   // ---- hashes ----
 
   // Like put(), which removes a field's TTL, but gives it the deadline `end`. The key counts as
@@ -103,6 +110,11 @@ class Editor {
   std::string_view splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
                           const Element* added, const End* end = nullptr);
   Put put_inline(Kind kind, const Element& element);
+  // Nothing: the set is not packed, or no longer, and `member` is still to be put.
+  std::optional<Put> put_packed(std::string_view member);
+  void erase_packed_range(uint64_t first, uint64_t count);
+  // A copy of stored(), to be edited and given to the cell.
+  std::string& own_text();
   uint64_t tree_size() const;
   Put put_in_tree(const Element& element);
   // For an edit: converts an inline collection, and counts the key as written.
@@ -111,6 +123,7 @@ class Editor {
   Cell& cell_;
   Work& work_;
   const Kind kind_;
+  bool may_pack_ = false;
   std::string* text_ = nullptr;  // begins with the cell's bytes, once this editor has copied them
 };
 

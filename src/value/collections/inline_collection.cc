@@ -7,6 +7,7 @@
 
 #include "base/copy_bytes.h"
 #include "base/floating_point.h"
+#include "value/collections/packed_set.h"
 #include "value/kind.h"
 
 namespace ram::value {
@@ -90,7 +91,12 @@ bool is_valid_inline(uint8_t type, std::string_view value) {
   if (type >= kKinds) return false;
   const Kind kind = kind_of(type);
   if (kind == Kind::kString) return true;
-  if (value.size() > kInlineCollectionBytesMax) return false;
+  if (is_packed(value)) return kind == Kind::kSet && is_valid_packed(value);
+  const bool may_be_larger =
+      kind == Kind::kSortedSet && inline_count(value) <= kInlineSortedSetMembersMax;
+  if (value.size() > (may_be_larger ? kInlineSortedSetBytesMax : kInlineCollectionBytesMax)) {
+    return false;
+  }
   if (kind != Kind::kHash && may_have_field_ttls(value)) return false;
   const bool is_plain_hash = kind == Kind::kHash && !may_have_field_ttls(value);
   const tree::Order order = order_of(kind);

@@ -9,7 +9,7 @@
 //
 // `first` is the key, or a list's value. Only sorted sets have a score, and only hashes and streams
 // a second string. Hashes and sets are in the order of insertion, other kinds in that of their
-// tree.
+// tree. A set of integers may have another form (packed_set.h), which the reader here cannot read.
 //
 // Pure functions. The reader is total.
 #pragma once
@@ -26,8 +26,12 @@ namespace ram::value {
 
 // A larger collection is a tree. Part of the format: it decides the entry's type.
 inline constexpr size_t kInlineCollectionBytesMax = 1'024;
+// From level 3 on, a sorted set stays inline up to these: a tree would store its members twice.
+inline constexpr size_t kInlineSortedSetBytesMax = 4'096;
+inline constexpr size_t kInlineSortedSetMembersMax = 128;
 inline constexpr size_t kInlineHeadBytes = 2;
 inline constexpr uint16_t kInlineHasTtls = 0x8000;
+inline constexpr uint16_t kInlineIsPacked = 0x4000;
 
 // Whether the elements of `kind` have a value besides their key.
 constexpr bool has_key_and_value(Kind kind) {
@@ -41,7 +45,7 @@ inline uint16_t inline_head(std::string_view bytes) {
 }
 // The number of elements. Empty bytes are an empty collection.
 inline uint16_t inline_count(std::string_view bytes) {
-  return inline_head(bytes) % kInlineHasTtls;
+  return inline_head(bytes) % kInlineIsPacked;
 }
 inline bool may_have_field_ttls(std::string_view bytes) {
   return inline_head(bytes) >= kInlineHasTtls;
@@ -118,9 +122,9 @@ class InlineReader {
   size_t offset_;
 };
 
-// Exact up to kInlineCollectionBytesMax.
+// Exact up to kInlineSortedSetBytesMax.
 size_t inline_size(Kind kind, const Element& element);
-// Writes inline_size() bytes. Requires: those are at most kInlineCollectionBytesMax.
+// Writes inline_size() bytes. Requires: those are at most kInlineSortedSetBytesMax.
 void write_inline(char* to, Kind kind, const Element& element);
 // The same for a hash field with a TTL, which takes sizeof(End) more.
 void write_inline(char* to, const Element& field, const End& end);

@@ -7,6 +7,7 @@
 #include "value/arguments.h"
 #include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
+#include "value/collections/view_walk.h"
 #include "value/operation_table.h"
 
 namespace ram::value {
@@ -17,6 +18,7 @@ constexpr Kind kKind = Kind::kSet;
 constexpr uint8_t kParts = parts_of_element(kKind);
 
 Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  set.allow_packing(operation);
   if (operation.count >= kBulkArgumentsMin) [[unlikely]] {
     answers.number(add_all(set, Kind::kSet, operation));
     return Outcome::kApplied;
@@ -47,7 +49,7 @@ Outcome pop(Editor& set, const Operation& operation, AnswerWriter& answers) {
   AnswerList popped;
   for (uint64_t done = 0; done < count; ++done) {
     const uint64_t rank = mix64(static_cast<uint64_t>(operation.second) + done) % (size - done);
-    popped.value(set.view().at(rank).key);
+    with_element(set.view(), rank, [&](const Element& member) { popped.value(member.key); });
     if (popped.is_too_large()) return Outcome::kTooLarge;
     set.erase_range(rank, 1);
   }

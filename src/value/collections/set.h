@@ -3,12 +3,16 @@
 // Immutable.
 #pragma once
 
+#include <cstdint>
+
 #include "value/operation.h"
 
 namespace ram::value {
 
 // Arguments: members. Answer: the number of new members.
 inline constexpr OperationKind kSetAdd{48};
+// As `second` of kSetAdd, or of the operation that fills a set. See Editor::allow_packing().
+inline constexpr int64_t kSetStaysUnpacked = 1;
 // Arguments: members. Answer: the number of members that existed.
 inline constexpr OperationKind kSetErase{49};
 // Removes up to `delta` members, which the seed `second` picks. Answer: a list of them.

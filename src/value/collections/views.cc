@@ -1,9 +1,10 @@
 #include "value/collections/views.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cstring>
 #include <type_traits>
-#include <vector>
 
 #include "base/check.h"
 #include "tree/lookup.h"
@@ -11,8 +12,10 @@
 #include "tree/version.h"
 #include "value/cell.h"
 #include "value/collections/inline_collection.h"
+#include "value/collections/packed_set.h"
 #include "value/collections/tree_element.h"
 #include "value/collections/view_walk.h"
+#include "value/decimal.h"
 #include "value/kind.h"
 #include "value/strings/paged_string.h"
 #include "value/strings/string_copies.h"
@@ -53,17 +56,49 @@ tree::Version Views::tree_of(const View& view) {
 
 namespace {
 
-// Only the latest copies are searched, so that a scan of many strings stays linear.
 [[gnu::noinline]] std::string_view copy_of(const View& view, const tree::Version& pages,
                                            StringCopies& copies) {
-  size_t tries_left = 16;
-  for (const StringCopies::Copy& copy : copies.newest_first) {
-    if (copy.root == pages.root && copy.digest == pages.digest()) return copy.bytes;
-    if (--tries_left == 0) break;
+  std::string& copy = copies.of(pages.root, pages.digest(), pages.bytes());
+  if (copy.empty()) view.append_to(copy);
+  return copy;
+}
+
+// The members of a packed set as text. Each has its own place in the set's copy, and is written
+// when it is read. Without copies, they all share one place.
+class PackedMembers {
+ public:
+  PackedMembers(std::string_view bytes, StringCopies* copies) : set_(bytes) {
+    if (copies == nullptr) return;
+    longest_ = std::max(Decimal(set_[0]).text().size(), Decimal(set_[size() - 1]).text().size());
+    const size_t copy_bytes = longest_ * size();
+    copy_ = &copies->of(bytes.data(), tree::hash_of_strings(bytes, {}), copy_bytes);
+    copy_->resize(copy_bytes);
   }
-  copies.newest_first.push_front({.root = pages.root, .digest = pages.digest(), .bytes = {}});
-  view.append_to(copies.newest_first.front().bytes);
-  return copies.newest_first.front().bytes;
+
+  size_t size() const { return set_.size(); }
+  Element at(size_t rank) {
+    char* const to = copy_ == nullptr ? shared_.data() : copy_->data() + rank * longest_;
+    return {.key = {to, std::to_chars(to, to + longest_, set_[rank]).ptr}};
+  }
+
+ private:
+  const PackedSet set_;
+  std::array<char, 20> shared_{};
+  size_t longest_ = shared_.size();
+  std::string* copy_ = nullptr;
+};
+
+[[gnu::noinline]] Element packed_member(std::string_view bytes, uint64_t rank,
+                                        StringCopies* copies) {
+  RAM_CHECK(copies != nullptr);
+  return PackedMembers(bytes, copies).at(rank);
+}
+
+[[gnu::noinline]] std::optional<Element> find_packed(std::string_view bytes, std::string_view key,
+                                                     StringCopies* copies) {
+  const std::optional<uint64_t> rank = PackedSet(bytes).rank_of(key);
+  if (!rank) return std::nullopt;
+  return copies == nullptr ? Element{.key = key} : packed_member(bytes, *rank, copies);
 }
 
 template <class IsBelow>
@@ -144,6 +179,7 @@ uint64_t View::size() const {
 [[gnu::flatten]] Element View::at(uint64_t rank) const {
   RAM_CHECK(rank < size());
   if (is_tree_) return value::element_of(kind_, Views::tree_of(*this).at(rank));
+  if (value::is_packed(stored_)) return value::packed_member(stored_, rank, copies_);
   InlineReader reader(kind_, stored_);
   reader.skip(rank);
   return reader.next();
@@ -156,6 +192,7 @@ std::optional<Element> View::find(std::string_view key) const {
     if (!lookup.found()) return std::nullopt;
     return value::element_of(kind_, *lookup.found());
   }
+  if (value::is_packed(stored_)) return value::find_packed(stored_, key, copies_);
   const value::InlineRange found = value::find_inline(kind_, stored_, key);
   if (found.bytes() == 0) return std::nullopt;
   return value::inline_element(kind_, stored_, found.begin);
@@ -168,6 +205,7 @@ std::optional<uint64_t> View::rank_of(std::string_view key) const {
     const std::optional<tree::Element> found = tree.find(key);
     return found ? std::optional(tree.rank(found->bound())) : std::nullopt;
   }
+  if (value::is_packed(stored_)) return value::PackedSet(stored_).rank_of(key);
   const uint64_t rank =
       value::count_inline({kind_, stored_}, [key](const Element& one) { return one.key != key; });
   return rank < size() ? std::optional(rank) : std::nullopt;
@@ -203,6 +241,14 @@ uint64_t View::count_below(std::string_view key, bool or_equal) const {
 
 void View::visit(uint64_t first, Direction direction, void* each, Call with) const {
   if (first >= size()) return;
+  if (value::is_packed(stored_)) {
+    value::PackedMembers members(stored_, copies_);
+    // Below 0, the rank wraps around.
+    while (first < members.size() && with(each, members.at(first))) {
+      direction == Direction::kForward ? ++first : --first;
+    }
+    return;
+  }
   if (direction == Direction::kForward) {
     return value::walk_forward(*this, first, [=](const Element& one) { return with(each, one); });
   }
@@ -214,9 +260,12 @@ void View::visit(uint64_t first, Direction direction, void* each, Call with) con
     return;
   }
   InlineReader reader(kind_, stored_);
-  std::vector<Element> elements(first + 1);
-  for (Element& element : elements) element = reader.next();
-  while (!elements.empty() && with(each, elements.back())) elements.pop_back();
+  std::array<uint16_t, value::kInlineCollectionBytesMax> offsets;
+  RAM_CHECK(first < offsets.size());
+  for (uint64_t rank = 0; rank <= first; ++rank, reader.next()) {
+    offsets[rank] = static_cast<uint16_t>(reader.offset());
+  }
+  while (with(each, value::inline_element(kind_, stored_, offsets[first])) && first > 0) --first;
 }
 
 // A cursor is the hash of the next element. All elements with one hash belong to one call.

@@ -35,8 +35,14 @@ class Views {
   static View of(const Cell& cell);
 
   static bool is_paged(const View& view) { return view.is_tree_ && view.kind_ == Kind::kString; }
-  // View::string() of a paged string requires this.
+  // View::string() of a paged string and View::at() of a packed set require this.
   static void keep_copies_in(View& view, StringCopies& copies) { view.copies_ = &copies; }
+  // Reads a packed set faster, but for_each() passes members that are valid only during their call,
+  // and find() returns the caller's own key.
+  static View without_copies(View view) {
+    view.copies_ = nullptr;
+    return view;
+  }
 
   // Of the answer of kCapture for a key that exists. Nothing: it is a tree that this node has not
   // kept. A tree is valid only while the caller has a Moment from before it committed the capture.

@@ -46,6 +46,7 @@ Outcome place(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
 
 template <Kind kKind>
 Outcome add_elements(Editor& collection, const Operation& operation, AnswerWriter& answers) {
+  if (kKind == Kind::kSet) collection.allow_packing(operation);
   add_all(collection, kKind, operation);
   answers.nothing();
   return Outcome::kApplied;

@@ -7,7 +7,9 @@
 
 #include "value/arguments.h"
 #include "value/collections/editor.h"
+#include "value/collections/views.h"
 #include "value/operation_table.h"
+#include "value/streams/packed_entry.h"
 #include "value/streams/stream_editor.h"
 
 namespace ram::value {
@@ -41,8 +43,15 @@ Outcome add(Editor& editor, const Operation& operation, AnswerWriter& answers) {
   if (id <= last) return Outcome::kOutOfRange;
   if (!work.spend_parts(parts_of_element(Kind::kStream))) return Outcome::kTooLarge;
 
+  const bool packs = work.now().level >= kLevelThree && Views::is_tree(stream.rows());
+  const PackedEntry packed =
+      packs ? pack_entry(operation.value, stream.name_lists()) : PackedEntry();
   if (!stream.exists()) put_header(editor, {});
-  editor.put({.key = stream_rows::entry_key(id), .value = operation.value});
+  if (!packed.name_lists.empty()) {
+    editor.put({.key = stream_rows::kNameListsKey, .value = packed.name_lists});
+  }
+  editor.put({.key = stream_rows::entry_key(id),
+              .value = packed.stored.empty() ? operation.value : std::string_view(packed.stored)});
   answers.value(id_bytes(id));
 
   Operation with_id = operation;

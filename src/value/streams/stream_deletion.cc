@@ -91,7 +91,7 @@ Outcome delete_entries(Editor& editor, const Operation& operation, AnswerWriter&
 // ---- trimming ----
 
 StreamId id_at(const StreamView& stream, uint64_t rank) {
-  return stream_rows::entry_in(stream.rows().at(rank)).id;
+  return stream_rows::entry_id_in(stream.rows().at(rank));
 }
 
 // The group's pending rows from the first of `entries` to the last. Requires: there is one.
@@ -200,7 +200,7 @@ std::optional<uint64_t> trim_with_pending(Editor& editor, uint64_t count) {
     std::vector<StreamId> ids;
     append_pending_ids(stream, group, rows, ids);
     // As in Redis, an id whose entry was deleted earlier stays pending.
-    std::erase_if(ids, [&stream](StreamId id) { return !stream.entry(id); });
+    std::erase_if(ids, [&stream](StreamId id) { return !stream.has_entry(id); });
     for (const StreamId id : ids) drop_pending(editor, group, id);
   }
   editor.erase_range(StreamView(editor.view()).entries().first, count);

@@ -142,6 +142,7 @@ class Delivery {
   bool is_full() const { return bytes_ > 0 && bytes_ >= bytes_max_; }
 
   AnswerList list;
+  std::string buffer;  // for the fields of the next entry
 
  private:
   const uint64_t bytes_max_;
@@ -159,7 +160,7 @@ std::vector<StreamPending> next_entries(GroupEditor& editor, uint64_t most, Deli
   const Level level = editor.work().now().level;
   std::vector<StreamPending> delivered;
   stream.for_each(range, [&](const Element& row) {
-    const StreamEntry entry = stream_rows::entry_in(row);
+    const StreamEntry entry = stream.entry_in(row, delivery.buffer);
     group.entries_read = summary.entries_read_after(group, entry.id, level);
     group.last_delivered = entry.id;
     delivery.add(entry.id, entry.fields);
@@ -178,7 +179,7 @@ std::vector<StreamPending> pending_entries(GroupEditor& editor, uint64_t consume
   std::vector<StreamPending> delivered;
   stream.for_each(range, [&](const Element& row) {
     StreamPending pending = stream.indexed_pending(editor.group(), row);
-    const std::optional<StreamEntry> entry = stream.entry(pending.id);
+    const std::optional<StreamEntry> entry = stream.entry(pending.id, delivery.buffer);
     delivery.add(pending.id, entry ? std::optional(entry->fields) : std::nullopt);
     ++pending.deliveries;
     if (entry) delivered.push_back(pending);
@@ -246,8 +247,9 @@ Outcome release(GroupEditor& editor, const Operation& operation, ArgumentReader&
   while (in.more()) {
     const StreamId id = id_in(in.next());
     const std::optional<StreamPending> old = editor.pending(id);
-    const bool is_forced = has_flag(operation, kStreamForce) &&
-                           (has_flag(operation, kStreamEvenDeleted) || editor.stream().entry(id));
+    const bool is_forced =
+        has_flag(operation, kStreamForce) &&
+        (has_flag(operation, kStreamEvenDeleted) || editor.stream().has_entry(id));
     if (!old && !is_forced) continue;
     uint64_t deliveries = old ? capped_count(old->deliveries) : 0;
     if (deliveries > 0 && has_flag(operation, kStreamUndoesDelivery)) --deliveries;
@@ -287,7 +289,7 @@ class Claim {
   Result take(StreamId id) {
     const std::optional<StreamPending> old = editor_.pending(id);
     if (!old && !has_flag(operation_, kStreamForce)) return Result::kNotPending;
-    const std::optional<StreamEntry> entry = editor_.stream().entry(id);
+    const std::optional<StreamEntry> entry = editor_.stream().entry(id, claimed.buffer);
     if (!entry && !has_flag(operation_, kStreamEvenDeleted)) {
       if (!old) return Result::kNotPending;
       editor_.erase_pending(*old);

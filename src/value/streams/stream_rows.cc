@@ -159,9 +159,9 @@ bool is_entry(const Element& row) {
   return row.key.starts_with(static_cast<char>(Section::kEntries));
 }
 
-StreamEntry entry_in(const Element& row) {
+StreamId entry_id_in(const Element& row) {
   Reader key = after_section(row);
-  return {read_sortable_id(key), row.value};
+  return read_sortable_id(key);
 }
 
 StreamId indexed_id_in(const Element& row) {

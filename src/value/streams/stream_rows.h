@@ -9,7 +9,8 @@
 //   2 group 4 consumer id   (an index of the pending entries by consumer)
 //   2 group 5 consumer      (a deleted consumer whose pending rows, the orphans, are still there)
 //   3                       StreamHeader; every stream has one
-//   4 id                    the fields and values of an entry, as in arguments.h
+//   3 0                     the name lists of packed entries
+//   4 id                    the fields and values of an entry, as in arguments.h or packed_entry.h
 //
 // `group` and `consumer` are sortable numbers (stream_id.h). Decoders accept any bytes.
 //
@@ -111,6 +112,7 @@ std::string prefix(uint64_t group, OfGroup part);
 // The same, followed by a consumer's number. For kConsumerNames and kDeletedConsumers it is a key.
 std::string prefix(uint64_t group, OfGroup part, uint64_t consumer);
 
+inline constexpr std::string_view kNameListsKey("\3\0", 2);
 std::string entry_key(StreamId id);
 std::string group_key(std::string_view name);
 std::string consumer_key(uint64_t group, std::string_view name);
@@ -124,7 +126,7 @@ std::string encode(const StreamPending& pending);
 
 bool is_entry(const Element& row);
 StreamHeader header_in(const Element& row);
-StreamEntry entry_in(const Element& row);
+StreamId entry_id_in(const Element& row);
 StreamGroup group_in(const Element& row);
 StreamConsumer consumer_in(const Element& row);
 StreamPending pending_in(const Element& row);

@@ -1,5 +1,7 @@
 #include "value/streams/stream_view.h"
 
+#include "value/streams/packed_entry.h"
+
 namespace ram::value {
 
 // ---- StreamSummary ----
@@ -55,7 +57,7 @@ StreamHeader StreamView::header() const {
 StreamId StreamView::last_id() const {
   if (rows_.size() == 0) return {};
   const Element row = rows_.at(rows_.size() - 1);
-  const StreamId top = stream_rows::is_entry(row) ? stream_rows::entry_in(row).id : StreamId();
+  const StreamId top = stream_rows::is_entry(row) ? stream_rows::entry_id_in(row) : StreamId();
   return std::max(top, header().last);
 }
 
@@ -63,7 +65,7 @@ StreamSummary StreamView::summary() const {
   const StreamHeader stored = header();
   const RowRange all = entries();
   return {.length = all.count,
-          .first = all.count == 0 ? StreamId() : stream_rows::entry_in(rows_.at(all.first)).id,
+          .first = all.count == 0 ? StreamId() : stream_rows::entry_id_in(rows_.at(all.first)),
           .last = last_id(),
           .max_deleted = stored.max_deleted,
           .entries_added = stored.removed + all.count};
@@ -85,9 +87,27 @@ RowRange StreamView::entries_after(StreamId id) const {
   return {first, rows_.size() - first};
 }
 
-std::optional<StreamEntry> StreamView::entry(StreamId id) const {
+bool StreamView::has_entry(StreamId id) const {
+  return rows_.find(stream_rows::entry_key(id)).has_value();
+}
+
+std::optional<StreamEntry> StreamView::entry(StreamId id, std::string& buffer) const {
   const std::optional<Element> row = rows_.find(stream_rows::entry_key(id));
-  return row ? std::optional(StreamEntry{id, row->value}) : std::nullopt;
+  return row ? std::optional(entry_in(*row, buffer)) : std::nullopt;
+}
+
+StreamEntry StreamView::entry_in(const Element& row, std::string& buffer) const {
+  const StreamId id = stream_rows::entry_id_in(row);
+  if (!is_packed_entry(row.value)) return {id, row.value};
+  unpack_entry(row.value, name_lists(), buffer);
+  return {id, buffer};
+}
+
+std::string_view StreamView::name_lists() const {
+  if (name_lists_.empty()) {
+    name_lists_ = rows_.find(stream_rows::kNameListsKey).value_or(Element()).value;
+  }
+  return name_lists_;
 }
 
 // ---- groups and consumers ----

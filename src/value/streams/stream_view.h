@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -67,7 +68,11 @@ class StreamView {
   // Both ends are included.
   RowRange entries(StreamId from, StreamId to) const;
   RowRange entries_after(StreamId id) const;
-  std::optional<StreamEntry> entry(StreamId id) const;
+  bool has_entry(StreamId id) const;
+  // These two may overwrite `buffer`, and return fields that lie in it.
+  std::optional<StreamEntry> entry(StreamId id, std::string& buffer) const;
+  StreamEntry entry_in(const Element& row, std::string& buffer) const;
+  std::string_view name_lists() const;
   // How many of `all`, which is entries(), exceed a length or are below an id.
   uint64_t excess_entries(RowRange all, uint64_t length_max, StreamId id_min) const {
     const uint64_t count = all.count - std::min(all.count, length_max);
@@ -122,6 +127,7 @@ class StreamView {
   RowRange up_to(std::string_view from, std::string_view to) const;
 
   View rows_;
+  mutable std::string_view name_lists_;  // once they were found
 };
 
 }  // namespace ram::value

@@ -11,7 +11,7 @@ bool StreamWalk::step(const StreamView& stream, StreamVisitor& visitor) {
   };
   if (phase_ == Phase::kEntries) {
     if (rows_.count > 0) {
-      visitor.entry(stream_rows::entry_in(take(rows_)));
+      visitor.entry(stream.entry_in(take(rows_), fields_));
     } else {
       visitor.end_of_entries();
       phase_ = Phase::kConsumers;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include "value/streams/stream_view.h"
 
@@ -59,6 +60,7 @@ class StreamWalk {
   RowRange released_;
   uint64_t group_pending_left_ = 0;
   StreamGroup group_;  // without its name
+  std::string fields_;
 };
 
 }  // namespace ram::value
