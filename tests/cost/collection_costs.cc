@@ -95,7 +95,7 @@ class CollectionWriteCosts : public testing::Test {
   template <class TargetOf>
   SharedBytes next_record(value::OperationKind kind, TargetOf target_of) {
     const Sequence first(sent_ + 1);
-    machine::RecordWriter record(kOrigin, first, first.previous(), kLevelTwo);
+    machine::RecordWriter record(kOrigin, first, first.previous(), kLevelThree);
     for (uint64_t i = 0; i < kTogether; ++i) record.add(transaction(kind, target_of(i)));
     sent_ += kTogether;
     return record.finish();
