@@ -1,5 +1,6 @@
 #include "script/lua_hooks.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdint>
@@ -48,9 +49,9 @@ size_t write_number(double number, int digits, char* text) {
   // With at most 14 digits it has no exponent. The sign of -0 would get lost.
   const bool is_whole = !std::signbit(number) && number < 1e14 &&
                         static_cast<double>(static_cast<int64_t>(number)) == number;
-  char* const end = is_whole
-                        ? std::to_chars(text, last, static_cast<int64_t>(number)).ptr
-                        : std::to_chars(text, last, number, std::chars_format::general, digits).ptr;
+  char* end = is_whole ? std::to_chars(text, last, static_cast<int64_t>(number)).ptr
+                       : std::to_chars(text, last, number, std::chars_format::general, digits).ptr;
+  if (std::isnan(number)) end = std::find(text, end, '(');  // libc++ writes "-nan(ind)"
   *end = '\0';
   return static_cast<size_t>(end - text);
 }

@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "script/inside.h"
+#include "script/lua_hooks.h"
 
 namespace ram::script {
 namespace {
@@ -243,10 +244,8 @@ class Writer {
   }
 
   void real(double number) {
-    char text[40];
-    const char* const end =
-        std::to_chars(text, text + sizeof text, number, std::chars_format::general, 17).ptr;
-    const std::string_view shown(text, static_cast<size_t>(end - text));
+    char text[kNumberTextBytes];
+    const std::string_view shown(text, write_number(number, 17, text));
     version_ == 2 ? bulk(shown) : line(',', shown);
   }
 

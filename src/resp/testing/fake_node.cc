@@ -28,7 +28,9 @@ FakeNode& fake_node() {
 
 FakeNode::FakeNode() : cluster_(std::make_unique<FakeCluster>()) {}
 
-FakeNode::~FakeNode() {
+FakeNode::~FakeNode() = default;
+
+void FakeNode::shut_down() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
@@ -110,7 +112,10 @@ struct Node::Inside {
 };
 
 Node::Node(std::unique_ptr<Inside> inside) : inside_(std::move(inside)) {}
-Node::~Node() = default;
+Node::~Node() {
+  // The last callbacks still use inside_, which libc++ clears before it destroys the object.
+  inside_->fake.shut_down();
+}
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   auto inside = std::make_unique<Inside>();

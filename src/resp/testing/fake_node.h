@@ -35,6 +35,8 @@ class FakeNode {
 
   FakeNode();
   ~FakeNode();
+  // Ends its thread, and answers all calls that wait.
+  void shut_down();
 
   // Answers what waits: at most so many, in order; returns how many.
   size_t run_writes(size_t max = SIZE_MAX) { return run(writes_, max); }
