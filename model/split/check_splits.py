@@ -24,6 +24,7 @@ QUICK: dict[str, tuple[Rules[Any], str]] = {
     "recovery": (SlotHandover(slots=2, splits=2, recoveries=1), "nodoubt nofence oldgrant"),
     "two-recoveries": (SlotHandover(slots=2, splits=1, recoveries=2, repairs_at_once=2),
                        "laterepair ghoststart childfirst"),
+    "three-repaired": (SlotHandover(slots=3, splits=2, recoveries=1), ""),
     "false-death": (SlotHandover(slots=2, splits=1, may_lie=True), "deaf"),
     "reads": (LeasedRead(), "untouched checkfirst dumprange"),
     "pipeline": (PipelinedWrites(), "tryagain"),
@@ -33,7 +34,8 @@ QUICK: dict[str, tuple[Rules[Any], str]] = {
 }
 LONG: dict[str, tuple[Rules[Any], str]] = {
     "four-shards": (SlotHandover(slots=4, splits=3), ""),
-    "three-repaired": (SlotHandover(slots=3, splits=2, recoveries=1), ""),
+    "three-repaired-twice": (SlotHandover(slots=3, splits=2, recoveries=2),
+                             "fencechildren norival"),
     "retries-repaired": (SlotHandover(slots=2, splits=2, recoveries=2), ""),
 }
 

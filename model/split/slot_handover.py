@@ -22,6 +22,7 @@ class Repair(NamedTuple):
 
     asked: int
     found: int  # the started shards, and those of their maps
+    has_rival: bool = False  # another shard serves the first slot
 
 
 class Shard(NamedTuple):
@@ -87,6 +88,21 @@ def narrowed(state: Deployment, shard: Shard, others: int) -> Shard:
     return shard._replace(slots=slots, current=shard.current & slots, known=shard.known | others)
 
 
+def recorded(state: Deployment) -> int:
+    """The shards that are in some started shard's map."""
+    known = 0
+    for shard in state.shards:
+        if shard.phase in STARTED:
+            known |= shard.known
+    return known
+
+
+def live_hints(state: Deployment) -> frozenset[int]:
+    """An assumption: if recoveries erase every record that a shard has started, its hints do not
+    stay in the network until the next split."""
+    return frozenset(hint for hint in state.hints if not hint & ~recorded(state))
+
+
 @dataclass
 class SlotHandover(Rules[Deployment]):
     slots: int
@@ -118,6 +134,10 @@ class SlotHandover(Rules[Deployment]):
                     number, shard._replace(phase="waiting"))
             elif shard.phase == "waiting":
                 yield from self.ask_parent(state, number, shard)
+            elif shard.phase == "gone" and recorded(state) >> number & 1:
+                # Only a repair with --accept-loss lets it serve, so its data counts as current.
+                yield f"{number} returns empty", state.update(number, shard._replace(
+                    phase="waiting", in_doubt=True, known=1 << number)).mark(shard.slots, True)
             elif shard.phase in STARTED:
                 yield from self.write(state, number, shard)
                 yield from self.split(state, number, shard)
@@ -139,7 +159,7 @@ class SlotHandover(Rules[Deployment]):
                               known=shard.known | 1 << new)
                 kept = shard.current & ~upper if self.bug == "earlysweep" else shard.current
                 yield f"STOP at {number}: {new} gets the slots from {slot}", self.rewrite(
-                    state._replace(shards=(*state.shards, child)), number,
+                    state._replace(shards=(*state.shards, child), hints=live_hints(state)), number,
                     shard._replace(phase="stopped", child=new, current=kept))
         may_cancel = {"stopped": self.bug != "nocancel", "granted": self.bug == "latecancel"}
         if may_cancel.get(shard.phase):
@@ -155,14 +175,15 @@ class SlotHandover(Rules[Deployment]):
         if not parent.in_doubt and is_open and parent.phase == "stopped":
             yield f"{shard.parent} hears that {number} is ready", state.update(
                 shard.parent, parent._replace(grants=parent.grants | 1 << parent.child))
-        elif not parent.in_doubt:
+        elif not parent.in_doubt and parent.phase != "waiting":
             answer = "granted" if is_open or parent.known >> number & 1 else "cancelled"
             yield f"{shard.parent} answers {number}: {answer}", state.update(
                 number, shard._replace(answers=shard.answers | {answer}))
         if "granted" in shard.answers or self.bug == "nogrant":
             yield f"START at {number}", self.rewrite(state, number, shard._replace(phase="serving"))
         if "cancelled" in shard.answers or self.bug == "hearsay":
-            yield f"{number} discards its data", state.update(number, Shard("gone", shard.slots, 0))
+            yield f"{number} discards its data", state.update(
+                number, Shard("gone", shard.slots, 0, shard.parent))
 
     def exchange_hints(self, state: Deployment, number: int, shard: Shard) -> Steps:
         if shard.known != 1:
@@ -181,8 +202,12 @@ class SlotHandover(Rules[Deployment]):
                 yield f"{number} learns of {bits(news)}", state.update(
                     number, shard._replace(known=shard.known | news))
             elif self.bug != "deaf":
+                # If parent and child have both forgotten a START, a third shard can bring it back.
+                # The writes that the parent has taken for those slots meanwhile are lost.
+                lost = shard.slots & ~narrowed(state, shard, news).slots
                 yield f"a hint puts {number} in doubt", self.rewrite(
-                    state, number, shard._replace(in_doubt=True))
+                    state, number, shard._replace(in_doubt=True)).mark(
+                        lost if state.cut_offs > 1 else 0, True)
 
     def repair(self, state: Deployment, number: int, shard: Shard) -> Steps:
         if shard.in_doubt and len(shard.repairs) < self.repairs_at_once:
@@ -194,12 +219,17 @@ class SlotHandover(Rules[Deployment]):
             if not unasked:
                 serves = number == 0 or run.found >> number & 1 or (
                     self.bug == "ghoststart" and shard.phase in STARTED)
-                yield f"REPAIR at {number}", self.rewrite(
-                    state, number, narrowed(state, rest, run.found)._replace(
-                        phase="serving" if serves else "waiting", in_doubt=False))
-            for other in unasked:
+                repaired = narrowed(state, rest, run.found)._replace(
+                    phase="serving" if serves else "waiting", in_doubt=False)
+                if serves and run.has_rival and self.bug not in ("norival", "ghoststart"):
+                    yield f"the repair of {number} refuses", state.update(number, rest)
+                else:
+                    yield f"REPAIR at {number}", self.rewrite(state, number, repaired)
+            for other in unasked[:1]:
+                is_rival = served(state, state.shards[other]) & first_slot(shard) != 0
                 for label, after, found in self.question(state, number, other):
-                    further = Repair(run.asked | 1 << other, run.found | found)
+                    further = Repair(run.asked | 1 << other, run.found | found,
+                                     run.has_rival or is_rival)
                     yield f"the repair of {number} {label} {other}", after.update(
                         number, rest._replace(repairs=rest.repairs | {further}))
 
@@ -217,7 +247,8 @@ class SlotHandover(Rules[Deployment]):
             # A recovered shard's START may never have committed. Only its parent accepts that.
             unsure = (other.in_doubt and not is_child) << number
             yield "asks", state, other.known & ~unsure | has_granted << repaired
-        elif is_child and self.bug != "nofence":
+        elif self.bug != "nofence" and (is_child or self.bug != "fencechildren"):
+            # A grandchild, too: its parent may have forgotten that it ever started.
             yield "fences", self.rewrite(state, number, other), 0
         else:
             yield "passes", state, 0
@@ -226,7 +257,7 @@ class SlotHandover(Rules[Deployment]):
         for number, shard in enumerate(state.shards):
             if shard.phase == "forking":
                 yield f"the founders of {number} die", state.update(
-                    number, Shard("gone", shard.slots, 0))
+                    number, Shard("gone", shard.slots, 0, shard.parent))
             elif shard.phase != "gone" and state.cut_offs < self.recoveries:
                 yield from self.cut_off(state, number, shard)
             if self.may_lie and shard.phase == "granted" and not state.has_lied:
@@ -249,9 +280,11 @@ class SlotHandover(Rules[Deployment]):
 
     def recover(self, state: Deployment, number: int, survivor: Shard) -> Deployment:
         """Writes may be lost, except in the slots that only another shard owns."""
+        lost = state.shards[number]
+        disputed = lost.slots if lost.phase in STARTED else 0
         safe = 0
-        for shard in state.shards:
-            safe |= owned(state, shard) & ~owned(state, state.shards[number])
+        for other, shard in enumerate(state.shards):
+            safe |= owned(state, shard) & ~(disputed if other <= number else owned(state, lost))
         state = state._replace(survivors=state.survivors - {(number, survivor)})
         return state.update(number, survivor).mark(~safe, True)
 
