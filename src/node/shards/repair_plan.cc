@@ -26,11 +26,11 @@ class RepairPlanner {
     if (Status missing = check_all_answered(); !missing.ok()) return missing;
     const Result<ShardSelf> self = self_ ? kept_self(*self_) : lost_self();
     if (!self.ok()) return self.status();
-    if (Status rival = check_no_rival(self->range.first); !rival.ok()) return rival;
-    // A new revision of the child's row voids any grant that is still on its way.
+    if (Status rival = check_no_rival(*self); !rival.ok()) return rival;
+    // A new revision of its row voids any grant that is on its way to a child or grandchild.
     for (const ShardReport* other : others_) {
       const std::optional<ShardSelf>& child = other->table.self;
-      if (child && child->parent == name_ && child->state == ShardState::kWaiting &&
+      if (child && child->state == ShardState::kWaiting &&
           std::ranges::count(input_.fenced, other->cluster) == 0 && !input_.faults.nofence) {
         return rewrite(Kind::kFence, *other, *child);
       }
@@ -129,13 +129,20 @@ class RepairPlanner {
     return {};
   }
 
-  Status check_no_rival(uint16_t first) const {
+  // A shard that begins higher up is no rival, because the repaired range ends there.
+  Status check_no_rival(const ShardSelf& self) const {
+    const uint16_t first = self.range.first;
     for (const ShardReport* other : others_) {
-      if (other->in_doubt || other->own.first != first) continue;
-      if (other->table.self->state == ShardState::kWaiting) continue;
-      return Status::invalid("another cluster serves slot " + std::to_string(first) + " as shard " +
-                             other->own.name +
-                             "; save the data of this one with ram dump --stale, and stop it");
+      if (other->in_doubt || !other->table.self->served(other->cluster).range.contains(first))
+        continue;
+      const std::string rival =
+          "another cluster serves slot " + std::to_string(first) + " as shard " + other->own.name;
+      if (other->own.first == first) {
+        return Status::invalid(rival +
+                               "; save the data of this one with ram dump --stale, and stop it");
+      }
+      if (self.state == ShardState::kWaiting) continue;
+      return Status::unavailable(rival + "; repair that shard first, once it is in doubt");
     }
     return {};
   }

@@ -106,7 +106,19 @@ TEST_F(RepairPlan, AChildServesOnlyIfAnotherShardConfirmsIt) {
   EXPECT_EQ(outcome({recovered(b_)}, {a_}), "serving 100 200");
 }
 
+TEST_F(RepairPlan, FencesAWaitingGrandchild) {
+  b_.table.self->state = c_.table.self->state = ShardState::kWaiting;
+  EXPECT_EQ(outcome({.own = recovered(a_), .answers = {b_, c_}, .fenced = {b_.cluster}}, {}),
+            "fence c");
+}
+
+TEST_F(RepairPlan, RefusesSlotsThatTheParentHasTakenBack) {
+  EXPECT_EQ(outcome({.own = recovered(b_), .answers = {c_}}, {a_}),
+            "another cluster serves slot 100 as shard a");
+}
+
 TEST_F(RepairPlan, AnEmptyClusterTakesTheRangeOfItsName) {
+  a_.table.self->range.end = 100;
   RepairInput input{recovered(b_)};
   input.own.table = {};
   EXPECT_EQ(outcome(input, {}), "no other shard knows shard b");
