@@ -12,6 +12,10 @@ namespace {
 constexpr Duration kHoldRecheckMin = std::chrono::milliseconds(1);
 constexpr Duration kHoldRecheckMax = std::chrono::milliseconds(50);
 
+std::string not_served_because(std::string_view reason) {
+  return std::string(kNotServedLine).append(": ").append(reason);
+}
+
 }  // namespace
 
 std::optional<SlotRange> ShardRouter::begin_turn() {
@@ -55,11 +59,11 @@ std::string ShardRouter::error_for(SlotRange slots) const {
     const ShardRow* const owner = shard_at(table.map, slot);
     const std::string target = owner == nullptr ? "" : redirect_target(*owner);
     if (!target.empty()) return "MOVED " + std::to_string(slot) + " " + target;
-    return std::string(kNotServedLine) + ": no node of its shard advertises an address for clients";
+    return not_served_because("no node of its shard advertises an address for clients");
   }
   if (view_.is_copy() || view_.is_in_doubt()) return error_line(view_.why_unserved());
-  return std::string(kNotServedLine) +
-         ": a split has not finished in time; `ram shard status` shows what it waits for";
+  return not_served_because(
+      "a split has not finished in time; `ram shard status` shows what it waits for");
 }
 
 void ShardRouter::write_reply(const Deferred& request, std::string_view encoded,
