@@ -20,13 +20,15 @@ Waiting wait_for_keys(const Table& table, std::shared_ptr<Consumer> consumer, Ke
                       Callback<Result<bool>> callback) {
   FakeNode& fake = fake_node();
   fake.add_write([&fake, &node = TableAccess::node(table), one = std::move(consumer),
-                  names = std::move(options.keys), done = std::move(callback)] {
+                  takes = options.count > 0, names = std::move(options.keys),
+                  done = std::move(callback)] {
     const std::vector<std::string_view> keys(names.begin(), names.end());
     Batch batch;
     {
       const Moment moment = node.moment();
       const auto has_some = [&](std::string_view key) { return one->available(moment, key) > 0; };
-      if (!one->start(moment) && std::ranges::none_of(keys, has_some)) {
+      const bool pops_at_once = takes && std::ranges::any_of(keys, has_some);
+      if (!pops_at_once && !one->start(moment) && std::ranges::none_of(keys, has_some)) {
         one->on_blocked();
         return done(false);
       }
