@@ -53,7 +53,7 @@ std::string joined(std::span<const std::string_view> words, std::string_view bet
 }
 
 // By what an option is kept in.
-struct Reader {
+struct OptionReader {
   const std::string& typed;
   ServeOptions& options;
 
@@ -147,7 +147,7 @@ struct Reader {
   }
 };
 
-struct Writer {
+struct OptionWriter {
   const ServeOptions& options;
 
   std::string operator()(TextField field) const { return options.*field; }
@@ -193,11 +193,11 @@ struct Namer {
 }  // namespace
 
 std::string read_option(const OptionRow& row, const std::string& typed, ServeOptions& options) {
-  return std::visit(Reader{typed, options}, row.field);
+  return std::visit(OptionReader{typed, options}, row.field);
 }
 
 std::string option_text(const OptionRow& row, const ServeOptions& options) {
-  return std::visit(Writer{options}, row.field);
+  return std::visit(OptionWriter{options}, row.field);
 }
 
 std::string value_name(const OptionRow& row) {
