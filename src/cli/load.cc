@@ -493,7 +493,8 @@ void add_migration_flags(CLI::App& app, LoadFlags& flags) {
   CLI::Option* const undo =
       app.add_flag("--abort", flags.aborts, "End a live migration, and let the source take writes");
   undo->excludes(cut_over);
-  for (CLI::Option* const step : {follow, cut_over, undo}) step->excludes("--from", "--users");
+  for (CLI::Option* const step : {follow, cut_over, undo})
+    step->excludes("--from", "--users", "--shard");
   app.add_option("--max-lag", flags.max_lag, "Start the cut-over once the lag is at most this")
       ->needs(cut_over)
       ->type_name("DURATION")
@@ -511,17 +512,21 @@ bool lacks_its_scheme(const std::string& source) {
 int run_load(const LoadFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("load", credentials.status());
+  catch_interrupts();
+  if (flags.follows || flags.cuts_over || flags.aborts) return migrate(flags, *credentials);
+  std::unique_ptr<RespClient> spare;
   Result<std::vector<LoadShard>> shards =
-      find_load_shards(flags.address, *credentials, flags.shard);
+      find_load_shards(flags.address, *credentials, flags.shard, spare);
   if (!shards.ok()) return fail("load", shards.status());
-  if (!shards->empty() && is_redis_url(flags.source) && !flags.aborts) {
+  if (!shards->empty() && is_redis_url(flags.source)) {
     return fail(kWrongUsage, "load",
                 "shards cannot copy a running Redis; load its RDB file instead");
   }
-  catch_interrupts();
-  if (flags.follows || flags.cuts_over || flags.aborts) return migrate(flags, *credentials);
-  const auto connect = [&] {
-    return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
+  const auto connect = [&]() -> Result<RespClient> {
+    const std::unique_ptr<RespClient> node = std::exchange(spare, nullptr);
+    if (node == nullptr) return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
+    node->set_timeout(kLoadReplyTimeout);
+    return std::move(*node);
   };
   Progress progress("ram load");
   const auto tell = [&progress](const std::string& why) {

@@ -33,7 +33,8 @@ Result<ShardAtNode> shard_at_node(RespClient& node) {
   return found;
 }
 
-Result<ShardAtNode> shard_at_address(const std::string& address, const Credentials& credentials) {
+Result<ShardAtNode> shard_at_address(const std::string& address, const Credentials& credentials,
+                                     std::unique_ptr<RespClient>* spare = nullptr) {
   Result<RespClient> node = RespClient::connect(address, kShardSearchTimeout, credentials);
   if (!node.ok()) return node.status();
   // HELLO needs no right, so the ACL LOG of an unsharded cluster gets no entry.
@@ -41,6 +42,7 @@ Result<ShardAtNode> shard_at_address(const std::string& address, const Credentia
   if (!hello.ok()) return hello.status();
   if (std::ranges::none_of(hello->items,
                            [](const RespValue& item) { return item.text == "cluster"; })) {
+    if (spare != nullptr) *spare = std::make_unique<RespClient>(std::move(*node));
     return Status::invalid(address + " runs without --shard");
   }
   return shard_at_node(*node);
@@ -93,9 +95,10 @@ Result<RespClient> LoadShard::connect(std::chrono::milliseconds timeout,
 
 Result<std::vector<LoadShard>> find_load_shards(const std::string& address,
                                                 const Credentials& credentials,
-                                                const std::string& only) {
+                                                const std::string& only,
+                                                std::unique_ptr<RespClient>& spare) {
   std::vector<LoadShard> shards;
-  Result<ShardAtNode> known = shard_at_address(address, credentials);
+  Result<ShardAtNode> known = shard_at_address(address, credentials, &spare);
   if (!known.ok() && only.empty()) return shards;
   if (!known.ok()) return known.status();
   if (!only.empty()) {

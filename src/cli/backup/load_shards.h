@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,10 +31,11 @@ struct LoadShard {
 };
 
 // All shards by slot, or the one named `only`. Empty: the node at `address` is no shard's, or does
-// not answer.
+// not answer. If it is not in cluster mode, `spare` gets the connection for further use.
 Result<std::vector<LoadShard>> find_load_shards(const std::string& address,
                                                 const Credentials& credentials,
-                                                const std::string& only);
+                                                const std::string& only,
+                                                std::unique_ptr<RespClient>& spare);
 
 // A key prefix that puts any key into `slot`.
 std::string hash_tag_of(uint16_t slot);
