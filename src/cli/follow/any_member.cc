@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <vector>
 
 #include "cli/client/client_address.h"
 
@@ -11,8 +12,13 @@ Result<RespClient> AnyMember::connect(std::chrono::milliseconds timeout) {
   std::rotate(addresses_.begin(), addresses_.begin() + 1, addresses_.end());
   Result<RespClient> node = RespClient::connect(addresses_.back(), timeout, credentials_);
   if (!node.ok()) return node;
-  const auto members = node->call_all("*1\r\n$11\r\nRAM.MEMBERS\r\n", 1);
+  const auto members = node->call_all("*1\r\n$11\r\nRAM.MEMBERS\r\n*1\r\n$10\r\nRAM.STATUS\r\n", 2);
   if (!members.ok()) return members.status();
+  const std::vector<RespValue>& status = members->back().items;
+  for (size_t i = 0; i + 1 < status.size(); i += 2) {
+    if (status[i].text != "shard" || status[i + 1].text.empty()) continue;
+    return Status::invalid("shards cannot follow a running Redis; load its RDB file instead");
+  }
   for (const RespValue& member : members->front().items) {
     for (size_t i = 0; i + 1 < member.items.size(); i += 2) {
       if (member.items[i].text == "client") learn(member.items[i + 1].text);
