@@ -325,6 +325,8 @@ void Membership::on_message(Instant now, const Peer& from, const Heading&,
 void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
                             const JoinRequest& request) {
   if (!node_.has_replica()) return;
+  // The sender looks for this copy's own shard, and must not be led to the parent.
+  if (node_.is_copy() && !heading.cluster) return;
   JoinAnswer answer;
   if (const ClusterId meant = heading.cluster;
       meant && meant != node_.cluster() &&
