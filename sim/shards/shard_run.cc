@@ -181,6 +181,7 @@ class ShardRun {
   void settle() {
     int times = 0;
     const auto stays_settled = [&] {
+      disasters_.wipe_stranded_nodes();
       times = deployment_.unsettled().empty() ? times + 1 : 0;
       return times == 3;
     };

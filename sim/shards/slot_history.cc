@@ -133,6 +133,11 @@ void SlotHistory::attempt(Place& place, const std::string& table) {
 // TRYAGAIN, and the client retries behind its later writes.
 void SlotHistory::pipeline(Place& place) {
   const int64_t number = scene_.calls.unique_value();
+  // Around a doubt the reply is CLUSTERDOWN, which is no redirect.
+  if (connected_to_ != nullptr &&
+      deployment_.count(deployment_.shard_of(*connected_to_), ShardStep::kDoubt) > 0) {
+    redirected_.clear();
+  }
   if (connected_to_ != nullptr && is_served_at(*connected_to_)) {
     redirected_.insert(redirected_.begin(), number);
   } else if (in_flight_ == 0 && is_served_at(place)) {
@@ -151,19 +156,13 @@ void SlotHistory::append(const std::vector<int64_t>& numbers) {
         {value::OperationKind::kAppend, {kSlotLists, key_}, std::to_string(numbers[i]) + " "}};
   }
   in_flight_ += numbers.size();
-  const size_t shard = deployment_.shard_of(*connected_to_);
-  scene_.calls.write_group(
-      *connected_to_, std::move(writes), [this, shard](const StoreOperation& call) {
-        --in_flight_;
-        const int64_t number = std::stoll(call.transaction.edits.front().value);
-        if (call.ending == StoreOperation::Ending::kUnknown) unknown_.insert(number);
-        if (!call.answers.empty()) acknowledged_.insert(number);
-        // A shard in doubt answers CLUSTERDOWN, which is no redirect.
-        if (call.outcome == value::Outcome::kNotServed &&
-            deployment_.count(shard, ShardStep::kDoubt) == 0) {
-          redirected_.push_back(number);
-        }
-      });
+  scene_.calls.write_group(*connected_to_, std::move(writes), [this](const StoreOperation& call) {
+    --in_flight_;
+    const int64_t number = std::stoll(call.transaction.edits.front().value);
+    if (call.ending == StoreOperation::Ending::kUnknown) unknown_.insert(number);
+    if (!call.answers.empty()) acknowledged_.insert(number);
+    if (call.outcome == value::Outcome::kNotServed) redirected_.push_back(number);
+  });
 }
 
 void SlotHistory::check_list(const std::string& list) {
