@@ -74,7 +74,7 @@ ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
 ram_script_test(NAME resp_field_ttls
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_field_ttls.py Alone Redis8 Valkey9
   LABELS process TIMEOUT 600)
-foreach(part IN ITEMS command_cases geo rdb_export stream_deletions)
+foreach(part IN ITEMS command_cases compact_forms geo rdb_export stream_deletions)
   ram_script_test(NAME resp_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py LABELS process TIMEOUT 600)
 endforeach()

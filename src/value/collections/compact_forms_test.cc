@@ -78,7 +78,10 @@ void expect_members(const View& view, const std::set<std::string>& model) {
     EXPECT_EQ(member.key, members[--rank]);
     EXPECT_EQ(view.at(rank).key, member.key);
     EXPECT_EQ(view.rank_of(member.key), rank);
-    EXPECT_EQ(view.find(std::string(member.key)).value_or(Element()).key.data(), member.key.data());
+    std::string wanted(member.key);
+    const Element found = view.find(wanted).value_or(Element());
+    std::ranges::fill(wanted, '?');
+    EXPECT_EQ(found.key, member.key);
     return true;
   });
   EXPECT_EQ(rank, 0);
