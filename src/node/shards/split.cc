@@ -16,6 +16,16 @@ namespace {
 // The other founders drop a pre-vote until they have forked, which is usually a moment later.
 constexpr Duration kFirstCampaignGap = std::chrono::milliseconds(2);
 
+// A recovered child may be repaired and then cancelled while one of its nodes is down. That node
+// returns in doubt, and has no other node to learn it from. A swept child has certainly started.
+bool may_be_cancelled(const LocalNode& node, const ShardLog& log, Instant now) {
+  if (log.state() != ShardState::kDoubt) return log.state() == ShardState::kWaiting;
+  const ShardSelf& self = log.self();
+  const bool is_new =
+      self.state == ShardState::kWaiting || (self.state == ShardState::kServing && self.unswept);
+  return is_new && !self.parent.empty() && node.no_quorum(now);
+}
+
 }  // namespace
 
 void Split::turn(Instant now) {
@@ -24,7 +34,7 @@ void Split::turn(Instant now) {
   }
   if (std::exchange(logged_state_, log_.state()) != log_.state()) log_state();
   if (next_campaign_ != kNever) campaign(now);
-  if (log_.state() == ShardState::kWaiting) ask_parent(now);
+  if (may_be_cancelled(node_, log_, now)) ask_parent(now);
   if (!log_.has_started() || !node_.leads()) return questions_.clear();
   if (log_.may_propose()) decide(now);
 }
@@ -91,7 +101,7 @@ void Split::ask_parent(Instant now) {
 }
 
 void Split::on_message(Instant now, const Peer&, const Heading&, const SplitAnswer& answer) {
-  if (!node_.has_replica() || log_.state() != ShardState::kWaiting) return;
+  if (!node_.has_replica() || !may_be_cancelled(node_, log_, now)) return;
   if (answer.split_id != log_.self().split_id) return;
   // A repair of the parent rewrites this row to void the answers in flight.
   if (answer.revision != log_.table().self_revision && !node_.options().mistakes.split.oldgrant) {
