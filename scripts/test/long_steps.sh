@@ -3,7 +3,7 @@
 
 # The ctest entries cluster_NAME that have the label `long` (tests/cluster/CMakeLists.txt).
 long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long
-  half_alive_long
+  half_alive_long shard_faults
   hand_off_long upgrade upgrade_0_2 security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds

@@ -51,6 +51,7 @@ foreach(part IN ITEMS blocking crowd owned tls)
 endforeach()
 ram_cluster_test(half_alive)
 ram_cluster_test(eviction)
+ram_cluster_test(shards)
 ram_cluster_test(shard_backups)
 ram_cluster_test(persistence)
 ram_cluster_test(disk_recovery)
@@ -73,6 +74,7 @@ foreach(part IN ITEMS sequences hand_off_splits big_state chaos)
                 RAM_BAD_NETWORK_SECONDS=60 RAM_BIG_STATE_ROUNDS=10
                 RAM_CHAOS_ROUNDS=200)
 endforeach()
+ram_cluster_test(shard_faults LABELS long TIMEOUT 3300 ENVIRONMENT RAM_SHARD_ROUNDS=10)
 ram_cluster_test(leaving_long FILE leaving LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_RESTART_ROUNDS=20)
 ram_cluster_test(half_alive_long FILE half_alive LABELS long TIMEOUT 3300

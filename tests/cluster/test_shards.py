@@ -33,11 +33,12 @@ class Shards(clients.Checks, unittest.TestCase):
                 client.call("SET", key, 1)
         for words, text in (("init b a c", "is a node of shard a"), ("init a b", "exists already"),
                             ("split a", "name the new shard"), ("split d --at 5461", "0-5460"),
-                            ("split d --timeout 1ms", "timed out")):
+                            ("split d --timeout 1ms", "start nodes with --shard d")):
             self.assert_fails(deployment.run(*words.split()), 1, text)
         deployment.add_shard("d", parent="b")
         self.assertEqual(deployment.split("d", "--at", 7000), deployment.split("d"))
         deployment.wait_ok().must("init", "a", "b", "c")
+        deployment.must("split", "d", at=deployment["d"][0])
         deployment.must("repair")
         deployment.must("status")
 
@@ -59,6 +60,7 @@ class Shards(clients.Checks, unittest.TestCase):
         b.start()
         nodes.wait_until(lambda: deployment.status()["b"]["state"] == "doubt", "b is in doubt")
         self.assertRaisesRegex(resp.NotApplied, "not served", b.ask, "GET", key)
+        self.assertRegex(nodes.run("status", shards.address_of(b))[1], "shard +b, doubt")
         repair = ("repair", "--also", shards.address_of(c))
         self.assert_fails(deployment.run(*repair, at=b), 1, "add --accept-loss")
         self.assertEqual(deployment.must(*repair, "--accept-loss", at=b),

@@ -18,7 +18,6 @@
 namespace ram::cli {
 namespace {
 
-constexpr std::chrono::milliseconds kShardPollInterval{100};
 constexpr std::chrono::seconds kShardNoteInterval{3};
 
 // Repeats `attempt` with the report of the typed node's leader. It returns the text to print,
@@ -119,9 +118,15 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
   Status sent = request_of_leader(
       client, parent,
       {.kind = ShardRequest::Kind::kSplit, .name = name, .first = first, .nodes = nodes});
-  if (sent.code() == Code::kInvalid || parent.why_cancelled.empty()) return sent;
-  return Status::unavailable(sent.message() +
-                             "; the last split was cancelled: " + parent.why_cancelled);
+  if (sent.code() == Code::kInvalid) return sent;
+  std::string why = sent.message();
+  if (!parent.why_cancelled.empty())
+    why += "; the last split was cancelled: " + parent.why_cancelled;
+  if (std::cmp_less(std::ranges::count(parent.copies, name, &ShardCopy::shard), nodes)) {
+    why += "; start nodes with --shard " + name +
+           " and --split-from, or ask them why they do not join (ram status)";
+  }
+  return Status::unavailable(why);
 }
 
 Result<std::string> attempt_init(const ShardClient& client, const ShardReport& report,
@@ -215,10 +220,16 @@ int run_shard_split(const ShardClient& client, const ShardArguments& arguments) 
   const auto attempt = [&](const ShardReport& report) -> Result<std::string> {
     const std::string& name = arguments.names.front();
     if (Status bad = check_has_slots(report); !bad.ok()) return bad;
+    const ShardSelf& self = *report.table.self;
+    // The command is repeated at a node that was a copy the first time.
+    if (self.name == name && self.range.first > 0 && self.state == ShardState::kServing &&
+        (arguments.at == 0 || arguments.at == self.range.first)) {
+      return shard_slots_line(self);
+    }
     if (Status bad = check_split_point(report, name, arguments.at); !bad.ok()) return bad;
     Result<std::string> line = attempt_split(client, report, name, arguments.at, arguments.nodes);
     if (!line.ok()) return line;
-    return shard_slots_line(*report.table.self) + *line;
+    return shard_slots_line(self) + *line;
   };
   return drive_shard("shard split", client, arguments.timeout, attempt);
 }

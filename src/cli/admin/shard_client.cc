@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <thread>
 
 #include "cli/client/client_address.h"
 #include "resp/protocol/shard_messages.h"
@@ -11,6 +12,8 @@ namespace ram::cli {
 namespace {
 
 constexpr std::chrono::seconds kShardCallTimeout{5};
+constexpr std::chrono::seconds kShardElectionWait{2};
+constexpr const char* kNoShardLeader = "a node runs, but no leader answers; see ram status ";
 
 Status classify_shard_error(const Status& failure) {
   const std::string& said = failure.message();
@@ -70,6 +73,17 @@ Result<ShardReport> ShardClient::ask_node(const std::string& address) const {
 }
 
 Result<ShardReport> ShardClient::ask_leader(const ShardRow& shard) const {
+  const auto until = std::chrono::steady_clock::now() + kShardElectionWait;
+  while (true) {
+    Result<ShardReport> report = ask_members(shard);
+    if (!report.status().message().starts_with(kNoShardLeader) ||
+        std::chrono::steady_clock::now() >= until)
+      return report;
+    std::this_thread::sleep_for(kShardPollInterval);  // tidy: sleep: polls a server
+  }
+}
+
+Result<ShardReport> ShardClient::ask_members(const ShardRow& shard) const {
   std::vector<std::string> untried;  // a stack
   untried.reserve(shard.members.size() + 1);
   for (const ShardMember& member : shard.members) untried.push_back(member.client);
@@ -92,7 +106,7 @@ Result<ShardReport> ShardClient::ask_leader(const ShardRow& shard) const {
     }
   }
   if (leaderless.empty() || failure.code() == Code::kInvalid) return failure;
-  return Status::unavailable("no leader answers; see ram status " + leaderless);
+  return Status::unavailable(kNoShardLeader + leaderless);
 }
 
 Result<ShardReport> ShardClient::ask_leader(const std::string& address) const {

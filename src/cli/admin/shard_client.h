@@ -3,6 +3,7 @@
 // Blocking. An error is kInvalid if trying again cannot help.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,6 +13,8 @@
 #include "cli/client/resp_client.h"
 
 namespace ram::cli {
+
+inline constexpr std::chrono::milliseconds kShardPollInterval{100};
 
 class ShardClient {
  public:
@@ -23,7 +26,8 @@ class ShardClient {
 
   // What one node knows, which may be stale.
   Result<ShardReport> ask_node(const std::string& address) const;
-  // The current report of the leader of `shard`. Without a name, any shard may answer.
+  // The current report of the leader of `shard`, after any short election. Without a name, any
+  // shard may answer.
   Result<ShardReport> ask_leader(const ShardRow& shard) const;
   // The same for the shard of the node at `address`.
   Result<ShardReport> ask_leader(const std::string& address) const;
@@ -33,6 +37,7 @@ class ShardClient {
   Result<RespClient> connect_to_leader(const ShardRow& shard) const;
 
  private:
+  Result<ShardReport> ask_members(const ShardRow& shard) const;
   Result<RespClient> connect(const std::string& address) const;
   Result<RespValue> call(const std::string& address,
                          const std::vector<std::string_view>& words) const;

@@ -219,6 +219,10 @@ std::string StatusReport::summary() const {
   const std::string state = status_.text("state");
   const std::string role = status_.text("role");
   row("state", state == role ? state : state + ", " + role);
+  if (const std::string shard = status_.text("shard"); !shard.empty()) {
+    row("shard", shard + ", " + status_.text("shard_state") + ", " +
+                     count_of(status_.number("shard_slots"), "slot"));
+  }
   if (const std::string cluster = status_.text("cluster"); !cluster.empty()) {
     row("cluster", cluster + ", " + count_of(status_.number("members"), "member") + ", " +
                        count_of(status_.number("voters"), "voter") + ", leader " +

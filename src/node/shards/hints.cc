@@ -138,7 +138,8 @@ std::vector<ShardCaller> ShardHints::callers(Instant since) const {
 }
 
 Duration ShardHints::listened(Instant now) const {
-  return log_.leads() ? now - std::min(now, leads_since_) : Duration();
+  // Zero means that this node does not lead.
+  return log_.leads() ? std::max(now - std::min(now, leads_since_), Duration(1)) : Duration();
 }
 
 }  // namespace ram::node
