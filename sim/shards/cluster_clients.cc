@@ -22,7 +22,8 @@ bool stores_key(const Place& place, const KeyName& key) {
 // Waits without a timeout for a key that nobody writes.
 class ClusterClients::IdleWaiter final : public node::Waiter {
  public:
-  explicit IdleWaiter(const char* tag) : Waiter({.table = "queues", .keys = {tag}}), key(tag) {}
+  explicit IdleWaiter(const char* tag)
+      : Waiter({.table = "queues", .keys = {tag}, .count = 0}), key(tag) {}
 
   bool start() override { return false; }
   uint64_t available(std::string_view) const override { return 0; }

@@ -48,19 +48,6 @@ void ShardDisasters::play() {
   faults_.hold(false);
 }
 
-void ShardDisasters::wipe_stranded_nodes() {
-  for (Place* const place : scene_.places) {
-    const Deployment::Cluster* const cluster = deployment_.cluster_at(*place);
-    if (cluster == nullptr || cluster->served.state != ShardState::kWaiting ||
-        place->slot().current().served_slots().state != ShardState::kDoubt ||
-        place->core().status(place->clock().now()).state != NodeState::kNoQuorum) {
-      continue;
-    }
-    faults_.kill(*place, {});
-    place->start();
-  }
-}
-
 // ---- the scenarios; each begins at a STOP ----
 
 void ShardDisasters::lose_any_quorums() {

@@ -21,9 +21,6 @@ class ShardDisasters {
 
   // Plays one scenario.
   void play();
-  // A child that is repaired to wait again may be cancelled before all its nodes have applied the
-  // repair. Such a node stays in doubt without a quorum, until the operator deletes its data.
-  void wipe_stranded_nodes();
   void count(RunCounters& counters) const { counters.add(counters_); }
 
  private:

@@ -176,7 +176,7 @@ void ShardOperator::plan(size_t shard, const Repair& repair) {
     repair->asked.push_back(next->shard);  // gather() has asked them all
     return plan(shard, repair);
   }
-  const Duration pause = duration_up_to(random_, milliseconds(random_.one_in(2) ? 5 : 800));
+  const Duration pause = duration_up_to(random_, milliseconds(random_.one_in(3) ? 5 : 1'500));
   world_.after(pause, [this, shard, repair, step = *next] {
     const size_t target =
         step.kind == Next::kSend ? shard : deployment_.shard_named(step.shard.name);

@@ -86,6 +86,7 @@ class ShardRun {
                [this](Place& leader, size_t child) {
                  child_ = child;
                  clients_.burst(child);
+                 strikes_.before_stop(child);
                  strikes_.aim(leader, child);
                }) {
     for (const auto& place : stage_.places()) scene_.places.push_back(place.get());
@@ -110,7 +111,6 @@ class ShardRun {
     settle();
     clients_.stop();
     end_calls();
-    disturb_idle_shards();
     check_final_state();
     RunResult result;
     clients_.check_histories(result.counters);
@@ -152,6 +152,7 @@ class ShardRun {
     const bool is_child = step == ShardStep::kFork || step == ShardStep::kStart;
     clients_.burst(is_child ? cluster.shard : child_);
     strikes_.aim(place, is_child ? cluster.shard : child_);
+    if (step == ShardStep::kGrant) strikes_.after_grant(cluster.shard);
     if (step == ShardStep::kFinish) world_.after({}, [this] { admin_.repeat_old_requests(); });
   }
 
@@ -181,7 +182,6 @@ class ShardRun {
   void settle() {
     int times = 0;
     const auto stays_settled = [&] {
-      disasters_.wipe_stranded_nodes();
       times = deployment_.unsettled().empty() ? times + 1 : 0;
       return times == 3;
     };
@@ -192,32 +192,36 @@ class ShardRun {
     expect([this] { return calls_.open() == 0; }, "calls do not end");
   }
 
-  // Maps must follow a new leader although no revision changes, and all must survive an outage.
-  void disturb_idle_shards() {
-    Place* const leader = deployment_.leader(random_.below(deployment_.size()));
-    if (world_.failed() || leader == nullptr) return;
-    if (!swarm_.disks.empty() && random_.one_in(2)) {
+  void restart_all() {
+    settle();
+    for (Place* const place : scene_.places) place->lose_power(Unsynced::kTorn);
+    for (Place* const place : scene_.places) place->start();
+    has_lost_power_ = true;
+  }
+
+  // The maps must follow, although no revision changes between the two.
+  void change_leader_twice(size_t shard) {
+    for (int i = 0; i < 2; ++i) {
       settle();
-      for (Place* const place : scene_.places) place->lose_power(Unsynced::kTorn);
-      for (Place* const place : scene_.places) place->start();
-      has_lost_power_ = true;
-    } else if (random_.one_in(4)) {
-      leader->deliver([](node::NodeCore& core, Instant now) {
+      if (world_.failed()) return;
+      deployment_.leader(shard)->deliver([](node::NodeCore& core, Instant now) {
         core.transfer(now, "", now + seconds(3), [](const Status&) {});
       });
     }
   }
 
   void check_final_state() {
-    const bool waits_for_expiry = random_.one_in(8);
-    settle();
-    if (waits_for_expiry) {
-      world_.run_until(world_.now() + 2 * swarm_.parameters.owner_timeout + seconds(2));
+    if (!swarm_.disks.empty() && random_.one_in(2)) restart_all();
+    const bool goes_idle = random_.one_in(8);
+    if (goes_idle) {
+      change_leader_twice(random_.below(deployment_.size()));
       settle();
+      world_.run_until(world_.now() + 2 * swarm_.parameters.owner_timeout + seconds(2));
     }
+    settle();
     if (world_.failed()) return;
     clients_.check_swept();
-    if (waits_for_expiry) clients_.check_expired();
+    if (goes_idle) clients_.check_expired();
     clients_.read_all();
     end_calls();
   }

@@ -46,10 +46,13 @@ void SlotHistory::read_all(Place& place) {
 }
 
 bool SlotHistory::is_served_at(const Place& place) const {
+  return deployment_.self_at(place) != nullptr &&
+         place.slot().current().served_slots().range.has_key(key_);
+}
+
+bool SlotHistory::may_read_at(const Place& place) const {
   const ShardSelf* const self = deployment_.self_at(place);
-  if (self == nullptr) return false;
-  return (bugs_.dumprange ? self->range : place.slot().current().served_slots().range)
-      .has_key(key_);
+  return bugs_.dumprange && self != nullptr ? self->range.has_key(key_) : is_served_at(place);
 }
 
 // A read of one key ends in the same step in which it takes its snapshot.
@@ -57,7 +60,7 @@ void SlotHistory::read(Place& place, const std::string& table, bool must_succeed
   const auto done = [this, &place, table, must_succeed,
                      was_served = is_served_at(place)](const StoreOperation& call) {
     if (call.ending != StoreOperation::Ending::kDone || is_abandoned_ ||
-        !(bugs_.checkfirst ? was_served : is_served_at(place))) {
+        !(bugs_.checkfirst ? was_served : may_read_at(place))) {
       if (must_succeed) scene_.world.fail("all is well, and a read fails at " + place.name());
       return;
     }

@@ -39,6 +39,7 @@ class SlotHistory {
 
  private:
   bool is_served_at(const Place& place) const;
+  bool may_read_at(const Place& place) const;
   void read(Place& place, const std::string& table, bool must_succeed = false);
   void write(Place& place, Transaction transaction, KeyOperation operation);
   void put_with_ttl(Place& place, std::chrono::milliseconds ttl);

@@ -14,7 +14,8 @@ SplitStrikes::SplitStrikes(World& world, const Swarm& swarm, Stage& stage, Fault
       faults_(faults),
       deployment_(deployment),
       random_(world.stream("split strikes")),
-      count_max_(random_.between(2, 10)) {
+      count_max_(random_.between(2, 10)),
+      prolongs_splits_(world.stream("long splits").one_in(5)) {
   faults.set_loss_rule([this](const Faults::Victims& victims) { return may_lose(victims); });
   stage.network().set_tap([this](size_t from, NodeId source, size_t to, const SharedBytes& frame) {
     return passes(from, source, to, frame);
@@ -96,6 +97,18 @@ void SplitStrikes::aim(Place& place, size_t child) {
       if (faults_.is_active()) strike(*victim, child);
     });
   }
+}
+
+void SplitStrikes::before_stop(size_t child) {
+  if (!prolongs_splits_ || !faults_.is_active() || random_.one_in(2)) return;
+  const auto places = deployment_.places_of(child);
+  if (places.size() >= 3) cut_off(*places.back(), duration_up_to(random_, std::chrono::seconds(2)));
+}
+
+void SplitStrikes::after_grant(size_t parent) {
+  if (!prolongs_splits_ || !faults_.is_active()) return;
+  for (size_t other = 0; other < deployment_.size(); ++other) mute(other, parent);
+  world_.after(std::chrono::milliseconds(2'500), [this] { unmute_all(); });
 }
 
 void SplitStrikes::strike(Place& victim, size_t child) {

@@ -23,6 +23,10 @@ class SplitStrikes {
   // `place` has just taken a step of the split that makes `child`. A fault may follow, at once or
   // while the next entry is on its way.
   void aim(Place& place, size_t child);
+  // In some runs, one founder misses STOP, and the parent hears no hint for a while after GRANT.
+  // The founder may then get a snapshot of the open split, and the child may split again.
+  void before_stop(size_t child);
+  void after_grant(size_t parent);
 
   // Drops the messages from one shard's cluster to another's.
   void mute(size_t from, size_t to);
@@ -52,6 +56,7 @@ class SplitStrikes {
   const Deployment& deployment_;
   Random random_;
   const uint64_t count_max_;
+  const bool prolongs_splits_;
   uint64_t count_ = 0;
   std::set<std::pair<size_t, size_t>> muted_;
   std::map<Route, SharedBytes> last_frames_;
