@@ -189,12 +189,13 @@ class KeyWork {
       return of_delivery(added.pending);
     }
     if (kind == value::kStreamEraseConsumer) {
-      return std::min(elements(), tree::Draft::kEagerCutMax) * kErasedMember;
+      return std::min(erasable_with_consumer(), tree::Draft::kEagerCutMax) * kErasedMember;
     }
     if (kind == value::kStreamDelete || kind == value::kStreamTrimByGroups) return of_groups();
     if (kind != value::kStreamAutoClaim) return 0;
     const uint64_t pending = std::min(elements(), kMost);
     const uint64_t claimed = at_most(operation_.second, pending);
+    added.pending = claimed;
     return of_delivery(claimed) + std::min(10 * claimed, pending) * kExaminedEntry;
   }
 
@@ -218,6 +219,21 @@ class KeyWork {
     const uint64_t met = std::min(pending, groups * at_most(operation_.second, excess));
     const uint64_t skipped = drops ? 0 : std::min(pending, value::kStreamTrimSkippedMax);
     return (groups + met) * kPendingEntry + skipped * kPart;
+  }
+
+  // Its pending entries, and those that deleted consumers have left behind.
+  uint64_t erasable_with_consumer() {
+    const uint64_t unapplied = unapplied_.pending + unapplied_.elements;
+    if (view().kind() != Kind::kStream) return unapplied;
+    const value::StreamView stream(view());
+    value::ArgumentReader names(operation_);
+    const auto group = stream.group(names.next());
+    if (!group) return unapplied;
+    const auto consumer = stream.consumer(*group, names.next());
+    const uint64_t own = consumer ? stream.pending_of(*group, consumer->number).count : 0;
+    // What one deletion leaves is erased by the next.
+    added.pending = own - std::min(own, tree::Draft::kEagerCutMax);
+    return unapplied + group->orphans + own;
   }
 
   // Consumers often ask for all new entries of a long stream, and get a few.
