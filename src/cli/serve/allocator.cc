@@ -9,6 +9,13 @@
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                              void* new_value, size_t new_bytes);
 
+// jemalloc returns a free range of this size to the system at once, and smaller ones within ten
+// seconds. With the default of 8 MiB, a few adjacent long values make such a range, and the next
+// ones then fault in every page again.
+extern "C" {
+[[gnu::visibility("default")]] const char* malloc_conf = "oversize_threshold:67108864";
+}
+
 namespace ram::cli {
 
 std::string settle_allocator() {
