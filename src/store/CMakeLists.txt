@@ -1,8 +1,9 @@
+# trees.cc must share the first unity batch with blocks.cc and store.cc, for inlining (tests/cost).
 ram_layer(NAME store
   SOURCES blocks.cc entry.cc epoch.cc frozen_view.cc hash.cc hash_index.cc hash_index_read.cc
-          limbo.cc slabs.cc store.cc store_expiry.cc store_slot.cc store_sweep.cc store_tables.cc
+          limbo.cc slabs.cc store.cc store_expiry.cc store_slot.cc store_tables.cc trees.cc
           store_field_expiry.cc
-          table_directory.cc trees.cc upkeep.cc key_usage.cc
+          table_directory.cc store_sweep.cc upkeep.cc key_usage.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
 if(RAM_TEST_SWITCHES)  # else readers and the writer have no places to step in

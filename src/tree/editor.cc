@@ -152,7 +152,7 @@ const Long* Editor::block_for(const Element& element) {
   return make_long(element.key, element.value, hash_of_strings(element.key, element.value));
 }
 
-size_t Editor::bytes_in_leaf(const Element& element) const {
+[[gnu::always_inline]] inline size_t Editor::bytes_in_leaf(const Element& element) const {
   const size_t head = Leaf::prefix_bytes(order_) + sizeof(uint16_t);
   if (is_long(element)) return head + sizeof(void*);
   const bool has_both = order_ != Order::kPosition && !element.value.empty();
@@ -425,7 +425,7 @@ Editor::Parts Editor::build(Children& children, Change change) {
   return {2, {{{{}, make_inner(all.first(at))}, {all[at].separator, make_inner(all.subspan(at))}}}};
 }
 
-void Editor::set_root(const Node* root) {
+[[gnu::always_inline]] inline void Editor::set_root(const Node* root) {
   while (root != nullptr && root->level > 0 && root->slots == 1) {
     unlink(root);
     root = root->inner().children()[0];
