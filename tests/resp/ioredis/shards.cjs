@@ -22,6 +22,7 @@ const ioredis = () =>
 async function nodeRedis() {
   const client = require('@redis/client').createCluster({
     rootNodes: [{ socket: seed }],
+    useReplicas: true,
     topologyRefreshOnReconnectionAttemptStrategy: 500,
     defaults: { socket: { reconnectStrategy: 200 } },
   }).on('error', log);
