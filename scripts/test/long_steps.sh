@@ -8,6 +8,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
   seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
+  shard-clients
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
   stability-busy stability-distant seeds-delayed tsan-replies
   "${long_cluster_tests[@]}")
@@ -33,6 +34,8 @@ long_usage() {
   newer-peers  100 of them against Redis 8 and Valkey 9
   round-trip   the states of 400 generated sequences, through every kind of backup
   queues       BullMQ, Sidekiq, Celery and RQ run 10,000 jobs while leaders are killed
+  shard-clients
+               redis-py, ioredis, node-redis and BullMQ through a split and killed leaders
   every-write  every write command in deep pipelines and on large keys, with the longest step
   large-results
                STORE, COPY and RESTORE of a million members, and a node that dies meanwhile
@@ -107,6 +110,7 @@ long_step() {
     newer-peers)
       build_preset release ram && run_ctest build/release -R '^resp_generated_newer_long$' ;;
     round-trip) build_preset release ram && run_ctest build/release -R '^resp_round_trip_long$' ;;
+    shard-clients) build_preset release ram && run_ctest build/release -R '^resp_shard_' ;;
     queues) build_preset release ram && job_queues ;;
     every-write)
       build_preset release ram ram_step_timer &&

@@ -97,6 +97,7 @@ const newsOf = (status, all) => {
     nearlyFull && 'Memory is nearly full.',
     waiting,
   ].filter(Boolean).join(' ');
-  return status.health === 'ok' ? ['fine', 'The cluster is healthy', detail]
+  const subject = status.shard ? `Shard ${status.shard}` : 'The cluster';
+  return status.health === 'ok' ? ['fine', `${subject} is healthy`, detail]
       : ['care', `Degraded: ${status.health_reason}`, detail];
 };

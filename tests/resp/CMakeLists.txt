@@ -30,6 +30,12 @@ ram_resp_test(monitor)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
+ram_resp_test(shard_features CASES Split Memory)
+ram_resp_test(shard_large_results FILE shard_features CASES LargeResults LABELS long)
+# The libraries have timeouts of their own, which a busy machine can exceed.
+ram_script_test(NAME resp_shard_clients
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_shard_clients.py
+  LABELS process long TIMEOUT 600)
 set(every_write ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_every_write.py)
 set(large_results ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_large_results.py)
 ram_script_test(NAME resp_every_write COMMAND ${every_write} Short TIMEOUT 300)

@@ -10,7 +10,7 @@ from support import Raw, encode, nodes, run
 import shards
 
 # With these timeouts, a stall of the machine fails no command.
-FLAGS = (*nodes.STEADY, "--request-timeout", "60s")
+FLAGS = (*nodes.STEADY, "--request-timeout", "60s", "--script-timeout", "60s")
 INCREMENT = "return redis.call('INCR', KEYS[1])"
 CROSSSLOT = b"-CROSSSLOT Keys in request don't hash to the same slot\r\n"
 NON_LOCAL = b"-ERR Script attempted to access a non local key in a cluster node\r\n"
