@@ -102,7 +102,7 @@ class Backups(unittest.TestCase):
         self.assertEqual([row[1] for row in content(two.all)], [b"{bar}", b"{foo}"])
 
         self.assertIn("no shard z", self.ram("load", "--shard", "z", text, at=a, code=2))
-        for flags in ([], ["--follow"]):
+        for flags in ([], ["--follow", "--abort"]):
             self.assertIn("RDB file",
                           self.ram("load", *flags, f"redis://{address_of(b)}", at=a, code=2))
         piped = subprocess.run([nodes.BINARY, "load", "-", address_of(a)], input=b"SET k 1\n",
