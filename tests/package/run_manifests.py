@@ -239,6 +239,7 @@ class ShardedKubernetes(Kubernetes):
     def test_scenario(self):
         self.container["env"].append({"name": "RAM_SHARD", "value": "a"})
         parent = [self.start(number) for number in range(3)]
+        self.wait_for(parent[0], lambda node: get(node, self.http_port, "/health")[0] == 200, "up")
         self.assertEqual(parent[0].execute(["ram", "shard", "init", "a", "ram-0.ram:6379"]), 0)
         self.wait_for(parent[0], self.is_ready, "ready")
         self.assertEqual(self.ask(parent[0], "SET", "foo", "green"), "OK")  # in slot 12182
