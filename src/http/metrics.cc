@@ -198,9 +198,9 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   out.sample({}, snapshot.tables);
   write_disk(snapshot.node.disk, out);
   out.family(families::kShardState);
-  if (const resp::ShardView& shard = snapshot.shard; !shard.name().empty()) {
-    out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}}, uint64_t{1});
-  }
+  const resp::ShardView& shard = snapshot.shard;
+  out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}},
+             uint64_t{!shard.name().empty()});
   write_members(snapshot, out);
   write_commands(snapshot, out);
   return text;
