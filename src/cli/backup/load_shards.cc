@@ -33,6 +33,15 @@ Result<ShardAtNode> shard_at_node(RespClient& node) {
   return found;
 }
 
+// Unlike RAM.SHARD REPORT, this does not wait for a quorum.
+bool reports_no_shard(RespClient& node) {
+  const Result<RespValue> status = node.call({"RAM.STATUS"});
+  for (size_t i = 0; status.ok() && i + 1 < status->items.size(); i += 2) {
+    if (status->items[i].text == "shard") return status->items[i + 1].text.empty();
+  }
+  return false;
+}
+
 Result<ShardAtNode> shard_at_address(const std::string& address, const Credentials& credentials,
                                      std::unique_ptr<RespClient>* spare = nullptr) {
   Result<RespClient> node = RespClient::connect(address, kShardSearchTimeout, credentials);
@@ -41,7 +50,8 @@ Result<ShardAtNode> shard_at_address(const std::string& address, const Credentia
   const Result<RespValue> hello = node->call({"HELLO"});
   if (!hello.ok()) return hello.status();
   if (std::ranges::none_of(hello->items,
-                           [](const RespValue& item) { return item.text == "cluster"; })) {
+                           [](const RespValue& item) { return item.text == "cluster"; }) ||
+      reports_no_shard(*node)) {
     if (spare != nullptr) *spare = std::make_unique<RespClient>(std::move(*node));
     return Status::invalid(address + " runs without --shard");
   }
