@@ -136,6 +136,8 @@ void NodeCore::Inside::answer_from_sessions() {
 void NodeCore::Inside::found_anew(Instant now) {
   snapshots_.abandon("this node continues alone");
   const bool less = node_.options().mistakes.recovers_less || node_.replica().installing();
+  // Another shard may have their slots by now, so these writes must not be acknowledged.
+  if (node_.machine().served().is_shard()) own_.fail_all(no_majority());
   node_.machine().found_anew(ClusterId{node_.draw_random(), node_.draw_random() | 1});
   if (!less) apply_up_to(node_.replica().last());
   listeners_.on_recovery();

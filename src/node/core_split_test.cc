@@ -137,6 +137,21 @@ TEST_F(NodeCoreSplit, AnEmptyParentCannotBeInitializedAgain) {
   EXPECT_EQ(request(0, {.kind = ShardRequest::Kind::kInit, .name = "a"}).code(), Code::kInvalid);
 }
 
+TEST_F(NodeCoreSplit, ARecoveryAcknowledgesNoWrite) {
+  ASSERT_TRUE(split().ok());
+  ASSERT_TRUE(finishes());
+  size_t leader = 1;
+  while (village.id(leader) != report(1).own.leader) ASSERT_LT(++leader, 4U);
+  village.cut_off(leader, true);
+  const auto write = village.write(leader, put("foo", "v"));
+  ASSERT_TRUE(waits_for(leader, "ram recover"));
+  ASSERT_FALSE(write->has_value());
+  village.core(leader).recover(village.now(), true, [](const Result<std::string>&) {});
+  ASSERT_TRUE(village.until([&] { return report(leader).in_doubt; }));
+  EXPECT_EQ(village.in_memory(leader, "foo"), "v");
+  EXPECT_EQ(write->value_or(Status()).code(), Code::kUnknownOutcome);
+}
+
 TEST_F(NodeCoreSplit, AForwardedMessageIsLoggedOnceAndGoesNoFurther) {
   ASSERT_TRUE(split().ok());
   ASSERT_TRUE(finishes());
