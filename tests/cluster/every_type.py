@@ -9,6 +9,7 @@ def writes_of_every_type(suffix, size):
         element = f"element {number}"
         yield ("HSET", f"hash:{suffix}", element, number)
         yield ("SADD", f"set:{suffix}", element)
+        yield ("SADD", f"numbers:{suffix}", -number)
         yield ("ZADD", f"zset:{suffix}", str(number / 4), element)
         yield ("RPUSH", f"list:{suffix}", element, "gap")
         yield ("XADD", f"stream:{suffix}", f"{number}-1", "field", element)
@@ -37,6 +38,7 @@ def contents(node):
             found += [dict(zip(pairs[::2], pairs[1::2])),
                       client.call("EXPIRETIME", f"hash:{size}"),
                       sorted(client.call("SMEMBERS", f"set:{size}")),
+                      sorted(client.call("SMEMBERS", f"numbers:{size}")),
                       client.call("ZRANGE", f"zset:{size}", 0, -1, "WITHSCORES"),
                       client.call("LRANGE", f"list:{size}", 0, -1),
                       client.call("XRANGE", f"stream:{size}", "-", "+"),

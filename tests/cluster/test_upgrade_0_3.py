@@ -2,6 +2,7 @@
 by node, and its dump is loaded. Nothing is lost."""
 
 import pathlib
+import random
 import subprocess
 import tempfile
 import unittest
@@ -25,6 +26,12 @@ def writes_that_level_3_changes(suffix):
     yield ("PEXPIREAT", f"hash:{suffix}", 4_102_444_800_001, "GT")
     yield ("COPY", f"zset:{suffix}", f"copy:{suffix}")
     yield from (("MULTI",), *(("PFADD", f"hll:{suffix}", word) for word in "abc"), ("EXEC",))
+    # "numbers" and "events" keep growing through the upgrade.
+    numbers = random.Random(suffix).sample(range(100_000), 20)
+    for key in ("numbers", f"numbers:{suffix}"):
+        yield from (("SADD", key, *numbers), ("SPOP", key, 2))
+    yield ("ZADD", f"zset:{suffix}", *(word for n in numbers for word in (n, f"{n:080}")))
+    yield from (("XADD", "events", "*", "a long name of a field", n) for n in numbers)
 
 
 class Released(unittest.TestCase):
@@ -82,7 +89,8 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
             write(node, [*writes_of_every_type(suffix, 3), *writes_that_level_3_changes(suffix)])
             self.assertEqual(contents(node), self.stored)
             # The payload has a stream's groups, consumers and counters, too.
-            for key in (f"stream:{suffix}", f"hll:{suffix}", f"list:{suffix}"):
+            for key in (f"stream:{suffix}", f"hll:{suffix}", f"list:{suffix}", "events",
+                        f"numbers:{suffix}"):
                 self.assertEqual(len({each.ask("DUMP", key) for each in cluster}), 1, key)
 
     def check_before_raise(self, node):
