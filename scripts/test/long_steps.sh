@@ -7,6 +7,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade upgrade_0_2 security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
+  seeds-shards seeds-shards-disks shard-bugs split-model
   seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
   shard-clients
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
@@ -22,6 +23,10 @@ long_usage() {
   seeds-disks  up to 20,000 seeds with data directories and power losses
   seeds-delayed
                up to 20,000 seeds in which the leader delays the stable index
+  seeds-shards, seeds-shards-disks
+               up to 20,000 seeds in which a cluster splits twice, without and with disks
+  shard-bugs   all injected bugs of shards
+  split-model  the model of shard splits, with larger bounds
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
   asan-slow    the slowest unit tests under the address sanitizer
@@ -70,6 +75,16 @@ catch_rare_bugs() {
   expect_caught no-f2 2000
 }
 
+catch_shard_bugs() {
+  local bug
+  for bug in $(build/release/ram-sim --help | grep -o 'shard-[a-z]*'); do
+    case $bug in
+      shard-nofsync | shard-refork | shard-copyfiles) expect_caught "$bug" 1000 --disks ;;
+      *) expect_caught "$bug" 5000 ;;
+    esac
+  done
+}
+
 sanitized_seeds() {
   local nodes
   for nodes in 3 5; do
@@ -98,6 +113,10 @@ long_step() {
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     seeds-disks) many_seeds --from 40001 --seconds 10 --disks ;;
     seeds-delayed) many_seeds --from 30001 --seconds 10 --delay-stable ;;
+    seeds-shards) many_seeds --from 1 --shards ;;
+    seeds-shards-disks) many_seeds --from 20001 --shards --disks ;;
+    shard-bugs) build_preset release ram-sim && catch_shard_bugs ;;
+    split-model) run_command model/run splits long ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     asan-slow) build_preset asan unit_tests && run_ctest build/asan -R "$slow_under_asan" ;;

@@ -50,6 +50,8 @@ step_seeds() {
     run_seeds build/release --from 40001 --count "$seeds" --seconds 10 --disks
     run_seeds build/release --from 60001 --count "$((seeds / 4))" --seconds 10 --disks \
       --collections
+    run_seeds build/release --from 1 --count "$seeds" --shards
+    run_seeds build/release --from 20001 --count "$((seeds / 4))" --shards --disks
     catch_injected_bugs
   fi
   end 'injected bugs caught'
@@ -95,6 +97,12 @@ catch_injected_bugs() {
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10
   done
+  # Shards. The long step shard-bugs has all of them.
+  for bug in frontcheck stopexpires tryagain untouched lateowner lostwaiter loudsweep earlysweep \
+    noself noslot checkfirst dumprange nogrant anychild grandchild nosweep; do
+    expect_caught "shard-$bug" 200
+  done
+  expect_caught shard-refork 100 --disks
   # Reads and expiry.
   for bug in splitread earlyapplied expire-by-clock expire-unseen time-from-uptime; do
     expect_caught "$bug" 200 --seconds 10
@@ -119,6 +127,7 @@ step_asan() {
     done
     run_seeds build/asan --from 20001 --count 8 --seconds 10 --collections
     run_seeds build/asan --from 40001 --count 6 --seconds 10 --disks
+    run_seeds build/asan --from 20001 --count 4 --shards --disks
   fi
   end
 }
