@@ -3,9 +3,11 @@
 // Never call these on the node's thread or the loop thread.
 #pragma once
 
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
-#include <memory>
+#include <cstddef>
 #include <mutex>
 #include <optional>
 #include <utility>
@@ -23,28 +25,37 @@ namespace ram::resp {
 inline constexpr std::chrono::milliseconds kStall{100};
 using OnStall = FunctionRef<void()>;
 
+// Where a thread waits for a commit. A Waiter notifies under its lock, so the thread would often
+// wake only to block on that. These are never destroyed, and can be notified after the wait is
+// over. Threads may share one.
+struct CommitSignal {
+  static CommitSignal& of_this_thread() {
+    static auto* const all = new std::array<CommitSignal, 16>;
+    static std::atomic<size_t> next = 0;
+    thread_local CommitSignal* const mine = &(*all)[next++ % all->size()];
+    return *mine;
+  }
+
+  std::mutex mutex;
+  std::condition_variable changed;
+};
+
 inline Result<BatchResult> committed(Node& node, Batch batch, Duration timeout, OnStall on_stall) {
-  // A Waiter notifies under its lock, so this thread would often wake only to block on that. This
-  // state is shared instead, because the callback may outlast the wait.
-  struct State {
-    std::mutex mutex;
-    std::condition_variable is_set;
-    std::optional<Result<BatchResult>> result;
-  };
-  const auto state = std::make_shared<State>();
-  auto set = [state](Result<BatchResult> result) {
-    std::unique_lock held(state->mutex);
-    state->result.emplace(std::move(result));
+  CommitSignal* const ready = &CommitSignal::of_this_thread();
+  std::optional<Result<BatchResult>> done;
+  const auto set = [ready, &done](Result<BatchResult> result) {
+    std::unique_lock held(ready->mutex);
+    done.emplace(std::move(result));
     held.unlock();
-    state->is_set.notify_one();
+    ready->changed.notify_all();
   };
   std::vector<Node::Call> calls;
-  calls.push_back({std::move(batch), std::move(set), /*restarts_timeout=*/true});
+  calls.push_back({std::move(batch), set, /*restarts_timeout=*/true});
   node.commit(std::move(calls), {.timeout = timeout});
   for (;; on_stall()) {
-    std::unique_lock lock(state->mutex);
-    if (state->is_set.wait_for(lock, kStall, [&] { return state->result.has_value(); })) {
-      return *std::move(state->result);
+    std::unique_lock lock(ready->mutex);
+    if (done || ready->changed.wait_for(lock, kStall, [&done] { return done.has_value(); })) {
+      return *std::move(done);
     }
   }
 }
