@@ -163,6 +163,9 @@ bool ShardDisasters::lose(size_t shard, Place* survivor) {
   ++(survivor == nullptr ? counters_.shards_emptied : counters_.losses);
   deployment_.lose(shard);
   clients_.on_loss();
+  // Two losses can erase every record of a START. A hint from before them would then undo the
+  // parent's repair (docs/internals/shards.md, "Doubt and repair").
+  if (counters_.losses > 1) strikes_.forget_messages();
   const bool spares_copies = survivor != nullptr && random_.one_in(2);
   for (Place* const place : scene_.places) {
     const Deployment::Cluster* const at = deployment_.cluster_at(*place);
