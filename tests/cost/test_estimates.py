@@ -10,9 +10,8 @@ UNDER_MAX = 3
 # One that is too high only makes records smaller. It has to assume the worst data, and it counts
 # bytes, of which one instruction copies many.
 OVER_MAX = 16
-# These cost less here than they can: nobody subscribes, elements differ in their first bytes, and
-# the consumer has few pending entries.
-CHEAP_HERE = ("publish", "list insert, long", "list remove, long", "stream erase consumer")
+# These cost less here than they can: nobody subscribes, and elements differ in their first bytes.
+CHEAP_HERE = ("publish", "list insert, long", "list remove, long")
 # Each case is a record of its own, in a store that has yet to allocate its buffers.
 RECORD_INSTRUCTIONS = 10_000
 
