@@ -1,5 +1,7 @@
 """`ram dump` saves all shards or fails, and `ram load` restores into any number of them."""
 
+import contextlib
+import os
 import pathlib
 import subprocess
 import unittest
@@ -13,6 +15,7 @@ SAMPLE = pathlib.Path(__file__).resolve().parent / "dump-4.ram"
 FAR = 4_102_444_800_123
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 LOW, HIGH = "bar", "foo"  # slots 5061 and 12182
+PATIENT = (*nodes.STEADY, "--request-timeout", "30s")
 
 
 def content(servers):
@@ -29,12 +32,21 @@ def content(servers):
 
 class Backups(unittest.TestCase):
     def deploy(self, *names):
-        return self.enterContext(shards.Deployment(size=1)).start(*names)
+        return self.enterContext(shards.Deployment(1, PATIENT)).start(*names)
 
     def ram(self, *words, at, code=0):
         exit_code, output, error = nodes.run(*map(str, words), address_of(at), timeout=300)
         self.assertEqual(exit_code, code, output + error)
         return output + error
+
+    def start_load(self, directory, *flags, at):
+        """Returns the process and its input, once it has found the shards."""
+        os.mkfifo(directory / "pipe")
+        load = self.enterContext(subprocess.Popen(
+            [nodes.BINARY, "load", directory / "pipe", address_of(at), *flags],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        self.addCleanup(load.kill)
+        return load, self.enterContext(open(directory / "pipe", "w", encoding="ascii"))
 
     def test_a_dump_has_all_shards_and_loads_into_any_number(self):
         three = self.deploy("a", "b", "c")
@@ -101,6 +113,9 @@ class Backups(unittest.TestCase):
         self.assertIn("1 RENAME (its keys are in several", self.ram("load", text, at=a, code=1))
         self.assertEqual([row[1] for row in content(two.all)], [b"{bar}", b"{foo}"])
 
+        b.ask("ACL", "SETUSER", "default", "-ram.shard|report")
+        self.assertIn("NOPERM", self.ram("load", text, at=b, code=1))
+        b.ask("ACL", "SETUSER", "default", "+@all")
         self.assertIn("no shard z", self.ram("load", "--shard", "z", text, at=a, code=2))
         for flags in ([], ["--follow", "--abort"]):
             self.assertIn("RDB file",
@@ -116,6 +131,8 @@ class Backups(unittest.TestCase):
         with deployment.client() as client:
             for i in range(100):
                 client.call("SET", f"key{i}", "x" * 40_000)
+        for copy in deployment["c"] + deployment["d"]:
+            copy.wait_ok()
         # The full pipe holds the dump in shard a. Small reads keep the node from abandoning it.
         dump = self.enterContext(subprocess.Popen(
             [nodes.BINARY, "dump", address_of(deployment["a"][0])], stdout=subprocess.PIPE))
@@ -128,6 +145,52 @@ class Backups(unittest.TestCase):
         self.assertIn(b"shard a, slots 0-8191", text)
         self.assertIn(b"shard d, slots 12288-16383", text)
         self.assertEqual([text.count(b"\nkey%d\r" % i) for i in range(100)], [1] * 100)
+
+    def test_a_split_stops_a_load(self):
+        deployment = self.deploy("a")
+        [a], [b] = deployment["a"], deployment.add_shard("b", parent="a")
+        load, pipe = self.start_load(deployment.directory, at=a)
+
+        def feed():
+            print(f"INCR {LOW}\nINCR {HIGH}\n" * 500, end="", file=pipe, flush=True)
+            return a.ask("GET", HIGH)
+        nodes.wait_until(feed, "the load has begun")
+        deployment.split("b")
+        with contextlib.suppress(BrokenPipeError), pipe:
+            pipe.write(f"INCR {LOW}\nINCR {HIGH}\n" * 2)
+        self.assertIn("have changed during the load", load.stdout.read())
+        self.assertNotEqual(load.wait(), 0)
+        self.assertIn(int(a.ask("GET", LOW)) - int(b.ask("GET", HIGH)), (0, 1))
+
+    def test_a_dead_node_is_skipped_and_a_shard_in_doubt_is_saved_alone(self):
+        deployment = self.deploy("a")
+        deployment.size = 3
+        [a], members = deployment["a"], deployment.add_shard("b", parent="a")
+        deployment.split("b")
+        file = deployment.wait_ok().directory / "dump"
+        a.ask("SET", LOW, 1)
+        dead = nodes.leader_of(members)
+        survivor, other = (node for node in members if node is not dead)
+        load, pipe = self.start_load(deployment.directory, "--shard", "b", at=dead)
+        dead.kill()
+        with pipe:
+            pipe.write(f"INCR {LOW}\nINCR {HIGH}\n")
+        self.assertIn("1 writes", load.stdout.read())
+        self.assertEqual(load.wait(), 0)
+        self.ram("dump", "-o", file, at=a)
+        self.assertEqual([a.ask("GETDEL", LOW), survivor.ask("GETDEL", HIGH)], [b"1", b"1"])
+        self.ram("load", file, at=a)
+        self.assertEqual([a.ask("GET", LOW), survivor.ask("GET", HIGH)], [b"1", b"1"])
+
+        other.kill()
+        nodes.wait_until(lambda: nodes.run("recover", "--others-are-dead",
+                                           address_of(survivor))[0] == 0, "b recovers")
+        nodes.wait_until(lambda: survivor.status().get("shard_state") == "doubt", "b is in doubt")
+        for node in (a, survivor):
+            self.assertIn("in doubt", self.ram("dump", "-o", file, at=node, code=1))
+            self.assertIn("in doubt", self.ram("load", file, at=node, code=1))
+        self.assertIn("only shard b", self.ram("dump", "--stale", "-o", file, at=survivor))
+        self.assertEqual([key in file.read_text().split() for key in (LOW, HIGH)], [False, True])
 
 
 if __name__ == "__main__":

@@ -20,6 +20,9 @@
 namespace ram::cli {
 namespace {
 
+constexpr const char* kPartInDoubt =
+    "the shard is in doubt; run ram shard repair, or save it alone with --stale";
+
 Status unreadable_part() {
   return Status::unavailable(
       "the node has sent data that this ram cannot read; use the node's version of ram");
@@ -148,10 +151,9 @@ Result<StartedPart> start_part_at(const std::string& address, const ShardDumpOpt
     if (options.stale || state == ShardState::kServing || state == ShardState::kStopped) {
       return StartedPart{std::move(*node), std::move(*part)};
     }
-    return Status::unavailable(
-        state == ShardState::kDoubt
-            ? "the shard is in doubt; run ram shard repair, or save it alone with --stale"
-            : "TRYAGAIN a split has not finished; see ram shard status");
+    return Status::unavailable(state == ShardState::kDoubt
+                                   ? kPartInDoubt
+                                   : "TRYAGAIN a split has not finished; see ram shard status");
   }
   return reply.status();
 }
@@ -167,7 +169,8 @@ Result<StartedPart> start_part(const std::vector<std::string>& addresses,
     for (const std::string& address : addresses) {
       Result<StartedPart> started = start_part_at(address, options);
       if (started.ok() || interrupt_signal() != 0) return started;
-      if (why.ok()) why = started.status();
+      // After a recovery, the map still names the dead leader first.
+      if (why.ok() || started.status().message() == kPartInDoubt) why = started.status();
       may_pass |= started.status().message().find("TRYAGAIN") != std::string::npos;
     }
     if (!may_pass || std::chrono::steady_clock::now() >= deadline) return why;

@@ -33,28 +33,21 @@ Result<ShardAtNode> shard_at_node(RespClient& node) {
   return found;
 }
 
-// Unlike RAM.SHARD REPORT, this does not wait for a quorum.
-bool reports_no_shard(RespClient& node) {
+// The name of the node's shard, or an empty one. Nothing: the node does not say. Unlike RAM.SHARD
+// REPORT, this does not wait for a quorum.
+std::optional<std::string> shard_name_at(RespClient& node, const RespValue& hello) {
+  if (std::ranges::count(hello.items, std::string_view("cluster"), &RespValue::text) == 0)
+    return "";
   const Result<RespValue> status = node.call({"RAM.STATUS"});
   for (size_t i = 0; status.ok() && i + 1 < status->items.size(); i += 2) {
-    if (status->items[i].text == "shard") return status->items[i + 1].text.empty();
+    if (status->items[i].text == "shard") return status->items[i + 1].text;
   }
-  return false;
+  return std::nullopt;
 }
 
-Result<ShardAtNode> shard_at_address(const std::string& address, const Credentials& credentials,
-                                     std::unique_ptr<RespClient>* spare = nullptr) {
+Result<ShardAtNode> shard_at_address(const std::string& address, const Credentials& credentials) {
   Result<RespClient> node = RespClient::connect(address, kShardSearchTimeout, credentials);
   if (!node.ok()) return node.status();
-  // HELLO needs no right, so the ACL LOG of an unsharded cluster gets no entry.
-  const Result<RespValue> hello = node->call({"HELLO"});
-  if (!hello.ok()) return hello.status();
-  if (std::ranges::none_of(hello->items,
-                           [](const RespValue& item) { return item.text == "cluster"; }) ||
-      reports_no_shard(*node)) {
-    if (spare != nullptr) *spare = std::make_unique<RespClient>(std::move(*node));
-    return Status::invalid(address + " runs without --shard");
-  }
   return shard_at_node(*node);
 }
 
@@ -69,7 +62,7 @@ Result<LoadShard> reach_load_shard(const ShardRow& row, ShardAtNode& known,
   for (auto address = shard.addresses.begin(); address != shard.addresses.end(); ++address) {
     const Result<ShardAtNode> found = shard_at_address(*address, credentials);
     if (!found.ok()) {
-      why = found.status();
+      if (why.ok() || !listed.ok()) why = found.status();
     } else if (found->in_doubt) {
       why = Status::unavailable("it is in doubt; run ram shard repair");
     } else if (found->self.deployment != shard.deployment || found->self.name != shard.name) {
@@ -84,23 +77,30 @@ Result<LoadShard> reach_load_shard(const ShardRow& row, ShardAtNode& known,
   return about_shard(shard.name, why);
 }
 
+Status prepare_for_load(RespClient& node, const LoadShard& shard) {
+  const Result<ShardAtNode> found = shard_at_node(node);
+  if (!found.ok()) return found.status();
+  if (found->self.deployment != shard.deployment || found->self.range != shard.range) {
+    return Status::invalid(
+        "its slots have changed during the load; a new shard starts the file over, so flush all "
+        "shards first unless it is a dump or an RDB file");
+  }
+  return node.call({"RAM.SHARD", "CROSSSLOT"}).status();
+}
+
 }  // namespace
 
+// A node may have died long before the pass of its shard begins.
 Result<RespClient> LoadShard::connect(std::chrono::milliseconds timeout,
                                       const Credentials& credentials) {
-  std::rotate(addresses.begin(), addresses.begin() + 1, addresses.end());
-  Result<RespClient> node = RespClient::connect(addresses.back(), timeout, credentials);
-  const Result<ShardAtNode> found =
-      node.ok() ? shard_at_node(*node) : Result<ShardAtNode>(node.status());
-  if (!found.ok()) return about_shard(name, found.status());
-  if (found->self.deployment != deployment || found->self.range != range) {
-    return Status::invalid("the slots of shard " + name +
-                           " have changed during the load; a new shard starts the file over, so "
-                           "flush all shards first unless it is a dump or an RDB file");
+  Status why;
+  for (size_t left = addresses.size(); left > 0 && why.code() != Code::kInvalid; --left) {
+    std::rotate(addresses.begin(), addresses.begin() + 1, addresses.end());
+    Result<RespClient> node = RespClient::connect(addresses.back(), timeout, credentials);
+    why = node.ok() ? prepare_for_load(*node, *this) : node.status();
+    if (why.ok()) return node;
   }
-  const Result<RespValue> allowed = node->call({"RAM.SHARD", "CROSSSLOT"});
-  if (!allowed.ok()) return about_shard(name, allowed.status());
-  return node;
+  return about_shard(name, why);
 }
 
 Result<std::vector<LoadShard>> find_load_shards(const std::string& address,
@@ -108,8 +108,20 @@ Result<std::vector<LoadShard>> find_load_shards(const std::string& address,
                                                 const std::string& only,
                                                 std::unique_ptr<RespClient>& spare) {
   std::vector<LoadShard> shards;
-  Result<ShardAtNode> known = shard_at_address(address, credentials, &spare);
-  if (!known.ok() && only.empty()) return shards;
+  Result<RespClient> node = RespClient::connect(address, kShardSearchTimeout, credentials);
+  // HELLO needs no right, so the ACL LOG of an unsharded cluster gets no entry.
+  const Result<RespValue> hello =
+      node.ok() ? node->call({"HELLO"}) : Result<RespValue>(node.status());
+  if (!hello.ok() && only.empty()) return shards;
+  if (!hello.ok()) return hello.status();
+  const std::optional<std::string> name = shard_name_at(*node, *hello);
+  if (name && name->empty()) {
+    if (!only.empty()) return Status::invalid(address + " runs without --shard");
+    spare = std::make_unique<RespClient>(std::move(*node));
+    return shards;
+  }
+  Result<ShardAtNode> known = shard_at_node(*node);
+  if (!known.ok() && !name && only.empty()) return shards;
   if (!known.ok()) return known.status();
   if (!only.empty()) {
     const ShardRow* const row = find_shard(known->map, only);
