@@ -26,9 +26,11 @@ int drive_shard(const std::string& verb, const ShardClient& client,
                 std::chrono::nanoseconds timeout,
                 FunctionRef<Result<std::string>(const ShardReport&)> attempt) {
   const Result<ShardReport> first = client.ask_node(client.typed());
-  if (!first.ok()) return fail(kFailed, verb, first.status().message());
+  if (!first.ok() && first.status().code() != Code::kJoining) {
+    return fail(kFailed, verb, first.status().message());
+  }
   ShardRow shard;  // its other members answer if the typed node dies
-  if (first->cluster) shard = {.members = first->own.members};
+  if (first.ok() && first->cluster) shard = {.members = first->own.members};
   shard.members.push_back({.client = client.typed()});
   const auto began = std::chrono::steady_clock::now();
   auto noted_at = began;

@@ -26,10 +26,16 @@ Status classify_shard_error(const Status& failure) {
               said.substr(at + reply.size())};
     }
   }
+  if (said.find(" answers: LOADING") != std::string::npos) return Status::joining(said);
+  // The usual advice would start an unsharded node at that address.
+  if (said.starts_with("nobody listens")) {
+    return Status::unavailable(said.substr(0, said.find(';')) + "; start the shard's nodes");
+  }
   if (said.find("does not speak TLS") != std::string::npos) {
     return Status::invalid(said + "; each node's --advertise-client must be its TLS address");
   }
-  for (const char* lasting : {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "requires TLS"}) {
+  for (const char* lasting :
+       {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "requires TLS", "certificate"}) {
     if (said.find(lasting) != std::string::npos) return Status::invalid(said);
   }
   return Status::unavailable(said);

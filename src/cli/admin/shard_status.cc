@@ -68,7 +68,9 @@ std::string shard_advice(const ShardReport& report) {
   const std::optional<ShardSelf>& self = report.table.self;
   if (!self) {
     return "it has no data; " + repair +
-           (report.callers.empty() ? ", or ram shard init if the deployment is new" : "");
+           (report.callers.empty() ? ", or ram shard init if the deployment is new; the nodes of a "
+                                     "further shard need --split-from"
+                                   : "");
   }
   if (report.in_doubt) return "it may have missed a split, and serves no key; " + repair;
   if (self->state == ShardState::kWaiting) return "it waits for its slots from " + self->parent;
@@ -170,7 +172,12 @@ std::string slot_coverage_fault(const std::vector<ShardSummary>& shards) {
     }
     gap.first = shard.served.end;
   }
-  return gap.empty() ? "" : "slots " + slot_range_text(gap) + " are not served";
+  if (gap.empty()) return "";
+  const bool is_unknown = std::ranges::any_of(shards, [gap](const ShardSummary& shard) {
+    return shard.address.empty() && shard.range.contains(gap.first);
+  });
+  return "slots " + slot_range_text(gap) +
+         (is_unknown ? " could not be checked: their shard is unreachable" : " are not served");
 }
 
 void write_shard_summary(JsonWriter& json, const ShardSummary& shard) {
@@ -226,8 +233,10 @@ int run_shard_status(const ShardClient& client, const ShardArguments& arguments)
   const Result<ShardReport> first = client.ask_node(client.typed());
   if (!first.ok()) return fail(kFailed, kVerb, first.status().message());
   if (!first->cluster || first->own.name.empty()) {
-    const std::string why = first->cluster ? "is not sharded" : "is in no cluster yet";
-    return fail(kFailed, kVerb, "this node " + why + "; see ram status " + client.typed());
+    return fail(kFailed, kVerb,
+                first->cluster
+                    ? "this cluster is not sharded; ram shard init makes it the first shard"
+                    : "this node is in no cluster yet; see ram status " + client.typed());
   }
   std::vector<ShardSummary> shards = survey_shards(client, *first);
   warn_of_differences(shards);
