@@ -74,6 +74,8 @@ bool Pipeline::may_pipeline(const Transaction& block) {
     }
     writes |= command.has(kWrite);
     if (!command.is<ReadHandler>()) {
+      // A short SETRANGE or SETBIT can make a long string.
+      may_grow |= command.group == Group::kString || command.group == Group::kBitmap;
       for_each_named_key(command, one.words(), [&](std::string_view key, KeyUse its_use) {
         if ((its_use & use::kAccess) == 0) return;
         const View found = now.peek(one.table(), key);
@@ -94,7 +96,7 @@ bool Pipeline::may_pipeline(const Transaction& block) {
       may_grow |= writes_.has_any(done_) && writes_.may_have(key);
     });
   }
-  // One value fits into a transaction, whatever the pending writes make of it.
+  // One value fits into a transaction, whatever earlier writes make of it.
   return writes && bytes <= kPipelinedBlockBytesMax && (values <= 1 || !may_grow) &&
          (taken_values <= 1 || taken_bytes <= kPipelinedTakenBytesMax) &&
          Level{Detail::level(now)} >= kLevelTwo;
