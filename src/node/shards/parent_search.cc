@@ -28,17 +28,21 @@ std::vector<std::string> ParentSearch::parents() const {
   return addresses;
 }
 
-void ParentSearch::on_message(Instant, const Peer& from, const Heading&, const ShardProbe& probe) {
+void ParentSearch::on_message(Instant, const Peer& from, const Heading& heading,
+                              const ShardProbe& probe) {
   if (!node_.is_member() || node_.is_copy()) return;
   const ShardTable& table = node_.machine().shards();
   const bool is_this_shard =
       table.self && table.self->name == probe.name && table.self->state != ShardState::kWaiting;
   const bool has_started = is_this_shard || find_shard(table.map, probe.name) != nullptr;
-  node_.peers().post(from.address, NodeId(), ShardProbeAnswer{probe.name, has_started});
+  node_.peers().reply_as(node_.cluster(), from.address, heading,
+                         ShardProbeAnswer{probe.name, has_started});
 }
 
-void ParentSearch::on_message(Instant now, const Peer& from, const Heading&,
+void ParentSearch::on_message(Instant now, const Peer& from, const Heading& heading,
                               const ShardProbeAnswer& answer) {
+  // An earlier node at this address may have asked members that are in another shard by now.
+  if (heading.destination != node_.id()) return;
   if (answer.name != node_.options().shard || answers_.size() >= kPeerLinksMax) return;
   answers_[from.address] = {now, answer.has_started};
 }
