@@ -26,6 +26,7 @@
 #include "cli/backup/load_target.h"
 #include "cli/backup/load_transaction.h"
 #include "cli/backup/load_users.h"
+#include "cli/backup/shard_addresses.h"
 #include "cli/client/client_address.h"
 #include "cli/client/credentials.h"
 #include "cli/common/flags.h"
@@ -289,7 +290,8 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
     progress.clear();
     if (feed.postpones_deadlines())
       note("load", "its keys do not expire until the load is finished");
-    return stopped(flags, target, why, pass.stream);
+    return stopped(flags, target, pass.shard.empty() ? why : about_shard(pass.shard, why),
+                   pass.stream);
   };
   // Why the input was not read to its end, if it is not damaged.
   enum class Halt : uint8_t { kNone, kTarget, kBadDump, kNeedsFile };
@@ -369,6 +371,27 @@ int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
 
+// A shard that has split off since a load stopped has its parent's keys, but not its parent's
+// place. It gets that place before the parent continues. The nearest ancestor's place is the
+// latest.
+Status inherit_places(const std::string& source, std::deque<FilePass>& passes) {
+  for (size_t parent = passes.size(); parent-- > 0;) {
+    const Result<LoadTarget::ShardPlace> stored = passes[parent].target.stored_place(source);
+    if (!stored.ok()) return about_shard(passes[parent].shard, stored.status());
+    if (stored->end_slot > passes.back().slots.end) {
+      note("load", "shard " + passes[parent].shard +
+                       " has split since this load stopped; also load the new shard with --shard, "
+                       "which starts the file over");
+    }
+    for (size_t i = parent + 1; i < passes.size() && passes[i].slots.first < stored->end_slot;
+         ++i) {
+      const Status begun = passes[i].target.begin(source, "", stored->place);
+      if (!begun.ok()) return about_shard(passes[i].shard, begun);
+    }
+  }
+  return {};
+}
+
 int load_file(const LoadFlags& flags, std::deque<FilePass>& passes, Progress& progress) {
   const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
   const Result<LoadSource> source = LoadSource::open(flags.source, /*copies_text=*/flags.users);
@@ -379,6 +402,11 @@ int load_file(const LoadFlags& flags, std::deque<FilePass>& passes, Progress& pr
   const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
   if (!surveyed.ok()) return refuse(with_pipe_advice(*source, surveyed.status()));
   const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
+  if (known != nullptr && flags.from.empty() && !passes.front().shard.empty()) {
+    progress.clear();
+    if (Status done = inherit_places(known->fingerprint, passes); !done.ok())
+      return fail("load", done);
+  }
 
   // Every shard keeps its place until all have their data, so a second run writes nothing twice.
   for (FilePass& pass : passes) {
@@ -550,7 +578,7 @@ int run_load(const LoadFlags& flags) {
         flags, [&] { return shard.connect(kLoadReplyTimeout, *credentials); }, tell);
     pass.shard = shard.name;
     pass.slots = shard.range;
-    pass.target.set_hash_tag(hash_tag_of(shard.range.first));
+    pass.target.set_shard(hash_tag_of(shard.range.first), shard.range.end);
   }
   return load_file(flags, passes, progress);
 }

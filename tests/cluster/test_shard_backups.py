@@ -84,7 +84,7 @@ class Backups(unittest.TestCase):
         # A shard that is down, and then one that has returned without its data.
         file.unlink()
         b.kill()
-        self.assertIn("shard b", self.ram("dump", "-o", file, at=a, code=1))
+        self.assertRegex(self.ram("dump", "-o", file, at=a, code=1), "shard b.*the shard's nodes")
         self.assertIn("shard b", self.ram("load", text, at=a, code=1))
         b.start()
         nodes.wait_until(lambda: b.is_ok() or b.status(), "b listens")
@@ -161,6 +161,23 @@ class Backups(unittest.TestCase):
         self.assertIn("have changed during the load", load.stdout.read())
         self.assertNotEqual(load.wait(), 0)
         self.assertIn(int(a.ask("GET", LOW)) - int(b.ask("GET", HIGH)), (0, 1))
+
+    def test_a_load_resumes_in_shards_that_have_split_off_since(self):
+        deployment = self.deploy("a", "b")
+        [a] = deployment["a"]
+        keys = [shards.key_between(first, first + 2048) for first in range(0, shards.SLOTS, 2048)]
+        text = deployment.directory / "text"
+        text.write_text("".join(f"INCR {key}\n" for key in keys) * 300 + f"DECR {{{keys[0]}}}\n")
+        a.ask("ACL", "SETUSER", "default", "-decr")
+        self.assertIn("shard a: NOPERM", self.ram("load", text, at=a, code=1))
+        self.assertIn(int(a.ask("GET", keys[3])), range(1, 300))
+        a.ask("ACL", "SETUSER", "default", "+decr")
+        for name in ("c", "d"):
+            deployment.add_shard(name, parent="a")
+            deployment.split(name)
+        self.ram("load", text, at=a)
+        with deployment.client() as client:
+            self.assertEqual([client.call("GET", key) for key in keys], [b"300"] * len(keys))
 
     def test_a_dead_node_is_skipped_and_a_shard_in_doubt_is_saved_alone(self):
         deployment = self.deploy("a")

@@ -47,8 +47,10 @@ class DumpJoiner {
       first_name_ = shard.name;
       first_definitions_ = definitions_;
     } else if (definitions_ != first_definitions_) {
-      note("dump", "the users or functions of shard " + shard.name +
-                       " differ from those of shard " + first_name_ + ", and are not in this dump");
+      note("dump",
+           "the users or functions of shard " + shard.name + " differ from those of shard " +
+               first_name_ +
+               ", and are not in this dump; save them there with ACL LIST and FUNCTION DUMP");
     }
     definitions_.clear();
     return {};

@@ -82,8 +82,8 @@ Status prepare_for_load(RespClient& node, const LoadShard& shard) {
   if (!found.ok()) return found.status();
   if (found->self.deployment != shard.deployment || found->self.range != shard.range) {
     return Status::invalid(
-        "its slots have changed during the load; a new shard starts the file over, so flush all "
-        "shards first unless it is a dump or an RDB file");
+        "its slots have changed during the load; the new shard can resume only a load from a file, "
+        "without --shard");
   }
   return node.call({"RAM.SHARD", "CROSSSLOT"}).status();
 }

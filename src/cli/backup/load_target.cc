@@ -135,6 +135,17 @@ Status LoadTarget::read_mark(RespValue& found) {
   return run(places_, get, found);
 }
 
+Result<LoadTarget::ShardPlace> LoadTarget::stored_place(const std::string& source) {
+  key_ = hash_tag_ + source;
+  RespValue found;
+  if (Status asked = read_mark(found); !asked.ok()) return asked;
+  const std::string line = found.text.substr(0, found.text.find('\n'));
+  const size_t slash = line.find('/');
+  if (found.kind != Kind::kText || slash == std::string::npos) return ShardPlace();
+  return ShardPlace{line.substr(0, line.find(' ')),
+                    resp::parse_u64(line.substr(slash + 1)).value_or(0)};
+}
+
 Status LoadTarget::begin(const std::string& source, const std::string& from,
                          const std::string& first) {
   key_ = hash_tag_ + source;
@@ -348,7 +359,6 @@ Status LoadTarget::take_over() {
       if (const Verdict verdict = judge(each); verdict != Verdict::kDone) return verdict;
     }
     if (replies.back().items.empty()) return Verdict::kOver;
-    not_taken_.clear();
     go_on_from(replies.back().items.back().text);
     return Verdict::kDone;
   });
@@ -389,6 +399,7 @@ void LoadTarget::start_over() {
 
 std::string LoadTarget::new_mark() const {
   std::string mark = reached_ + " " + access::random_digits(16);
+  if (end_slot_ != 0) mark += "/" + std::to_string(end_slot_);
   for (const auto& [what, count] : not_taken_) mark += "\n" + std::to_string(count) + " " + what;
   return mark;
 }
@@ -396,6 +407,7 @@ std::string LoadTarget::new_mark() const {
 void LoadTarget::go_on_from(std::string mark) {
   mark_ = std::move(mark);
   reached_ = place();
+  not_taken_.clear();
   std::string_view rest = mark_;
   for (size_t end = 0; (end = rest.find('\n')) != std::string_view::npos;) {
     rest.remove_prefix(end + 1);

@@ -50,8 +50,17 @@ class LoadTarget final : public LoadSink {
       : connect_(std::move(connect)), patience_(patience), tell_(std::move(tell)) {}
 
   // For a shard: its place is stored under `hash_tag`, and `connect` is called again after any
-  // temporary failure.
-  void set_hash_tag(std::string hash_tag) { hash_tag_ = std::move(hash_tag); }
+  // temporary failure. `end_slot` is the end of its range.
+  void set_shard(std::string hash_tag, uint16_t end_slot) {
+    hash_tag_ = std::move(hash_tag);
+    end_slot_ = end_slot;
+  }
+  // Where an earlier load of `source` stopped in this shard, and where its range ended then.
+  struct ShardPlace {
+    std::string place;
+    uint64_t end_slot = 0;  // 0: no place is stored
+  };
+  Result<ShardPlace> stored_place(const std::string& source);
 
   // An error from any function below means that the load cannot continue.
   //
@@ -152,9 +161,11 @@ class LoadTarget final : public LoadSink {
   bool is_replaced_ = false;
   std::string_view places_ = kPlaces;  // the table of key_
   std::string hash_tag_;
+  uint16_t end_slot_ = 0;
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a
-  // line "COUNT WHAT" for each kind of item that was not loaded before that place.
+  // line "COUNT WHAT" for each kind of item that was not loaded before that place. In a shard, the
+  // digits are followed by a slash and end_slot_.
   std::string mark_;
   std::string reached_;  // the place after all queued writes
   std::vector<Write> waiting_;

@@ -34,7 +34,12 @@ inline Result<std::vector<std::string>> addresses_for_backup(const ShardRow& sha
 }
 
 inline Status about_shard(const std::string& name, const Status& why) {
-  return why.ok() ? why : Status(why.code(), "shard " + name + ": " + why.message());
+  const std::string prefix = "shard " + name + ": ";
+  const std::string& said = why.message();
+  if (why.ok() || said.starts_with(prefix)) return why;
+  if (!said.starts_with("nobody listens")) return {why.code(), prefix + said};
+  // The usual advice would start an unsharded node at that address.
+  return {why.code(), prefix + said.substr(0, said.find(';')) + "; start the shard's nodes"};
 }
 
 }  // namespace ram::cli
