@@ -169,8 +169,8 @@ class Splits(Case):
 
 class Repairs(Case):
     def recover(self, node):
-        nodes.wait_until(lambda: nodes.run("recover", "--others-are-dead", address_of(node))[0]
-                         == 0, f"{node.name} recovers")
+        self.assertIn("ram shard repair", nodes.wait_until(
+            lambda: nodes.run("recover", "--others-are-dead", address_of(node))[1], "it recovers"))
         nodes.wait_until(lambda: state_of(node) == "doubt", f"{node.name} is in doubt")
         self.assertRaises(resp.NotApplied, node.ask, "GET", MOVING)
 

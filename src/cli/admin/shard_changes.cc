@@ -125,8 +125,8 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
   if (!parent.why_cancelled.empty())
     why += "; the last split was cancelled: " + parent.why_cancelled;
   if (std::cmp_less(std::ranges::count(parent.copies, name, &ShardCopy::shard), nodes)) {
-    why += "; start nodes with --shard " + name +
-           " and --split-from, or ask them why they do not join (ram status)";
+    why += "; start nodes with --shard " + name + " and a --split-from that leads to shard " +
+           self.name + ", or ask them why they do not join (ram status)";
   }
   return Status::unavailable(why);
 }

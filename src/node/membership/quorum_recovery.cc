@@ -187,6 +187,7 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
             (missing.empty() ? "" : "; without " + missing) +
             (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
             (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
+  if (node_.machine().shards().self) report_ += "; this shard serves after `ram shard repair`";
   if (const std::string with_disks = recovery_->missing(self, /*only_with_disk=*/true);
       !with_disks.empty()) {
     report_ += "; a missing node (" + with_disks +
