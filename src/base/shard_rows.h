@@ -48,7 +48,7 @@ struct ShardVersion {
   Revision revision;
   LogIndex applied;
 
-  auto operator<=>(const ShardVersion&) const = default;
+  auto operator<=>(const ShardVersion&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // What other shards know of a shard. Its range ends where the next one begins.
