@@ -11,6 +11,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = (ROOT / "docs/reference/errors.md").read_text("utf-8")
 # Capitalised words that start a string, but are no error code, command or option.
 OTHER_WORDS = {"JSON", "WORD"}
+# Error codes that are also the name of a subcommand.
+ALSO_COMMANDS = {"CROSSSLOT"}
 
 
 def server_strings():
@@ -39,6 +41,7 @@ class ErrorCodes(unittest.TestCase):
         for enumerator, code in of_status:
             self.assertIn(f"| `{code}` | `{enumerator}` |", PAGE)
         codes = (starts - command_words() - OTHER_WORDS) | {code for _, code in of_status}
+        codes |= starts & ALSO_COMMANDS
         codes |= set(re.findall(r'[?=] "([A-Z]+)"', reply))
         self.assertEqual(codes, set(re.findall(r"^\| `([A-Z]+)` \|", PAGE, re.M)))
 
