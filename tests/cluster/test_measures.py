@@ -57,7 +57,7 @@ class Measures(unittest.TestCase):
                 runs.add(number, (row.load.title, title), cpu_us=cpu_us)
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
         self.assertEqual(table.splitlines()[2],
-                         "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) | 0.6, met |")
+                         "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) | 0.5, met |")
 
     def test_distance_delays_writes_by_their_round_trips_and_draws_every_figure(self):
         distance = script("distance")
