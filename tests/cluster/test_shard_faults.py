@@ -67,6 +67,10 @@ class Case(clients.Checks, unittest.TestCase):
         nodes.wait_until(lambda: state_of(a) == "granted", "a has granted")
         return a, b
 
+    def wait_healthy(self, node):
+        code, output, _ = nodes.run("status", "--wait", address_of(node), timeout=nodes.PATIENCE)
+        self.assertEqual(code, 0, output)
+
     def refusal(self, *words, at):
         code, output, error = self.deployment.run(*words, at=at)
         self.assertEqual(code, 1, output + error)
@@ -117,7 +121,7 @@ class Splits(Case):
                 split.result()
                 deployment.wait_ok()
                 for node in deployment.all:
-                    self.assertEqual(nodes.run("status", "--wait", address_of(node))[0], 0)
+                    self.wait_healthy(node)
             load.finish()
             self.doCleanups()
 
@@ -259,7 +263,7 @@ class Setups(Case):
                 self.assertEqual(node.kill(signal.SIGTERM), 0)
                 node.become(nodes.BINARY)
                 node.told(*flags).start()
-                self.assertEqual(nodes.run("status", "--wait", address_of(node))[0], 0)
+                self.wait_healthy(node)
         load = Load(self, deployment)
         self.assertIn("upgrade", self.refusal("init", "a", at=cluster[0]))
         restart(cluster, "--redis-cluster")
@@ -301,7 +305,7 @@ class Setups(Case):
         self.assertIn("--tls-ca", nodes.run(*init)[2])
         self.assertIn("--password-file", nodes.run(*init, *login[:2])[2])
         for words in (init, ("shard", "status", addresses[1])):
-            code, _, error = nodes.run(*words, *login)
+            code, _, error = nodes.run(*words, *login, timeout=nodes.PATIENCE)
             self.assertEqual(code, 0, error)
 
 
