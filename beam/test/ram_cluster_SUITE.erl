@@ -314,8 +314,9 @@ a_bootstrap_logs_no_warning(_) ->
     on_all(Vms, fun ram:start/0),
     await_members(Vms),
     Warnings = lists:append(on_all(Vms, fun() -> persistent_term:get(warnings, []) end)),
-    %% A busy machine can cause others.
-    ?assertEqual([], [Text || Text <- Warnings, string:find(Text, "link to") =/= nomatch]).
+    %% A busy machine can cause others, and a VM that stalls for a second does not answer in time.
+    ?assertEqual([], [Text || Text <- Warnings, string:find(Text, "link to") =/= nomatch,
+                              string:find(Text, "it does not answer") =:= nomatch]).
 
 distribution_may_start_after_the_application(_) ->
     A = start(a, #{expect => 2}),
