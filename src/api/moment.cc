@@ -15,6 +15,7 @@
 #include "machine/shard_table.h"
 #include "ram/attempt.h"
 #include "ram/detail.h"
+#include "ram/export.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
@@ -248,17 +249,18 @@ struct MomentAccess {
   static const Moment::Inside& inside(const Moment& moment) { return Moment::Inside::of(moment); }
 };
 
-ServedSlots served_slots(const Moment& moment) {
+// These three are exported for libram-server.so.
+RAM_EXPORT ServedSlots served_slots(const Moment& moment) {
   const auto& inside = MomentAccess::inside(moment);
   return inside.attempt != nullptr ? inside.attempt->served()
                                    : inside.reading->store().served_slots();
 }
 
-ShardTable read_shard_table(const Moment& moment) {
+RAM_EXPORT ShardTable read_shard_table(const Moment& moment) {
   return machine::shard_table_of(*MomentAccess::inside(moment).reading);
 }
 
-bool has_unserved_key(const Attempt& attempt) {
+RAM_EXPORT bool has_unserved_key(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->has_unserved_key();
 }
 
