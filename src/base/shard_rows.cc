@@ -102,6 +102,14 @@ ServedSlots ShardSelf::served(ClusterId current) const {
   return {range, state};
 }
 
+ShardSelf ShardSelf::in_state(ShardState next) const {
+  ShardSelf row = *this;
+  row.state = next;
+  const bool stays_open = next == ShardState::kGranted || (next == ShardState::kDoubt && granted());
+  if (!stays_open) row.split.reset();
+  return row;
+}
+
 void encode_shard_row(Writer& writer, const ShardRow& row) {
   writer.bytes(row.name);
   writer.u16(row.first);

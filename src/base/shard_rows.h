@@ -105,6 +105,12 @@ struct ShardSelf {
 
   // What the cluster `current` serves with this row.
   ServedSlots served(ClusterId current) const;
+  // This row in the state `next`. A split is closed, unless its child is granted and not finished.
+  ShardSelf in_state(ShardState next) const;
+  // The split id of the child in kGranted, and otherwise 0.
+  ClusterId granted() const {
+    return state == ShardState::kGranted && split ? split->id : ClusterId();
+  }
   bool operator==(const ShardSelf&) const = default;
 };
 

@@ -288,7 +288,6 @@ class NodeCore::Inside final : public consensus::Transport,
   PublishForwarding forwarding_{node_, own_};
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;
-  SlotSweep slot_sweep_{node_, own_};
 
   SnapshotTransfer snapshots_;
   Membership membership_;
@@ -305,6 +304,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ShardLog shard_log_{node_, silence_marks_, [this](Instant now, SharedBytes record) {
                         return append_shard_record(now, std::move(record));
                       }};
+  SlotSweep slot_sweep_{node_, shard_log_, own_};
   ShardHints hints_{node_, shard_log_};
   Split split_{node_, shard_log_, hints_, membership_, reads_.asker()};
   ShardRequests shard_requests_{node_, shard_log_, hints_, membership_.admission()};

@@ -177,7 +177,7 @@ void NodeCore::Inside::turn_ephemeral(Instant now) {
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
   if (leads && node_.machine().served().is_shard() && !membership_.departure().closed()) {
-    if (SharedBytes record = slot_sweep_.turn(now); !record.empty()) submit_record(now, record);
+    slot_sweep_.turn(now);
   }
   ephemeral_.turn(now, {.machine = node_.machine(),
                         .slot = node_.slot(),

@@ -83,12 +83,11 @@ void ShardHints::log_news(Instant now, const ShardMap& rows) {
   const ShardRow own = log_.own_row();
   // Granted slots are not served. A shard among them may be a child of the child.
   const SlotRange served = node_.machine().served().range;
-  const ClusterId child = log_.state() == ShardState::kGranted ? log_.split().id : ClusterId();
+  const ClusterId child = log_.self().granted();
   ShardSelf next = log_.self();
   if (child && std::ranges::count(rows, child, &ShardRow::split_id) > 0) {
+    next = next.in_state(ShardState::kServing);
     next.range = served;
-    next.state = ShardState::kServing;
-    next.split.reset();
     next.unswept = true;
   }
   ShardMap news;
@@ -101,8 +100,7 @@ void ShardHints::log_news(Instant now, const ShardMap& rows) {
     if (is_rival && !faults.deaf) {
       node_.log().error("another cluster claims slot " + std::to_string(row.first) + " as shard " +
                         row.name + ", so this shard stops serving");
-      if (next.state == ShardState::kStopped) next.split.reset();
-      next.state = ShardState::kDoubt;
+      if (next.state != ShardState::kDoubt) next = next.in_state(ShardState::kDoubt);
     } else if (!is_twin && !next.range.contains(row.first) && is_news(row)) {
       news.push_back(row);
     }

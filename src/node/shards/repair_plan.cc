@@ -60,10 +60,8 @@ class RepairPlanner {
   }
 
   RepairStep unless_child_is_dead() const {
-    if (!self_ || self_->state != ShardState::kGranted || !is_dead(self_->split->name)) return {};
-    ShardSelf doubting = *self_;
-    doubting.state = ShardState::kDoubt;
-    return rewrite(Kind::kSend, input_.own, doubting);
+    if (!self_ || !self_->granted() || !is_dead(self_->split->name)) return {};
+    return rewrite(Kind::kSend, input_.own, self_->in_state(ShardState::kDoubt));
   }
 
   void add_started(const ShardRow& row) {
@@ -147,7 +145,7 @@ class RepairPlanner {
     return {};
   }
 
-  Result<ShardSelf> kept_self(ShardSelf self) const {
+  Result<ShardSelf> kept_self(const ShardSelf& self) const {
     const ShardRow* const known = find_shard(started_, name_);
     bool may_serve = self.parent.empty() || (known != nullptr && known->split_id == self.split_id);
     bool has_parent = false;
@@ -159,8 +157,7 @@ class RepairPlanner {
       }
       const std::optional<ShardSelf>& parent = other->table.self;
       has_parent = true;
-      may_serve |=
-          parent && parent->state == ShardState::kGranted && parent->split->id == self.split_id;
+      may_serve |= parent && parent->granted() == self.split_id;
     }
     // If it waited instead, a parent that returns empty would cancel it, and its data would be
     // lost.
@@ -171,8 +168,7 @@ class RepairPlanner {
                              name_);
     }
     if (input_.faults.ghoststart) may_serve = self.state != ShardState::kWaiting;
-    self.state = may_serve ? ShardState::kServing : ShardState::kWaiting;
-    return self;
+    return self.in_state(may_serve ? ShardState::kServing : ShardState::kWaiting);
   }
 
   Result<ShardSelf> lost_self() const {
@@ -208,7 +204,6 @@ class RepairPlanner {
     }
     self.cluster = input_.own.cluster;
     self.unswept = !input_.faults.nosweep;
-    self.split.reset();
     RepairStep step = rewrite(Kind::kSend, input_.own, self);
     step.request.change.rows = started_;
     step.request.change.revision_floor = highest + kRepairRevisionJump;

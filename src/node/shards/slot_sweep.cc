@@ -3,37 +3,34 @@
 #include <utility>
 
 #include "base/table_name.h"
-#include "machine/record.h"
 #include "node/expiry/removal_records.h"
 #include "store/reading.h"
 
 namespace ram::node {
 
-SharedBytes SlotSweep::turn(Instant now) {
-  const machine::Machine& state = node_.machine();
-  const ShardTable& shards = state.shards();
-  if (!shards.self || in_flight_ > 0 || now < resume_at_) return {};
-  const bool is_due = shards.self->unswept && state.served().state == ShardState::kServing;
-  const bool is_early = node_.options().mistakes.machine.shards.earlysweep &&
-                        state.served().state == ShardState::kGranted;
-  if (!is_due && !is_early) return {};
+void SlotSweep::turn(Instant now) {
+  const bool is_due = log_.state() == ShardState::kServing && log_.self().unswept;
+  const bool is_early =
+      log_.state() == ShardState::kGranted && node_.options().mistakes.machine.shards.earlysweep;
+  if ((!is_due && !is_early) || in_flight_ > 0 || now < resume_at_) return;
 
-  const bool is_stale = term_ != node_.replica().term() || self_revision_ != shards.self_revision;
+  const bool is_stale =
+      term_ != node_.replica().term() || self_revision_ != log_.table().self_revision;
   if (is_stale || (tables_.empty() && has_found_)) begin_scan();
   if (!tables_.empty()) {
     // Removals have no effect on a table in import mode.
+    const machine::Machine& state = node_.machine();
     if (!state.tables().is_importing(tables_.back())) scan_some(state.served().range);
-    return {};
+  } else if (is_due && log_.may_propose()) {
+    ShardSelf swept = log_.self();
+    swept.unswept = false;
+    log_.propose(now, std::move(swept));
   }
-  resume_at_ = now + node_.timeouts().heartbeat;
-  ShardSelf swept = *shards.self;
-  swept.unswept = false;
-  return SharedBytes(machine::encode_set_shard(node_.id(), {shards.self_revision, swept, {}, {}}));
 }
 
 void SlotSweep::begin_scan() {
   term_ = node_.replica().term();
-  self_revision_ = node_.machine().shards().self_revision;
+  self_revision_ = log_.table().self_revision;
   cursor_ = 0;
   has_found_ = false;
   tables_.clear();

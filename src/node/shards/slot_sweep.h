@@ -12,30 +12,31 @@
 #include <string>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/hash_slot.h"
 #include "base/ids.h"
 #include "node/local_node.h"
+#include "node/shards/shard_log.h"
 #include "node/writes/own_records.h"
 
 namespace ram::node {
 
 class SlotSweep {
  public:
-  // Both outlive this, and `own` ends its writes before this is destroyed.
-  SlotSweep(LocalNode& node, OwnRecords& own) : node_(node), own_(own) {}
+  // All outlive this, and `own` ends its writes before this is destroyed.
+  SlotSweep(LocalNode& node, ShardLog& log, OwnRecords& own) : node_(node), log_(log), own_(own) {}
 
   // Takes one step if `self` is marked as unswept, and wakes the node for the next. It starts over
-  // when `self` or the term has changed. Once the sweep is complete, it returns the record that
-  // clears the mark. Requires: this node leads.
-  SharedBytes turn(Instant now);
+  // when `self` or the term has changed. Once the sweep is complete, it clears the mark.
+  // Requires: this node leads.
+  void turn(Instant now);
 
  private:
   void begin_scan();
   void scan_some(SlotRange range);
 
   LocalNode& node_;
+  ShardLog& log_;
   OwnRecords& own_;
   Term term_;
   Revision self_revision_;
@@ -43,7 +44,7 @@ class SlotSweep {
   uint64_t cursor_ = 0;
   bool has_found_ = false;
   size_t in_flight_ = 0;                // transactions
-  Instant resume_at_ = Instant::min();  // after a refusal, or the last record
+  Instant resume_at_ = Instant::min();  // after a refusal
 };
 
 }  // namespace ram::node

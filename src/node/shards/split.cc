@@ -113,8 +113,7 @@ void Split::on_message(Instant now, const Peer&, const Heading&, const SplitAnsw
 
 void Split::start(Instant now) {
   if (!log_.may_propose()) return;
-  ShardSelf next = log_.self();
-  next.state = ShardState::kServing;
+  ShardSelf next = log_.self().in_state(ShardState::kServing);
   next.unswept = true;
   log_.propose(now, std::move(next));
 }
@@ -141,11 +140,8 @@ void Split::decide(Instant now) {
   const bool is_child_ready = std::ranges::any_of(questions_, [this](const auto& asked) {
     return asked.second.is_ready && is_undecided(asked.second);
   });
-  if (is_child_ready) {
-    ShardSelf next = log_.self();
-    next.state = ShardState::kGranted;
-    return log_.propose(now, std::move(next));  // the questions wait for it
-  }
+  // The questions wait for GRANT.
+  if (is_child_ready) return log_.propose(now, log_.self().in_state(ShardState::kGranted));
   for (const auto& asked : std::exchange(questions_, {})) {
     if (is_undecided(asked.second)) continue;
     // A deposed leader may not know the split at all.
@@ -171,16 +167,13 @@ void Split::cancel(Instant now) {
                      "and that they reach each other";
     node_.log().warning("cancelling the split: " + why_cancelled_);
   }
-  ShardSelf next = log_.self();
-  next.state = ShardState::kServing;
-  next.split.reset();
-  log_.propose(now, std::move(next));
+  log_.propose(now, log_.self().in_state(ShardState::kServing));
 }
 
 void Split::send_answer(const std::string& address, const SplitQuestion& question) {
   if (!log_.has_started() || is_undecided(question)) return;
   const ClusterId id = question.child.split_id;
-  const bool is_granted = (log_.state() == ShardState::kGranted && log_.split().id == id) ||
+  const bool is_granted = log_.self().granted() == id ||
                           std::ranges::count(log_.table().map, id, &ShardRow::split_id) > 0 ||
                           node_.options().mistakes.split.anychild;
   node_.peers().post(address, NodeId(), SplitAnswer{id, question.revision, is_granted});
