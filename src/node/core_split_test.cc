@@ -101,6 +101,19 @@ TEST_F(NodeCoreSplit, ImpossibleSplitsFailAtOnce) {
   EXPECT_EQ(split().message(), "node n4 runs without --shard; restart it with --shard a");
 }
 
+TEST_F(NodeCoreSplit, WaitCountsNoCopies) {
+  village.start(4);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  ASSERT_TRUE(village.write_and_wait(0, "foo", "v"));
+  for (const size_t at : {0U, 4U}) {
+    std::optional<size_t> count;
+    village.core(at).wait_for_copies(village.now(), 2, village.now() + 200ms,
+                                     [&count](size_t reached) { count = reached; });
+    ASSERT_TRUE(village.until([&] { return count.has_value(); }));
+    EXPECT_EQ(count, 1U);
+  }
+}
+
 TEST_F(NodeCoreSplit, ASmallCopyIsRefused) {
   village.kill(1);
   village.set_memory(1, size_t{1} << 20U);

@@ -161,8 +161,9 @@ bool may_vote(std::string_view description) {
 }
 
 bool describes_copy(std::string_view description) {
-  const auto decoded = decode_description(description);
-  return decoded && decoded->is_copy;
+  // WAIT asks this for each member, so nothing is decoded.
+  const size_t at = description.find(kShardSeparator);
+  return at != std::string_view::npos && description.find(kCopyMark, at) != std::string_view::npos;
 }
 
 bool has_disk(std::string_view description) {

@@ -139,7 +139,7 @@ void DiskReports::serve(Instant now) {
     if (server.id == node_.id()) continue;
     Synced& member = members_[server.id];
     if (member.index >= waits_.back().index || std::exchange(member.is_asked, true)) continue;
-    if (has_disk(server.description)) {
+    if (has_disk(server.description) && !describes_copy(server.description)) {
       node_.peers().post_to(server.id, SyncQuery{node_.applied(), node_.applied_term()});
     }
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 
@@ -63,7 +64,9 @@ uint64_t copies_elsewhere(const consensus::Replica& replica, LogIndex index, Nod
   uint64_t count = 0;
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == but) continue;
-    if (server.id == replica.id() || replica.match(server.id) >= index) ++count;
+    const bool has_it = server.id == replica.id() || replica.match(server.id) >= index;
+    // A copy for another shard will delete the keys of this one.
+    if (has_it && !describes_copy(server.description)) ++count;
   }
   return count;
 }
