@@ -8,7 +8,7 @@ namespace {
 
 constexpr size_t kShardListMax = 1024;       // members, founders or rows
 constexpr uint8_t kShardMemberStateMax = 4;  // MemberState::kJoining
-// Leaves room for the revision to rise; a snapshot takes none from 2^63 on.
+// Leaves room for a revision or an epoch to rise; a snapshot takes no revision from 2^63 on.
 constexpr uint64_t kShardRevisionMax = uint64_t{1} << 62U;
 
 void write_cluster_id(Writer& writer, ClusterId id) {
@@ -71,18 +71,19 @@ std::string_view shard_state_name(ShardState state) {
   return kNames[static_cast<size_t>(state)];
 }
 
-bool merge_row(ShardMap& map, const ShardRow& row) {
-  const auto known = std::ranges::find(map, row.name, &ShardRow::name);
-  if (known == map.end() && map.size() < kShardListMax) {
-    map.push_back(row);
-  } else if (known != map.end() && known->version < row.version) {
-    *known = row;
-  } else {
-    return false;
-  }
+void merge_row(ShardMap& map, const ShardRow& row) {
+  const ShardRow* const known = find_shard(map, row.name);
+  const bool is_new = known != nullptr ? row.is_newer_than(*known) : map.size() < kShardListMax;
+  if (!is_new || is_superseded(map, row)) return;
+  std::erase_if(
+      map, [&row](const ShardRow& old) { return old.name == row.name || row.supersedes(old); });
+  map.push_back(row);
   std::ranges::sort(
       map, {}, [](const ShardRow& each) { return std::tie(each.first, each.version, each.name); });
-  return true;
+}
+
+bool is_superseded(const ShardMap& map, const ShardRow& row) {
+  return std::ranges::any_of(map, [&row](const ShardRow& other) { return other.supersedes(row); });
 }
 
 const ShardRow* find_shard(const ShardMap& map, std::string_view name) {
@@ -125,6 +126,8 @@ void encode_shard_row(Writer& writer, const ShardRow& row) {
     writer.bytes(member.address);
     writer.bytes(member.client);
   }
+  writer.u16(row.end);
+  writer.u64(row.epoch);
 }
 
 ShardRow decode_shard_row(Reader& reader) {
@@ -143,6 +146,9 @@ ShardRow decode_shard_row(Reader& reader) {
     member.client = reader.bytes();
     if (member.state > kShardMemberStateMax) reader.fail();
   }
+  row.end = reader.u16();
+  row.epoch = reader.u64();
+  if (row.end > kSlotCount || row.epoch >= kShardRevisionMax) reader.fail();
   if (row.first >= kSlotCount || row.version.revision.value >= kShardRevisionMax) reader.fail();
   return row;
 }
@@ -170,6 +176,7 @@ void encode_shard_self(Writer& writer, const ShardSelf& self) {
   writer.u8(static_cast<uint8_t>(self.state));
   writer.flag(self.split.has_value());
   if (self.split) encode_shard_split(writer, *self.split);
+  writer.u64(self.epoch);
 }
 
 ShardSelf decode_shard_self(Reader& reader) {
@@ -183,6 +190,8 @@ ShardSelf decode_shard_self(Reader& reader) {
   self.unswept = reader.flag();
   self.state = static_cast<ShardState>(reader.u8());
   if (reader.flag()) self.split = decode_shard_split(reader, self.range);
+  self.epoch = reader.u64();
+  if (self.epoch >= kShardRevisionMax) reader.fail();
   const bool needs_split = self.state == ShardState::kStopped || self.state == ShardState::kGranted;
   if (self.range.empty() || self.range.end > kSlotCount || self.state == ShardState::kNone ||
       self.state > ShardState::kDoubt || (needs_split && !self.split) ||

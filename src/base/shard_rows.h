@@ -51,7 +51,7 @@ struct ShardVersion {
   auto operator<=>(const ShardVersion&) const = default;  // NOLINT(modernize-use-nullptr)
 };
 
-// What other shards know of a shard. Its range ends where the next one begins.
+// What other shards know of a shard. Clients are sent to it for all slots up to the next row.
 struct ShardRow {
   std::string name;
   uint16_t first = 0;
@@ -60,15 +60,26 @@ struct ShardRow {
   ShardVersion version;
   NodeId leader;
   std::vector<ShardMember> members;
+  uint16_t end = 0;    // of its range
+  uint64_t epoch = 0;  // as in ShardSelf
 
+  bool is_newer_than(const ShardRow& other) const {
+    return epoch != other.epoch ? epoch > other.epoch : version > other.version;
+  }
+  // Whether a repair has taken the slots of `other` back, and this shard has the first of them.
+  bool supersedes(const ShardRow& other) const {
+    return epoch > other.epoch && split_id != other.split_id &&
+           SlotRange{first, end}.contains(other.first);
+  }
   bool operator==(const ShardRow&) const = default;
 };
 
-// Sorted by first slot, and then by version. Each name occurs once.
+// Sorted by first slot, and then by version. Each name occurs once, and no row is superseded.
 using ShardMap = std::vector<ShardRow>;
 
-// Adds `row`, or replaces an older one of its name. Returns whether the map has changed.
-bool merge_row(ShardMap& map, const ShardRow& row);
+// Adds `row`, or replaces an older one of its name, and drops superseded rows.
+void merge_row(ShardMap& map, const ShardRow& row);
+bool is_superseded(const ShardMap& map, const ShardRow& row);
 // Null: the map has no such row.
 const ShardRow* find_shard(const ShardMap& map, std::string_view name);
 // The last row that begins at or before `slot`, or null.
@@ -102,6 +113,8 @@ struct ShardSelf {
   bool unswept = false;
   ShardState state = ShardState::kServing;
   std::optional<ShardSplit> split;  // required in kStopped and kGranted
+  // Orders the repairs of a deployment; 0 before the first. A child begins with that of its parent.
+  uint64_t epoch = 0;
 
   // What the cluster `current` serves with this row.
   ServedSlots served(ClusterId current) const;
@@ -110,6 +123,12 @@ struct ShardSelf {
   // The split id of the child in kGranted, and otherwise 0.
   ClusterId granted() const {
     return state == ShardState::kGranted && split ? split->id : ClusterId();
+  }
+  // Whether a split may still be cancelled for a child that was recovered with this row. Its START
+  // may never have committed, unless its sweep has followed.
+  bool is_new_child() const {
+    return !parent.empty() &&
+           (state == ShardState::kWaiting || (state == ShardState::kServing && unswept));
   }
   bool operator==(const ShardSelf&) const = default;
 };

@@ -92,7 +92,8 @@ void Machine::fork() {
                           .split_id = split.id,
                           .cluster = split.id,
                           .state = ShardState::kWaiting,
-                          .split = std::nullopt};
+                          .split = std::nullopt,
+                          .epoch = parent.epoch};
   change.rows = {split.parent};
   write_shard_table(change);
   publish_with_slots(applied_);

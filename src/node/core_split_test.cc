@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "base/shard_admin.h"
+#include "node/shards/repair_plan.h"
 #include "node/testing/test_village.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {
@@ -20,6 +22,8 @@ class NodeCoreSplit : public ::testing::Test {
     village.configure([this](size_t at, CoreOptions& options) {
       options.shard = at == 0 ? "a" : spare_shard;
       options.join = {"n0:1"};
+      options.non_voting = at == 4;
+      options.limits.log_entries = options.limits.transfer_log_entries = 20;
       if (at == 0 || at == 4) return;
       options.shard = "b";
       options.join = {"n1:1", "n2:1", "n3:1"};
@@ -57,6 +61,37 @@ class NodeCoreSplit : public ::testing::Test {
     return village.until([&] {
       return village.core(at).status(village.now()).waiting_for.find(words) != std::string::npos;
     });
+  }
+
+  // Shard b serves, but a hears nothing of it after GRANT.
+  void start_child_unheard() {
+    ASSERT_TRUE(split().ok());
+    ASSERT_TRUE(village.until([this] { return self(0).state == ShardState::kGranted; }));
+    for (size_t at = 1; at < 4; ++at) village.cut_one_way(at, 0);
+    ASSERT_TRUE(village.until([this] { return self(1).state == ShardState::kServing; }));
+  }
+  void repair_without_child() {
+    for (RepairInput input{report(0), {"b"}};;) {
+      const Result<RepairStep> step = plan_repair(input);
+      ASSERT_TRUE(step.ok());
+      if (step->kind == RepairStep::Kind::kDone) return;
+      if (step->kind == RepairStep::Kind::kAsk) {
+        input.asked.push_back(step->shard);
+      } else {
+        ASSERT_TRUE(request(0, step->request).ok());
+        input.own = report(0);
+      }
+    }
+  }
+  // Bypasses the leader's check that all members have --shard.
+  Status force_grant() {
+    ShardSelf granted = self(0).in_state(ShardState::kGranted);
+    granted.split = ShardSplit{"c", 8192, {1, 1}, {}, report(0).own};
+    return request(0, {.change = {.self = granted}});
+  }
+  ::testing::AssertionResult spare_discards_its_data() {
+    return village.until(
+        [this] { return village.lines_with("--shard a; this node discards its data") == 1; });
   }
 
   std::string spare_shard;
@@ -148,6 +183,90 @@ TEST_F(NodeCoreSplit, AnEmptyParentCannotBeInitializedAgain) {
   village.kill(0);
   village.start(0);
   EXPECT_EQ(request(0, {.kind = ShardRequest::Kind::kInit, .name = "a"}).code(), Code::kInvalid);
+}
+
+TEST_F(NodeCoreSplit, ALateHintOfALostChildUndoesNoRepair) {
+  ASSERT_NO_FATAL_FAILURE(start_child_unheard());
+  const ShardHint hint{self(1).deployment, false, report(1).own, report(1).table.map};
+  const Peer sender{village.id(1), "n1:1"};
+  const auto deliver_to = [&](size_t at) {
+    village.core(at).receive(village.now(), sender,
+                             frame_of({hint.sender.cluster, sender.id, NodeId()}, hint));
+    village.run(50ms);
+  };
+  for (size_t at = 1; at < 4; ++at) village.kill(at);
+  ASSERT_NO_FATAL_FAILURE(repair_without_child());
+  ASSERT_TRUE(village.write_and_wait(0, "foo", "new"));
+  deliver_to(0);
+  ASSERT_FALSE(report(0).in_doubt);
+  EXPECT_TRUE(report(0).table.map.empty());
+
+  // The next child has the lost one's first slot inside its range.
+  village.mend();
+  for (size_t at = 1; at < 4; ++at) village.start(at);
+  ASSERT_TRUE(split("b", 4000).ok());
+  ASSERT_TRUE(finishes());
+  for (size_t at = 0; at < 4; ++at) deliver_to(at);
+  EXPECT_FALSE(report(0).in_doubt || report(2).in_doubt);
+  EXPECT_EQ(self(2).epoch, self(0).epoch);
+  EXPECT_EQ(village.read(2, "foo"), "new");
+}
+
+TEST_F(NodeCoreSplit, ARunningChildThatWasDeclaredDeadStopsAndKeepsItsData) {
+  ASSERT_NO_FATAL_FAILURE(start_child_unheard());
+  ASSERT_TRUE(village.write_and_wait(1, "foo", "child"));
+  ASSERT_NO_FATAL_FAILURE(repair_without_child());
+  ASSERT_TRUE(village.write_and_wait(0, "foo", "parent"));
+  village.mend();
+  ASSERT_TRUE(village.until([&] { return report(1).in_doubt; }));
+  village.run(3s);
+  EXPECT_FALSE(report(0).in_doubt);
+  EXPECT_EQ(village.read(0, "foo"), "parent");
+  EXPECT_EQ(village.in_memory(1, "foo"), "child");
+  EXPECT_EQ(village.lines_with("a repair has taken back"), 1U);
+}
+
+TEST_F(NodeCoreSplit, AMemberWithoutTheFlagStopsWhenTheLogShowsASplit) {
+  village.start(4);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  ASSERT_TRUE(force_grant().ok());
+  EXPECT_TRUE(spare_discards_its_data());
+  EXPECT_TRUE(waits_for(4, "start this node with --shard a"));
+}
+
+TEST_F(NodeCoreSplit, AMemberWithoutTheFlagStopsWhenASnapshotShowsASplit) {
+  village.start(4);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  village.cut_off(4, true);
+  ASSERT_TRUE(force_grant().ok());
+  village.run(1s);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(village.write_and_wait(0, "bar", "v"));
+  const size_t snapshots = village.states();
+  village.cut_off(4, false);
+  EXPECT_TRUE(spare_discards_its_data());
+  EXPECT_GT(village.states(), snapshots);
+}
+
+TEST_F(NodeCoreSplit, AMessageReachesTheChildBetweenGrantAndFinish) {
+  ASSERT_NO_FATAL_FAILURE(start_child_unheard());
+  std::string heard;
+  const Result<Subscription> subscription = village.audience(3).subscribe(
+      {ChannelKind::kPlain, "c"}, [&heard](const Result<Message>& message) {
+        if (message.ok()) heard += message->text;
+      });
+  const auto publish_at_parent = [this](std::string_view text) {
+    const value::Operation message{
+        .kind = value::OperationKind::kPublish, .key = "c", .value = text};
+    village.write(0, value::testing::Transaction().operation(message).bytes());
+    village.run(50ms);
+  };
+  publish_at_parent("1");
+  EXPECT_EQ(self(0).state, ShardState::kGranted);
+  EXPECT_EQ(heard, "1");
+  village.mend();
+  ASSERT_TRUE(finishes());
+  publish_at_parent("2");
+  EXPECT_EQ(heard, "12");
 }
 
 TEST_F(NodeCoreSplit, ARecoveryAcknowledgesNoWrite) {

@@ -49,7 +49,9 @@ std::vector<PeerMessage> all_kinds() {
                        {1, 2},
                        {Revision(3), LogIndex(4)},
                        NodeId(5),
-                       {{NodeId(5), 1, "a:1", "b:2"}}};
+                       {{NodeId(5), 1, "a:1", "b:2"}},
+                       16384,
+                       6};
   consensus::AppendEntries append;
   append.term = Term(3);
   append.previous = LogIndex(4);
@@ -231,7 +233,8 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
   }
   const std::string id = "0100000000000000 0200000000000000";
   const std::string row = "0162 0020" + id + id + "0300000000000000 0400000000000000" +
-                          "0500000000000000 01 0500000000000000 01 03613a31 03623a32";
+                          "0500000000000000 01 0500000000000000 01 03613a31 03623a32" +
+                          "0040 0600000000000000";
   std::vector<std::string> golden = {
       "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
       "22 06 01",

@@ -10,7 +10,7 @@ namespace ram::node {
 namespace {
 
 constexpr Duration kHintInterval = kShardListenTime / 2;
-constexpr Duration kForeignHintWarningInterval = std::chrono::minutes(1);
+constexpr Duration kHintWarningInterval = std::chrono::minutes(1);
 // A repair jumps far enough above a revision in a map if that is at most this old.
 constexpr uint64_t kMapRevisionLagMax = uint64_t{1} << 30U;
 
@@ -63,24 +63,36 @@ void ShardHints::send(Instant now) {
 void ShardHints::on_message(Instant now, const Peer& from, const Heading&, const ShardHint& hint) {
   if (!node_.has_replica() || hint.sender.cluster == node_.cluster()) return;
   if (log_.table().self && hint.deployment != log_.self().deployment) {
-    if (now < next_warning_) return;
-    next_warning_ = now + kForeignHintWarningInterval;
-    node_.log().warning("ignoring shard " + hint.sender.name + " at " + from.address +
-                        ", which belongs to another `ram shard init`; stop one of the deployments");
-    return;
+    return warn_of(now, from, hint.sender,
+                   "which belongs to another `ram shard init`; stop one of the deployments");
   }
   note_caller(now, {hint.deployment, hint.sender, /*is_waiting=*/false});
   if (!log_.has_started() || !log_.leads()) return;
   if (!hint.is_reply) node_.peers().post(from.address, NodeId(), own_hint(/*is_reply=*/true));
+  if (hint.sender.epoch < log_.self().epoch && log_.own_row().supersedes(hint.sender)) {
+    warn_of(
+        now, from, hint.sender,
+        "whose slots a repair has taken back; if it runs, save its keys with `ram dump --stale`");
+  }
   const CoreOptions& options = node_.options();
   if (options.mistakes.split.fullhint && node_.state_bytes() >= options.memory_bytes_max) return;
   merge_row(heard_, hint.sender);
   for (const ShardRow& row : hint.map) merge_row(heard_, row);
 }
 
-void ShardHints::log_news(Instant now, const ShardMap& rows) {
+void ShardHints::warn_of(Instant now, const Peer& from, const ShardRow& row, const char* why) {
+  if (now < next_warning_) return;
+  next_warning_ = now + kHintWarningInterval;
+  node_.log().warning("ignoring shard " + row.name + " at " + from.address + ", " + why);
+}
+
+void ShardHints::log_news(Instant now, const ShardMap& heard) {
   const SplitFaults& faults = node_.options().mistakes.split;
   const ShardRow own = log_.own_row();
+  // Old and superseded rows drop out here, so a late hint undoes no repair.
+  ShardMap rows = log_.table().map;
+  merge_row(rows, own);
+  for (const ShardRow& row : heard) merge_row(rows, row);
   // Granted slots are not served. A shard among them may be a child of the child.
   const SlotRange served = node_.machine().served().range;
   const ClusterId child = log_.self().granted();
@@ -95,15 +107,15 @@ void ShardHints::log_news(Instant now, const ShardMap& rows) {
     const bool is_twin = row.first == own.first || row.name == own.name;
     const SlotRange claimed =
         faults.grandchild && row.split_id != child ? log_.self().range : served;
-    const bool is_rival = is_twin ? row.cluster != own.cluster && row.version > own.version
-                                  : claimed.contains(row.first);
+    const bool is_rival = is_twin ? row.cluster != own.cluster && row.is_newer_than(own)
+                                  : claimed.contains(row.first) || row.supersedes(own);
     if (is_rival && !faults.deaf) {
-      node_.log().error("another cluster claims slot " + std::to_string(row.first) + " as shard " +
-                        row.name + ", so this shard stops serving");
+      node_.log().error("another cluster claims slot " +
+                        std::to_string(std::max(row.first, own.first)) + " as shard " + row.name +
+                        ", so this shard stops serving");
       if (next.state != ShardState::kDoubt) next = next.in_state(ShardState::kDoubt);
-    } else if (!is_twin && !next.range.contains(row.first) && is_news(row)) {
-      news.push_back(row);
     }
+    if (!is_twin && !next.range.contains(row.first) && is_news(row)) news.push_back(row);
   }
   if (next != log_.self()) {
     log_.propose(now, std::move(next), std::move(news));
@@ -115,7 +127,7 @@ void ShardHints::log_news(Instant now, const ShardMap& rows) {
 bool ShardHints::is_news(const ShardRow& row) const {
   const ShardRow* const known = find_shard(log_.table().map, row.name);
   if (known == nullptr) return true;
-  return row.version > known->version &&
+  return row.is_newer_than(*known) &&
          (differ_beyond_version(row, *known) ||
           row.version.revision - known->version.revision >= kMapRevisionLagMax);
 }
@@ -123,7 +135,7 @@ bool ShardHints::is_news(const ShardRow& row) const {
 void ShardHints::note_caller(Instant now, const ShardCaller& caller) {
   if (calls_.size() >= kPeerLinksMax && !calls_.contains(caller.row.split_id)) return;
   Call& call = calls_[caller.row.split_id];
-  if (caller.row.version >= call.caller.row.version) call.caller = caller;
+  if (!call.caller.row.is_newer_than(caller.row)) call.caller = caller;
   call.at = now;
 }
 

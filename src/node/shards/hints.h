@@ -38,7 +38,8 @@ class ShardHints {
 
   ShardHint own_hint(bool is_reply) const;
   void send(Instant now);
-  void log_news(Instant now, const ShardMap& rows);
+  void warn_of(Instant now, const Peer& from, const ShardRow& row, const char* why);
+  void log_news(Instant now, const ShardMap& heard);
   bool is_news(const ShardRow& row) const;
 
   LocalNode& node_;

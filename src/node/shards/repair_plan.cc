@@ -23,9 +23,15 @@ class RepairPlanner {
     for (const ShardRow& row : named_) {
       if (!has_answered(row) && !was_asked(row)) return RepairStep{Kind::kAsk, row};
     }
+    if (self_ && has_lost_slots() && !self_->is_new_child()) return superseded(name_);
     if (Status missing = check_all_answered(); !missing.ok()) return missing;
-    const Result<ShardSelf> self = self_ ? kept_self(*self_) : lost_self();
+    Result<ShardSelf> self = self_ ? kept_self(*self_) : lost_self();
     if (!self.ok()) return self.status();
+    for (const ShardRow& row : started_) {
+      if (row.name != name_ && row.first > self->range.first) {
+        self->range.end = std::min(self->range.end, row.first);
+      }
+    }
     if (Status rival = check_no_rival(*self); !rival.ok()) return rival;
     // A new revision of its row voids any grant that is on its way to a child or grandchild.
     for (const ShardReport* other : others_) {
@@ -46,7 +52,10 @@ class RepairPlanner {
   }
 
   static ShardRow child_row(const ShardSplit& split) {
-    ShardRow row{.name = split.name, .first = split.first, .split_id = split.id};
+    ShardRow row{.name = split.name,
+                 .first = split.first,
+                 .split_id = split.id,
+                 .epoch = split.parent.epoch};
     for (const ShardFounder& founder : split.founders) {
       if (const auto said = decode_description(founder.description)) {
         row.members.push_back({.id = founder.id, .address = said->address, .client = said->client});
@@ -54,6 +63,29 @@ class RepairPlanner {
     }
     return row;
   }
+
+  static Status superseded(const std::string& name) {
+    return Status::invalid(
+        "an earlier repair has taken the slots of shard " + name +
+        " back; save its keys with ram dump --stale, and restart its nodes without data");
+  }
+
+  static Status parent_in_doubt(const std::string& name) {
+    return Status::invalid("the parent shard " + name +
+                           " is in doubt too; run ram shard repair at one of its nodes first");
+  }
+
+  bool is_void(const ShardRow& row) const {
+    return input_.own.own.supersedes(row) || is_superseded(started_, row);
+  }
+
+  // Another shard remembers that this one has started.
+  bool is_confirmed() const {
+    const ShardRow* const known = find_shard(started_, name_);
+    return known != nullptr && known->split_id == input_.own.own.split_id;
+  }
+
+  bool has_lost_slots() const { return !is_confirmed() && is_void(input_.own.own); }
 
   bool is_dead(const std::string& name) const {
     return std::ranges::count(input_.without, name) > 0;
@@ -66,7 +98,7 @@ class RepairPlanner {
 
   void add_started(const ShardRow& row) {
     named_.push_back(row);
-    merge_row(started_, row);
+    if (!is_void(row)) merge_row(started_, row);
   }
 
   Status gather() {
@@ -82,11 +114,11 @@ class RepairPlanner {
         return Status::invalid("the nodes that answer as shard " + self->name +
                                " belong to another deployment; check --also, or stop them");
       }
-      for (const ShardRow& row : other.table.map) add_started(row);
       // A recovered shard may have a START that never committed. Only its parent may accept that.
       if (self->state != ShardState::kWaiting && (!other.in_doubt || self->parent == name_)) {
         add_started(other.own);
       }
+      for (const ShardRow& row : other.table.map) add_started(row);
     }
     for (const ShardCaller& caller : input_.own.callers) {
       if (deployment_ && caller.deployment != deployment_) continue;
@@ -117,7 +149,7 @@ class RepairPlanner {
       // Other maps still have the cluster that this one replaces, which is expected to be dead.
       const auto has_called = [&row](const ShardCaller& caller) { return caller.row == row; };
       if (row.name == name_ && std::ranges::none_of(input_.own.callers, has_called)) continue;
-      if (has_answered(row) || is_dead(row.name)) continue;
+      if (has_answered(row) || is_dead(row.name) || is_void(row)) continue;
       return Status::unavailable("shard " + row.name +
                                  " does not answer; start its nodes, or name one with --also if "
                                  "it has moved. If you are sure that it is not running, add "
@@ -127,34 +159,35 @@ class RepairPlanner {
     return {};
   }
 
-  // A shard that begins higher up is no rival, because the repaired range ends there.
   Status check_no_rival(const ShardSelf& self) const {
     const uint16_t first = self.range.first;
     for (const ShardReport* other : others_) {
-      if (other->in_doubt || !other->table.self->served(other->cluster).range.contains(first))
-        continue;
-      const std::string rival =
-          "another cluster serves slot " + std::to_string(first) + " as shard " + other->own.name;
-      if (other->own.first == first) {
-        return Status::invalid(rival +
+      const std::optional<ShardSelf>& row = other->table.self;
+      if (!row) continue;
+      const SlotRange served = row->served(other->cluster).range;
+      if (!served.empty() && self.range.contains(served.first) && is_void(other->own)) {
+        return superseded(row->name);
+      }
+      if (served.contains(first) && (served.first == first || self.state == ShardState::kServing)) {
+        return Status::invalid("another cluster serves slot " + std::to_string(first) +
+                               " as shard " + row->name +
                                "; save the data of this one with ram dump --stale, and stop it");
       }
-      if (self.state == ShardState::kWaiting) continue;
-      return Status::unavailable(rival + "; repair that shard first, once it is in doubt");
+      // An empty cluster does not know its parent, whose repair may be taking these slots back.
+      if (!self_ && other->in_doubt && row->range.first < first && first < row->range.end &&
+          !is_void(other->own)) {
+        return parent_in_doubt(row->name);
+      }
     }
     return {};
   }
 
   Result<ShardSelf> kept_self(const ShardSelf& self) const {
-    const ShardRow* const known = find_shard(started_, name_);
-    bool may_serve = self.parent.empty() || (known != nullptr && known->split_id == self.split_id);
+    bool may_serve = self.parent.empty() || is_confirmed();
     bool has_parent = false;
     for (const ShardReport* other : others_) {
       if (self.parent.empty() || other->own.name != self.parent) continue;
-      if (other->in_doubt && !input_.faults.childfirst) {
-        return Status::invalid("the parent shard " + self.parent +
-                               " is in doubt too; run ram shard repair at one of its nodes first");
-      }
+      if (other->in_doubt && !input_.faults.childfirst) return parent_in_doubt(self.parent);
       const std::optional<ShardSelf>& parent = other->table.self;
       has_parent = true;
       may_serve |= parent && parent->granted() == self.split_id;
@@ -167,6 +200,7 @@ class RepairPlanner {
                              "it first, with --also and an address of " +
                              name_);
     }
+    if (has_lost_slots()) may_serve = false;
     if (input_.faults.ghoststart) may_serve = self.state != ShardState::kWaiting;
     return self.in_state(may_serve ? ShardState::kServing : ShardState::kWaiting);
   }
@@ -192,16 +226,18 @@ class RepairPlanner {
   }
 
   RepairStep repair(ShardSelf self) const {
+    uint64_t epoch =
+        std::max(self.epoch + 1, static_cast<uint64_t>(std::max(input_.time, WallMs())));
     Revision highest = input_.own.own.version.revision;
     for (const ShardReport* other : others_) {
       highest = std::max(highest, other->own.version.revision);
+      epoch = std::max(epoch, other->own.epoch + 1);
     }
     for (const ShardRow& row : started_) {
       highest = std::max(highest, row.version.revision);
-      if (row.name != name_ && row.first > self.range.first) {
-        self.range.end = std::min(self.range.end, row.first);
-      }
+      epoch = std::max(epoch, row.epoch + 1);
     }
+    if (self.state == ShardState::kServing && !input_.faults.noepoch) self.epoch = epoch;
     self.cluster = input_.own.cluster;
     self.unswept = !input_.faults.nosweep;
     RepairStep step = rewrite(Kind::kSend, input_.own, self);

@@ -1,5 +1,6 @@
 // Decides how a shard gets out of doubt. Such a shard may have forgotten a split, so it keeps only
-// the slots that no other shard has started to serve.
+// the slots that no other shard has started to serve. Its new epoch supersedes any shard among
+// these that the repair has not found.
 //
 // The caller does the step that plan_repair() returns, notes the result in its RepairInput, and
 // calls again. After any failed request it starts over with a new report. All requests are
@@ -23,6 +24,7 @@ struct RepairFaults {
   bool ghoststart = false;  // a child believes its own START
   bool childfirst = false;  // a child is repaired while its parent is in doubt
   bool nosweep = false;
+  bool noepoch = false;  // a lost child is not superseded
 };
 
 struct RepairInput {
@@ -34,6 +36,8 @@ struct RepairInput {
   std::vector<ShardRow> asked;
   std::vector<ClusterId> fenced;
   RepairFaults faults;
+  // Read before the answers. It orders this repair after those that no answer remembers.
+  WallMs time{};
 };
 
 struct RepairStep {

@@ -16,7 +16,14 @@ class RepairPlan : public testing::Test {
     const ClusterId id{1, range.first};
     return {.cluster = id,
             .table = {ShardSelf{{7, 7}, name, range, parent, id, id}, Revision(5)},
-            .own = {name, range.first, id, id, {Revision(10 + range.first), LogIndex(1)}},
+            .own = {name,
+                    range.first,
+                    id,
+                    id,
+                    {Revision(10 + range.first), LogIndex(1)},
+                    {},
+                    {},
+                    range.end},
             .listened = kShardListenTime};
   }
 
@@ -26,6 +33,8 @@ class RepairPlan : public testing::Test {
     report.in_doubt = true;
     return report;
   }
+
+  void take_slots_back() { a_.table.self->epoch = a_.own.epoch = 50; }
 
   void grant_b() {
     a_.table.self->state = ShardState::kGranted;
@@ -115,6 +124,46 @@ TEST_F(RepairPlan, FencesAWaitingGrandchild) {
 TEST_F(RepairPlan, RefusesSlotsThatTheParentHasTakenBack) {
   EXPECT_EQ(outcome({.own = recovered(b_), .answers = {c_}}, {a_}),
             "another cluster serves slot 100 as shard a");
+}
+
+TEST_F(RepairPlan, TheEpochFollowsTheClockAndAllThatTheRepairSees) {
+  RepairInput input{.own = recovered(a_), .time = WallMs(70)};
+  EXPECT_EQ(plan(input, {})->request.change.self->epoch, 70U);
+  b_.own.epoch = 90;
+  input.answers = {b_};
+  EXPECT_EQ(plan(input, {})->request.change.self->epoch, 91U);
+}
+
+TEST_F(RepairPlan, ASecondRepairReturnsNoSlotsToALostChild) {
+  const ShardReport before = a_;
+  take_slots_back();
+  a_.callers = {{{7, 7}, b_.own}};
+  EXPECT_EQ(outcome({recovered(a_)}, {}), "serving 0 16384");
+  EXPECT_EQ(outcome({recovered(a_)}, {recovered(b_)}), "serving 0 16384");
+  EXPECT_EQ(outcome({recovered(a_)}, {b_}),
+            "an earlier repair has taken the slots of shard b back");
+  // The survivor has missed the first repair, but a third shard has heard of it.
+  a_.own.end = 200;
+  merge_row(c_.table.map, a_.own);
+  merge_row(c_.table.map, b_.own);
+  EXPECT_EQ(c_.table.map, ShardMap{a_.own});
+  RepairInput input{.own = recovered(before), .answers = {c_}};
+  input.own.callers = a_.callers;
+  EXPECT_EQ(outcome(input, {}), "serving 0 200");
+}
+
+TEST_F(RepairPlan, ASupersededChildKeepsItsDataUnlessItHasOnlyJustStarted) {
+  take_slots_back();
+  EXPECT_EQ(outcome({.own = recovered(b_), .answers = {c_}}, {a_}),
+            "an earlier repair has taken the slots of shard b back");
+  b_.table.self->unswept = true;
+  EXPECT_EQ(outcome({recovered(b_)}, {a_}), "waiting 100 200");
+}
+
+TEST_F(RepairPlan, AnEmptyChildWaitsForTheRepairOfItsParent) {
+  RepairInput input{.own = recovered(b_), .accept_loss = true, .answers = {c_}};
+  input.own.table = {};
+  EXPECT_EQ(outcome(input, {recovered(a_)}), "the parent shard a is in doubt too");
 }
 
 TEST_F(RepairPlan, AnEmptyClusterTakesTheRangeOfItsName) {

@@ -36,6 +36,8 @@ ShardRow ShardLog::own_row() const {
   if (table().self) {
     row.name = self().name;
     row.first = self().range.first;
+    row.end = self().range.end;
+    row.epoch = self().epoch;
     row.split_id = self().split_id;
   }
   row.cluster = node_.cluster();

@@ -17,13 +17,10 @@ namespace {
 constexpr Duration kFirstCampaignGap = std::chrono::milliseconds(2);
 
 // A recovered child may be repaired and then cancelled while one of its nodes is down. That node
-// returns in doubt, and has no other node to learn it from. A swept child has certainly started.
+// returns in doubt, and has no other node to learn it from.
 bool may_be_cancelled(const LocalNode& node, const ShardLog& log, Instant now) {
   if (log.state() != ShardState::kDoubt) return log.state() == ShardState::kWaiting;
-  const ShardSelf& self = log.self();
-  const bool is_new =
-      self.state == ShardState::kWaiting || (self.state == ShardState::kServing && self.unswept);
-  return is_new && !self.parent.empty() && node.no_quorum(now);
+  return log.self().is_new_child() && node.no_quorum(now);
 }
 
 }  // namespace
