@@ -314,6 +314,7 @@ std::vector<std::pair<const char*, bool*>> shard_mistakes(RunOptions& options) {
       {"shard-ghoststart", &tools.repair.ghoststart},
       {"shard-childfirst", &tools.repair.childfirst},
       {"shard-nosweep", &tools.repair.nosweep},
+      {"shard-noepoch", &tools.repair.noepoch},
       {"shard-laterepair", &tools.laterepair},
       {"shard-checkfirst", &tools.checkfirst},
       {"shard-dumprange", &tools.dumprange},

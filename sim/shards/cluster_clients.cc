@@ -43,7 +43,8 @@ ClusterClients::ClusterClients(const Scene& scene, const Deployment& deployment,
       deployment_(deployment),
       bugs_(bugs),
       random_(scene.world.stream("cluster clients")),
-      locks_(make_locks(scene)) {
+      locks_(make_locks(scene)),
+      field_ttls_(make_field_ttls(scene)) {
   for (size_t tag = 0; tag < kHashTags.size(); ++tag) {
     current_[tag] = &histories_.emplace_back(scene, deployment, bugs, kHashTags[tag], 0);
   }
@@ -89,6 +90,7 @@ void ClusterClients::act(size_t tag) {
   if (place == nullptr) return;
   if (!has_constant_[tag]) write_constant(*place, tag);
   if (listener_at(*place).waiter == nullptr) block(*place, tag);
+  if (!scene_.swarm.losses && random_.one_in(12)) return field_ttls_->act(*place, random_, [] {});
   random_.one_in(5) ? locks_->act(*place, random_, [] {}) : current_[tag]->act(*place, random_);
 }
 
@@ -136,10 +138,11 @@ void ClusterClients::look(Place& place) {
   if (watch.ok()) listener.watch = *std::move(watch);
 }
 
-void ClusterClients::on_loss() {
+void ClusterClients::on_loss(SlotRange also) {
   ++losses_;
   for (size_t tag = 0; tag < kHashTags.size(); ++tag) {
-    if (deployment_.serving(slot_of(kHashTags[tag])) != nullptr) continue;
+    if (deployment_.serving(slot_of(kHashTags[tag])) != nullptr && !also.has_key(kHashTags[tag]))
+      continue;
     current_[tag]->abandon();
     // A second loss can erase every record of the first one's jump in revisions.
     const uint64_t revision = losses_ == 1 ? current_[tag]->revision() : 0;
@@ -180,7 +183,8 @@ void ClusterClients::check_swept() {
 void ClusterClients::check_expired() {
   locks_->saw_all({});
   for (const Place* place : scene_.places) {
-    if (place->core().table_size(SlotHistory::kExpiringTable) != 0) {
+    if (place->core().table_size(SlotHistory::kExpiringTable) != 0 ||
+        place->core().table_size("field ttls") != 0) {
       scene_.world.fail("a key at " + place->name() + " does not expire");
     }
   }

@@ -1,8 +1,8 @@
 // The clients of a run with shards. Each starts at any node, and follows the redirects of the
 // nodes' maps.
 //
-// Besides the checks of slot_history.h and of locks: redirects do not loop, a blocked call ends
-// when its slot leaves, and the sweep removes exactly the keys outside the range, unseen by
+// Besides the checks of slot_history.h, locks and field TTLs: redirects do not loop, a blocked call
+// ends when its slot leaves, and the sweep removes exactly the keys outside the range, unseen by
 // watchers.
 #pragma once
 
@@ -17,7 +17,7 @@
 
 namespace ram::sim {
 
-// The hash tags of all keys but locks, in the order of their slots.
+// The hash tags of all keys but locks and hashes with field TTLs, in the order of their slots.
 inline constexpr std::array<const char*, 3> kHashTags = {"{3}", "{2}", "{1}"};
 
 class ClusterClients {
@@ -30,8 +30,8 @@ class ClusterClients {
   void burst(size_t shard);
   // Call after each pass.
   void look(Place& place);
-  // The slots that no shard serves now may have lost data, and go on with new keys.
-  void on_loss();
+  // The slots that no shard serves now may have lost data, and go on with new keys. So do `also`.
+  void on_loss(SlotRange also = {});
 
   // These require a settled deployment without open calls.
   void read_all();
@@ -66,6 +66,7 @@ class ClusterClients {
   std::array<ClusterId, kHashTags.size()> has_constant_{};
   std::map<size_t, Listener> listeners_;  // by place
   const std::unique_ptr<Workload> locks_;
+  const std::unique_ptr<Workload> field_ttls_;
   uint64_t losses_ = 0;
   uint64_t redirects_ = 0;
   bool is_stopped_ = false;

@@ -59,6 +59,10 @@ void Deployment::follow(Place& place, Cluster& cluster) {
   cluster.applied = place.core().applied();
   if (table.self_revision == cluster.self_revision && served == cluster.served) return;
   const ShardStep step = step_between(cluster.served.state, served.state, counts_.empty());
+  if (step == ShardStep::kDoubt) cluster.before_doubt = cluster.serves();
+  if (step == ShardStep::kRepair && served.range.size() < cluster.before_doubt.size()) {
+    world_.fail("a repair takes slots from " + place.name() + ", which has their last writes");
+  }
   cluster.self = table.self;
   cluster.self_revision = table.self_revision;
   cluster.served = served;

@@ -3,6 +3,7 @@
 // - No two clusters serve a slot.
 // - No node can read, under its lease, a slot that its cluster has given away.
 // - No shard is in doubt without a disaster.
+// - No repair takes slots from the cluster that has served them until its doubt.
 //
 // A *shard* is an index into Swarm::shards. It gets a new cluster with each split that tries to
 // start it, each recovery, and each restart without data.
@@ -49,6 +50,7 @@ class Deployment {
     std::optional<ShardSelf> self;
     Revision self_revision;
     ServedSlots served;
+    SlotRange before_doubt;
     bool is_granted = false;  // a waiting child that may start at any time
     bool is_lost = false;     // its quorum is gone for good
 

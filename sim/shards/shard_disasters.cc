@@ -73,10 +73,15 @@ void ShardDisasters::lose_all_nodes() {
 void ShardDisasters::lose_granted_child() {
   if (!wait_for(parent_, ShardStep::kGrant)) return;
   strikes_.mute(child_, parent_);
+  if (random_.one_in(2)) {
+    for (size_t other = 0; other < deployment_.size(); ++other) strikes_.mute(child_, other);
+  }
   wait(duration_up_to(random_, 2 * moment()));
   lose(child_, nullptr);
-  // A hint that outlives its sender by a whole repair would take the slots from the parent again.
-  strikes_.forget_messages();
+  // Its last hints arrive during the repair, right after it, or around the next split.
+  const std::function<void()> deliver_hints = strikes_.prepare_replay();
+  world_.after(duration_up_to(random_, seconds(6)), deliver_hints);
+  if (wait_for(parent_, ShardStep::kRepair)) deliver_hints();
 }
 
 void ShardDisasters::declare_running_child_dead() {
@@ -89,6 +94,8 @@ void ShardDisasters::declare_running_child_dead() {
   clients_.stop();  // Nothing is promised to them while two shards serve a slot.
   if (!wait_until([this] { return scene_.calls.open() == 0; }, seconds(10))) return;
   deployment_.allow_overlap();
+  admin_.on_superseded([this](size_t shard) { restart_empty(shard); });
+  clients_.on_loss({swarm_.shards[child_].range.first, kSlotCount});
   admin_.declare_dead(child_);
   wait_for(parent_, ShardStep::kRepair);
   admin_.declare_dead({});
@@ -163,9 +170,6 @@ bool ShardDisasters::lose(size_t shard, Place* survivor) {
   ++(survivor == nullptr ? counters_.shards_emptied : counters_.losses);
   deployment_.lose(shard);
   clients_.on_loss();
-  // Two losses can erase every record of a START. A hint from before them would then undo the
-  // parent's repair (docs/internals/shards.md, "Doubt and repair").
-  if (counters_.losses > 1) strikes_.forget_messages();
   const bool spares_copies = survivor != nullptr && random_.one_in(2);
   for (Place* const place : scene_.places) {
     const Deployment::Cluster* const at = deployment_.cluster_at(*place);
@@ -177,6 +181,19 @@ bool ShardDisasters::lose(size_t shard, Place* survivor) {
     }
   }
   return true;
+}
+
+// Its children are superseded with it.
+void ShardDisasters::restart_empty(size_t shard) {
+  world_.line("RESTART of shard ", swarm_.shards[shard].name, " without data");
+  for (Place* const place : scene_.places) {
+    const size_t own = deployment_.shard_of(*place);
+    if (own != shard && swarm_.shards[own].parent != shard) continue;
+    deployment_.lose(own);
+    if (place->lives()) faults_.kill(*place, {});
+    if (place->has_disk()) place->disk().wipe();
+    place->start();
+  }
 }
 
 void ShardDisasters::recover() {

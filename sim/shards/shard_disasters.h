@@ -43,6 +43,7 @@ class ShardDisasters {
   Place& any_node(size_t shard);
   // Null: no node survives. False: nothing was done, because the quorum might last.
   bool lose(size_t shard, Place* survivor);
+  void restart_empty(size_t shard);
   void recover();
 
   const Scene& scene_;

@@ -143,7 +143,9 @@ void ShardOperator::repair_later(size_t shard) {
     if (!needs_repair(shard)) return repair_later(shard);
     report(shard, [this, shard](const ShardReport* own) {
       if (own == nullptr) return repair_later(shard);
-      const node::RepairInput input{.own = *own, .accept_loss = true, .faults = bugs_.repair};
+      const WallMs time{world_.now().time_since_epoch() / milliseconds(1)};
+      const node::RepairInput input{
+          .own = *own, .accept_loss = true, .faults = bugs_.repair, .time = time};
       gather(shard, std::make_shared<node::RepairInput>(input), 0);
     });
   });
@@ -169,6 +171,12 @@ void ShardOperator::plan(size_t shard, const Repair& repair) {
   using Next = node::RepairStep::Kind;
   const Result<node::RepairStep> next = node::plan_repair(*repair);
   if (!next.ok()) last_refusal_ = next.status().message();
+  const Deployment::Cluster* const cluster = deployment_.newest(shard);
+  if (!next.ok() && restart_ && cluster != nullptr && cluster->id == repair->own.cluster &&
+      last_refusal_.find("slots of shard " + swarm_.shards[shard].name + " back") !=
+          std::string::npos) {
+    restart_(shard);
+  }
   if (!next.ok() || next->kind == Next::kDone || next->kind == Next::kListen) {
     return repair_later(shard);
   }

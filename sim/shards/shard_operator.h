@@ -32,6 +32,8 @@ class ShardOperator {
   void hold_repairs(bool holds) { holds_repairs_ = holds; }
   // Repairs go on without this shard, even if it runs.
   void declare_dead(std::optional<size_t> shard) { declared_dead_ = shard; }
+  // Called when a repair says to restart the shard's nodes without data.
+  void on_superseded(std::function<void(size_t shard)> restart) { restart_ = std::move(restart); }
   const std::string& last_refusal() const { return last_refusal_; }
 
  private:
@@ -63,6 +65,7 @@ class ShardOperator {
   Random random_;
   std::vector<std::pair<size_t, ShardRequest>> applied_;
   std::optional<size_t> declared_dead_;
+  std::function<void(size_t shard)> restart_;
   bool holds_repairs_ = false;
   std::string last_refusal_;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/table_name.h"
+#include "sim/workloads/collection_calls.h"
 
 namespace ram::sim {
 namespace {
@@ -15,6 +16,24 @@ constexpr const char* kSlotLists = "lists";
 std::string replies_table() {
   constexpr auto kName = system_table_name("replies");
   return {kName.data(), kName.size()};
+}
+
+// The edit of a collection that goes with the pipelined write `number`. A long name makes a tree.
+CollectionCall collection_edit(const std::string& key, int64_t number) {
+  Random random(static_cast<uint64_t>(number));
+  const std::string name = member_name(random.below(12));
+  const std::string text = std::to_string(number);
+  const std::vector<CollectionCommand> choices = {
+      {Verb::kHashSet, {key + "hash"}, {{.key = name, .value = text}}},
+      {Verb::kSetAdd, {key + "set"}, {{.key = name}}},
+      {Verb::kSetRemove, {key + "set"}, {{.key = name}}},
+      {Verb::kScoreIncrement, {key + "scores"}, {{.score = 1, .key = name}}},
+      {Verb::kListPush, {key + "list"}, {{.value = name}, {.value = text}}},
+      {Verb::kListPop, {key + "list"}, {}, 1},
+      {Verb::kStreamAdd, {key + "stream"}, {{.value = text}}}};
+  CollectionCommand command = choices[random.below(choices.size())];
+  command.begins_step = false;
+  return {std::string(kCollectionTables), {command}};
 }
 
 }  // namespace
@@ -65,7 +84,10 @@ void SlotHistory::read(Place& place, const std::string& table, bool must_succeed
       return;
     }
     const Version& seen = call.seen.front();
-    if (table == kSlotLists) return check_list(seen.value.value_or(""));
+    if (table == kSlotLists) {
+      check_list(seen.value.value_or(""));
+      return check_collections(place, seen.value.value_or(""));
+    }
     const KeyValue number = number_in(seen.value);
     if (number) note_revision(*number, seen.revision);
     histories_[table].push_back({.begun = call.begun, .ended = call.ended, .value = number});
@@ -157,6 +179,8 @@ void SlotHistory::append(const std::vector<int64_t>& numbers) {
   for (size_t i = 0; i < numbers.size(); ++i) {
     writes[i].transaction.edits = {
         {value::OperationKind::kAppend, {kSlotLists, key_}, std::to_string(numbers[i]) + " "}};
+    const EncodedCall call(collection_edit(key_, numbers[i]), {});
+    for (const Edit& edit : call.transaction().edits) writes[i].transaction.edits.push_back(edit);
   }
   in_flight_ += numbers.size();
   scene_.calls.write_group(*connected_to_, std::move(writes), [this](const StoreOperation& call) {
@@ -177,6 +201,27 @@ void SlotHistory::check_list(const std::string& list) {
   }
   if (!std::ranges::equal(known, acknowledged_)) {
     scene_.world.fail("pipelined writes of " + key_ + " are lost, doubled or reordered: " + list);
+  }
+}
+
+// The list says which writes were applied, and in what order.
+void SlotHistory::check_collections(const Place& place, const std::string& list) {
+  const store::Reading reading(place.slot());
+  const auto stored = [&](const char* kind) {
+    return contents_of(view_of(reading, {std::string(kCollectionTables), key_ + kind}));
+  };
+  CollectionModel model;
+  for (const Item& entry : stored("stream").items) model.learn_id(entry);
+  std::istringstream words(list);
+  for (int64_t number = 0; words >> number;) {
+    if (!model.run(collection_edit(key_, number).commands, {})) {
+      return scene_.world.fail("the stream of " + key_ + " has lost an entry");
+    }
+  }
+  for (const char* const kind : {"hash", "set", "scores", "list", "stream"}) {
+    if (model.observe(key_ + kind, stored(kind))) continue;
+    scene_.world.fail(key_ + kind + " at " + place.name() + " is " + describe(stored(kind)) +
+                      ", and not " + describe(model.at(key_ + kind)));
   }
 }
 

@@ -3,6 +3,7 @@
 //   optimistic transactions write, as RAM.ONCE does.
 // - A value keeps its revision, and the revisions of writes rise.
 // - The pipelined writes of one connection are applied once and in order, also after a redirect.
+// - These writes also edit a collection of each kind, which ends up as in the plain model.
 #pragma once
 
 #include <cstddef>
@@ -48,6 +49,7 @@ class SlotHistory {
   void pipeline(Place& place);
   void append(const std::vector<int64_t>& numbers);
   void check_list(const std::string& list);
+  void check_collections(const Place& place, const std::string& list);
 
   const Scene& scene_;
   const Deployment& deployment_;

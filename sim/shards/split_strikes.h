@@ -34,7 +34,6 @@ class SplitStrikes {
   // Takes each sender's last message of each kind to another shard, dropped ones too. The result
   // delivers them again.
   std::function<void()> prepare_replay();
-  void forget_messages() { last_frames_.clear(); }
 
   uint64_t count() const { return count_; }
 

@@ -4,6 +4,7 @@
 //   removals are under way.
 // - A write does not see a field that its node knows to be overdue.
 // - A field that a write has missed does not come back.
+// - A split of the shard changes none of this.
 //
 // The finale checks that all fields are gone in the end, and the digests that the nodes agree.
 #include <chrono>
@@ -38,6 +39,7 @@ struct Field {
   std::string name;
 
   bool is_reachable() const { return place->lives() && place->id() == node; }
+  SlotRange served() const { return place->slot().current().served_slots().range; }
   std::optional<End> deadline() const {
     const store::Reading reading(place->slot());
     const store::Table* const table = reading.table(kFieldsTable);
@@ -114,8 +116,23 @@ class FieldTtls final : public Workload {
     const Duration left = due - scene_.world.now() - std::chrono::microseconds(1);
     if (left <= Duration::zero()) return;
     later(field, left, [this, field] {
-      if (!field.deadline()) fail("the field " + field.name + " expired before its TTL was over");
+      for (const Field& held : where_served(field)) {
+        if (!held.deadline()) fail("the field " + field.name + " expired before its TTL was over");
+      }
     });
+  }
+
+  // At its own node, or after a split at the nodes of the child.
+  std::vector<Field> where_served(const Field& field) const {
+    if (field.served().has_key(field.key)) return {field};
+    std::vector<Field> found;
+    for (Place* const place : scene_.places) {
+      if (!place->lives() || place->core().replica() == nullptr) continue;
+      const Field moved{place, place->id(), field.key, field.name};
+      if (moved.served().first > field.served().first && moved.served().has_key(field.key))
+        found.push_back(moved);
+    }
+    return found;
   }
 
   // It races with the removal. `due`: the field has to exist until then.
@@ -127,7 +144,9 @@ class FieldTtls final : public Workload {
       if (answer == value::kFieldIsChanged) return expect_until(field, renewed_due);
       if (scene_.world.now() < due) fail("the field " + field.name + " was gone before its time");
       later(field, kRenewedTtl / 2, [=, this] {
-        if (field.deadline()) fail("the field " + field.name + " came back");
+        for (const Field& held : where_served(field)) {
+          if (held.deadline()) fail("the field " + field.name + " came back");
+        }
       });
     });
   }
