@@ -26,6 +26,7 @@ QUICK: dict[str, tuple[Rules[Any], str]] = {
                        "laterepair ghoststart childfirst"),
     "three-repaired": (SlotHandover(slots=3, splits=2, recoveries=1), ""),
     "false-death": (SlotHandover(slots=2, splits=1, may_lie=True), "deaf"),
+    "lost-child": (SlotHandover(slots=2, splits=2, may_lose_child=True), "noepoch"),
     "reads": (LeasedRead(), "untouched checkfirst dumprange"),
     "pipeline": (PipelinedWrites(), "tryagain"),
     "locks": (LockOwner(), "lateowner"),
@@ -34,8 +35,9 @@ QUICK: dict[str, tuple[Rules[Any], str]] = {
 }
 LONG: dict[str, tuple[Rules[Any], str]] = {
     "four-shards": (SlotHandover(slots=4, splits=3), ""),
-    "three-repaired-twice": (SlotHandover(slots=3, splits=2, recoveries=2),
-                             "fencechildren norival"),
+    "three-repaired-twice": (SlotHandover(slots=3, splits=2, recoveries=2), "fencechildren"),
+    "three-lost-child": (SlotHandover(slots=3, splits=3, may_lose_child=True), ""),
+    "lost-and-repaired": (SlotHandover(slots=3, splits=2, recoveries=1, may_lose_child=True), ""),
     "retries-repaired": (SlotHandover(slots=2, splits=2, recoveries=2), ""),
 }
 

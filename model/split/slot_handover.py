@@ -10,6 +10,7 @@ Sets of slots and of shards are bit masks. A shard's number is its split id.
 """
 
 from dataclasses import dataclass
+from functools import cache
 from typing import Iterator, NamedTuple
 
 from state_search import Rules
@@ -17,12 +18,25 @@ from state_search import Rules
 STARTED = ("serving", "stopped", "granted")
 
 
+class Row(NamedTuple):
+    number: int
+    first: int
+    epoch: int = 0
+    slots: int = 0  # left out in epoch 0, where they supersede nothing
+
+    def supersedes(self, other: "Row") -> bool:
+        return (self.epoch > other.epoch and self.number != other.number
+                and self.slots & other.first != 0)
+
+
+Map = frozenset[Row]
+
+
 class Repair(NamedTuple):
     """One run of `ram shard repair`."""
 
     asked: int
-    found: int  # the started shards, and those of their maps
-    has_rival: bool = False  # another shard serves the first slot
+    found: Map  # the started shards, and those of their maps
 
 
 class Shard(NamedTuple):
@@ -31,8 +45,10 @@ class Shard(NamedTuple):
     current: int
     parent: int = -1
     child: int = 0  # of the open split
-    known: int = 0  # the map
+    known: Map = frozenset()  # the other shards
+    epoch: int = 0
     in_doubt: bool = False
+    held: int = 0  # the slots that it served until a hint put it in doubt
     grants: int = 0  # the children whose GRANT is proposed
     answers: frozenset[str] = frozenset()
     repairs: frozenset[Repair] = frozenset()
@@ -40,10 +56,12 @@ class Shard(NamedTuple):
 
 class Deployment(NamedTuple):
     shards: tuple[Shard, ...]
-    hints: frozenset[int] = frozenset()  # all that were ever sent
+    hints: frozenset[Map] = frozenset()  # all that could ever be sent
     survivors: frozenset[tuple[int, Shard]] = frozenset()  # nodes that are cut off
     cut_offs: int = 0
     has_lied: bool = False
+    has_lost_child: bool = False
+    epoch: int = 0  # the operator's clock
 
     def update(self, number: int, shard: Shard) -> "Deployment":
         return self._replace(shards=(*self.shards[:number], shard, *self.shards[number + 1:]))
@@ -79,28 +97,45 @@ def served(state: Deployment, shard: Shard) -> int:
     return 0 if shard.in_doubt else owned(state, shard)
 
 
-def narrowed(state: Deployment, shard: Shard, others: int) -> Shard:
-    """Adds `others` to the map, ends the range at the first of them, and sweeps."""
+def own_row(number: int, shard: Shard) -> Row:
+    return Row(number, first_slot(shard), shard.epoch, shard.slots if shard.epoch else 0)
+
+
+@cache
+def merged(rows: Map) -> Map:
+    """The newest row of each shard, unless it is superseded. In one epoch, a range only shrinks."""
+    newest = {row.number: row for row in sorted(rows, key=lambda row: (row.epoch, -row.slots))}
+    return frozenset(row for row in newest.values()
+                     if not any(other.supersedes(row) for other in newest.values()))
+
+
+@cache
+def without(rows: Map, number: int) -> Map:
+    return frozenset(row for row in rows if row.number != number)
+
+
+def has(rows: Map, number: int) -> bool:
+    return without(rows, number) != rows
+
+
+def narrowed(shard: Shard, known: Map) -> Shard:
+    """Takes the map `known`, ends the range at its next shard, and sweeps."""
     slots = shard.slots
-    for number in bits(others):
-        if first_slot(state.shards[number]) > first_slot(shard):
-            slots &= first_slot(state.shards[number]) - 1
-    return shard._replace(slots=slots, current=shard.current & slots, known=shard.known | others)
+    for row in known:
+        if row.first > first_slot(shard):
+            slots &= row.first - 1
+    return shard._replace(slots=slots, current=shard.current & slots, known=known)
 
 
-def recorded(state: Deployment) -> int:
-    """The shards that are in some started shard's map."""
-    known = 0
-    for shard in state.shards:
-        if shard.phase in STARTED:
-            known |= shard.known
-    return known
+def gone(shard: Shard) -> Shard:
+    return Shard("gone", shard.slots, 0, shard.parent)
 
 
-def live_hints(state: Deployment) -> frozenset[int]:
-    """An assumption: if recoveries erase every record that a shard has started, its hints do not
-    stay in the network until the next split."""
-    return frozenset(hint for hint in state.hints if not hint & ~recorded(state))
+def publish(state: Deployment, number: int, shard: Shard) -> Deployment:
+    """Updates a shard. Its hint may arrive anywhere, at any later time, or never."""
+    if shard.phase in STARTED and shard.known and not shard.in_doubt:
+        state = state._replace(hints=state.hints | {shard.known | {own_row(number, shard)}})
+    return state.update(number, shard)
 
 
 @dataclass
@@ -110,14 +145,15 @@ class SlotHandover(Rules[Deployment]):
     recoveries: int = 0
     repairs_at_once: int = 1
     may_lie: bool = False  # the operator declares a running child dead
+    may_lose_child: bool = False  # a granted child loses all its nodes
 
     def initial(self) -> Deployment:
         everything = (1 << self.slots) - 1
-        return Deployment((Shard("serving", everything, everything, known=1),))
+        return Deployment((Shard("serving", everything, everything),))
 
     def rewrite(self, state: Deployment, number: int, shard: Shard) -> Deployment:
         """Logs a new row `self`."""
-        return state.update(number, shard._replace(
+        return publish(state, number, shard._replace(
             child=shard.child if shard.phase in ("stopped", "granted") else 0,
             grants=shard.grants if self.bug == "lategrant" else 0,
             answers=shard.answers if self.bug == "oldgrant" else frozenset(),
@@ -134,10 +170,10 @@ class SlotHandover(Rules[Deployment]):
                     number, shard._replace(phase="waiting"))
             elif shard.phase == "waiting":
                 yield from self.ask_parent(state, number, shard)
-            elif shard.phase == "gone" and recorded(state) >> number & 1:
+            elif shard.phase == "gone" and has(state.shards[shard.parent].known, number):
                 # Only a repair with --accept-loss lets it serve, so its data counts as current.
                 yield f"{number} returns empty", state.update(number, shard._replace(
-                    phase="waiting", in_doubt=True, known=1 << number)).mark(shard.slots, True)
+                    phase="waiting", in_doubt=True)).mark(shard.slots, True)
             elif shard.phase in STARTED:
                 yield from self.write(state, number, shard)
                 yield from self.split(state, number, shard)
@@ -156,15 +192,19 @@ class SlotHandover(Rules[Deployment]):
                 upper = shard.slots >> slot << slot
                 new = len(state.shards)
                 child = Shard("forking", upper, shard.current & upper, number,
-                              known=shard.known | 1 << new)
+                              known=shard.known | {own_row(number, shard)}, epoch=shard.epoch)
                 kept = shard.current & ~upper if self.bug == "earlysweep" else shard.current
                 yield f"STOP at {number}: {new} gets the slots from {slot}", self.rewrite(
-                    state._replace(shards=(*state.shards, child), hints=live_hints(state)), number,
+                    state._replace(shards=(*state.shards, child)), number,
                     shard._replace(phase="stopped", child=new, current=kept))
         may_cancel = {"stopped": self.bug != "nocancel", "granted": self.bug == "latecancel"}
         if may_cancel.get(shard.phase):
             yield f"CANCEL at {number}", self.rewrite(
                 state, number, shard._replace(phase="serving"))
+        is_child_gone = state.has_lost_child and state.shards[shard.child].phase == "gone"
+        if shard.phase == "granted" and is_child_gone:
+            yield f"the operator puts {number} in doubt", self.rewrite(
+                state, number, shard._replace(in_doubt=True))
         for new in bits(shard.grants):
             yield f"GRANT of {new} at {number}", self.rewrite(
                 state, number, shard._replace(phase="granted", child=new, grants=0))
@@ -176,93 +216,103 @@ class SlotHandover(Rules[Deployment]):
             yield f"{shard.parent} hears that {number} is ready", state.update(
                 shard.parent, parent._replace(grants=parent.grants | 1 << parent.child))
         elif not parent.in_doubt and parent.phase != "waiting":
-            answer = "granted" if is_open or parent.known >> number & 1 else "cancelled"
+            answer = "granted" if is_open or has(parent.known, number) else "cancelled"
             yield f"{shard.parent} answers {number}: {answer}", state.update(
                 number, shard._replace(answers=shard.answers | {answer}))
         if "granted" in shard.answers or self.bug == "nogrant":
             yield f"START at {number}", self.rewrite(state, number, shard._replace(phase="serving"))
         if "cancelled" in shard.answers or self.bug == "hearsay":
-            yield f"{number} discards its data", state.update(
-                number, Shard("gone", shard.slots, 0, shard.parent))
+            yield f"{number} discards its data", state.update(number, gone(shard))
 
     def exchange_hints(self, state: Deployment, number: int, shard: Shard) -> Steps:
-        if shard.known != 1:
-            yield f"{number} sends a hint", state._replace(hints=state.hints | {shard.known})
-        for hint in state.hints:
-            news = hint & ~shard.known
-            if not news:
+        own = own_row(number, shard)
+        for rows in {merged(hint | shard.known | {own}) for hint in state.hints}:
+            known = without(rows, number)
+            if known == shard.known:
                 continue
-            granted = news & 1 << shard.child if shard.phase == "granted" else 0
-            is_claimed = any(first_slot(state.shards[other]) & shard.slots
-                             for other in bits(news & ~granted))
-            if granted and not (is_claimed and self.bug == "grandchild"):
+            claimed = shard.slots if self.bug == "grandchild" else owned(state, shard)
+            granted = shard.child if shard.phase == "granted" else -1
+            outside = frozenset(row for row in known if not row.first & shard.slots)
+            if own not in rows or any(row.first & claimed for row in without(known, granted)):
+                if self.bug != "deaf":
+                    yield f"a hint puts {number} in doubt", self.rewrite(
+                        state, number,
+                        shard._replace(in_doubt=True, held=owned(state, shard), known=outside))
+            elif has(known, granted):
                 yield f"FINISH at {number}", self.rewrite(
-                    state, number, narrowed(state, shard, granted)._replace(phase="serving"))
-            elif not is_claimed:
-                yield f"{number} learns of {bits(news)}", state.update(
-                    number, shard._replace(known=shard.known | news))
-            elif self.bug != "deaf":
-                # If parent and child have both forgotten a START, a third shard can bring it back.
-                # The writes that the parent has taken for those slots meanwhile are lost.
-                lost = shard.slots & ~narrowed(state, shard, news).slots
-                yield f"a hint puts {number} in doubt", self.rewrite(
-                    state, number, shard._replace(in_doubt=True)).mark(
-                        lost if state.cut_offs > 1 else 0, True)
+                    state, number, narrowed(shard, known)._replace(phase="serving"))
+            else:
+                yield f"{number} learns of {sorted(outside - shard.known)}", publish(
+                    state, number, shard._replace(known=outside))
 
     def repair(self, state: Deployment, number: int, shard: Shard) -> Steps:
         if shard.in_doubt and len(shard.repairs) < self.repairs_at_once:
             yield f"a repair of {number} begins", state.update(
-                number, shard._replace(repairs=shard.repairs | {Repair(1 << number, 0)}))
+                number, shard._replace(repairs=shard.repairs | {Repair(1 << number, shard.known)}))
         for run in shard.repairs:
             rest = shard._replace(repairs=shard.repairs - {run})
             unasked = bits((1 << len(state.shards)) - 1 & ~run.asked)
             if not unasked:
-                serves = number == 0 or run.found >> number & 1 or (
-                    self.bug == "ghoststart" and shard.phase in STARTED)
-                repaired = narrowed(state, rest, run.found)._replace(
-                    phase="serving" if serves else "waiting", in_doubt=False)
-                if serves and run.has_rival and self.bug not in ("norival", "ghoststart"):
-                    yield f"the repair of {number} refuses", state.update(number, rest)
-                else:
-                    yield f"REPAIR at {number}", self.rewrite(state, number, repaired)
+                yield self.end_repair(state, number, rest, run.found)
             for other in unasked[:1]:
-                is_rival = served(state, state.shards[other]) & first_slot(shard) != 0
                 for label, after, found in self.question(state, number, other):
-                    further = Repair(run.asked | 1 << other, run.found | found,
-                                     run.has_rival or is_rival)
+                    further = Repair(run.asked | 1 << other, merged(run.found | found))
                     yield f"the repair of {number} {label} {other}", after.update(
                         number, rest._replace(repairs=rest.repairs | {further}))
 
+    def end_repair(self, state: Deployment, number: int, shard: Shard,
+                   found: Map) -> tuple[str, Deployment]:
+        rows = merged(found | {own_row(number, shard)})
+        if shard.held and not has(rows, number):
+            return f"{number} is superseded, and restarted empty", state.update(number, gone(shard))
+        serves = number == 0 or has(found, number) or (
+            self.bug == "ghoststart" and shard.phase in STARTED)
+        shard = narrowed(shard, without(rows, number))
+        # Until some repair has another shard in its range, epochs would only add states.
+        matters = state.epoch or sum(first_slot(one) & shard.slots != 0 for one in state.shards) > 1
+        if serves and matters and self.bug != "noepoch":
+            state = state._replace(epoch=state.epoch + 1)
+            shard = shard._replace(epoch=state.epoch)
+        return f"REPAIR at {number}", self.rewrite(state, number, shard._replace(
+            phase="serving" if serves else "waiting", in_doubt=False,
+            held=shard.held & ~shard.slots))
+
     def question(self, state: Deployment, repaired: int,
-                 number: int) -> Iterator[tuple[str, Deployment, int]]:
+                 number: int) -> Iterator[tuple[str, Deployment, Map]]:
         """What a repair does with another shard, and which started shards it finds there."""
         other = state.shards[number]
         is_child = other.parent == repaired
         if number == state.shards[repaired].parent and other.in_doubt and self.bug != "childfirst":
             return
         if is_child and self.may_lie and not state.has_lied:
-            yield "goes on without", state._replace(has_lied=True), 0
+            yield "goes on without", state._replace(has_lied=True), frozenset()
+        found = other.known
         if other.phase in STARTED:
-            has_granted = other.phase == "granted" and other.child == repaired
+            if other.phase == "granted" and other.child == repaired:
+                found |= {own_row(repaired, state.shards[repaired])}
             # A recovered shard's START may never have committed. Only its parent accepts that.
-            unsure = (other.in_doubt and not is_child) << number
-            yield "asks", state, other.known & ~unsure | has_granted << repaired
+            if is_child or not other.in_doubt:
+                found |= {own_row(number, other)}
+            yield "asks", state, found
         elif self.bug != "nofence" and (is_child or self.bug != "fencechildren"):
             # A grandchild, too: its parent may have forgotten that it ever started.
-            yield "fences", self.rewrite(state, number, other), 0
+            yield "fences", self.rewrite(state, number, other), frozenset()
         else:
-            yield "passes", state, 0
+            yield "passes", state, frozenset()
 
     def faults(self, state: Deployment) -> Steps:
         for number, shard in enumerate(state.shards):
             if shard.phase == "forking":
-                yield f"the founders of {number} die", state.update(
-                    number, Shard("gone", shard.slots, 0, shard.parent))
+                yield f"the founders of {number} die", state.update(number, gone(shard))
             elif shard.phase != "gone" and state.cut_offs < self.recoveries:
                 yield from self.cut_off(state, number, shard)
             if self.may_lie and shard.phase == "granted" and not state.has_lied:
                 yield f"the operator puts {number} in doubt", self.rewrite(
                     state._replace(cut_offs=1), number, shard._replace(in_doubt=True))
+            if self.may_lose_child and shard.phase == "granted" and not state.has_lost_child:
+                child = state.shards[shard.child]
+                yield f"{shard.child} loses all its nodes", state._replace(
+                    has_lost_child=True).update(shard.child, gone(child)).mark(child.slots, True)
         for number, survivor in state.survivors:
             if state.shards[number].phase != "gone":
                 yield f"{number} is recovered from that node", self.recover(state, number, survivor)
@@ -274,7 +324,7 @@ class SlotHandover(Rules[Deployment]):
         tail = ["granted"] if shard.grants else ["serving"] if "granted" in shard.answers else []
         for phase in [shard.phase, *tail]:
             survivor = Shard(phase, shard.slots, shard.current, shard.parent, shard.child,
-                             shard.known, in_doubt=self.bug != "nodoubt")
+                             shard.known, shard.epoch, in_doubt=self.bug != "nodoubt")
             yield f"a node of {number} is cut off, {phase} by its log", state._replace(
                 survivors=state.survivors | {(number, survivor)}, cut_offs=state.cut_offs + 1)
 
@@ -289,6 +339,8 @@ class SlotHandover(Rules[Deployment]):
         return state.update(number, survivor).mark(~safe, True)
 
     def violation(self, state: Deployment) -> str:
+        if any(shard.held and not shard.in_doubt for shard in state.shards):
+            return "a repair has taken slots from the shard that served them last"
         if state.has_lied:
             return ""  # It must still settle.
         taken = 0
@@ -299,13 +351,15 @@ class SlotHandover(Rules[Deployment]):
             taken |= slots
             if slots & ~shard.current:
                 return f"{number} serves a slot without its last write"
-            if shard.in_doubt and not state.cut_offs:
+            if shard.in_doubt and not state.cut_offs and not state.has_lost_child:
                 return f"{number} is in doubt without a disaster"
         return ""
 
     def is_settled(self, state: Deployment) -> bool:
         running = [shard for shard in state.shards if shard.phase != "gone"]
         slots = sorted(slot for shard in running for slot in bits(served(state, shard)))
+        rows = frozenset(own_row(number, shard) for number, shard in enumerate(state.shards)
+                         if shard.phase != "gone")
         return (slots == list(range(self.slots))
                 and all(shard.phase == "serving" for shard in running)
-                and len({shard.known for shard in running}) == 1)
+                and all(state.shards[row.number].known == rows - {row} for row in rows))
