@@ -144,6 +144,8 @@ struct Interpreter::Task {
   const Clock* clock = nullptr;
   Duration setup_time{};
   bool has_compiled = false;
+  // A script without a library has begun. It can change nothing that a later one sees.
+  bool is_isolated = false;
 
   // Returns false if Lua has raised an error, which is then on the stack.
   bool call(lua_State* lua) { return lua_protect(lua, perform, this); }
@@ -165,6 +167,7 @@ struct Interpreter::Task {
       push_array(lua, run->arguments);
     } else {
       set_keys_and_arguments(lua, /*are_globals=*/true);
+      is_isolated = true;
     }
     const bool failed = lua_pcall(lua, is_library ? 2 : 0, 1, handler) != 0;
     // It had an end, and caught that at the last moment.
@@ -304,7 +307,9 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
   last_look_ = inside.budget.last_look();
   const Budget::End end = inside.budget.end();
   const bool is_over = end != Budget::End::kNone;
-  if (is_over || inside.budget.used() > kKeptBytesMax) state_.reset();
+  // A busy machine makes any script late, and a new state would have to compile all of them again.
+  const bool is_intact = !is_over || (end == Budget::End::kTime && task.is_isolated);
+  if (!is_intact || inside.budget.used() > kKeptBytesMax) state_.reset();
   return is_over ? ending_of(end) : task.ending;
 }
 

@@ -62,6 +62,21 @@ TEST_F(Limits, TimeEndsIt) {
   }
 }
 
+TEST_F(Limits, ALateScriptStaysCompiledWhereverItWasStopped) {
+  const std::string source =
+      "local n = #ARGV for i = 1, 600 do ARGV['k' .. i] = coroutine.wrap(function() "
+      "return cjson.encode({i, string.rep('x', i)}) end)() end "
+      "for _ in pairs(ARGV) do n = n + 1 end ARGV[2] = 'left over' return n";
+  arguments_ = {"a"};
+  ASSERT_EQ(run(source), ":602");
+  for (int looks = 5; looks < 600; looks += 7) {
+    std::string reply;
+    ASSERT_EQ(run_for(std::chrono::microseconds(looks), source, reply), Ending::kTime) << looks;
+    ASSERT_EQ(run(source), ":602") << looks;
+    ASSERT_FALSE(interpreter_.compile_time().has_value()) << looks;
+  }
+}
+
 TEST_F(Limits, TimeEndsWhatIsDoneToAListOfAnyLength) {
   // Few keys, all in the part that is hashed, and the length is the last of them.
   std::string list = "local t = {";

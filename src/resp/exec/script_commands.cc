@@ -27,8 +27,7 @@ constexpr Duration kStaysSlow = std::chrono::seconds(10);
 constexpr Duration kForgiven = std::chrono::milliseconds(100);
 // A script that has been quick before counts as slow only if it overruns twice within this time.
 constexpr Duration kOverrunsWithin = std::chrono::seconds(1);
-// A script that is stopped loses its compiled form. If compiling counted against the slice, a long
-// source would never get to run in it.
+// If compiling counted against the slice, a long source would never get to run in it.
 constexpr Duration kQuickCompile = std::chrono::milliseconds(10);
 constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
