@@ -18,6 +18,8 @@ namespace {
 
 // After this many groups in a row without a sign of contention, the next one runs optimistically.
 constexpr uint32_t kGroupsInAdvance = 8;
+// And after this many in any case.
+constexpr uint32_t kGroupsBetweenProbes = 64;
 // A cluster that grants no reservations is not asked again for this long.
 constexpr Duration kUnavailableFor = std::chrono::milliseconds(100);
 
@@ -64,7 +66,9 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   const uint32_t conflicts = policy_.conflicts() + (is_contended ? kConflictsBeforeReservation : 0);
   const Duration timeout =
       is_contended ? patience : slow_request_timeout(jobs[0], policy_.run_time(), patience);
-  const bool starts_asking = is_contended && has_conflicted(jobs);
+  const bool starts_asking =
+      is_contended && has_conflicted(jobs) && (!was_uncontended_ || policy_.conflicts() == 0);
+  was_uncontended_ = false;
   Waiter<Result<Reservation>> answer;
   Reservation::request(node_,
                        {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = timeout},
@@ -73,10 +77,16 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   const bool is_unavailable = reserved.status().code() == Code::kUnavailable;
   unavailable_until_.reset();
   tries.why_not_reserved.clear();
-  if (asks_in_advance()) --groups_in_advance_;
+  if (asks_in_advance()) {
+    --groups_in_advance_;
+    --groups_until_probe_;
+  }
   if (reserved.ok()) {
     held_.emplace(std::move(*reserved));
-    if (starts_asking) groups_in_advance_ = kGroupsInAdvance;
+    if (starts_asking) {
+      groups_in_advance_ = kGroupsInAdvance;
+      groups_until_probe_ = kGroupsBetweenProbes;
+    }
   } else if (is_unavailable) {
     unavailable_until_ = clock_.now() + kUnavailableFor;
   } else {
@@ -110,7 +120,9 @@ void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& 
   const auto is_contended = [&](const ScriptJob& job) {
     return names_key_changed_after(job, attempt, last_revision_);
   };
-  if (std::ranges::any_of(jobs, is_contended)) groups_in_advance_ = kGroupsInAdvance;
+  if (std::ranges::any_of(jobs, is_contended)) {
+    groups_in_advance_ = std::min(kGroupsInAdvance, groups_until_probe_);
+  }
 }
 
 Status ScriptReservations::commit_preparation(Batch batch, Duration timeout, OnStall on_stall) {
@@ -127,9 +139,13 @@ Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout, On
         ->commit(std::move(batch), {.timeout = timeout}, answer.callback());
     return answer.wait(kStall, on_stall);
   };
+  const bool is_reserved = is_held();
   Result<BatchResult> done =
       held_ ? commit_reserved() : committed(node_, std::move(batch), timeout, on_stall);
-  if (done.ok() && done->outcome == ram::Outcome::kApplied) turns_.on_done();
+  if (done.ok() && done->outcome == ram::Outcome::kApplied) {
+    turns_.on_done();
+    was_uncontended_ = !is_reserved;
+  }
   if (done.ok()) last_revision_ = std::max(last_revision_, done->revision);
   return done;
 }

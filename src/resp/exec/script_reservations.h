@@ -1,8 +1,9 @@
 // Decides when a worker's jobs run in a reservation (ram/reservation.h), and holds it.
 //
 // - A slow job gets one after two conflicts, or sooner if its deadline is near.
-// - The contended pool gets one after any conflict. It then asks in advance for each group, for as
-//   long as others go on writing the keys that its jobs name.
+// - The contended pool gets one after any conflict. After conflicts of two groups in a row, it asks
+//   in advance while others write the keys that its jobs name. Such writes need not conflict, so
+//   now and then a group tries without one.
 // - The writing pool never asks, so unrelated scripts do not queue for reservations.
 //
 // A cluster below level 2 grants none. Workers then take turns instead (script_turns.h).
@@ -67,6 +68,8 @@ class ScriptReservations {
   std::optional<Reservation> held_;
   uint64_t last_revision_ = 0;  // of this worker's commits
   uint32_t groups_in_advance_ = 0;
+  uint32_t groups_until_probe_ = 0;  // no less than that
+  bool was_uncontended_ = false;     // the last group has committed without a reservation
   std::optional<Instant> unavailable_until_;
 };
 

@@ -278,6 +278,23 @@ TEST_F(ScriptWorking, ReservationsAreTakenInAdvanceOnlyWhileOthersWriteTheKeys) 
   EXPECT_FALSE(worker_.is_contended());
 }
 
+// As the pops of a job queue's workers do, which come between two groups.
+TEST_F(ScriptWorking, WritesThatDoNotConflictKeepNoKeyContended) {
+  fake_node().reservation_status = [] { return Status(); };
+  const auto is_contended_after = [&](int conflicts) {
+    come_between(conflicts);
+    (void)fake_node().cluster().commit(Batch().add("0", "k", 1));
+    add_script(kAdd);
+    work(std::chrono::hours(1), ScriptPool::kContended);
+    return worker_.is_contended();
+  };
+  ASSERT_TRUE(is_contended_after(1));
+  for (int groups = 0; is_contended_after(0); ++groups) ASSERT_LT(groups, 100);
+  EXPECT_FALSE(is_contended_after(0));
+  EXPECT_FALSE(is_contended_after(1));
+  EXPECT_TRUE(is_contended_after(1));
+}
+
 TEST_F(ScriptWorking, AScriptThatGetsNoReservationIsToldWhy) {
   fake_node().reservation_status = [] { return Status::invalid("it ran too long"); };
   come_between(1'000'000);
