@@ -46,6 +46,12 @@ bool Executor::start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& mom
   return is_pipelined_;
 }
 
+void Executor::start_attempt() {
+  needs_attempt_ = false;
+  refusal_.reset();
+  start_optimistic(/*writes=*/true);
+}
+
 bool Executor::run(Budget budget) {
   for (bool goes_on = true; goes_on;) {
     switch (stage_) {
@@ -176,6 +182,7 @@ bool Executor::await_logged(Budget budget) {
   Result<BatchResult>& result = *done;
   if (!result.ok() || result->outcome != Outcome::kApplied) before_commit_.reset();
   if (!result.ok() && (is_pipelined_ || result.status().code() != Code::kInvalid)) {
+    needs_attempt_ = result.status().code() == Code::kInvalid;
     refuse(error_line(result.status()));
     return true;
   }

@@ -95,10 +95,14 @@ class Executor {
   void start();
   // Call it before start(). Requires: all commands are data commands, and no key is watched.
   void share(Sharing sharing) { sharing_ = std::move(sharing); }
-  // Starts the logged plan, which then has no fallback. Returns false, with nothing sent, if it
-  // does not fit. `list_growth` is as in WriteCall. If it needs a Moment, it shares `moment`, or
-  // sets it.
+  // Starts the logged plan, which does not fall back by itself. Returns false, with nothing sent,
+  // if it does not fit. `list_growth` is as in WriteCall. If it needs a Moment, it shares `moment`,
+  // or sets it.
   bool start_pipelined(uint64_t& list_growth, std::weak_ptr<Moment>& moment);
+  // Whether that plan has finished with a refusal that an attempt may avoid.
+  bool needs_attempt() const { return needs_attempt_; }
+  // Starts that attempt. Requires: no later write has been sent.
+  void start_attempt();
   // Continues as far as possible. Returns true when the transaction is finished.
   bool run(Budget budget);
 
@@ -154,6 +158,7 @@ class Executor {
 
   Sharing sharing_;
   bool is_pipelined_ = false;
+  bool needs_attempt_ = false;
   bool has_conflicted_ = false;
 
   std::vector<Step> steps_;

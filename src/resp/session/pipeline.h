@@ -189,8 +189,11 @@ class Pipeline {
   // Starts a MULTI while earlier commands are queued. Returns false for any other command.
   bool open_block_early(const Command& command);
   bool may_pipeline(const Transaction& block);
+  // `is_behind`: the queued requests come before it, and may make its values larger.
+  bool fits_the_log(const Transaction& block, bool is_behind) const;
   void enqueue_block(const Command& exec, Words words, std::unique_ptr<Execution> execution);
   bool answer_block(const Queued& exec);
+  bool answer_refused_block();
   // Replies OK to a MULTI, and QUEUED to the other `requests`.
   void acknowledge_block(size_t requests);
 

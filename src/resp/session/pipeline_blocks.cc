@@ -1,7 +1,7 @@
 // MULTI blocks that are pipelined like plain writes. Each is a logged transaction of its own, and
 // is sent before the earlier ones have their results.
 //
-// Such a block cannot run again, because later writes may have been applied by then. So it must not
+// Such a block cannot run again once later writes have been sent. So it must not
 // watch keys, and must be far below the limits of a logged transaction.
 #include <utility>
 
@@ -58,6 +58,10 @@ bool Pipeline::may_pipeline(const Transaction& block) {
       blocks_.size() >= kPipelinedBlocksMax || !has_room()) {
     return false;
   }
+  return fits_the_log(block, /*is_behind=*/!queue_.empty());
+}
+
+bool Pipeline::fits_the_log(const Transaction& block, bool is_behind) const {
   const Moment now = front_.node().moment();
   bool writes = false;
   size_t values = 0;
@@ -65,7 +69,7 @@ bool Pipeline::may_pipeline(const Transaction& block) {
   bool may_grow = false;
   size_t taken_values = 0;
   // The pending requests may add to them.
-  uint64_t taken_bytes = queue_.empty() ? 0 : parsed_ - queue_.front().begin;
+  uint64_t taken_bytes = is_behind ? parsed_ - queue_.front().begin : 0;
   for (const Deferred& one : block.commands) {
     const Command& command = one.command();
     if (!command.is_data_command() || command.is<UpdateHandler>() ||
@@ -93,7 +97,7 @@ bool Pipeline::may_pipeline(const Transaction& block) {
       if (!may_return_much(command, found)) return;
       ++values;
       bytes += found.exists() ? found.bytes() : 0;
-      may_grow |= writes_.has_any(done_) && writes_.may_have(key);
+      may_grow |= is_behind && writes_.has_any(done_) && writes_.may_have(key);
     });
   }
   // One value fits into a transaction, whatever earlier writes make of it.
@@ -128,6 +132,23 @@ bool Pipeline::answer_block(const Queued& exec) {
   blocks_.pop();
   if (exec.exclusive) execution_->start();
   return answer_exec(exec);
+}
+
+// Another client may have made its values too large for the log after it was sent.
+bool Pipeline::answer_refused_block() {
+  if (queue_.size() == 1) {
+    solo_ = queue_.front().exclusive = true;
+    execution_->executor().start_attempt();
+    return answer_exec(queue_.front());
+  }
+  const std::unique_ptr<Execution> execution = std::move(execution_);
+  const Executor& executor = execution->executor();
+  if (fits_the_log(executor.transaction(), /*is_behind=*/false)) {
+    return refuse_exec(executor.refusal().value_or(""));
+  }
+  return refuse_exec(
+      "TRYAGAIN the values of this pipelined transaction grew too large after it was sent; "
+      "nothing was applied. Send it again");
 }
 
 void Pipeline::acknowledge_block(size_t requests) {

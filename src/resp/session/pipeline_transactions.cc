@@ -112,6 +112,7 @@ bool Pipeline::refuse_exec(std::string_view error) {
 bool Pipeline::answer_exec(const Queued& exec) {
   if (!execution_->executor().run({.keys = keys_budget_, .bytes = bytes_budget_})) return false;
   if (is_shard_ && holds_reply(exec)) return false;
+  if (execution_->executor().needs_attempt()) return answer_refused_block();
   const std::unique_ptr<Execution> execution = std::move(execution_);
   Executor& executor = execution->executor();
   if (group_ != nullptr) take_shared_replies(executor);
