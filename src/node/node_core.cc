@@ -53,6 +53,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
   if (node_.options().disk != nullptr)
     persistence_ = std::make_unique<Persistence>(node_, remains_);
   node_.set_persistence(persistence_.get());
+  if (node_.options().mistakes.speculates_out_of_turn) waiters_.speculate_out_of_turn();
 }
 
 NodeCore::Inside::~Inside() {

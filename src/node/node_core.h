@@ -132,7 +132,8 @@ struct Mistakes {
   bool swaps_group_replies = false;     // of the writes after its first
   bool ignores_progress = false;        // their timeouts never restart
   // Of blocking calls:
-  bool overtakes_waiters = false;  // no write waits for their pops
+  bool overtakes_waiters = false;       // no write waits for their pops
+  bool speculates_out_of_turn = false;  // a pop behind a push ignores earlier waiters
   MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;
