@@ -98,7 +98,7 @@ uint64_t write_elements(Reply& out, const View& view, const ElementRange& range,
   // Each direction has its own writer, so that the forward loop can keep it in registers.
   if (range.direction == Direction::kForward) {
     ElementWriter<kParts> write(out, buffer, range.count, bytes_max);
-    value::walk_forward(view, range.first, write);
+    value::walk_forward<kParts == ElementParts::kKey>(view, range.first, write);
     return range.count - write.finish();
   }
   ElementWriter<kParts> write(out, buffer, range.count, bytes_max);

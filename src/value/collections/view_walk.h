@@ -19,7 +19,7 @@ namespace ram::value {
 
 // Calls each(const Element&) from the rank `first` on, until it returns false or the collection
 // ends. A member of a packed set is valid only during its call. Requires: first < view.size().
-template <class Each>
+template <bool kMayBeSet = true, class Each>
 [[gnu::always_inline]] inline void walk_forward(const View& view, uint64_t first, Each&& each) {
   const Kind kind = view.kind();
   if (Views::is_tree(view)) {
@@ -29,7 +29,7 @@ template <class Each>
     };
     return tree::walk_forward(Views::tree_of(view), first, pass_on);
   }
-  if (is_packed(Views::inline_bytes(view))) [[unlikely]] {
+  if (kMayBeSet && is_packed(Views::inline_bytes(view))) [[unlikely]] {
     const PackedSet set(Views::inline_bytes(view));
     while (first < set.size() && each(Element{.key = Decimal(set[first]).text()})) ++first;
     return;
