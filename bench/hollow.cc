@@ -1,8 +1,8 @@
 // A node that does nothing: with three such, clients and nodes send and receive what they would at
 // ram, and that is all. No table, no log, no checksum, no clock, one thread, and messages without
 // the values. So they take what the kernel takes for these messages: bench/compare and bench/ways
-// set them beside the others. Their leader announces every stable write; a busy leader of ram saves
-// those messages (node/outbox.h).
+// set them beside the others. Like a busy leader of ram (node/outbox.h), theirs does not announce
+// that its own writes are stable.
 //
 //   bench_hollow PLACE CLIENT_PORT LEADER_PORT      places 0 and 1 follow, 2 leads; on loopback
 //
@@ -173,7 +173,9 @@ class Hollow {
         // Both answer in the same order: who has fewer answers than the other gives the second.
         if (size_t& others = connections_[peers_[from == peers_[0] ? 1 : 0]].haves; others > 0) {
           --others;
-          tell_peers({Message::Kind::kStable, message.origin, message.writes});
+          if (message.origin != kLeader) {
+            tell_peers({Message::Kind::kStable, message.origin, message.writes});
+          }
           answer(message);
         } else {
           ++connections_[from].haves;

@@ -58,6 +58,8 @@ class Measures(unittest.TestCase):
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
         self.assertEqual(table.splitlines()[2],
                          "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) | 0.5, met |")
+        table = compare_tables.against_best_peer(runs, [row], systems[0], systems[2:], systems[1])
+        self.assertTrue(table.endswith("| 0.5, met | 1.25 |\n"), table)
 
     def test_distance_delays_writes_by_their_round_trips_and_draws_every_figure(self):
         distance = script("distance")
@@ -131,7 +133,7 @@ class Measures(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             hollow, = peers.start(["hollow"], [], all_nodes)
             self.addCleanup(hollow.stop)
-            for at_leader, needed in ((False, 8), (True, 7)):
+            for at_leader, needed in ((False, 8), (True, 5)):
                 before = write_calls()
                 port = hollow.ports[-1 if at_leader else 0]
                 servers.ask([port], "set", "--no-fill", "--connections", "1", "--requests", "500")
