@@ -37,12 +37,13 @@ class Process:
         self.start()
 
     def start(self) -> None:
-        # In a process group of its own, because workers have children.
+        # In a process group of its own, because workers have children. Not in a session: Linux
+        # would give it as much CPU time as all servers together.
         with open(self._log, "ab") as log:
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self._command], cwd=self._log.parent,
                 env=self._environment, stdin=subprocess.PIPE, stdout=log, stderr=log,
-                start_new_session=True, pipesize=1 << 20)
+                process_group=0, pipesize=1 << 20)
 
     def has_exited(self) -> bool:
         """Leaves the process unreaped, so that its id stays ours until kill()."""
