@@ -69,7 +69,7 @@ bool Pipeline::fits_the_log(const Transaction& block, bool is_behind) const {
   bool may_grow = false;
   size_t taken_values = 0;
   // The pending requests may add to them.
-  uint64_t taken_bytes = is_behind ? parsed_ - queue_.front().begin : 0;
+  uint64_t taken_bytes = is_behind ? parsed_ - queue_[0].begin : 0;
   for (const Deferred& one : block.commands) {
     const Command& command = one.command();
     if (!command.is_data_command() || command.is<UpdateHandler>() ||
