@@ -140,6 +140,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"writes-replies-swapped", &mistakes.swaps_group_replies, true},
       {"writes-fixed-timeout", &mistakes.ignores_progress, true},
       {"blocking-taken-back", &mistakes.overtakes_waiters, true},
+      {"blocking-speculates", &mistakes.speculates_out_of_turn, true},
       {"stepdown", &mistakes.stuck_leader_steps_down, true},
       {"ownerprogress", &mistakes.stall_ends_owners, true},
       {"ownpause-delay", &mistakes.pause_counts_as_delay, true},
