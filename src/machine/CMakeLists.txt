@@ -2,7 +2,7 @@ ram_layer(NAME machine
   SOURCES attempt.cc digest.cc machine.cc parameters.cc record.cc reply_chunk.cc sessions.cc
           snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc staging.cc tables.cc
           attempt_ranges.cc key_order.cc tables_ordered.cc read_ahead.cc staging_apply.cc dry_run.cc
-          import_mode.cc shard_table.cc
+          import_mode.cc shard_table.cc staging_series.cc
   DEPENDS value store base
   THIRD_PARTY boost
   PRIVATE_THIRD_PARTY xxhash)
@@ -13,5 +13,5 @@ ram_test(NAME machine
           portions_test.cc record_test.cc sessions_test.cc snapshot_codec_test.cc
           snapshot_trees_test.cc paged_strings_test.cc collections_test.cc streams_test.cc
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc
-          work_limits_test.cc shard_table_test.cc
+          work_limits_test.cc shard_table_test.cc series_test.cc
   DEPENDS machine)

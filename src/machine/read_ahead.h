@@ -82,6 +82,16 @@ class ReadAhead {
     --operations_left_;
     return take().operation;
   }
+  // The same again.
+  const value::Operation& last_operation() const { return parts_[(taken_ - 1) % kParts].operation; }
+  // Null unless the next transaction is one operation without conditions. If that names a key, the
+  // key has this hash. Requires: all parts of the current transaction were taken.
+  const value::Operation* next_single_on(uint64_t hash) const {
+    const Part& next = parts_[taken_ % kParts];
+    const bool is_it = next.key_hash == hash && taken_ < decoded_ && next.head.conditions == 0 &&
+                       next.head.operations == 1;
+    return is_it ? &next.operation : nullptr;
+  }
   // The store's hash of the key of the part that was taken last. Requires: it names one key.
   uint64_t key_hash() const { return parts_[(taken_ - 1) % kParts].key_hash; }
 

@@ -1,6 +1,6 @@
-// Staging has short paths for a transaction of one operation, and for portions. They must do
-// exactly what the general path does. A node that reports keyspace events takes neither, unless
-// nothing changes, so it serves as the reference.
+// Staging has short paths for a transaction of one operation, for a series of those, and for
+// portions. They must do exactly what the general path does. A node that reports keyspace events
+// takes none, unless nothing changes, so it serves as the reference.
 #include <cstdint>
 #include <iterator>
 #include <string>
@@ -13,6 +13,9 @@
 #include "machine/digest.h"
 #include "machine/testing/level_two_operations.h"
 #include "machine/testing/testing.h"
+#include "value/collections/field_ttl.h"
+#include "value/collections/list.h"
+#include "value/keys/generic.h"
 #include "value/strings/paged_string.h"
 #include "value/tables/ordered_tables.h"
 
@@ -34,7 +37,7 @@ std::string describe(const value::Cell& cell) {
   std::string text = "type " + std::to_string(cell.type());
   text += " owner " + std::to_string(cell.owner());
   if (cell.end()) text += " until " + std::to_string(static_cast<int64_t>(cell.end()->at));
-  if (cell.is_collection()) return text;
+  if (cell.is_collection()) return text + (cell.has_only_lost_fields() ? " lost fields" : "");
   std::string copy;
   return text + " hash " + std::to_string(digest_of(value::whole_string(cell, copy), 0));
 }
@@ -130,12 +133,35 @@ Transaction random_transaction(Generator& generator, uint64_t revision) {
   return transaction;
 }
 
-TEST(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
-  RecordingNode tested(false);
-  RecordingNode reference(true);
+class MachineShortPaths : public ::testing::Test {
+ protected:
+  void apply(std::string_view record) {
+    ASSERT_NO_FATAL_FAILURE(tested.apply(record));
+    ASSERT_NO_FATAL_FAILURE(reference.apply(record));
+    ASSERT_EQ(tested.replies, reference.replies);
+    ASSERT_EQ(tested.changes, reference.changes);
+    ASSERT_EQ(tested.machine.digest(), reference.machine.digest());
+    ASSERT_EQ(tested.machine.expired_keys(), reference.machine.expired_keys());
+    ASSERT_EQ(tested.machine.tables().bytes(), reference.machine.tables().bytes());
+    ASSERT_EQ(tested.store.collections(), reference.store.collections());
+    ASSERT_EQ(tested.store.next_deadline(), reference.store.next_deadline());
+  }
+  void apply(const std::vector<std::string>& transactions, int64_t elapsed) {
+    apply(
+        testing::record_of(kOrigin, last_ + 1, last_, transactions, 1'000'000 + elapsed, elapsed));
+    last_ += transactions.size();
+  }
+
+  RecordingNode tested{false};
+  RecordingNode reference{true};
+
+ private:
+  uint64_t last_ = 0;
+};
+
+TEST_F(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
   Generator generator;
   generator.words = 500;
-  uint64_t last = 0;
   for (int64_t elapsed = 1; elapsed <= 4'000; ++elapsed) {
     generator.wall = 1'000'000 + elapsed;
     std::vector<std::string> transactions;
@@ -148,22 +174,104 @@ TEST(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
           random_transaction(generator, tested.machine.revision().value).bytes());
     }
     if (elapsed == 2'000) {
-      const std::string raise = encode_raise(kOrigin, kLevelThree, 0);
-      ASSERT_NO_FATAL_FAILURE(tested.apply(raise));
-      ASSERT_NO_FATAL_FAILURE(reference.apply(raise));
+      ASSERT_NO_FATAL_FAILURE(apply(encode_raise(kOrigin, kLevelThree, 0)));
     }
-    const std::string record =
-        testing::record_of(kOrigin, last + 1, last, transactions, generator.wall, elapsed);
-    last += transactions.size();
-    ASSERT_NO_FATAL_FAILURE(tested.apply(record)) << elapsed;
-    ASSERT_NO_FATAL_FAILURE(reference.apply(record)) << elapsed;
-    ASSERT_EQ(tested.replies, reference.replies) << elapsed;
-    ASSERT_EQ(tested.changes, reference.changes) << elapsed;
-    ASSERT_EQ(tested.machine.digest(), reference.machine.digest()) << elapsed;
-    ASSERT_EQ(tested.machine.expired_keys(), reference.machine.expired_keys()) << elapsed;
+    ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
   }
   EXPECT_GT(tested.machine.revision().value, 5'000U);
   tested.store.check_invariants();
+}
+
+// The first adds elements.
+std::vector<testing::ReleasedOperation> operations_of(char family, Level level) {
+  std::vector<testing::ReleasedOperation> all;
+  for (const auto& released : kLevelTwoOperations) {
+    if (released.family == family) all.push_back(released);
+  }
+  const auto add = [&](OperationKind kind, uint32_t flags, std::string_view arguments) {
+    all.push_back({static_cast<uint8_t>(kind), flags, 0, family, arguments, {0, 3}});
+  };
+  if (family == 'h' && level >= kLevelThree) {
+    add(value::kExpireFields, 0, "*w");
+    add(value::kSetFieldTtls, value::kRemovesFieldTtls, "*w");
+    add(value::kHashSetUntil, 0, "*ww");
+  }
+  // An empty last id makes it fail after it has deleted entries.
+  if (family == 'x' && level >= kLevelThree) add(value::kStreamDelete, 0, "giiie");
+  return all;
+}
+
+// Mostly one of `operations`, on the key of `target`.
+void add_operation_on(Generator& generator, Transaction& transaction, value::Operation target,
+                      const std::vector<testing::ReleasedOperation>& operations) {
+  constexpr OperationKind kOthers[] = {
+      OperationKind::kSetEnd,     OperationKind::kDropEnd, OperationKind::kExpire,
+      OperationKind::kErase,      OperationKind::kOwn,     OperationKind::kOwn,
+      OperationKind::kIfRevision, value::kCapture,         value::kLift};
+  target.until.ms = generator.within({0, 20});
+  if (generator.below(30) == 0) target.table = "t";
+  if (generator.below(8) == 0) {
+    target.kind = kOthers[generator.below(std::size(kOthers))];
+    target.owner = 1;
+    target.revision = target.revision + generator.below(4);
+    transaction.operation(target);
+    if (target.kind == value::kLift && generator.below(4) > 0) {
+      transaction.operation({.kind = value::kPlace, .table = "t", .key = target.key});
+    }
+    return;
+  }
+  const auto& released =
+      operations[generator.below(4) == 0 ? 0 : generator.below(operations.size())];
+  target.flags = static_cast<uint32_t>(generator.below(64) & released.flags);
+  const uint64_t repeats = 1 + generator.below(generator.below(8) == 0 ? 150 : 3);
+  generator.append(transaction, released, target, repeats);
+}
+
+TEST_F(MachineShortPaths, AgreeOnManyWritesToOneCollection) {
+  Generator generator;
+  generator.words = 500;
+  apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
+  for (int64_t elapsed = 1; elapsed <= 2'000; ++elapsed) {
+    if (elapsed == 500) apply(encode_raise(kOrigin, kLevelThree, 0));
+    generator.wall = 1'000'000 + elapsed;
+    const std::string key(1, std::string_view("hszlx")[static_cast<size_t>(elapsed / 10 % 5)]);
+    const value::Operation target{.table = generator.below(2) == 0 ? "o" : "t",
+                                  .key = key,
+                                  .revision = tested.machine.revision()};
+    const auto operations = operations_of(key[0], tested.machine.level());
+    std::vector<std::string> transactions(1 + generator.below(20));
+    for (std::string& bytes : transactions) {
+      Transaction transaction;
+      if (generator.below(30) == 0) transaction.if_revision(key, target.revision.value);
+      add_operation_on(generator, transaction, target, operations);
+      for (uint64_t more = generator.below(6) == 0 ? generator.below(8) : 0; more > 0; --more) {
+        transaction.step(generator.below(4) == 0 ? Step::kAlone : Step::kPortion);
+        add_operation_on(generator, transaction, target, operations);
+      }
+      bytes = transaction.bytes();
+    }
+    ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
+    tested.store.tick(64);
+    tested.store.check_invariants();
+  }
+  EXPECT_GT(tested.machine.revision().value, 10'000U);
+}
+
+TEST_F(MachineShortPaths, AgreeOnASeriesThatUsesUpTheWorkOfItsRecord) {
+  const auto on_list = [](OperationKind kind, std::string_view element) {
+    value::ArgumentWriter arguments;
+    return Transaction()
+        .operation(arguments.add(element).in({.kind = kind, .table = "t", .key = "k"}))
+        .bytes();
+  };
+  std::vector<std::string> transactions;
+  for (int i = 0; i < 2'100; ++i) {
+    transactions.push_back(on_list(value::kListPush, "a"));
+    transactions.push_back(on_list(value::kListRemove, "b"));
+  }
+  ASSERT_NO_FATAL_FAILURE(apply(transactions, 1));
+  EXPECT_EQ(tested.replies[4'000].outcome, value::Outcome::kApplied);
+  EXPECT_EQ(tested.replies[4'198].outcome, value::Outcome::kOverloaded);
 }
 
 }  // namespace short_paths_test

@@ -12,6 +12,7 @@
 #include "machine/shard_table.h"
 #include "machine/steps.h"
 #include "tree/version.h"
+#include "value/collections/field_ttl.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
 #include "value/tables/ordered_tables.h"
@@ -86,13 +87,15 @@ void Staging::load(Item& item, const store::Entry* entry) {
 [[gnu::noinline, gnu::flatten]] void Staging::run(ReadAhead& parts, const value::Now& now,
                                                   NodeId origin, size_t& work_left,
                                                   value::Reply& reply) {
-  if (needs_reset_) reset();
-  work_.reset(now);
   changes_ = false;
-  origin_ = origin;
-  parts_ = &parts;
   reply.answers = 0;
   reply.answer_bytes.clear();
+  if (!series_.empty()) [[unlikely]]
+    return run_in_series(parts, work_left, reply);
+  if (needs_reset_) reset();
+  work_.reset(now);
+  origin_ = origin;
+  parts_ = &parts;
 
   while (const value::Condition* const condition = parts.next_condition()) {
     if (served_.is_shard() && !is_served(served_, *condition)) [[unlikely]] {
@@ -110,12 +113,16 @@ void Staging::load(Item& item, const store::Entry* entry) {
   single_.table = table_if_single(parts.only_operation());
   reply.outcome = single_.table != nullptr ? run_single(parts.take_operation(), answers)
                                            : run_items(parts, answers);
+  conclude(work_left, reply);
+}
+
+void Staging::conclude(size_t& work_left, value::Reply& reply) {
   const size_t work = work_.bytes() + reply.answer_bytes.size();
   const bool is_applied = reply.outcome == value::Outcome::kApplied;
   // At level 0 what fails counts for nothing, as members of 0.1 have it.
   if (is_applied || !tables_.empty_stay()) work_left -= std::min(work_left, work);
   if (is_applied) {
-    reply.answers = parts.operations();
+    reply.answers = parts_->operations();
   } else {
     std::string().swap(reply.answer_bytes);
     deeds_.clear();
@@ -143,10 +150,15 @@ value::Outcome Staging::run_single(value::Operation& operation, value::AnswerWri
   operation.revision = meant_by(operation.revision);
   const value::Outcome outcome =
       value::run_operation(value::row_of(operation.kind), item.cell, operation, answers, work_);
+  return conclude_single(outcome, answers);
+}
+
+value::Outcome Staging::conclude_single(value::Outcome outcome,
+                                        const value::AnswerWriter& answers) {
   if (const value::Outcome left = room(answers.mark().bytes); left != value::Outcome::kApplied) {
     return left;
   }
-  changes_ = outcome == value::Outcome::kApplied && is_changed(item);
+  changes_ = outcome == value::Outcome::kApplied && is_changed(single_.item);
   return outcome;
 }
 
@@ -283,7 +295,12 @@ void Staging::begin_step(uint32_t alone) {
   deeds_before_ = deeds_.size();
   saved_.clear();
   saved_clears_.clear();
-  work_.save();
+  // After a saved point, a draft copies its paths again.
+  if (alone != 0) {
+    work_.save();
+  } else if (!work_.is_hand_empty()) {
+    work_.hand().clear();
+  }
   work_.forget_saved();
 }
 
@@ -295,7 +312,11 @@ void Staging::begin_step(uint32_t alone) {
 }
 
 [[gnu::noinline]] void Staging::undo_step(size_t answered) {
-  for (const Saved& saved : saved_) items_[saved.number] = saved.item;
+  for (const Saved& saved : saved_) {
+    items_[saved.number] = saved.item;
+    // A portion by itself pays for a copy in each step that is undone, and may exceed its limit.
+    needs_second_run_ |= saved.item.is_revisited && saved.item.cell.has_text();
+  }
   work_.undo();
   // The last first: a table may have been cleared twice.
   for (auto saved = saved_clears_.rbegin(); saved != saved_clears_.rend(); ++saved) {
@@ -417,14 +438,20 @@ uint32_t Staging::use_of(std::string_view table) {
 
 // Keeps a copy of what the earlier portion left. Only a second run is right if the operation may
 // read the revision of that portion, which is not assigned yet, or if the copy may not last: trees
-// and collections are edited in place, and a text is reused for another key once its cell has left.
+// are edited in place, and a text is reused for another key once its cell has left.
+//
+// The elements of a collection need not last, because apply_portions() stores only its last
+// version. But a removal of due fields keeps the key's owner by its stored revision.
 [[gnu::noinline]] void Staging::revisit(Item& item, const value::Operation& operation) {
-  needs_second_run_ |= item.cell.is_tree() || item.cell.is_collection() || item.cell.has_text() ||
-                       value::is_of_family(operation.kind) ||
+  const value::Cell& cell = item.cell;
+  if (cell.exists() && !cell.is_collection()) {
+    needs_second_run_ |= cell.is_tree() || cell.has_text() || value::is_of_family(operation.kind);
+  }
+  needs_second_run_ |= cell.has_only_lost_fields() || operation.kind == value::kExpireFields ||
                        value::row_of(operation.kind).operands[1] == value::Operand::kRevision;
   if (needs_second_run_ || item.portion == portion_) return;
-  const Visit live =
-      std::exchange(visits_[item.visit], {static_cast<uint32_t>(superseded_.size()), true});
+  const Visit live = visits_[item.visit];
+  visits_[item.visit].copy = static_cast<uint32_t>(superseded_.size());
   superseded_.push_back(item);
   item.portion = portion_;
   item.is_revisited = true;

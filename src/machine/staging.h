@@ -10,7 +10,8 @@
 // put back. What a failing step took of its record's room stays taken.
 //
 // Most transactions are one operation on one key. They need none of this bookkeeping: the same
-// operation runs on a single cell.
+// operation runs on a single cell. A series of them on one large collection keeps that cell, and
+// writes it once (staging_series.cc).
 //
 // Reused from transaction to transaction: a small one allocates nothing. Loop thread only.
 #pragma once
@@ -64,7 +65,7 @@ class Staging {
   // Works out the current transaction or portion of `parts`. Sets the outcome and the answers of
   // `reply`, not its revision. `now`, `origin`: of its record. `work_left`: bytes of answers and
   // appended values that the record may still make; is reduced. The transaction's bytes live until
-  // apply().
+  // the record is applied.
   void run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t& work_left,
            value::Reply& reply);
 
@@ -89,8 +90,8 @@ class Staging {
     single_.table != nullptr ? apply_single(revision, sink) : apply_items(revision, sink);
   }
   // Discards the edits of trees that apply() has not written. Call it after each transaction,
-  // before the store publishes.
-  void finish() { work_.finish(); }
+  // before the store publishes. If the record has another transaction, run() must follow.
+  void finish() { series_.empty() ? work_.finish() : finish_in_series(); }
 
   // Whether this node is the origin, which keeps the trees that a transaction captures.
   void keep_captures(bool keeps) { work_.keeps_trees = keeps; }
@@ -159,8 +160,10 @@ class Staging {
 
   // What one portion leaves of one key.
   struct Visit {
-    uint32_t number;  // in items_, or in superseded_
-    bool is_superseded = false;
+    static constexpr uint32_t kLast = UINT32_MAX;
+
+    uint32_t number;        // in items_
+    uint32_t copy = kLast;  // in superseded_
   };
   // The key of a transaction that has one operation.
   struct Single {
@@ -177,7 +180,22 @@ class Staging {
   void load(Item& item, const store::Entry* entry);
   Tables::Table* table_if_single(const value::Operation* only) const;
   value::Outcome run_single(value::Operation& operation, value::AnswerWriter& answers);
+  value::Outcome conclude_single(value::Outcome outcome, const value::AnswerWriter& answers);
+  void conclude(size_t& work_left, value::Reply& reply);
   void apply_single(Revision revision, ChangeSink* sink);
+
+  // Whether the next transaction can share the cell of single_.
+  bool series_continues() const;
+  // False: the transaction has to be written by itself.
+  bool add_to_series(Revision revision, ChangeSink* sink);
+  void run_in_series(ReadAhead& parts, size_t& work_left, value::Reply& reply);
+  value::Outcome operate_in_series(const value::Operation& operation, value::AnswerWriter& answers);
+  void roll_back_series();
+  void finish_in_series();
+  void write_series();
+  // Eviction counts a write even if its version never reaches the store.
+  void count_skipped_write(const Tables::Table& table, const Item& item);
+
   value::Outcome run_items(ReadAhead& parts, value::AnswerWriter& answers);
   void apply_items(Revision revision, ChangeSink* sink);
   bool counts_brief_keys() const { return work_.now().level >= kLevelThree; }
@@ -233,10 +251,12 @@ class Staging {
   NodeId origin_;
   ImportFaults import_faults_;
   ServedSlots served_;
-  const ReadAhead* parts_ = nullptr;  // during run()
+  const ReadAhead* parts_ = nullptr;  // from run() to finish()
 
   Single single_;
-  bool needs_reset_ = false;  // the last transaction was not single
+  std::vector<value::Operation> series_;  // have changed its cell, but not yet the store
+  Revision series_revision_;              // of the last of them
+  bool needs_reset_ = false;              // the last transaction was not single
   std::vector<TableUse> uses_;
   std::vector<Item> items_;
   std::vector<Visit> visits_;     // in the order in which they began

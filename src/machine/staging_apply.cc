@@ -59,7 +59,13 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   if (sink != nullptr) sink->on_changed(revision, name, item.key.bytes, item.cell);
 }
 
+void Staging::count_skipped_write(const Tables::Table& table, const Item& item) {
+  store::KeyUsage& usage = tables_.store().usage();
+  if (usage.is_on()) usage.on_write(table.name, item.key.hash, /*is_new_key=*/false);
+}
+
 [[gnu::noinline, gnu::flatten]] void Staging::apply_single(Revision revision, ChangeSink* sink) {
+  if (single_.item.cell.is_tree() && add_to_series(revision, sink)) return;
   Tables::Table& table = *single_.table;
   write(table, single_.table_name, single_.item, revision, sink);
   tables_.commit_orders(revision);
@@ -72,9 +78,11 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   changes_ = false;
   std::optional<uint32_t> portion;
   for (const Visit& visit : visits_) {
-    Item& item = (visit.is_superseded ? superseded_ : items_)[visit.number];
+    Item& last = items_[visit.number];
+    Item& item = visit.copy == Visit::kLast ? last : superseded_[visit.copy];
     if (item.is_stale || item.cell.touches() == item.touches_before) continue;
-    if (item.is_revisited) item.base = tables_.find(*uses_[item.use].table, item.key);
+    const TableUse& use = uses_[item.use];
+    if (item.is_revisited) item.base = tables_.find(*use.table, item.key);
     if (!is_changed(item)) continue;
     if (portion != item.portion) {
       tables_.commit_orders(revision);
@@ -82,7 +90,15 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
       ++revision;
       if (sink != nullptr) sink->on_portion(item.portion);
     }
-    write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
+    if (item.cell.is_collection() && item.cell.touches() != last.cell.touches()) {
+      // A later portion replaces it before readers can look. Any value will do to create the key.
+      item.base == nullptr
+          ? tables_.put(*use.table, item.key, nullptr, std::string_view(), revision)
+          : count_skipped_write(*use.table, item);
+      if (sink != nullptr) sink->on_changed(revision, use.name, item.key.bytes, item.cell);
+    } else {
+      write(*use.table, use.name, item, revision, sink);
+    }
   }
   tables_.commit_orders(revision);
   drop_emptied();

@@ -190,7 +190,9 @@ class Node : public ReplySink, public ChangeSink {
                   const value::Cell& cell) override {
     changes_.push_back({revision.value, std::string(table), std::string(key), {}});
     std::string copy;
-    if (cell.exists()) changes_.back().value = value::whole_string(cell, copy);
+    if (cell.exists()) {
+      changes_.back().value = cell.is_collection() ? "" : value::whole_string(cell, copy);
+    }
   }
   void on_cleared(Revision revision, std::string_view table) override {
     changes_.push_back({revision.value, std::string(table), {}, {}, true});

@@ -1,0 +1,105 @@
+// A *series* is a run of transactions in one record, each of one operation, on the same collection
+// in a tree. They share one draft, so the inner nodes are copied once, and only the last version
+// gets an entry. Nobody can miss the others: readers and snapshots see whole records, and a
+// ChangeSink does not read elements. Each transaction still has its own revision and reply.
+//
+// The draft has no saved points. If an operation fails after an edit, the draft is discarded, and
+// the operations before it run again. That ends the series, so none runs more than twice.
+//
+// Where a series begins and ends changes no result, and may differ between nodes.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/check.h"
+#include "machine/staging.h"
+#include "store/same_bytes.h"
+#include "value/collections/field_ttl.h"
+#include "value/operation_table.h"
+
+namespace ram::machine {
+namespace {
+
+constexpr size_t kSeriesOperationsMax = 1'024;
+
+// These neither capture their key, nor need its revision. The removal of due fields needs that to
+// keep the key's owner.
+bool can_be_in_series(value::OperationKind kind) {
+  if (!value::is_of_family(kind)) return kind == value::OperationKind::kSetEnd;
+  return value::may_change(kind) && kind != value::kExpireFields;
+}
+
+}  // namespace
+
+bool Staging::series_continues() const {
+  const value::Operation* const next = parts_->next_single_on(single_.item.key.hash);
+  return next != nullptr && store::same_bytes(next->key, single_.item.key.bytes) &&
+         can_be_in_series(next->kind) && table_if_single(next) == single_.table &&
+         series_.size() < kSeriesOperationsMax;
+}
+
+[[gnu::noinline]] bool Staging::add_to_series(Revision revision, ChangeSink* sink) {
+  Item& item = single_.item;
+  const value::Operation& operation = parts_->last_operation();
+  if (!series_.empty()) {
+    count_skipped_write(*single_.table, item);
+  } else if (!series_continues() || !can_be_in_series(operation.kind) ||
+             !item.cell.is_collection() || item.base == nullptr) {
+    return false;
+  }
+  series_.push_back(operation);
+  series_revision_ = revision;
+  if (sink != nullptr) sink->on_changed(revision, single_.table_name, item.key.bytes, item.cell);
+  item.cell.settle();
+  return true;
+}
+
+value::Outcome Staging::operate_in_series(const value::Operation& operation,
+                                          value::AnswerWriter& answers) {
+  work_.set_spent(0, 0);
+  if (!work_.is_hand_empty()) work_.hand().clear();
+  return value::run_operation(value::row_of(operation.kind), single_.item.cell, operation, answers,
+                              work_);
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::run_in_series(ReadAhead& parts, size_t& work_left,
+                                                            value::Reply& reply) {
+  value::AnswerWriter answers(reply.answer_bytes);
+  work_left_ = work_left;
+  reply.outcome = conclude_single(operate_in_series(parts.take_operation(), answers), answers);
+  conclude(work_left, reply);
+  const value::Cell& cell = single_.item.cell;
+  if (reply.outcome != value::Outcome::kApplied) {
+    if (cell.is_touched()) roll_back_series();
+  } else if (!cell.is_tree() || !cell.is_collection()) {
+    // apply() erases or replaces the key.
+    count_skipped_write(*single_.table, single_.item);
+    series_.clear();
+  }
+}
+
+[[gnu::noinline]] void Staging::roll_back_series() {
+  const uint64_t field_ttls_set = work_.field_ttls_set;
+  work_.finish();
+  load(single_.item, single_.item.base);
+  for (const value::Operation& operation : series_) {
+    std::string unused;
+    value::AnswerWriter answers(unused);
+    const value::Outcome outcome = operate_in_series(operation, answers);
+    RAM_CHECK(outcome == value::Outcome::kApplied);
+  }
+  work_.field_ttls_set = field_ttls_set;
+  write_series();
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::finish_in_series() {
+  if (!series_continues()) write_series();
+}
+
+[[gnu::noinline]] void Staging::write_series() {
+  put(*single_.table, single_.item, series_revision_);
+  series_.clear();
+  work_.finish();
+}
+
+}  // namespace ram::machine
