@@ -18,6 +18,7 @@
 #include "value/kind.h"
 #include "value/streams/stream.h"
 #include "value/streams/stream_view.h"
+#include "value/strings/string_copies.h"
 
 namespace ram::sim {
 namespace {
@@ -343,8 +344,10 @@ void read_stream(const value::StreamView& stream, Contents& contents) {
 }
 
 // `items` are in the order of the iteration.
-std::string find_flaw(const View& view, const std::vector<Item>& items) {
+std::string find_flaw(View view, const std::vector<Item>& items) {
   constexpr uint64_t kSamples = 12;
+  value::StringCopies copies;
+  value::Views::keep_copies_in(view, copies);
   if (view.size() != items.size() || items.empty()) return "its size is wrong";
   const bool has_keys = view.kind() != ram::Kind::kList;
   for (size_t rank = 0; rank < items.size(); rank += items.size() / kSamples + 1) {

@@ -54,6 +54,7 @@ class Collections final : public Workload {
     }
     members_ = random_.one_in(4) ? 10 : 40;
     has_large_ = random_.one_in(3);
+    has_integer_sets_ = scene.world.stream("integer sets").one_in(3);
   }
 
   std::vector<KeyName> keys() const override {
@@ -110,6 +111,10 @@ class Collections final : public Workload {
 
   Item make_item(ram::Kind kind, uint64_t number) {
     if (kind == ram::Kind::kList) return {.value = member_name(number)};
+    // Such sets are packed, until a large command adds a member that is no integer.
+    if (kind == ram::Kind::kSet && has_integer_sets_ && number < 250) {
+      return {.key = std::to_string(static_cast<int64_t>(number * number * number) - 100)};
+    }
     Item item{.key = member_name(number)};
     if (kind == ram::Kind::kHash) item.value = member_name(random_.below(members_));
     if (kind == ram::Kind::kSortedSet) item.score = static_cast<double>(draw_number(-20, 20));
@@ -341,6 +346,7 @@ class Collections final : public Workload {
 
   Random random_;
   std::vector<Family> families_;
+  bool has_integer_sets_ = false;
   uint64_t members_ = 0;  // the number of different names; ten are all short
   bool has_large_ = false;
 };
