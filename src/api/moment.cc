@@ -249,18 +249,17 @@ struct MomentAccess {
   static const Moment::Inside& inside(const Moment& moment) { return Moment::Inside::of(moment); }
 };
 
-// These three are exported for libram-server.so.
-RAM_EXPORT ServedSlots served_slots(const Moment& moment) {
+ServedSlots served_slots(const Moment& moment) {
   const auto& inside = MomentAccess::inside(moment);
   return inside.attempt != nullptr ? inside.attempt->served()
                                    : inside.reading->store().served_slots();
 }
 
-RAM_EXPORT ShardTable read_shard_table(const Moment& moment) {
+ShardTable read_shard_table(const Moment& moment) {
   return machine::shard_table_of(*MomentAccess::inside(moment).reading);
 }
 
-RAM_EXPORT bool has_unserved_key(const Attempt& attempt) {
+bool has_unserved_key(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->has_unserved_key();
 }
 
