@@ -21,7 +21,10 @@ uint64_t earliest_below(const Node& node) {
   uint64_t earliest = kNoDeadline;
   if (node.level == 0) {
     const Leaf::Reader elements(node.leaf());
-    for (size_t i = 0; i < node.slots; ++i) earliest = std::min(earliest, deadline_of(elements[i]));
+    const uint16_t* const slots = node.leaf().slot_array();
+    for (size_t i = 0; i < node.slots; ++i) {
+      if ((slots[i] & Leaf::kFlag) != 0) earliest = std::min(earliest, deadline_of(elements[i]));
+    }
   } else {
     const Node* const* const children = node.inner().children();
     for (size_t i = 0; i < node.slots; ++i)

@@ -18,22 +18,14 @@ constexpr size_t kDraftsKept = 256;
 constexpr size_t kReplacedKept = 256;
 constexpr size_t kUnusedKept = 4096;
 
+// So many new members, and one for every few old ones, are worth a new index.
+constexpr size_t kNewIndexMembersMin = 64;
+constexpr size_t kNewIndexOldPerNewMax = 3;
+
 // The work of a sweep, in units of its budget.
 constexpr size_t kMembersReadPerUnit = 4;
 constexpr size_t kLookupUnits = 6;
 constexpr size_t kEraseUnits = 3;
-
-// A member as the index has it: the value is the prefix of its score.
-Element indexed_as(const Bound& in_index, const Element& member) {
-  return {in_index.prefix,
-          member.key,
-          {reinterpret_cast<const char*>(&member.prefix), sizeof member.prefix},
-          member.flag};
-}
-
-bool is_long_member(const Element& member) {
-  return member.key.size() > Long::kInlineMemberBytesMax;
-}
 
 bool is_found(const Node* root, const Bound& bound, Path& path) {
   return root != nullptr && descend(*root, bound, path);
@@ -160,6 +152,14 @@ void Draft::cut(uint64_t first, uint64_t last) {
   const uint64_t count = last - first;
   if (count == 0) return;
   begin_edit();
+  if (count == 1) {
+    const Path path = path_to(version_.root, first);
+    if (version_.order == Order::kScored) {
+      index().erase(path_to(version_.index, bound_of(Order::kHashed, element_at(path).key)));
+    }
+    elements().erase(path);
+    return end_edit();
+  }
   if (version_.order == Order::kScored && count > kEagerCutMax) {
     const bool is_swept = version_.stale_members() == 0;
     const uint64_t low = version_.at(first).prefix;
@@ -169,11 +169,11 @@ void Draft::cut(uint64_t first, uint64_t last) {
   } else if (version_.order == Order::kScored) {
     Cursor cursor = version_.cursor_at(first);
     for (uint64_t left = count; left > 0; --left, cursor.next()) {
-      free_unused();  // not after the last one: erase() below reads its member
+      free_unused();
       index().erase(path_to(version_.index, bound_of(Order::kHashed, cursor.element().key)));
     }
   }
-  count == 1 ? elements().erase(path_to(version_.root, first)) : elements().cut(first, last);
+  elements().cut(first, last);
   end_edit();
 }
 
@@ -212,15 +212,29 @@ bool Draft::append(std::span<const Element> more) {
 size_t Draft::append_some(std::span<const Element> more) {
   std::optional<Bound> last;
   if (!version_.empty()) last = version_.at(version_.count() - 1).bound();
-  begin_edit();
-  std::vector<Element> members;
   size_t count = 0;
   for (; count < more.size(); ++count) {
     const Element& element = more[count];
     if (version_.order != Order::kPosition && last && element.bound() <= *last) break;
     last = element.bound();
     may_have_deadlines_ |= element.flag;
-    if (version_.order != Order::kScored) continue;
+  }
+  begin_edit();
+  if (version_.order == Order::kScored) {
+    count = append_new_members(more.first(count));
+  } else {
+    elements().append(more.first(count));
+  }
+  end_edit();
+  return count;
+}
+
+size_t Draft::append_new_members(std::span<const Element> more) {
+  const bool are_many = more.size() >= kNewIndexMembersMin &&
+                        more.size() * kNewIndexOldPerNewMax >= version_.member_index().count();
+  if (are_many && append_with_new_index(more)) return more.size();
+  std::vector<Element> members;
+  for (const Element& element : more) {
     const Bound bound = bound_of(Order::kHashed, element.key);
     Path path;
     if (is_found(version_.index, bound, path)) break;
@@ -229,16 +243,20 @@ size_t Draft::append_some(std::span<const Element> more) {
     index().insert(path, indexed_as(bound, member));
     free_unused();
   }
-  elements().append(members.empty() ? more.first(count) : std::span<const Element>(members));
-  end_edit();
-  return count;
+  elements().append(members);
+  return members.size();
 }
 
-bool Draft::append_members(std::span<const Element> more) {
+std::vector<Element> Draft::store_long_members(std::span<const Element> more) {
   std::vector<Element> members(more.begin(), more.end());
   for (Element& member : members) {
     if (is_long_member(member)) member.key = index().store_member(member);
   }
+  return members;
+}
+
+bool Draft::append_members(std::span<const Element> more) {
+  const std::vector<Element> members = store_long_members(more);
   // First, so that a member that comes twice is confirmed in the score tree.
   elements().append(members);
   size_t indexed = 0;

@@ -125,6 +125,11 @@ class Draft {
   Editor elements();
   Editor index();
   bool append_members(std::span<const Element> more);
+  // These two require members that ascend, above the last one. The first returns how many it has
+  // appended. The second does nothing, and returns false, unless all are new to the index.
+  size_t append_new_members(std::span<const Element> more);
+  bool append_with_new_index(std::span<const Element> more);
+  std::vector<Element> store_long_members(std::span<const Element> more);
   // The tree no longer has this block.
   void unlink(const Block& block, bool with_children, bool of_index) {
     if (block.birth >= saved_at_) return peel({&block, with_children, of_index}, saved_at_);

@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <set>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -201,6 +202,43 @@ TEST_F(Trees, AppendsThatStopAtARepeatedLongMemberLeakNothing) {
   draft.version().check_invariants();
   drafts_.clear();
   EXPECT_EQ(allocator_.bytes(), 0);
+}
+
+TEST_F(Trees, ManyMembersAtOnceGiveTheSetOfAddingThemOneByOne) {
+  std::vector<std::string> names;
+  std::unordered_map<uint32_t, uint64_t> seen;
+  uint64_t second = 10'000;
+  while (seen.emplace(hash_prefix(name_of(second)), second).second) ++second;
+  names.reserve(1'002);
+  for (uint64_t i = 0; i < 1'000; ++i) names.push_back(name_of(i) + std::string(i % 60, '.'));
+  names.push_back(name_of(second));
+  names.push_back(name_of(seen[hash_prefix(name_of(second))]));
+  std::vector<Element> members(names.size());
+  for (size_t i = 0; i < names.size(); ++i)
+    members[i] = {score_prefix(static_cast<double>(i)), names[i]};
+  const std::span<const Element> rest = std::span(members).subspan(300);
+
+  Draft& first = drafts_.create(Order::kScored);
+  EXPECT_EQ(first.append_some(std::span(members).first(300)), 300);
+  const Version base = commit(first);
+  Draft& draft = drafts_.open(base);
+  // It repeats an old member, a new one, or none.
+  for (const size_t repeated : {59U, 359U, 900U}) {
+    members[900].key = names[repeated];
+    drafts_.save();
+    EXPECT_EQ(draft.append_some(rest), repeated == 900 ? rest.size() : 600);
+    draft.version().check_invariants();
+    drafts_.undo();
+    EXPECT_EQ(allocator_.bytes(), base.memory_bytes());
+  }
+  const size_t before = allocator_.allocations();
+  draft.append_some(rest);
+  EXPECT_LT(allocator_.allocations() - before, rest.size());
+  base.check_invariants();
+  const Version version = commit(draft);
+  version.check_invariants();
+  EXPECT_EQ(allocator_.bytes(), version.memory_bytes());
+  EXPECT_EQ(version.digest(), digest_of(Order::kScored, members));
 }
 
 }  // namespace

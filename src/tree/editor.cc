@@ -227,6 +227,14 @@ void Editor::Children::add(const Inner& from, size_t first, size_t last) {
   }
 }
 
+void Editor::unlink_nodes(const Node& node) {
+  for (size_t i = 0; node.level > 0 && i < node.slots; ++i) {
+    unlink(node.inner().separator(i).long_block());
+    unlink_nodes(*node.inner().children()[i]);
+  }
+  unlink(&node);
+}
+
 // ---- edits of one leaf ----
 
 void Editor::insert(const Path& path, const Element& element) {

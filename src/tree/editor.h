@@ -20,6 +20,18 @@
 
 namespace ram::tree {
 
+// A member as the index has it: the value is the prefix of its score.
+inline Element indexed_as(const Bound& in_index, const Element& member) {
+  return {in_index.prefix,
+          member.key,
+          {reinterpret_cast<const char*>(&member.prefix), sizeof member.prefix},
+          member.flag};
+}
+
+inline bool is_long_member(const Element& member) {
+  return member.key.size() > Long::kInlineMemberBytesMax;
+}
+
 class Editor {
  public:
   Editor(Draft& draft, Order order, const Node*& root, bool of_index)
@@ -43,6 +55,8 @@ class Editor {
   // Requires: there is at least one, and they are as for Draft::cut().
   void cut(std::span<const Positions> ranges);
   void append(std::span<const Element> elements);
+  // Gives up a former tree, whose long elements this one has taken over.
+  void unlink_nodes(const Node& node);
 
  private:
   enum class Change : uint8_t { kInside, kGrewAtFront, kGrewAtBack, kShrank };

@@ -46,19 +46,37 @@ constexpr auto kPowers = [] {
   return __builtin_bswap64(word);
 }
 
-// key < other, without a call if they differ in their first 16 bytes.
-[[gnu::always_inline]] inline bool is_less(std::string_view key, std::string_view other) {
-#pragma GCC unroll 2
-  for (int word = 0; word < 2; ++word) {
-    const uint64_t own = big_endian(key);
-    const uint64_t others = big_endian(other);
-    if (own != others) return own < others;
-    if (key.size() <= 8 || other.size() <= 8) return key.size() < other.size();
-    key.remove_prefix(8);
-    other.remove_prefix(8);
-  }
-  return key < other;
+// The same without branches, for `size` bytes that end at `end`. Requires: size <= 8, and the eight
+// bytes before `end` lie in one block.
+[[gnu::always_inline]] inline uint64_t big_endian_before(const char* end, size_t size) {
+  const size_t half = 4 * (8 - size);  // a shift by 64 is undefined
+  return __builtin_bswap64(load<uint64_t>(end - 8)) << half << half;
 }
+
+// Compares the keys of a leaf with one other, without a call if they differ in their first 16
+// bytes.
+class KeyProbe {
+ public:
+  explicit KeyProbe(std::string_view key)
+      : key_(key),
+        first_(big_endian(key)),
+        second_(key.size() > 8 ? big_endian(key.substr(8)) : 0) {}
+
+  [[gnu::always_inline]] bool is_above(std::string_view stored) const {
+    const size_t to_8 = std::min<size_t>(stored.size(), 8);
+    const uint64_t first = big_endian_before(stored.data() + to_8, to_8);
+    if (first != first_) return first < first_;
+    const size_t to_16 = std::min<size_t>(stored.size(), 16);
+    const uint64_t second = big_endian_before(stored.data() + to_16, to_16 - to_8);
+    if (second != second_) return second < second_;
+    return stored.size() <= 16 ? stored.size() < key_.size() : stored < key_;
+  }
+
+ private:
+  std::string_view key_;
+  uint64_t first_;
+  uint64_t second_;
+};
 
 // The first of [0, count) for which `is_before` is false, without branches that go by chance.
 template <class IsBefore>
@@ -100,12 +118,33 @@ size_t first_with_prefix(const Leaf& leaf, uint64_t prefix) {
                          [&](size_t i) { return load<Prefix>(all + sizeof(Prefix) * i) < prefix; });
 }
 
+// As search_leaf(), among the elements [first, last), which have the prefix of the bound.
+[[gnu::noinline]] bool search_keys(const Leaf& leaf, size_t first, size_t last,
+                                   std::string_view key, uint32_t& index) {
+  const uint16_t* const slots = leaf.slot_array();
+  const char* const data = leaf.data();
+  const auto key_at = [=](size_t i) __attribute__((always_inline)) {
+    const char* const at = data + (i == 0 ? 0 : slots[i - 1] & Leaf::kOffsetMask);
+    if ((slots[i] & Leaf::kHasValue) != 0) return std::string_view(at + 1, load<uint8_t>(at));
+    if ((slots[i] & Leaf::kIsLong) != 0) return load<const Long*>(at)->key();
+    return std::string_view(at, data + (slots[i] & Leaf::kOffsetMask));
+  };
+  const KeyProbe probe(key);
+  const auto is_before = [&](size_t i) __attribute__((always_inline)) {
+    return probe.is_above(key_at(first + i));
+  };
+  index = static_cast<uint32_t>(first + partition_point(last - first, is_before));
+  return index < last && key_at(index) == key;
+}
+
 // Sets `index` to the first element that is not before `bound`. True: it is at exactly that bound.
 bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
+  if (leaf.ordered_by() == Order::kBytes) {
+    return search_keys(leaf, bound.prefix > 0 ? leaf.slots : 0, leaf.slots, bound.key, index);
+  }
   size_t low = 0;
   if (leaf.ordered_by() == Order::kHashed) low = first_with_prefix<uint32_t>(leaf, bound.prefix);
   if (leaf.ordered_by() == Order::kScored) low = first_with_prefix<uint64_t>(leaf, bound.prefix);
-  if (leaf.ordered_by() == Order::kBytes && bound.prefix > 0) low = leaf.slots;
   const Leaf::Reader elements(leaf);
   const auto has_prefix = [&](size_t i) {
     return i < leaf.slots && elements.prefix(i) == bound.prefix;
@@ -117,10 +156,9 @@ bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
     if (comparison < 0) ++index;
     return comparison == 0;
   }
-  index += static_cast<uint32_t>(partition_point(leaf.slots - low, [&](size_t i) {
-    return has_prefix(low + i) && is_less(elements[low + i].key, bound.key);
-  }));
-  return has_prefix(index) && elements[index].key == bound.key;
+  const size_t equal =
+      partition_point(leaf.slots - low, [&](size_t i) { return has_prefix(low + i); });
+  return search_keys(leaf, low, low + equal, bound.key, index);
 }
 
 // The child that has `position`, which becomes the position in it. From the nearer end.

@@ -181,6 +181,19 @@ bool Replacement::count_added(uint64_t parts) {
 void Replacement::fill(Batch& batch, std::string_view event) const {
   if (call_.names_events()) batch.publish(value::kCalledChannel, event);
   uint32_t flags = value::kFillReplaces;
+  if (kind_ == Kind::kSortedSet && chunks_.size() > 1) {
+    // One operation builds the member index in one pass.
+    std::string members;
+    members.reserve(of_all_.bytes);
+    for (const value::ArgumentWriter& chunk : chunks_) members += chunk.in({}).value;
+    Detail::add(batch, {.kind = operation_,
+                        .flags = flags,
+                        .table = table_,
+                        .key = key_,
+                        .value = members,
+                        .count = static_cast<uint32_t>(2 * size_)});
+    return;
+  }
   for (const value::ArgumentWriter& chunk : chunks_) {
     Detail::add(
         batch,

@@ -46,7 +46,10 @@ int64_t add_all(Editor& collection, Kind kind, const Operation& operation) {
     added += is_new;
     if (is_new == 0 || !collection.is_tree()) continue;
     some.clear();
-    while (in.more() && some.size() < bulk_add::kElementsAtOnce) {
+    // The more members come at once, the cheaper is the index of a sorted set.
+    const size_t most = kind == Kind::kSortedSet ? operation.count / 2 : bulk_add::kElementsAtOnce;
+    some.reserve(most);
+    while (in.more() && some.size() < most) {
       some.push_back(bulk_add::in_tree(kind, bulk_add::next_element(in, kind)));
     }
     const size_t appended = collection.append(some);

@@ -22,7 +22,7 @@ void put_header(Editor& editor, const StreamHeader& header);
 // The header with the stream's last id, which must outlast the entry that has it.
 inline StreamHeader header_for_removal(const StreamView& stream) {
   StreamHeader header = stream.header();
-  header.last = stream.last_id();
+  header.last = stream.last_id(header);
   return header;
 }
 

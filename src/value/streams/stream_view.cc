@@ -54,11 +54,11 @@ StreamHeader StreamView::header() const {
   return row ? stream_rows::header_in(*row) : StreamHeader();
 }
 
-StreamId StreamView::last_id() const {
+StreamId StreamView::last_id(const StreamHeader& stored) const {
   if (rows_.size() == 0) return {};
   const Element row = rows_.at(rows_.size() - 1);
   const StreamId top = stream_rows::is_entry(row) ? stream_rows::entry_id_in(row) : StreamId();
-  return std::max(top, header().last);
+  return std::max(top, stored.last);
 }
 
 StreamSummary StreamView::summary() const {
@@ -66,7 +66,7 @@ StreamSummary StreamView::summary() const {
   const RowRange all = entries();
   return {.length = all.count,
           .first = all.count == 0 ? StreamId() : stream_rows::entry_id_in(rows_.at(all.first)),
-          .last = last_id(),
+          .last = last_id(stored),
           .max_deleted = stored.max_deleted,
           .entries_added = stored.removed + all.count};
 }

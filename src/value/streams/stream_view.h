@@ -59,7 +59,8 @@ class StreamView {
   bool exists() const { return rows_.exists(); }
 
   StreamHeader header() const;
-  StreamId last_id() const;
+  StreamId last_id() const { return last_id(header()); }
+  StreamId last_id(const StreamHeader& stored) const;
   StreamSummary summary() const;
 
   // ---- entries ----
