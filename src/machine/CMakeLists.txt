@@ -1,8 +1,8 @@
 ram_layer(NAME machine
   SOURCES attempt.cc digest.cc machine.cc parameters.cc record.cc reply_chunk.cc sessions.cc
           snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc staging.cc tables.cc
-          attempt_ranges.cc key_order.cc tables_ordered.cc read_ahead.cc staging_apply.cc dry_run.cc
-          import_mode.cc shard_table.cc staging_series.cc
+          staging_series.cc key_order.cc tables_ordered.cc read_ahead.cc staging_apply.cc dry_run.cc
+          import_mode.cc shard_table.cc attempt_ranges.cc
   DEPENDS value store base
   THIRD_PARTY boost
   PRIVATE_THIRD_PARTY xxhash)
