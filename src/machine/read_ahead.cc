@@ -129,6 +129,8 @@ void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_
       // In place: to copy a view that was just written would wait for the cache.
       new (&view)
           View(view_of(tables_.store().find(*part.table, {part.operation.key, part.key_hash})));
+    } else if (view.kind() == Kind::kList || view.kind() == Kind::kStream) {
+      continue;  // only their ends are prefetched
     }
     last = &part;
     prefetch.add_write(view, part.operation);

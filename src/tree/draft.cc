@@ -44,6 +44,19 @@ Path path_to(const Node* root, uint64_t position) {
   return path;
 }
 
+// Pops take neighbors, but those lie anywhere in the index.
+void prefetch_next_pop(const Node& index, const Path& popped) {
+  const Leaf& leaf = popped.node[0]->leaf();
+  const size_t i = popped.index[0];
+  if (leaf.slots == 1 || (i > 0 && i + 1 < leaf.slots) || index.level < 2) return;
+  const Bound next = bound_of(Order::kHashed, leaf.element(i == 0 ? 1 : i - 1).key);
+  const Node* node = &index;
+  for (size_t level = index.level; level > 0; --level) {
+    node = node->inner().children()[child_for(node->inner(), next)];
+    prefetch(node);
+  }
+}
+
 bool is_valid_in(Order order, const Element& element) {
   switch (order) {
     case Order::kPosition:
@@ -155,6 +168,7 @@ void Draft::cut(uint64_t first, uint64_t last) {
   if (count == 1) {
     const Path path = path_to(version_.root, first);
     if (version_.order == Order::kScored) {
+      if (edits_ > 1) prefetch_next_pop(*version_.index, path);
       index().erase(path_to(version_.index, bound_of(Order::kHashed, element_at(path).key)));
     }
     elements().erase(path);

@@ -17,9 +17,10 @@ namespace ram::tree {
 
 // Where an operation will look. What does not apply to a tree's order is ignored.
 struct Target {
-  std::optional<std::string_view> key = {};  // none: the first leaf, or the last one
+  std::optional<std::string_view> key = {};  // none: by score, or the first or the last leaf
   std::optional<double> score = {};          // that the key will get
   bool at_back = false;
+  bool removes = false;  // the member that it finds leaves its place in both trees of a sorted set
 };
 
 class Prefetch {
@@ -38,9 +39,12 @@ class Prefetch {
     uint64_t prefix;
     const char* key;
     size_t key_bytes;
+    const Node* other_root;  // if not null, the descent goes on there with the member that it finds
   };
 
-  void start(const Node* root, Descent::To to, const Bound& bound);
+  void start(const Node* root, Descent::To to, const Bound& bound,
+             const Node* other_root = nullptr);
+  static bool change_tree(Descent& descent);
 
   const Node* last_root_ = nullptr;
   size_t size_ = 0;

@@ -22,9 +22,16 @@ void prefetch_inline(std::string_view bytes) {
                                       const Operation& operation) {
   tree::Target target{.at_back = (operation.flags & kListAtTail) != 0};
   ArgumentReader arguments(operation);
-  if (operation.kind == kSortedSetAdd) target.score = arguments.next_score();
-  if (operation.kind == kSortedSetIncrement) (void)arguments.next_score();
-  if (arguments.more()) target.key = arguments.next();
+  if (operation.kind == kSortedSetEraseByScore) {
+    target = {.score = arguments.next_score(), .removes = true};
+  } else if (operation.kind == kSortedSetEraseByMember) {
+    target = {.key = arguments.next().substr(1), .removes = true};
+  } else {
+    if (operation.kind == kSortedSetAdd) target.score = arguments.next_score();
+    if (operation.kind == kSortedSetIncrement) (void)arguments.next_score();
+    if (arguments.more()) target.key = arguments.next();
+    target.removes = operation.kind == kSortedSetIncrement || operation.kind == kSortedSetErase;
+  }
   const tree::Version tree = Views::tree_of(view);
   __builtin_prefetch(tree.owner);  // the commit counts a holder there
   trees.add(tree, target);

@@ -16,8 +16,8 @@ void put_header(Editor& editor, const StreamHeader& header) {
   editor.put({.key = prefix(stream_rows::Section::kHeader), .value = stream_rows::encode(header)});
 }
 
-uint64_t GroupEditor::see_consumer(std::string_view name, bool is_active) {
-  const std::optional<StreamConsumer> known = stream().consumer(group_, name);
+uint64_t GroupEditor::put_consumer(std::string_view name,
+                                   const std::optional<StreamConsumer>& known, bool is_active) {
   const uint64_t number = known ? known->number : group_.consumers_created++;
   if (!known) {
     editor_.put({.key = prefix(group_.number, stream_rows::OfGroup::kConsumerNames, number),
@@ -56,8 +56,8 @@ std::optional<StreamPending> GroupEditor::pending(StreamId id) const {
   return found && !view.is_orphan(group_, *found) ? found : std::nullopt;
 }
 
-void GroupEditor::put_pending(const StreamPending& pending) {
-  const std::optional<StreamPending> old = stream().pending_row(group_, pending.id);
+void GroupEditor::put_pending(const StreamPending& pending, std::optional<StreamPending> old) {
+  if (!old) old = stream().pending_row(group_, pending.id);
   if (!old || old->consumer != pending.consumer) {
     if (old) editor_.erase(stream_rows::index_key(group_.number, old->consumer, pending.id));
     if (old && stream().is_orphan(group_, *old)) {
@@ -85,6 +85,7 @@ void GroupEditor::save(uint64_t handled_entries) {
 
 void GroupEditor::erase_indexed(RowRange rows) {
   std::vector<StreamId> ids;
+  ids.reserve(rows.count);
   stream().for_each(rows, [&ids](const Element& row) {
     ids.push_back(stream_rows::indexed_id_in(row));
     return true;

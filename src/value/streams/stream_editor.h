@@ -47,14 +47,19 @@ class GroupEditor {
   bool sees_every_attempt() { return work().now().level >= kLevelThree; }
   // Creates the consumer if it is new, resets its idle time, and returns its number.
   // `is_active`: entries become pending for it.
-  uint64_t see_consumer(std::string_view name, bool is_active = false);
+  uint64_t see_consumer(std::string_view name, bool is_active = false) {
+    return put_consumer(name, stream().consumer(group_, name), is_active);
+  }
+  // The same, if the caller has looked the consumer up.
+  uint64_t put_consumer(std::string_view name, const std::optional<StreamConsumer>& known,
+                        bool is_active);
   // Returns the number of its pending entries. Its cost does not grow with that number.
   uint64_t erase_consumer(const StreamConsumer& consumer);
 
   // Never an orphan.
   std::optional<StreamPending> pending(StreamId id) const;
-  // Adds it, or replaces the one with its id.
-  void put_pending(const StreamPending& pending);
+  // Adds it, or replaces the one with its id. Giving that as `old` saves a lookup.
+  void put_pending(const StreamPending& pending, std::optional<StreamPending> old = std::nullopt);
   // Requires: pending() has returned it.
   void erase_pending(const StreamPending& pending);
 

@@ -108,7 +108,7 @@ Outcome create_consumer(GroupEditor& editor, const Operation&, ArgumentReader& i
   const std::string_view name = in.next();
   const bool is_new = !editor.stream().consumer(editor.group(), name);
   if (is_new) {
-    editor.see_consumer(name);
+    editor.put_consumer(name, std::nullopt, /*is_active=*/false);
     editor.save();
   }
   answers.number(is_new ? 1 : 0);
@@ -254,7 +254,7 @@ Outcome release(GroupEditor& editor, const Operation& operation, ArgumentReader&
     uint64_t deliveries = old ? capped_count(old->deliveries) : 0;
     if (deliveries > 0 && has_flag(operation, kStreamUndoesDelivery)) --deliveries;
     if (operation.second >= 0) deliveries = static_cast<uint64_t>(operation.second);
-    editor.put_pending({id, kNoConsumer, kTimeOfReleased, deliveries});
+    editor.put_pending({id, kNoConsumer, kTimeOfReleased, deliveries}, old);
     ++released;
   }
   if (has_orphans) editor.save(released);
@@ -306,7 +306,7 @@ class Claim {
     const uint64_t deliveries = operation_.second >= 0
                                     ? static_cast<uint64_t>(operation_.second)
                                     : (old ? old->deliveries : 1) + (is_just_id ? 0 : 1);
-    editor_.put_pending({id, *consumer_, delivered_, deliveries});
+    editor_.put_pending({id, *consumer_, delivered_, deliveries}, old);
     choose(id);
     return Result::kClaimed;
   }
