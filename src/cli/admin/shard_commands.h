@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/admin/shard_client.h"
+#include "cli/client/shard_client.h"
 
 namespace ram::cli {
 

@@ -1,3 +1,4 @@
 ram_folder(
   SOURCES client_address.cc connection.cc credentials.cc dial.cc reply_reader.cc resp_client.cc
+          shard_client.cc
   TESTS connection_test.cc reply_reader_test.cc resp_client_test.cc)

@@ -1,4 +1,4 @@
-#include "cli/admin/shard_client.h"
+#include "cli/client/shard_client.h"
 
 #include <algorithm>
 #include <chrono>
