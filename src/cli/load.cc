@@ -18,6 +18,7 @@
 #include "base/text.h"
 #include "cli/backup/load_acl_check.h"
 #include "cli/backup/load_feed.h"
+#include "cli/backup/load_places.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_redis_check.h"
 #include "cli/backup/load_shards.h"
@@ -26,9 +27,9 @@
 #include "cli/backup/load_target.h"
 #include "cli/backup/load_transaction.h"
 #include "cli/backup/load_users.h"
-#include "cli/backup/shard_addresses.h"
 #include "cli/client/client_address.h"
 #include "cli/client/credentials.h"
+#include "cli/client/shard_client.h"
 #include "cli/common/flags.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
@@ -45,6 +46,7 @@ using namespace std::chrono_literals;
 // Of one answer, and for a node or a majority that is away.
 constexpr std::chrono::milliseconds kLoadReplyTimeout = 1min;
 constexpr std::chrono::milliseconds kLoadConnectTimeout = 30s;
+constexpr std::chrono::milliseconds kLoadProbeTimeout = 10s;
 
 struct LoadFlags {
   std::string source;
@@ -250,6 +252,8 @@ struct FilePass {
       : target(std::move(connect), kLoadConnectTimeout, std::move(tell)),
         last_users(flags.credentials.user) {}
 
+  Status named(const Status& why) const { return shard.empty() ? why : about_shard(shard, why); }
+
   LoadTarget target;
   std::string shard;  // empty: the cluster is not sharded
   SlotRange slots = kAllSlots;
@@ -277,7 +281,7 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
   LoadTarget& target = pass.target;
   progress.clear();
   if (Status begun = begin(flags, known, target, pass.from, pass.stream); !begun.ok()) {
-    return fail("load", begun);
+    return fail("load", pass.named(begun));
   }
   const uint64_t from = pass.from;
   Feed feed(target, {.survey = known,
@@ -290,8 +294,7 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
     progress.clear();
     if (feed.postpones_deadlines())
       note("load", "its keys do not expire until the load is finished");
-    return stopped(flags, target, pass.shard.empty() ? why : about_shard(pass.shard, why),
-                   pass.stream);
+    return stopped(flags, target, pass.named(why), pass.stream);
   };
   // Why the input was not read to its end, if it is not damaged.
   enum class Halt : uint8_t { kNone, kTarget, kBadDump, kNeedsFile };
@@ -355,7 +358,8 @@ int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass
   LoadTarget& target = pass.target;
   const CommandPlace& place = pass.place;
   progress.clear();
-  if (Status done = target.end(); !done.ok()) return stopped(flags, target, done, pass.stream);
+  if (Status done = target.end(); !done.ok())
+    return stopped(flags, target, pass.named(done), pass.stream);
   if (!pass.read.is_cut && place.number() == 0) {
     return refuse_file(flags, progress, with_pipe_advice(source, nothing_there()));
   }
@@ -371,28 +375,46 @@ int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
 
-// A shard that has split off since a load stopped has its parent's keys, but not its parent's
-// place. It gets that place before the parent continues. The nearest ancestor's place is the
-// latest.
-Status inherit_places(const std::string& source, std::deque<FilePass>& passes) {
-  for (size_t parent = passes.size(); parent-- > 0;) {
-    const Result<LoadTarget::ShardPlace> stored = passes[parent].target.stored_place(source);
-    if (!stored.ok()) return about_shard(passes[parent].shard, stored.status());
-    if (stored->end_slot > passes.back().slots.end) {
-      note("load", "shard " + passes[parent].shard +
-                       " has split since this load stopped; also load the new shard with --shard, "
-                       "which starts the file over");
+// Makes sure that no shard starts a load over that it, or its parent, has begun.
+Status prepare_shards(const LoadFlags& flags, const Survey* known, const ShardClient& client,
+                      std::deque<FilePass>& passes) {
+  if (known == nullptr && !flags.from.starts_with(kStreamMark)) return {};
+  const std::string& source = known != nullptr ? known->fingerprint : flags.from;
+  const bool has_start = resp::parse_u64(flags.from).value_or(0) > 0;
+  // A dump or an RDB file only replaces keys. It must load into one shard while another is down.
+  const bool may_start_over =
+      has_start || (known != nullptr && (known->whole || !known->source.has_log));
+  const Result<std::vector<std::string>> unfinished = inherit_places(client, source);
+  if (!unfinished.ok()) {
+    if (flags.shard.empty()) return unfinished.status();
+    const std::string why = "cannot check whether this load began before a split (" +
+                            unfinished.status().message() + ")";
+    if (!may_start_over) return Status::unavailable(why + "; --from 1 starts it over");
+    note("load", why);
+    return {};
+  }
+  if (!flags.shard.empty() || (!may_start_over && unfinished->size() < passes.size())) {
+    for (const std::string& name : *unfinished) {
+      if (name != flags.shard)
+        note("load", "this load is unfinished elsewhere; resume it with --shard " + name);
     }
-    for (size_t i = parent + 1; i < passes.size() && passes[i].slots.first < stored->end_slot;
-         ++i) {
-      const Status begun = passes[i].target.begin(source, "", stored->place);
-      if (!begun.ok()) return about_shard(passes[i].shard, begun);
+    if (!flags.shard.empty()) return {};
+    if (!unfinished->empty()) {
+      return Status::unavailable(
+          "the other shards may have all of it already; --from 1 starts over in all shards");
     }
+  }
+  if (!has_start && !flags.from.empty()) return {};
+  // From now on, a shard without a position has finished.
+  for (FilePass& pass : passes) {
+    if (Status begun = pass.target.begin(source, flags.from, "1"); !begun.ok())
+      return pass.named(begun);
   }
   return {};
 }
 
-int load_file(const LoadFlags& flags, std::deque<FilePass>& passes, Progress& progress) {
+int load_file(const LoadFlags& flags, const ShardClient& client, std::deque<FilePass>& passes,
+              Progress& progress) {
   const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
   const Result<LoadSource> source = LoadSource::open(flags.source, /*copies_text=*/flags.users);
   if (!source.ok()) return refuse(source.status());
@@ -402,16 +424,20 @@ int load_file(const LoadFlags& flags, std::deque<FilePass>& passes, Progress& pr
   const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
   if (!surveyed.ok()) return refuse(with_pipe_advice(*source, surveyed.status()));
   const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
-  if (known != nullptr && flags.from.empty() && !passes.front().shard.empty()) {
-    progress.clear();
-    if (Status done = inherit_places(known->fingerprint, passes); !done.ok())
-      return fail("load", done);
-  }
+  const bool is_sharded = !passes.front().shard.empty();
+  progress.clear();
+  const Status prepared = is_sharded ? prepare_shards(flags, known, client, passes) : Status();
+  if (!prepared.ok()) return fail("load", prepared);
 
   // Every shard keeps its place until all have their data, so a second run writes nothing twice.
   for (FilePass& pass : passes) {
     if (const int sent = send_file(flags, *source, known, pass, progress); sent != kDone)
       return sent;
+  }
+  // A shard that has split off meanwhile would lack the last functions and users.
+  for (FilePass& pass : passes) {
+    const Status same = is_sharded ? pass.target.reconnect() : Status();
+    if (!same.ok()) return stopped(flags, pass.target, pass.named(same), pass.stream);
   }
   int code = kDone;
   for (FilePass& pass : passes) code = std::max(code, finish_file(flags, *source, pass, progress));
@@ -542,19 +568,29 @@ int run_load(const LoadFlags& flags) {
   if (!credentials.ok()) return fail("load", credentials.status());
   catch_interrupts();
   if (flags.follows || flags.cuts_over || flags.aborts) return migrate(flags, *credentials);
-  std::unique_ptr<RespClient> spare;
-  Result<std::vector<LoadShard>> shards =
-      find_load_shards(flags.address, *credentials, flags.shard, spare);
+  // A node that does not answer is reported later, after any fault of the source.
+  Result<RespClient> probed = RespClient::connect(flags.address, kLoadProbeTimeout, *credentials);
+  const Result<bool> is_shard = probed.ok() ? runs_as_shard(*probed) : probed.status();
+  const bool is_denied = is_shard.status().message().starts_with("NOPERM");
+  if (is_denied || (!is_shard.ok() && !flags.shard.empty())) return fail("load", is_shard.status());
+  const bool is_sharded = is_shard.ok() && *is_shard;
+  if (!is_sharded && !flags.shard.empty()) {
+    return fail(kWrongUsage, "load", flags.address + " runs without --shard");
+  }
+  const ShardClient client(flags.address, *credentials, kLoadConnectTimeout);
+  const Result<std::vector<LoadShard>> shards =
+      is_sharded ? find_load_shards(client, flags.shard) : std::vector<LoadShard>();
   if (!shards.ok()) return fail("load", shards.status());
   if (!shards->empty() && is_redis_url(flags.source)) {
     return fail(kWrongUsage, "load",
                 "shards cannot copy a running Redis; load its RDB file instead");
   }
+  bool is_probed_free = is_shard.ok();
   const auto connect = [&]() -> Result<RespClient> {
-    const std::unique_ptr<RespClient> node = std::exchange(spare, nullptr);
-    if (node == nullptr) return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
-    node->set_timeout(kLoadReplyTimeout);
-    return std::move(*node);
+    if (!std::exchange(is_probed_free, false))
+      return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
+    probed->set_timeout(kLoadReplyTimeout);
+    return std::move(*probed);
   };
   Progress progress("ram load");
   const auto tell = [&progress](const std::string& why) {
@@ -573,14 +609,14 @@ int run_load(const LoadFlags& flags) {
   }
   std::deque<FilePass> passes;
   if (shards->empty()) passes.emplace_back(flags, connect, tell);
-  for (LoadShard& shard : *shards) {
+  for (const LoadShard& shard : *shards) {
     FilePass& pass = passes.emplace_back(
-        flags, [&] { return shard.connect(kLoadReplyTimeout, *credentials); }, tell);
-    pass.shard = shard.name;
-    pass.slots = shard.range;
-    pass.target.set_shard(hash_tag_of(shard.range.first), shard.range.end);
+        flags, [&] { return shard.connect(client); }, tell);
+    pass.shard = shard.self.name;
+    pass.slots = shard.self.range;
+    pass.target.set_shard(pass.slots);
   }
-  return load_file(flags, passes, progress);
+  return load_file(flags, client, passes, progress);
 }
 
 }  // namespace

@@ -102,9 +102,7 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
   const ShardSelf& self = *parent.table.self;
   if (const ShardRow* const row = find_shard(parent.table.map, name)) {
     Result<ShardReport> child = client.ask_leader(*row);
-    if (!child.ok()) {
-      return Status(child.status().code(), "shard " + name + ": " + child.status().message());
-    }
+    if (!child.ok()) return about_shard(name, child.status());
     if (child->in_doubt) {
       return Status::invalid("shard " + name + " is in doubt; run ram shard repair " +
                              leader_address(child->own));
@@ -175,7 +173,7 @@ Result<std::string> attempt_repair(const ShardClient& client, const ShardReport&
   node::RepairInput input{report, arguments.without, arguments.accept_loss};
   for (const std::string& address : arguments.also) {
     if (!report.in_doubt) break;
-    Result<ShardReport> other = client.ask_leader(address);
+    Result<ShardReport> other = client.ask_leader({.members = {{.client = address}}});
     if (!other.ok()) return Status::invalid("--also: " + other.status().message());
     input.answers.push_back(std::move(*other));
   }

@@ -1,6 +1,7 @@
 // `ram shard status`: asks the leader of every shard that another one knows.
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <string>
@@ -86,7 +87,11 @@ std::string shard_advice(const ShardReport& report) {
   return report.why_cancelled.empty() ? "" : "a split was cancelled: " + report.why_cancelled;
 }
 
-ShardSummary summarize_shard(const ShardClient& client, const ShardReport& report) {
+// `report` gets the answer of the shard's leader, if there is one.
+ShardSummary summarize_shard(const ShardClient& client, const ShardRow& row, ShardReport& report) {
+  const Result<ShardReport> asked = client.ask_leader(row);
+  if (!asked.ok()) return {.name = row.name, .warnings = {asked.status().message()}};
+  report = *asked;
   ShardSummary shard{.name = report.own.name,
                      .state = "doubt",
                      .address = leader_address(report.own),
@@ -100,7 +105,7 @@ ShardSummary summarize_shard(const ShardClient& client, const ShardReport& repor
   if (std::string advice = shard_advice(report); !advice.empty()) {
     shard.warnings.push_back(std::move(advice));
   }
-  if (Result<RespClient> leader = client.connect_to_leader(report.own); leader.ok()) {
+  if (Result<RespClient> leader = client.connect(shard.address); leader.ok()) {
     add_shard_figures(*leader, shard);
   }
   return shard;
@@ -119,22 +124,20 @@ std::vector<ShardSummary> survey_shards(const ShardClient& client, const ShardRe
     }
   };
   learn(first);
+  std::vector<ShardRow> rows = {first.own};
+  rows.front().members.push_back({.client = client.typed()});
   std::vector<ShardSummary> shards;
-  const auto is_new = [&shards](const ShardRow& row) {
-    return std::ranges::count(shards, row.name, &ShardSummary::name) == 0;
-  };
-  ShardRow next = first.own;
-  next.members.push_back({.client = client.typed()});
-  while (true) {
-    if (const Result<ShardReport> report = client.ask_leader(next); report.ok()) {
-      learn(*report);
-      shards.push_back(summarize_shard(client, *report));
-    } else {
-      shards.push_back({.name = next.name, .warnings = {report.status().message()}});
-    }
-    const auto unasked = std::ranges::find_if(map, is_new);
-    if (unasked == map.end()) break;
-    next = *unasked;
+  while (shards.size() < rows.size()) {
+    const size_t done = shards.size();
+    shards.resize(rows.size());
+    std::vector<ShardReport> reports(rows.size() - done);
+    ask_in_parallel(reports.size(), [&](size_t i) {
+      shards[done + i] = summarize_shard(client, rows[done + i], reports[i]);
+    });
+    std::ranges::for_each(reports, learn);
+    std::ranges::copy_if(map, std::back_inserter(rows), [&rows](const ShardRow& row) {
+      return find_shard(rows, row.name) == nullptr;
+    });
   }
   for (ShardSummary& shard : shards) {
     if (!shard.range.empty()) continue;

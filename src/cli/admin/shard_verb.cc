@@ -1,6 +1,8 @@
 // The command line of `ram shard`.
 
 #include <algorithm>
+#include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -17,8 +19,8 @@ struct ShardCommandLine {
   ShardArguments arguments;
   std::string address = "127.0.0.1:6379";
   std::string child;
-  std::string timeout = "1h";
-  std::string repair_timeout = "1m";
+  std::map<std::string, std::string> timeouts = {
+      {"init", "1h"}, {"split", "1h"}, {"status", "5s"}, {"repair", "1m"}};
   CredentialFlags credentials;
 };
 
@@ -38,7 +40,7 @@ Status complete_shard_arguments(const std::string& command, ShardCommandLine& li
     if (!is_shard_name(name)) return Status::invalid(check_shard_name(name));
     if (std::ranges::count(names, name) > 1) return Status::invalid(name + " is named twice");
   }
-  const std::string& typed = command == "repair" ? line.repair_timeout : line.timeout;
+  const std::string& typed = line.timeouts[command];
   const auto timeout = parse_duration(typed);
   if (!timeout || timeout->count() <= 0) {
     return Status::invalid("--timeout: '" + typed + "' is not a duration; write 30s or 5m");
@@ -58,7 +60,11 @@ int run_shard_command(const CLI::App& shard, ShardCommandLine& line) {
   const Status parsed = complete_shard_arguments(command, line);
   const Result<Credentials> credentials = parsed.ok() ? line.credentials.read() : parsed;
   if (!credentials.ok()) return fail("shard " + command, credentials.status());
-  const ShardClient client(line.address, *credentials);
+  // A subcommand that tries again must not spend all its time on one silent shard.
+  using std::chrono::milliseconds;
+  milliseconds wait = std::chrono::ceil<milliseconds>(line.arguments.timeout);
+  if (command != "status") wait = std::clamp(wait / 6, milliseconds(5'000), milliseconds(30'000));
+  const ShardClient client(line.address, *credentials, wait);
   if (command == "init") return run_shard_init(client, line.arguments);
   if (command == "split") return run_shard_split(client, line.arguments);
   if (command == "repair") return run_shard_repair(client, line.arguments);
@@ -113,18 +119,17 @@ Verb add_shard(CLI::App& ram) {
         ->check(CLI::Range(size_t{1}, size_t{kMembersMax - 1}))
         ->capture_default_str();
   }
-  for (CLI::App* each : {init, split, repair}) {
-    each->add_option("--timeout", each == repair ? line->repair_timeout : line->timeout,
-                     "How long to keep trying")
-        ->type_name("DURATION")
-        ->capture_default_str();
-  }
   for (CLI::App* each : {split, status, repair}) {
     each->add_option("address", line->address, "Client address (--listen) of a node of the shard")
         ->type_name("HOST:PORT")
         ->capture_default_str();
   }
-  for (CLI::App* each : {init, split, status, repair}) add_credentials(*each, line->credentials);
+  for (CLI::App* each : {init, split, status, repair}) {
+    each->add_option("--timeout", line->timeouts[each->get_name()], "How long to keep trying")
+        ->type_name("DURATION")
+        ->capture_default_str();
+    add_credentials(*each, line->credentials);
+  }
   return {app, [app, line] { return run_shard_command(*app, *line); }};
 }
 

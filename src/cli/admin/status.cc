@@ -49,9 +49,7 @@ constexpr milliseconds kLeaderPatienceOfPeople{2000};
 Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
                   milliseconds patience, const Credentials& credentials, StatusReport& report) {
   if (leader.client.empty()) return Status::unavailable("it serves no clients");
-  // Whoever typed an address of this machine has not agreed to have a password in clear on a wire.
-  const bool is_sealed = !credentials.tls.authorities.empty();
-  if (is_here(typed) && !is_here(leader.client) && !is_sealed && !credentials.passwords.empty()) {
+  if (exposes_password(credentials, typed, leader.client)) {
     return Status::unavailable("a password goes to other machines only with --tls-ca");
   }
   const steady_clock::time_point until = steady_clock::now() + patience;

@@ -1,15 +1,16 @@
 #include "cli/backup/dump_shards.h"
 
+#include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
-#include "cli/backup/shard_addresses.h"
+#include "base/text.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
 #include "resp/protocol/dump_format.h"
@@ -20,44 +21,47 @@
 namespace ram::cli {
 namespace {
 
-constexpr const char* kPartInDoubt =
-    "the shard is in doubt; run ram shard repair, or save it alone with --stale";
-
 Status unreadable_part() {
-  return Status::unavailable(
+  return Status::invalid(
       "the node has sent data that this ram cannot read; use the node's version of ram");
 }
 
-std::string slots_in_words(SlotRange range) {
-  return "slots " + std::to_string(range.first) + "-" + std::to_string(range.end - 1);
+std::string title_of_part(const ShardSelf& shard) {
+  return shard.name + ", slots " + slot_range_text(shard.range);
 }
 
-// Joins whole dumps into one. It has the time, the functions and the users of the first.
+// The source begins with "#!lua name=NAME".
+std::string name_of_library(std::string_view source) {
+  source.remove_prefix(source.find('=') + 1);
+  return std::string(source.substr(0, source.find_first_of(" \t\r\n")));
+}
+
+// Joins whole dumps into one. It has the time of the first, and the functions and users of all.
 class DumpJoiner {
  public:
   Status add(const ShardSelf& shard, RespClient& node, const DumpOutput& output) {
-    title_ = std::string(resp::kDumpShard) + shard.name + ", " + slots_in_words(shard.range);
-    has_tail_ = false;
+    Part part{.shard = shard, .is_first = commands_ == 0};
     Status read = read_dump(node, [&](std::string piece) {
-      return take_piece(piece) ? output(std::exchange(text_, {})) : unreadable_part();
+      return take_piece(part, piece) ? output(std::exchange(text_, {})) : unreadable_part();
     });
     if (!read.ok()) return read;
-    if (!has_tail_) return unreadable_part();
-    if (first_name_.empty()) {
-      first_name_ = shard.name;
-      first_definitions_ = definitions_;
-    } else if (definitions_ != first_definitions_) {
-      note("dump",
-           "the users or functions of shard " + shard.name + " differ from those of shard " +
-               first_name_ +
-               ", and are not in this dump; save them there with ACL LIST and FUNCTION DUMP");
+    if (!part.has_tail) return unreadable_part();
+    if (!part.is_first && part.definitions != definitions_) {
+      note("dump", "the users or functions of shard " + shard.name +
+                       " differ from those of the shards before it; a load gives all of them to "
+                       "every shard");
     }
-    definitions_.clear();
+    for (const auto& [name, command] : part.definitions) {
+      if (definitions_.try_emplace(name, command).first->second == command) continue;
+      lacks_ += (lacks_.empty() ? "" : ", ") + printable(name) + " of shard " + shard.name;
+    }
     return {};
   }
 
+  const std::string& lacks() const { return lacks_; }
+
   std::string finish() {
-    for (const auto& [is_of_user, command] : first_definitions_) append(command);
+    for (const auto& [name, command] : definitions_) append(command);
     echo(std::string(resp::kDumpTail) + std::to_string(keys_) +
          std::string(resp::kDumpTailCommands) + std::to_string(commands_) +
          std::string(resp::kDumpTailChecksum) + std::to_string(checksum_));
@@ -65,10 +69,17 @@ class DumpJoiner {
   }
 
  private:
-  // The commands that define functions (false) and users (true).
-  using Definitions = std::set<std::pair<bool, std::string>>;
+  // Commands, by "library NAME" or "user NAME". That is also their order in a dump.
+  using Definitions = std::map<std::string, std::string>;
+  struct Part {
+    const ShardSelf& shard;
+    bool is_first = false;
+    bool has_title = false;
+    bool has_tail = false;
+    Definitions definitions = {};
+  };
 
-  bool take_piece(std::span<char> rest) {
+  bool take_piece(Part& part, std::span<char> rest) {
     resp::Parser parser({.arguments_max = rest.size(), .bulk_bytes_max = rest.size()});
     for (; !rest.empty(); parser.accept()) {
       if (parser.next(rest) != resp::Parser::Progress::kRequest) return false;
@@ -78,11 +89,13 @@ class DumpJoiner {
       };
       const std::string_view command(rest.data(), parser.size());
       if (word(0) == "ECHO") {
-        if (!take_echo(word(1))) return false;
-      } else if (word(0) == "FUNCTION" || (word(0) == "RAM.IN" && word(2) == "ACL")) {
-        definitions_.emplace(word(0) != "FUNCTION", command);
+        if (!take_echo(part, word(1))) return false;
+      } else if (word(0) == "FUNCTION") {
+        part.definitions.emplace("library " + name_of_library(word(3)), command);
+      } else if (word(0) == "RAM.IN" && word(2) == "ACL") {
+        part.definitions.emplace("user " + std::string(word(4)), command);
       } else {
-        write_title();
+        write_title(part);
         append(command);
       }
       rest = rest.subspan(parser.size());
@@ -90,24 +103,28 @@ class DumpJoiner {
     return true;
   }
 
-  bool take_echo(std::string_view word) {
+  bool take_echo(Part& part, std::string_view word) {
     if (const auto head = resp::parse_dump_head(word)) {
       if (head->version > resp::kDumpVersionOfShards) return false;
-      if (!first_name_.empty()) return true;
+      if (!part.is_first) return true;
       echo(std::string(resp::kDumpHead) + std::to_string(resp::kDumpVersionOfShards) +
            std::string(resp::kDumpHeadTime) + std::string(head->time));
     } else if (const auto tail = resp::parse_dump_tail(word)) {
-      write_title();
+      write_title(part);
       keys_ += tail->keys;
-      has_tail_ = true;
-    } else if (first_name_.empty()) {
+      part.has_tail = true;
+    } else if (part.is_first) {
       echo(word);
+    } else if (word == resp::kDumpWithoutUsers) {
+      note("dump", "the users of shard " + part.shard.name +
+                       " are not in this dump; grant this user +acl|list there");
     }
     return true;
   }
 
-  void write_title() {
-    if (!title_.empty()) echo(std::exchange(title_, {}));
+  void write_title(Part& part) {
+    if (!std::exchange(part.has_title, true))
+      echo(std::string(resp::kDumpShard) + title_of_part(part.shard));
   }
   void echo(std::string_view word) {
     std::string command;
@@ -124,13 +141,8 @@ class DumpJoiner {
   uint64_t keys_ = 0;
   uint64_t commands_ = 0;
   uint64_t checksum_ = 0;
-  std::string first_name_;  // empty until the first part is complete
-  Definitions first_definitions_;
-
-  // Of the current part.
-  std::string title_;  // until it is written
   Definitions definitions_;
-  bool has_tail_ = false;
+  std::string lacks_;
 };
 
 struct StartedPart {
@@ -138,11 +150,11 @@ struct StartedPart {
   resp::DumpPart part;
 };
 
-Result<StartedPart> start_part_at(const std::string& address, const ShardDumpOptions& options) {
-  Result<RespClient> node = RespClient::connect(address, options.timeout, options.credentials);
+Result<StartedPart> start_part_at(const ShardClient& client, const std::string& address,
+                                  bool stale) {
+  Result<RespClient> node = client.connect(address);
   if (!node.ok()) return node.status();
-  Result<RespValue> reply =
-      options.stale ? node->call({"RAM.READS", "stale"}) : Result<RespValue>(RespValue());
+  Result<RespValue> reply = stale ? node->call({"RAM.READS", "stale"}) : RespValue();
   if (reply.ok()) reply = node->call({"RAM.DUMP", "START", "SHARD"});
   while (reply.ok()) {
     reply = node->call({"RAM.DUMP", "NEXT"});
@@ -150,59 +162,57 @@ Result<StartedPart> start_part_at(const std::string& address, const ShardDumpOpt
     std::optional<resp::DumpPart> part = resp::decode_dump_part(reply->text);
     if (!part) return unreadable_part();
     const ShardState state = part->self.state;
-    if (options.stale || state == ShardState::kServing || state == ShardState::kStopped) {
+    if (stale || state == ShardState::kServing || state == ShardState::kStopped) {
       return StartedPart{std::move(*node), std::move(*part)};
     }
-    return Status::unavailable(state == ShardState::kDoubt
-                                   ? kPartInDoubt
-                                   : "TRYAGAIN a split has not finished; see ram shard status");
+    if (state != ShardState::kDoubt)
+      return Status::unavailable("a split has not finished; see ram shard status");
+    return Status::invalid(
+        "the shard is in doubt; run ram shard repair, or save it alone with --stale");
   }
-  return reply.status();
+  return classify_shard_error(reply.status());
 }
 
-// At the first node that can. It waits for the end of a split, or of another dump.
-Result<StartedPart> start_part(const std::vector<std::string>& addresses,
-                               const ShardDumpOptions& options) {
-  constexpr std::chrono::milliseconds kRetryPause{100};
-  const auto deadline = std::chrono::steady_clock::now() + options.timeout;
+// At the first node that can, and whose shard `fits`. While any node runs, it waits for the end of
+// an election, a join, a split or another dump.
+Result<StartedPart> start_part(const ShardClient& client, const std::vector<std::string>& addresses,
+                               bool stale, FunctionRef<bool(const ShardSelf&)> fits) {
+  const auto deadline = std::chrono::steady_clock::now() + client.timeout();
   for (;;) {
-    Status why;
+    Status why = Status::unavailable("none of its nodes has a client address");
+    bool is_any_running = false;
     bool may_pass = false;
     for (const std::string& address : addresses) {
-      Result<StartedPart> started = start_part_at(address, options);
-      if (started.ok() || interrupt_signal() != 0) return started;
-      // After a recovery, the map still names the dead leader first.
-      if (why.ok() || started.status().message() == kPartInDoubt) why = started.status();
-      may_pass |= started.status().message().find("TRYAGAIN") != std::string::npos;
+      Result<StartedPart> started = start_part_at(client, address, stale);
+      if (interrupt_signal() != 0) return Status::unavailable("stopped");
+      if (started.ok() && fits(started->part.self)) return started;
+      const bool runs = !started.status().message().starts_with("nobody listens");
+      if (!is_any_running) {
+        why = started.ok()
+                  ? Status::unavailable(address + " is in another shard; see ram shard status")
+                  : started.status();
+      }
+      is_any_running |= runs;
+      may_pass |= runs && started.status().code() != Code::kInvalid;
     }
     if (!may_pass || std::chrono::steady_clock::now() >= deadline) return why;
-    std::this_thread::sleep_for(kRetryPause);  // tidy: sleep: no event announces the end
+    std::this_thread::sleep_for(kShardPollInterval);  // tidy: sleep: no event announces the end
   }
 }
 
-// Dumps the shard that begins at `slot`, advances `slot` to its end, and adds its map to `known`.
-Status dump_next_shard(const ShardDumpOptions& options, resp::DumpPart& known, uint16_t& slot,
-                       DumpJoiner& joiner, const DumpOutput& output) {
-  std::string name = known.self.name;
-  Result<std::vector<std::string>> addresses = std::vector{options.address};
-  if (slot != known.self.range.first) {
-    const ShardRow* const row = shard_at(known.map, slot);
-    if (row == nullptr) return Status::unavailable("no shard has slot " + std::to_string(slot));
-    name = row->name;
-    addresses = addresses_for_backup(*row, options.address, options.credentials);
-    if (!addresses.ok()) return about_shard(name, addresses.status());
-  }
-  Result<StartedPart> started = start_part(*addresses, options);
-  if (!started.ok()) return about_shard(name, started.status());
-  const ShardSelf& self = started->part.self;
-  if (self.deployment != known.self.deployment || self.range.first != slot) {
-    return Status::unavailable("the address of shard " + name +
-                               " does not lead to the shard that begins at slot " +
-                               std::to_string(slot) + "; see ram shard status");
-  }
-  for (const ShardRow& row : started->part.map) merge_row(known.map, row);
-  slot = self.range.end;
-  return about_shard(name, joiner.add(self, started->node, output));
+// Starts the shard that begins at `slot`. `known` is from the typed node.
+Result<StartedPart> start_part_of(const ShardClient& client, const resp::DumpPart& known,
+                                  uint16_t slot) {
+  const ShardRow* const row = shard_at(known.map, slot);
+  if (row == nullptr) return Status::unavailable("no shard has slot " + std::to_string(slot));
+  std::vector<std::string> addresses = client_addresses(*row);
+  if (slot == known.self.range.first) addresses.insert(addresses.begin(), client.typed());
+  Result<StartedPart> started =
+      start_part(client, addresses, /*stale=*/false, [&](const ShardSelf& self) {
+        return self.deployment == known.self.deployment && self.range.first == slot;
+      });
+  if (!started.ok()) return about_shard(row->name, started.status());
+  return started;
 }
 
 }  // namespace
@@ -216,29 +226,26 @@ Status read_dump(RespClient& node, const DumpOutput& output) {
   }
 }
 
-Status dump_shards(const ShardDumpOptions& options, const DumpOutput& output) {
+Result<std::string> dump_shards(const ShardClient& client, bool stale, const DumpOutput& output) {
   DumpJoiner joiner;
-  resp::DumpPart known;
-  uint16_t slot = 0;
-  {
-    // If this is not the first shard, it only gives its map now, and is started again in its turn.
-    Result<StartedPart> asked = start_part({options.address}, options);
-    if (!asked.ok()) return asked.status();
-    known = asked->part;
-    if (options.stale || known.self.range.first == 0) {
-      if (Status added = joiner.add(known.self, asked->node, output); !added.ok()) return added;
-      slot = known.self.range.end;
-    }
+  resp::DumpPart known;  // has no range until the typed node has answered
+  for (uint16_t slot = 0; slot < kSlotCount;) {
+    const bool is_typed = known.self.range.empty();
+    Result<StartedPart> started = is_typed ? start_part(client, {client.typed()}, stale,
+                                                        [](const ShardSelf&) { return true; })
+                                           : start_part_of(client, known, slot);
+    if (!started.ok()) return started.status();
+    const ShardSelf& self = started->part.self;
+    if (is_typed) known.self = self;
+    for (const ShardRow& row : started->part.map) merge_row(known.map, row);
+    if (!stale && self.range.first != slot) continue;  // it is started again in its turn
+    if (Status added = joiner.add(self, started->node, output); !added.ok())
+      return about_shard(self.name, added);
+    slot = stale ? kSlotCount : self.range.end;
   }
-  if (options.stale) {
-    note("dump", "with --stale, this dump has only shard " + known.self.name + ", " +
-                     slots_in_words(known.self.range));
-  }
-  while (!options.stale && slot < kSlotCount) {
-    if (Status done = dump_next_shard(options, known, slot, joiner, output); !done.ok())
-      return done;
-  }
-  return output(joiner.finish());
+  if (stale) note("dump", "with --stale, this dump has only shard " + title_of_part(known.self));
+  if (Status written = output(joiner.finish()); !written.ok()) return written;
+  return joiner.lacks();
 }
 
 }  // namespace ram::cli

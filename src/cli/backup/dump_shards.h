@@ -7,12 +7,11 @@
 // Blocking; not thread-safe.
 #pragma once
 
-#include <chrono>
 #include <string>
 
 #include "base/function_ref.h"
-#include "cli/client/credentials.h"
 #include "cli/client/resp_client.h"
+#include "cli/client/shard_client.h"
 #include "ram/status.h"
 
 namespace ram::cli {
@@ -23,14 +22,9 @@ using DumpOutput = FunctionRef<Status(std::string commands)>;
 // Reads the rest of the dump that `node` has started.
 Status read_dump(RespClient& node, const DumpOutput& output);
 
-struct ShardDumpOptions {
-  std::string address;  // of any node
-  Credentials credentials;
-  std::chrono::milliseconds timeout;
-  bool stale = false;  // reads only that node's shard, in whatever state it is
-};
-
-// The output has its tail only if the result is OK.
-Status dump_shards(const ShardDumpOptions& options, const DumpOutput& output);
+// With `stale` it reads only the typed node's shard, in whatever state that is. The output has its
+// tail only if the result is OK. That lists the users and libraries that the dump lacks, because an
+// earlier shard has different ones of the same names.
+Result<std::string> dump_shards(const ShardClient& client, bool stale, const DumpOutput& output);
 
 }  // namespace ram::cli

@@ -3,42 +3,34 @@
 // Blocking; not thread-safe.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/hash_slot.h"
-#include "base/ids.h"
-#include "cli/client/credentials.h"
+#include "base/shard_rows.h"
 #include "cli/client/resp_client.h"
+#include "cli/client/shard_client.h"
 #include "ram/status.h"
 #include "resp/protocol/args.h"
 
 namespace ram::cli {
 
 struct LoadShard {
-  // Connects to the next of its nodes, and allows transactions across slots there. kInvalid: the
-  // shard no longer has exactly `range`.
-  Result<RespClient> connect(std::chrono::milliseconds timeout, const Credentials& credentials);
+  // Connects to its leader, and allows transactions across slots there. kInvalid: the shard has
+  // split since it was found.
+  Result<RespClient> connect(const ShardClient& client) const;
 
-  ClusterId deployment;
-  std::string name;
-  SlotRange range;
-  std::vector<std::string> addresses;
+  ShardSelf self;
+  ShardRow row;
 };
 
-// All shards by slot, or the one named `only`. Empty: the node at `address` is no shard's, or does
-// not answer. If it is not in cluster mode, `spare` gets the connection for further use.
-Result<std::vector<LoadShard>> find_load_shards(const std::string& address,
-                                                const Credentials& credentials,
-                                                const std::string& only,
-                                                std::unique_ptr<RespClient>& spare);
+// Whether the node runs with --shard. This needs no right beyond those of any load.
+Result<bool> runs_as_shard(RespClient& node);
 
-// A key prefix that puts any key into `slot`.
-std::string hash_tag_of(uint16_t slot);
+// All shards by slot, or the one named `only`.
+Result<std::vector<LoadShard>> find_load_shards(const ShardClient& client, const std::string& only);
 
 enum class Share : uint8_t { kOwn, kOther, kAcrossShards };
 // Whose command `words` is. One without keys is every shard's. DEL, UNLINK and MSET are reduced to

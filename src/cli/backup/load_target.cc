@@ -50,6 +50,13 @@ bool goes_alone(const resp::Command& command, size_t bytes) {
 
 }  // namespace
 
+std::string place_key(SlotRange range, const std::string& source) {
+  if (range == kAllSlots) return source;
+  uint32_t tag = 0;
+  while (slot_of(std::to_string(tag)) != range.first) ++tag;
+  return "{" + std::to_string(tag) + "}" + source;
+}
+
 // ---- asking ----
 
 Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
@@ -61,7 +68,7 @@ Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
     const auto waited = steady_clock::now() - begun;
     const auto patience = answered_ ? patience_ : std::min(patience_, kPatienceWithStrangers);
     if (verdict == Verdict::kOver || interrupt_signal() != 0 || waited >= patience) return why_;
-    if (imports_ || !hash_tag_.empty()) node_.reset();  // it may be cut off from the others
+    if (imports_ || shard_) node_.reset();  // it may be cut off from the others
     if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
     std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
   }
@@ -90,9 +97,10 @@ LoadTarget::Verdict LoadTarget::lose_node(const Status& why) {
   why_ = why;
   if (answered_) {  // the address was right, so the client's advice does not fit
     why_ =
-        Status(why.code(),
-               why.message().substr(0, why.message().find(';')) +
-                   (imports_ ? "" : "; if that node is gone, resume the load at another member"));
+        Status(why.code(), why.message().substr(0, why.message().find(';')) +
+                               (imports_ || shard_
+                                    ? ""
+                                    : "; if that node is gone, resume the load at another member"));
   }
   return Verdict::kAgain;
 }
@@ -126,29 +134,22 @@ Status LoadTarget::run(std::string_view table, resp::Words words, RespValue& rep
 
 // ---- from the first to the last ----
 
+Status LoadTarget::reconnect() {
+  Result<RespClient> node = connect_();
+  if (node.ok()) node_ = std::make_unique<RespClient>(std::move(*node));
+  return node.status();
+}
+
 Status LoadTarget::read_mark(RespValue& found) {
   // An address where nobody is may be wrong, and is not waited for.
-  Result<RespClient> node = connect_();
-  if (!node.ok()) return node.status();
-  node_ = std::make_unique<RespClient>(std::move(*node));
+  if (Status connected = reconnect(); !connected.ok()) return connected;
   const std::array<std::string_view, 2> get = {"GET", key_};
   return run(places_, get, found);
 }
 
-Result<LoadTarget::ShardPlace> LoadTarget::stored_place(const std::string& source) {
-  key_ = hash_tag_ + source;
-  RespValue found;
-  if (Status asked = read_mark(found); !asked.ok()) return asked;
-  const std::string line = found.text.substr(0, found.text.find('\n'));
-  const size_t slash = line.find('/');
-  if (found.kind != Kind::kText || slash == std::string::npos) return ShardPlace();
-  return ShardPlace{line.substr(0, line.find(' ')),
-                    resp::parse_u64(line.substr(slash + 1)).value_or(0)};
-}
-
 Status LoadTarget::begin(const std::string& source, const std::string& from,
                          const std::string& first) {
-  key_ = hash_tag_ + source;
+  key_ = place_key(shard_.value_or(kAllSlots), source);
   RespValue found;
   if (Status asked = read_mark(found); !asked.ok()) return asked;
   if (from.empty() && found.kind == Kind::kText) {
@@ -399,7 +400,7 @@ void LoadTarget::start_over() {
 
 std::string LoadTarget::new_mark() const {
   std::string mark = reached_ + " " + access::random_digits(16);
-  if (end_slot_ != 0) mark += "/" + std::to_string(end_slot_);
+  if (shard_) mark += "/" + std::to_string(shard_->end);
   for (const auto& [what, count] : not_taken_) mark += "\n" + std::to_string(count) + " " + what;
   return mark;
 }

@@ -25,6 +25,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/hash_slot.h"
 #include "cli/backup/load_sink.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
@@ -39,6 +40,9 @@ inline constexpr std::string_view kPlaces = "ram.load";
 inline constexpr std::string_view kImportPlaces = "ram.import";
 inline constexpr std::string_view kImportPlaceKey = "position";
 
+// The key in kPlaces of a cluster that has these slots (load_places.h).
+std::string place_key(SlotRange range, const std::string& source);
+
 class LoadTarget final : public LoadSink {
  public:
   using Connect = std::function<Result<RespClient>()>;
@@ -49,18 +53,13 @@ class LoadTarget final : public LoadSink {
   LoadTarget(Connect connect, std::chrono::milliseconds patience, Tell tell)
       : connect_(std::move(connect)), patience_(patience), tell_(std::move(tell)) {}
 
-  // For a shard: its place is stored under `hash_tag`, and `connect` is called again after any
-  // temporary failure. `end_slot` is the end of its range.
-  void set_shard(std::string hash_tag, uint16_t end_slot) {
-    hash_tag_ = std::move(hash_tag);
-    end_slot_ = end_slot;
-  }
-  // Where an earlier load of `source` stopped in this shard, and where its range ended then.
-  struct ShardPlace {
-    std::string place;
-    uint64_t end_slot = 0;  // 0: no place is stored
-  };
-  Result<ShardPlace> stored_place(const std::string& source);
+  // For a shard. `connect` is then called again after any temporary failure.
+  void set_shard(SlotRange range) { shard_ = range; }
+  // Calls `connect` again, once.
+  Status reconnect();
+  // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
+  // and `reply` has the error.
+  Status run(std::string_view table, resp::Words words, RespValue& reply);
 
   // An error from any function below means that the load cannot continue.
   //
@@ -131,9 +130,6 @@ class LoadTarget final : public LoadSink {
   Verdict lose_node(const Status& why);
   // Returns kDone if the reply is a success, or an error of the command itself.
   Verdict judge(const RespValue& reply);
-  // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
-  // and `reply` has the error.
-  Status run(std::string_view table, resp::Words words, RespValue& reply);
 
   // Removes FORCE from an XSETID if the node runs version 0.3, which lacks it.
   Status drop_unknown_force(std::string_view table, resp::Words& words);
@@ -160,12 +156,11 @@ class LoadTarget final : public LoadSink {
   bool imports_ = false;
   bool is_replaced_ = false;
   std::string_view places_ = kPlaces;  // the table of key_
-  std::string hash_tag_;
-  uint16_t end_slot_ = 0;
+  std::optional<SlotRange> shard_;
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a
   // line "COUNT WHAT" for each kind of item that was not loaded before that place. In a shard, the
-  // digits are followed by a slash and end_slot_.
+  // digits are followed by a slash and the end of its range.
   std::string mark_;
   std::string reached_;  // the place after all queued writes
   std::vector<Write> waiting_;

@@ -5,9 +5,16 @@
 #include <utility>
 
 #include "access/password_file.h"
+#include "cli/client/client_address.h"
 #include "cli/common/flags.h"
 
 namespace ram::cli {
+
+bool exposes_password(const Credentials& credentials, const std::string& typed,
+                      const std::string& address) {
+  return !credentials.passwords.empty() && credentials.tls.authorities.empty() && is_here(typed) &&
+         !is_here(address);
+}
 
 Result<Credentials> CredentialFlags::read() const {
   Credentials credentials{.user = user, .passwords = {}, .tls = tls};

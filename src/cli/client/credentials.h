@@ -22,6 +22,11 @@ struct Credentials {
   tls::Files tls;  // without a CA, the connection is plain
 };
 
+// Whether connecting to `address` would send a password over the network in clear. A user who
+// `typed` a local address has not agreed to that.
+bool exposes_password(const Credentials& credentials, const std::string& typed,
+                      const std::string& address);
+
 struct CredentialFlags {
   std::string user;
   std::string password_file;

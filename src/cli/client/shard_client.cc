@@ -3,17 +3,29 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <string_view>
 #include <thread>
 
-#include "cli/client/client_address.h"
+#include "base/named_thread.h"
+#include "cli/common/interrupt.h"
 #include "resp/protocol/shard_messages.h"
 
 namespace ram::cli {
 namespace {
 
-constexpr std::chrono::seconds kShardCallTimeout{5};
-constexpr std::chrono::seconds kShardElectionWait{2};
+constexpr std::chrono::milliseconds kFirstRoundTimeout{500};
 constexpr const char* kNoShardLeader = "a node runs, but no leader answers; see ram status ";
+
+Result<RespValue> call_shard_node(const ShardClient& client, const std::string& address,
+                                  const std::vector<std::string_view>& words) {
+  Result<RespClient> node = client.connect(address);
+  if (!node.ok()) return node.status();
+  Result<RespValue> reply = node->call(words);
+  if (!reply.ok()) return classify_shard_error(reply.status());
+  return reply;
+}
+
+}  // namespace
 
 Status classify_shard_error(const Status& failure) {
   const std::string& said = failure.message();
@@ -38,36 +50,23 @@ Status classify_shard_error(const Status& failure) {
        {"NOAUTH", "WRONGPASS", "NOPERM", "DENIED", "requires TLS", "certificate"}) {
     if (said.find(lasting) != std::string::npos) return Status::invalid(said);
   }
-  return Status::unavailable(said);
+  return failure;
 }
 
-}  // namespace
-
 Result<RespClient> ShardClient::connect(const std::string& address) const {
-  // A user who typed a local address has not agreed to send a password over the network in clear.
-  if (is_here(typed_) && !is_here(address) && credentials_.tls.authorities.empty() &&
-      !credentials_.passwords.empty()) {
+  if (exposes_password(credentials_, typed_, address)) {
     return Status::invalid("the password would go to " + address +
                            " unencrypted; use --tls-ca, or allow it by writing the node's network "
                            "address instead of " +
                            typed_);
   }
-  Result<RespClient> client = RespClient::connect(address, kShardCallTimeout, credentials_);
+  Result<RespClient> client = RespClient::connect(address, timeout_, credentials_);
   if (!client.ok()) return classify_shard_error(client.status());
   return client;
 }
 
-Result<RespValue> ShardClient::call(const std::string& address,
-                                    const std::vector<std::string_view>& words) const {
-  Result<RespClient> client = connect(address);
-  if (!client.ok()) return client.status();
-  Result<RespValue> reply = client->call(words);
-  if (!reply.ok()) return classify_shard_error(reply.status());
-  return reply;
-}
-
 Result<ShardReport> ShardClient::ask_node(const std::string& address) const {
-  const Result<RespValue> reply = call(address, {"RAM.SHARD", "REPORT"});
+  const Result<RespValue> reply = call_shard_node(*this, address, {"RAM.SHARD", "REPORT"});
   if (!reply.ok()) return reply.status();
   std::optional<ShardReport> report = resp::decode_shard_report(reply->text);
   if (!report) return Status::invalid(address + " runs another version; use its ram binary");
@@ -78,54 +77,69 @@ Result<ShardReport> ShardClient::ask_node(const std::string& address) const {
   return std::move(*report);
 }
 
+// The first round is short, so a frozen node costs little. Later rounds allow for a slow leader.
 Result<ShardReport> ShardClient::ask_leader(const ShardRow& shard) const {
-  const auto until = std::chrono::steady_clock::now() + kShardElectionWait;
+  using std::chrono::steady_clock;
+  const auto until = steady_clock::now() + timeout_;
+  std::vector<std::string> addresses = client_addresses(shard);
+  ShardClient round(typed_, credentials_, kFirstRoundTimeout);
   while (true) {
-    Result<ShardReport> report = ask_members(shard);
-    if (!report.status().message().starts_with(kNoShardLeader) ||
-        std::chrono::steady_clock::now() >= until)
-      return report;
+    const auto began = steady_clock::now();
+    const size_t asked = addresses.size();
+    Result<ShardReport> report = round.ask_all(shard.name, addresses);
+    if (report.ok()) return report;
+    if (addresses.size() > asked) continue;
+    const auto now = steady_clock::now();
+    const bool was_late = now - began >= round.timeout_;
+    const bool may_pass = was_late || report.status().message().starts_with(kNoShardLeader);
+    if (!may_pass || now >= until || interrupt_signal() != 0) return report;
+    if (was_late)
+      round.timeout_ = std::max(round.timeout_, std::min(2 * round.timeout_, timeout_ / 2));
     std::this_thread::sleep_for(kShardPollInterval);  // tidy: sleep: polls a server
   }
 }
 
-Result<ShardReport> ShardClient::ask_members(const ShardRow& shard) const {
-  std::vector<std::string> untried;  // a stack
-  untried.reserve(shard.members.size() + 1);
-  for (const ShardMember& member : shard.members) untried.push_back(member.client);
-  untried.push_back(leader_address(shard));
-  std::vector<std::string> tried = {""};
-  Status failure = Status::unavailable("no node of shard " + shard.name + " is at its addresses");
+// Adds the leaders that the nodes name to `addresses`.
+Result<ShardReport> ShardClient::ask_all(const std::string& shard,
+                                         std::vector<std::string>& addresses) const {
+  Status failure = Status::unavailable("no node of shard " + shard + " is at its addresses");
+  std::vector<Result<ShardReport>> reports(addresses.size(), failure);
+  ask_in_parallel(reports.size(), [&](size_t i) { reports[i] = ask_node(addresses[i]); });
   std::string leaderless;
-  while (!untried.empty()) {
-    const std::string address = std::move(untried.back());
-    untried.pop_back();
-    if (std::ranges::count(tried, address) > 0) continue;
-    tried.push_back(address);
-    Result<ShardReport> report = ask_node(address);
+  for (size_t i = 0; i < reports.size(); ++i) {
+    const Result<ShardReport>& report = reports[i];
     if (!report.ok()) {
       if (failure.code() != Code::kInvalid) failure = report.status();
-    } else if (shard.name.empty() || report->own.name == shard.name) {
+    } else if (shard.empty() || report->own.name == shard) {
       if (report->listened > Duration()) return report;
-      untried.push_back(leader_address(report->own));
-      leaderless = address;
+      leaderless = addresses[i];
+      const std::string leader = leader_address(report->own);
+      if (!leader.empty() && std::ranges::count(addresses, leader) == 0)
+        addresses.push_back(leader);
     }
   }
   if (leaderless.empty() || failure.code() == Code::kInvalid) return failure;
   return Status::unavailable(kNoShardLeader + leaderless);
 }
 
-Result<ShardReport> ShardClient::ask_leader(const std::string& address) const {
-  return ask_leader(ShardRow{.members = {{.client = address}}});
-}
-
 Status ShardClient::send(const ShardRow& shard, const ShardRequest& request) const {
-  return call(leader_address(shard), {"RAM.SHARD", "REQUEST", resp::encode_shard_request(request)})
+  return call_shard_node(*this, leader_address(shard),
+                         {"RAM.SHARD", "REQUEST", resp::encode_shard_request(request)})
       .status();
 }
 
-Result<RespClient> ShardClient::connect_to_leader(const ShardRow& shard) const {
-  return connect(leader_address(shard));
+Status about_shard(const std::string& name, const Status& why) {
+  return why.ok() ? why : Status(why.code(), "shard " + name + ": " + why.message());
+}
+
+std::vector<std::string> client_addresses(const ShardRow& shard) {
+  std::vector<std::string> addresses;
+  for (const ShardMember& member : shard.members) {
+    if (member.client.empty() || std::ranges::count(addresses, member.client) > 0) continue;
+    addresses.insert(member.id == shard.leader ? addresses.begin() : addresses.end(),
+                     member.client);
+  }
+  return addresses;
 }
 
 std::string leader_address(const ShardRow& shard) {
@@ -135,6 +149,11 @@ std::string leader_address(const ShardRow& shard) {
 
 std::string slot_range_text(SlotRange range) {
   return std::to_string(range.first) + "-" + std::to_string(range.end - 1);
+}
+
+void ask_in_parallel(size_t count, FunctionRef<void(size_t)> ask) {
+  std::vector<SizedThread> threads(count);
+  for (size_t i = 0; i < count; ++i) threads[i] = named_thread("ram-ask", [&ask, i] { ask(i); });
 }
 
 }  // namespace ram::cli

@@ -1,7 +1,7 @@
 // Ctrl-C and SIGTERM as a request to stop, which a subcommand checks between two steps. A second
 // signal ends the process at once.
 //
-// Main thread only.
+// Main thread only, except interrupt_signal().
 #pragma once
 
 namespace ram::cli {

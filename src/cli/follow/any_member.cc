@@ -28,9 +28,7 @@ Result<RespClient> AnyMember::connect(std::chrono::milliseconds timeout) {
 }
 
 void AnyMember::learn(const std::string& address) {
-  // A user who typed a local address has not agreed to send a password over the network in clear.
-  const bool is_exposed = !credentials_.passwords.empty() && credentials_.tls.authorities.empty();
-  if (is_exposed && is_here(typed_) && !is_here(address)) return;
+  if (exposes_password(credentials_, typed_, address)) return;
   if (check_client_address(address).ok() && std::ranges::count(addresses_, address) == 0) {
     addresses_.push_front(address);
   }

@@ -17,8 +17,9 @@ namespace ram::resp {
 namespace {
 
 // For a request without slots, on a node that serves none. Users, functions and messages need a
-// shard that has started, but no slots.
+// shard that has started, but no slots. A dump states the slots of its own snapshot.
 bool runs_without_slots(const Command& command, const ShardView& view) {
+  if (command.name.starts_with("ram.dump|")) return true;
   if (command.keys.any() || (command.is_data_command() && !command.has(kPubsub))) return false;
   return (command.has(kLoading) && !command.has(kSubscribes)) || view.is_in_doubt();
 }
