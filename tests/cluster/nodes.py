@@ -259,8 +259,12 @@ def leader_of(nodes):
 
 
 def wait_equal_digests(nodes):
-    """Waits until all have applied as much; returns their digests, one map each."""
+    """Waits until all have applied as much, and checks that their states are then equal. Returns
+    their digests, one map each."""
     def same():
         digests = [resp.as_map(node.ask("RAM.DIGEST")) for node in nodes]
         return digests if len({digest["applied"] for digest in digests}) == 1 else None
-    return wait_until(same, "all nodes have applied as much")
+    digests = wait_until(same, "all nodes have applied as much")
+    if len({digest["digest"] for digest in digests}) != 1:
+        raise AssertionError(f"the nodes' states differ at the same log entry: {digests}")
+    return digests

@@ -10,6 +10,8 @@ import nodes
 import resp
 
 SLOTS = 16384
+# For `ram shard`, which then also waits long for each node.
+PATIENTLY = ("--timeout", f"{2 * nodes.PATIENCE:.0f}s")
 
 
 def slot_of(key):
@@ -82,7 +84,7 @@ class Deployment(nodes.Nodes):
         self.add_shard(names[0])
         for name in names[1:]:
             self.add_shard(name, parent=names[0])
-        self.must("init", *names, "--nodes", self.size, "--timeout", f"{nodes.PATIENCE:.0f}s")
+        self.must("init", *names, "--nodes", self.size)
         return self.wait_ok()
 
     def add_shard(self, name, parent=None, flags=()):
@@ -104,8 +106,7 @@ class Deployment(nodes.Nodes):
 
     def split(self, name, *flags):
         at = next(node for node in self[self._parents[name]] if node.runs())
-        return self.must("split", name, "--nodes", self.size, "--timeout",
-                         f"{nodes.PATIENCE:.0f}s", *flags, at=at)
+        return self.must("split", name, "--nodes", self.size, *flags, at=at)
 
     def running(self):
         return [node for node in self.all if node.runs()]
@@ -122,8 +123,10 @@ class Deployment(nodes.Nodes):
 
     def run(self, *words, at=None):
         """`ram shard WORDS` at a node: the exit code, standard output and standard error."""
+        if "--timeout" not in words:
+            words += PATIENTLY
         return nodes.run("shard", *map(str, words), address_of(at or self.running()[0]),
-                         timeout=2 * nodes.PATIENCE)
+                         timeout=3 * nodes.PATIENCE)
 
     def must(self, *words, at=None):
         code, output, error = self.run(*words, at=at)
@@ -132,9 +135,9 @@ class Deployment(nodes.Nodes):
             raise AssertionError(f"ram shard {words} exited with {code}: {output}{error}")
         return output
 
-    def status(self, at=None):
+    def status(self, *flags, at=None):
         """The rows of `ram shard status --json`, by name."""
-        _, output, error = self.run("status", "--json", at=at)
+        _, output, error = self.run("status", "--json", *flags, at=at)
         if not output:
             raise AssertionError(error)
         return {row["name"]: row for row in json.loads(output)["shards"]}

@@ -6,7 +6,6 @@ import os
 import random
 import re
 import signal
-import subprocess
 import time
 import unittest
 
@@ -43,33 +42,41 @@ class Case(clients.Checks, unittest.TestCase):
             "copies"]] == [""] * self.deployment.size, "the copies are ready")
 
     def stop_parent(self):
-        """Returns the copies for b, frozen, once a has logged STOP."""
+        """Returns the copies for b, frozen, once a has logged STOP. It tries again if a has
+        noticed their silence first."""
         deployment = self.deployment
-        copies = deployment.add_shard("b", parent="a")
+        copies = deployment.shards.get("b") or deployment.add_shard("b", parent="a")
 
         def is_stopped():
             each(copies, "resume")
             self.wait_for_copies("a")
             each(copies, "pause")
-            deployment.run("split", "b", "--nodes", deployment.size, "--timeout", "1ms")
-            return state_of(nodes.leader_of(deployment["a"])) == "stopped"
+            error = deployment.run("split", "b", "--nodes", deployment.size, "--timeout", "1ms")[2]
+            return "under way" in error or deployment.status()["a"]["state"] == "stopped"
         nodes.wait_until(is_stopped, "a is stopped")
         return copies
 
     def grant(self):
-        """Returns the only nodes of a and b. The child is frozen before it hears of its grant."""
-        [a], [b] = self.deployment["a"], self.stop_parent()
-        a.pause()
-        b.resume()
-        nodes.wait_until(lambda: state_of(b) == "waiting" and b.is_ok(), "b has forked")
-        b.pause()
-        a.resume()
-        nodes.wait_until(lambda: state_of(a) == "granted", "a has granted")
-        return a, b
+        """Returns the only nodes of a and b. The child is frozen before it hears of its grant.
+        It tries again if a has cancelled first."""
+        def attempt():
+            [a], [b] = self.deployment["a"], self.stop_parent()
+            a.pause()
+            b.resume()
+            nodes.wait_until(lambda: state_of(b) == "waiting" and b.is_ok(), "b has forked")
+            b.pause()
+            a.resume()
+            nodes.wait_until(lambda: state_of(a) in ("granted", "serving"), "a has decided")
+            return state_of(a) == "granted" and (a, b)
+        return nodes.wait_until(attempt, "a has granted")
 
-    def wait_healthy(self, node):
-        code, output, _ = nodes.run("status", "--wait", address_of(node), timeout=nodes.PATIENCE)
-        self.assertEqual(code, 0, output)
+    def wait_for_voters(self, members):
+        """Waits until these processes are the voters, so that any one of them may fail."""
+        def all_vote():
+            ids = {node.wait_ok().status().get("id") for node in members}
+            return all({row["id"] for row in node.members() if row["role"] == "voter"} == ids
+                       for node in members)
+        nodes.wait_until(all_vote, "all nodes vote")
 
     def refusal(self, *words, at):
         code, output, error = self.deployment.run(*words, at=at)
@@ -88,7 +95,8 @@ class Splits(Case):
         copies = self.stop_parent()
         self.assertEqual(self.call("SET", MOVING, 1), b"OK")
         self.assertIn("cancelled", deployment.must("status"))
-        self.assertIn("b1", self.refusal("split", "b", "--timeout", "1s", at=deployment["a"][0]))
+        nodes.wait_until(lambda: "b1" in self.refusal("split", "b", "--timeout", "1ms", at=None),
+                         "split names the copy that it waits for")
         each(copies, "resume")
         deployment.split("b")
         load.finish()
@@ -120,8 +128,8 @@ class Splits(Case):
                 fault(deployment[parent], copies, split)
                 split.result()
                 deployment.wait_ok()
-                for node in deployment.all:
-                    self.wait_healthy(node)
+                for members in deployment.shards.values():
+                    self.wait_for_voters(members)
             load.finish()
             self.doCleanups()
 
@@ -133,7 +141,8 @@ class Splits(Case):
         def freeze(parent, child, split):
             frozen = [random.choice(child), nodes.leader_of(parent)]
             each(frozen, "pause")
-            concurrent.futures.wait([split], timeout=3)
+            nodes.leader_of([node for node in parent if node not in frozen])
+            concurrent.futures.wait([split], timeout=2)  # it cannot end if it was cancelled
             each(frozen, "resume")
         self.split_with(freeze)
 
@@ -263,11 +272,11 @@ class Setups(Case):
                 self.assertEqual(node.kill(signal.SIGTERM), 0)
                 node.become(nodes.BINARY)
                 node.told(*flags).start()
-                self.wait_healthy(node)
+                self.wait_for_voters(cluster)
         load = Load(self, deployment)
         self.assertIn("upgrade", self.refusal("init", "a", at=cluster[0]))
         restart(cluster, "--redis-cluster")
-        self.assertIn("ram raise", self.refusal("init", "a", "--timeout", "5s", at=cluster[0]))
+        self.assertIn("ram raise", self.refusal("init", "a", at=cluster[0]))
         self.assertEqual(nodes.run("raise", address_of(cluster[0]))[0], 0)
         deployment.must("init", "a")
         restart(cluster, "--shard", "a")
@@ -282,31 +291,6 @@ class Setups(Case):
         cluster[0].told().start()
         nodes.wait_until(lambda: "--shard" in cluster[0].status().get("waiting_for", ""),
                          "a node without the flag is refused")
-
-    def test_with_a_password_a_secret_and_tls(self):
-        deployment = self.deploy()
-        secret, cert, key = (deployment.directory / name for name in ("secret", "cert", "key"))
-        secret.write_text(os.urandom(32).hex())
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x",
-                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert],
-                       check=True, capture_output=True)
-        parent, addresses = [], []
-        for name in "ab":
-            client, peer, tls = nodes.free_ports(3)
-            addresses.append(f"127.0.0.1:{tls}")
-            node = deployment.add(name, client, peer, flags=(
-                "--shard", name, *parent, "--password-file", secret, "--cluster-secret-file",
-                secret, "--tls-cert", cert, "--tls-key", key, "--tls-listen", addresses[-1],
-                "--advertise-client", addresses[-1])).start()
-            nodes.wait_until(lambda: "serves clients" in node.log(), "it listens")
-            parent = ["--split-from", node.peer]
-        init = ("shard", "init", "a", "b", addresses[0], "--nodes", "1")
-        login = ("--tls-ca", cert, "--password-file", secret)
-        self.assertIn("--tls-ca", nodes.run(*init)[2])
-        self.assertIn("--password-file", nodes.run(*init, *login[:2])[2])
-        for words in (init, ("shard", "status", addresses[1])):
-            code, _, error = nodes.run(*words, *login, timeout=nodes.PATIENCE)
-            self.assertEqual(code, 0, error)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,7 @@
 """`ram shard`, and one split under load. test_shard_faults.py has the faults."""
 
+import os
+import subprocess
 import unittest
 
 import clients
@@ -24,6 +26,13 @@ class Shards(clients.Checks, unittest.TestCase):
                          "shard a serves slots 0-8191\nshard b serves slots 8192-16383\n")
         load.finish()
 
+        # With this timeout, a command that waited for the frozen node would never end.
+        frozen = nodes.leader_of(deployment["b"])
+        frozen.pause()
+        row = deployment.status("--timeout", "1h")["b"]
+        self.assertEqual(row["state"], "serving")
+        self.assertNotEqual(row["leader"], frozen.name)
+
     def test_init_split_status_and_repair(self):
         deployment = self.enterContext(shards.Deployment(1, PATIENT)).start("a", "b", "c")
         [b], [c] = deployment["b"], deployment["c"]
@@ -32,9 +41,10 @@ class Shards(clients.Checks, unittest.TestCase):
             for key in keys:
                 client.call("SET", key, 1)
         for words, text in (("init b a c", "is a node of shard a"), ("init a b", "exists already"),
-                            ("split a", "name the new shard"), ("split d --at 5461", "0-5460"),
-                            ("split d --timeout 1ms", "start nodes with --shard d")):
+                            ("split a", "name the new shard"), ("split d --at 5461", "0-5460")):
             self.assert_fails(deployment.run(*words.split()), 1, text)
+        nodes.wait_until(lambda: "start nodes with --shard d" in deployment.run(
+            "split", "d", "--timeout", "1ms")[2], "split says what it waits for")
         deployment.add_shard("d", parent="b")
         self.assertEqual(deployment.split("d", "--at", 7000), deployment.split("d"))
         deployment.wait_ok().must("init", "a", "b", "c")
@@ -54,6 +64,9 @@ class Shards(clients.Checks, unittest.TestCase):
 
         key = deployment.key_in("b")
         token = b.ask("RAM.OWN", key, 1)
+        b.pause()
+        nodes.wait_until(lambda: "b: no answer" in deployment.run("status", "--timeout", "1s")[1],
+                         "status gives up on a frozen shard")
         b.kill()
         self.assert_fails(deployment.run("status"), 1, "slots 5461-6999 could not be checked")
         self.assertEqual(deployment.status()["b"]["state"], "unreachable")
@@ -70,8 +83,48 @@ class Shards(clients.Checks, unittest.TestCase):
         self.assertGreater(b.ask("RAM.OWN", key, 1), token)
         deployment.must("status")
 
+    def test_with_a_password_a_secret_and_tls(self):
+        deployment = self.enterContext(nodes.Nodes())
+        secret, cert, key = (deployment.directory / name for name in ("secret", "cert", "key"))
+        secret.write_text(os.urandom(32).hex())
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=x",
+                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", cert],
+                       check=True, capture_output=True)
+        parent, addresses = [], []
+        for name in "ab":
+            client, peer, tls = nodes.free_ports(3)
+            addresses.append(f"127.0.0.1:{tls}")
+            node = deployment.add(name, client, peer, flags=(
+                "--shard", name, *parent, "--password-file", secret, "--cluster-secret-file",
+                secret, "--tls-cert", cert, "--tls-key", key, "--tls-listen", addresses[-1],
+                "--advertise-client", addresses[-1], *PATIENT)).start()
+            nodes.wait_until(lambda: "serves clients" in node.log(), "it listens")
+            parent = ["--split-from", node.peer]
+        init = ("shard", "init", "a", "b", addresses[0], "--nodes", "1", *shards.PATIENTLY)
+        login = ("--tls-ca", cert, "--password-file", secret)
+        self.assertIn("--tls-ca", nodes.run(*init)[2])
+        self.assertIn("--password-file", nodes.run(*init, *login[:2])[2])
+
+        def ram(*words):
+            code, _, error = nodes.run(*words, *login, timeout=3 * nodes.PATIENCE)
+            self.assertEqual(code, 0, error)
+
+        def cli(*words):
+            return subprocess.check_output(
+                ["redis-cli", "-c", "--tls", "--cacert", cert, "-p", str(tls), *words], text=True,
+                env={**os.environ, "REDISCLI_AUTH": secret.read_text()}).strip()
+        ram(*init)
+        ram("shard", "status", addresses[1], *shards.PATIENTLY)
+        keys, dump = ("foo", "bar"), deployment.directory / "dump"  # one key for each shard
+        self.assertEqual([cli("SET", name, name) for name in keys], ["OK", "OK"])
+        ram("dump", "-o", dump, addresses[1])
+        self.assertEqual([cli("DEL", name) for name in keys], ["1", "1"])
+        ram("load", dump, addresses[0])
+        self.assertEqual(tuple(cli("GET", name) for name in keys), keys)
+
     def test_misuse_is_explained(self):
-        [node] = self.enterContext(nodes.Nodes()).cluster(1, PATIENT)
+        deployment = self.enterContext(shards.Deployment())
+        [node] = deployment.cluster(1, PATIENT)
         node.ask("RAM.CREATE", "events", "ORDERED")
         for words, code, text in (
                 ("status", 1, "not sharded"), ("repair", 1, "not sharded"),
@@ -79,8 +132,7 @@ class Shards(clients.Checks, unittest.TestCase):
                 ("merge", 2, "not a subcommand"), ("init a a", 2, "twice"), ("init A", 2, "a-z"),
                 ("split b --at 0", 2, "--at"), ("split b --timeout soon", 2, "not a duration"),
                 ("status --jsn", 2, "write --json (ram shard status --help")):
-            self.assert_fails(nodes.run("shard", *words.split(), shards.address_of(node)), code,
-                              text)
+            self.assert_fails(deployment.run(*words.split()), code, text)
         self.assertRaisesRegex(resp.CommandError, "malformed", node.ask, "RAM.SHARD", "REQUEST", 1)
         for words, text in (("--shard A", "a-z"), (f"--split-from {node.peer}", "add --shard"),
                             ("--shard a --found-from x", "ram load"),

@@ -1,0 +1,59 @@
+"""`./run --shards 2`. Its ports are fixed, so it runs in a network of its own."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import netns
+import nodes
+
+RUN = pathlib.Path(__file__).resolve().parents[2] / "run"
+
+
+def cli(port, *words):
+    return subprocess.check_output(["redis-cli", "-c", "-p", str(port), *words], text=True,
+                                   timeout=nodes.PATIENCE).strip()
+
+
+class Run(unittest.TestCase):
+    def setUp(self):
+        """Makes a tree in which installing and building do nothing."""
+        self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, target in (("run", RUN), ("build/release/ram", os.path.abspath(nodes.BINARY)),
+                             ("scripts/install_packages", shutil.which("true")),
+                             ("bin/cmake", shutil.which("true"))):
+            (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.tree / name).symlink_to(target)
+
+    def start(self, *flags):
+        """Returns the process and its output, once the nodes serve or it has ended."""
+        log = self.tree / "log"
+        with log.open("w") as output:
+            run = self.enterContext(subprocess.Popen(
+                ["./run", "--data-dir", "data", *flags], cwd=self.tree, stdout=output,
+                stderr=output, stdin=subprocess.DEVNULL,
+                env={**nodes.ENVIRONMENT, "PATH": f"{self.tree}/bin:{os.environ['PATH']}"}))
+        self.addCleanup(run.terminate)
+        nodes.wait_until(lambda: run.poll() is not None or "Ctrl-C stops" in log.read_text(),
+                         "./run is ready")
+        return run, log.read_text()
+
+    def test_two_shards_serve_and_return_with_their_data(self):
+        for command, reply in ((("SET", "green"), "OK"), (("GET",), "green")):
+            run, output = self.start("--shards", "2")
+            self.assertIn("redis-cli -c -p 6371", output)
+            for port, key in ((6371, "foo"), (6376, "bar")):  # each is the other shard's
+                nodes.wait_until(lambda: cli(port, command[0], key, *command[1:]) == reply, reply)
+            for port, key in ((6371, "bar"), (6376, "foo")):
+                nodes.wait_until(lambda: cli(port, "KEYS", "*") == key, f"{port} has only {key}")
+            run.terminate()
+            self.assertEqual(run.wait(nodes.PATIENCE), 0)
+        self.assertIn("use --shards 2", self.start()[1])
+
+
+if __name__ == "__main__":
+    netns.leave_or_skip()
+    unittest.main()
