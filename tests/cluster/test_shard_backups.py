@@ -1,5 +1,6 @@
 """`ram dump` saves all shards or fails, and `ram load` restores into any number of them."""
 
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -15,6 +16,7 @@ SAMPLE = pathlib.Path(__file__).resolve().parent / "dump-4.ram"
 FAR = 4_102_444_800_123
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 LOW, HIGH = "bar", "foo"  # slots 5061 and 12182
+EIGHTHS = [shards.key_between(first, first + 2047) for first in range(0, shards.SLOTS, 2048)]
 PATIENT = (*nodes.STEADY, "--request-timeout", "30s")
 
 
@@ -59,8 +61,16 @@ class Backups(unittest.TestCase):
         in_rdb = content(three.all)
         self.assertEqual(len(in_rdb), 200)
         c.ask("RAM.IN", "named", "SET", HIGH, "x" * (1 << 20))
-        a.ask("FUNCTION", "LOAD", LIBRARY)
+        b.ask("FUNCTION", "LOAD", LIBRARY)
         a.ask("ACL", "SETUSER", "ann", "on", ">secret", "+get", "~*")
+        c.ask("FUNCTION", "LOAD", LIBRARY + " -- changed")
+        c.ask("ACL", "SETUSER", "ann")
+        self.assertIn("lacks library lib of shard c, user ann of shard c",
+                      self.ram("dump", "-o", file, at=c, code=1))
+        self.assertIn("ram dump whole, keys: 201", file.read_text())
+        c.ask("FUNCTION", "FLUSH")
+        c.ask("ACL", "DELUSER", "ann")
+        c.ask("ACL", "SETUSER", "cy", "on", ">secret")
         self.assertIn("shard b differ", self.ram("dump", "-o", file, at=c))
         with self.assertRaisesRegex(resp.CommandError, "only one shard"):
             a.ask("RAM.DUMP", "START")
@@ -73,7 +83,8 @@ class Backups(unittest.TestCase):
         self.assertEqual(content(two.all), content(three.all))
         for node in two.all:
             self.assertEqual(node.ask("FCALL", "one", 0), 1)
-            self.assertEqual(node.ask("ACL", "LIST"), a.ask("ACL", "LIST"))
+            self.assertCountEqual(node.ask("ACL", "LIST"),
+                                  {*a.ask("ACL", "LIST"), *c.ask("ACL", "LIST")})
 
         plain = self.enterContext(nodes.Nodes()).add("p", *nodes.free_ports(2)).start().wait_ok()
         self.ram("load", rdb, at=plain)
@@ -86,6 +97,9 @@ class Backups(unittest.TestCase):
         b.kill()
         self.assertRegex(self.ram("dump", "-o", file, at=a, code=1), "shard b.*the shard's nodes")
         self.assertIn("shard b", self.ram("load", text, at=a, code=1))
+        self.assertIn("--from 1", self.ram("load", "--shard", "c", text, at=a, code=1))
+        self.ram("load", "--shard", "c", "--from", 1, text, at=a)
+        self.ram("load", "--shard", "c", rdb, at=a)
         b.start()
         nodes.wait_until(lambda: b.is_ok() or b.status(), "b listens")
         for node in (a, b):
@@ -113,8 +127,11 @@ class Backups(unittest.TestCase):
         self.assertIn("1 RENAME (its keys are in several", self.ram("load", text, at=a, code=1))
         self.assertEqual([row[1] for row in content(two.all)], [b"{bar}", b"{foo}"])
 
-        b.ask("ACL", "SETUSER", "default", "-ram.shard|report")
-        self.assertIn("NOPERM", self.ram("load", text, at=b, code=1))
+        for right in ("-ram.shard|report", "-ram.status", "-watch"):
+            b.ask("ACL", "SETUSER", "default", right)
+            self.assertIn("NOPERM", self.ram("load", text, at=b, code=1))
+        b.ask("ACL", "SETUSER", "default", "-acl|list")
+        self.assertIn("users of shard b are not", self.ram("dump", at=a))
         b.ask("ACL", "SETUSER", "default", "+@all")
         self.assertIn("no shard z", self.ram("load", "--shard", "z", text, at=a, code=2))
         for flags in ([], ["--follow", "--abort"]):
@@ -124,7 +141,8 @@ class Backups(unittest.TestCase):
                                capture_output=True, timeout=300, check=False)
         self.assertIn(b"once for each shard", piped.stderr)
 
-    def test_a_split_during_a_dump_neither_loses_nor_repeats_a_key(self):
+    def dump_during_splits(self):
+        """The dumps of a node and of its copy; None if a stall has made a node abandon one."""
         deployment = self.deploy("a", "b")
         deployment.add_shard("c", parent="a")
         deployment.add_shard("d", parent="b")
@@ -133,18 +151,46 @@ class Backups(unittest.TestCase):
                 client.call("SET", f"key{i}", "x" * 40_000)
         for copy in deployment["c"] + deployment["d"]:
             copy.wait_ok()
-        # The full pipe holds the dump in shard a. Small reads keep the node from abandoning it.
-        dump = self.enterContext(subprocess.Popen(
-            [nodes.BINARY, "dump", address_of(deployment["a"][0])], stdout=subprocess.PIPE))
-        text = dump.stdout.read(1)
-        for name in ("c", "d"):
+        self.assertIn("only shard b", self.ram("dump", "--stale", at=deployment["d"][0]))
+        self.assertIn("keys: 100,", self.ram("dump", at=deployment["d"][0]))
+        # The full pipe holds each dump in shard a.
+        dumps = [self.enterContext(subprocess.Popen(
+            [nodes.BINARY, "dump", address_of(deployment[name][0])], stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT)) for name in "ac"]
+        for dump in dumps:
+            dump.stdout.peek()
+        for name in "cd":
             deployment.split(name)
-            text += dump.stdout.read(700_000)
-        text += dump.stdout.read()
-        self.assertEqual(dump.wait(), 0)
-        self.assertIn(b"shard a, slots 0-8191", text)
-        self.assertIn(b"shard d, slots 12288-16383", text)
-        self.assertEqual([text.count(b"\nkey%d\r" % i) for i in range(100)], [1] * 100)
+        texts = [dump.stdout.read() for dump in dumps]
+        if any(b"its client read nothing" in text for text in texts):
+            return None
+        for dump, text in zip(dumps, texts):
+            self.assertEqual(dump.wait(), 0, text[-300:])
+        return texts
+
+    def test_a_split_during_a_dump_neither_loses_nor_repeats_a_key(self):
+        for text in nodes.wait_until(self.dump_during_splits, "both dumps end"):
+            self.assertIn(b"shard a, slots 0-8191", text)
+            self.assertIn(b"shard d, slots 12288-16383", text)
+            self.assertEqual([text.count(b"\nkey%d\r" % i) for i in range(100)], [1] * 100)
+
+    def test_a_dump_waits_for_a_quorum(self):
+        deployment = self.deploy("a")
+        deployment.size = 2
+        deployment.flags = ("--failover-after", "1500ms", "--request-timeout", "1s")
+        deployment.durable = True
+        first, second = deployment.add_shard("b", parent="a")
+        deployment.split("b")
+        deployment.wait_ok()
+        for node in (first, second):
+            node.kill()
+        nodes.wait_until(second.start().status, "it listens")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            dump = pool.submit(self.ram, "dump", at=deployment["a"][0])
+            nodes.wait_until(lambda: dump.done() or second.calls(b"ram.dump|start") > 1,
+                             "the dump has been refused")
+            first.start()
+            self.assertIn("shard b, slots", dump.result())
 
     def test_a_split_stops_a_load(self):
         deployment = self.deploy("a")
@@ -162,22 +208,47 @@ class Backups(unittest.TestCase):
         self.assertNotEqual(load.wait(), 0)
         self.assertIn(int(a.ask("GET", LOW)) - int(b.ask("GET", HIGH)), (0, 1))
 
+    def stop_load(self, text, *flags, at):
+        """Writes a file that counts EIGHTHS up to 300, and loads a part of it."""
+        table = text.name
+        text.write_text(f"SELECT {table}\n" + "".join(f"INCR {key}\n" for key in EIGHTHS) * 300
+                        + f"DECR {{{EIGHTHS[0]}}}\n")
+        at.ask("ACL", "SETUSER", "default", "-decr")
+        self.assertRegex(self.ram("load", *flags, text, at=at, code=1), "NOPERM.* .000 writes")
+        at.ask("ACL", "SETUSER", "default", "+decr")
+
     def test_a_load_resumes_in_shards_that_have_split_off_since(self):
-        deployment = self.deploy("a", "b")
-        [a] = deployment["a"]
-        keys = [shards.key_between(first, first + 2048) for first in range(0, shards.SLOTS, 2048)]
-        text = deployment.directory / "text"
-        text.write_text("".join(f"INCR {key}\n" for key in keys) * 300 + f"DECR {{{keys[0]}}}\n")
-        a.ask("ACL", "SETUSER", "default", "-decr")
-        self.assertIn("shard a: NOPERM", self.ram("load", text, at=a, code=1))
-        self.assertIn(int(a.ask("GET", keys[3])), range(1, 300))
-        a.ask("ACL", "SETUSER", "default", "+decr")
-        for name in ("c", "d"):
-            deployment.add_shard(name, parent="a")
+        deployment = self.enterContext(shards.Deployment(1, PATIENT, durable=True))
+        [a] = deployment.shards["a"] = deployment.cluster(
+            1, (*PATIENT, "--data-dir", deployment.directory / "a"))
+        texts = [deployment.directory / str(table) for table in range(4)]
+        unsharded, whole, child_first, parent_first = texts
+        self.stop_load(unsharded, at=a)
+        deployment.must("init", "a")
+        a.kill()
+        a.told("--shard", "a").start().wait_ok()
+        deployment.add_shard("b", parent="a")
+        deployment.split("b")
+        self.stop_load(whole, at=a)
+        self.stop_load(child_first, at=a)
+        self.stop_load(parent_first, "--shard", "a", at=a)
+        for name, parent in ("ca", "dc"):
+            deployment.add_shard(name, parent)
             deployment.split(name)
-        self.ram("load", text, at=a)
-        with deployment.client() as client:
-            self.assertEqual([client.call("GET", key) for key in keys], [b"300"] * len(keys))
+
+        for text in (unsharded, whole):
+            self.ram("load", text, at=a)
+        for text, (first, *others) in ((child_first, "dacb"), (parent_first, "abcd")):
+            self.assertIn("with --shard c", self.ram("load", "--shard", first, text, at=a))
+            self.assertIn("--from 1", self.ram("load", text, at=a, code=1))
+            for name in others:
+                self.ram("load", "--shard", name, text, at=a)
+        a.ask("SET", "{%s}model" % EIGHTHS[0], 300)
+        model = a.ask("DUMP", "{%s}model" % EIGHTHS[0])
+        self.assertEqual([row for row in content(deployment.all)
+                          if not row[1].startswith(b"{key")],
+                         sorted((text.name, key.encode(), model, -1)
+                                for text in texts for key in EIGHTHS))
 
     def test_a_dead_node_is_skipped_and_a_shard_in_doubt_is_saved_alone(self):
         deployment = self.deploy("a")

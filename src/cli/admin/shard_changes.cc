@@ -168,7 +168,7 @@ Result<std::string> repair_outcome(const ShardSelf& self) {
 
 Result<std::string> attempt_repair(const ShardClient& client, const ShardReport& report,
                                    const ShardArguments& arguments) {
-  using Kind = node::RepairStep::Kind;
+  using Step = node::RepairStep::Kind;
   if (report.own.name.empty()) return Status::invalid("this cluster is not sharded");
   node::RepairInput input{report, arguments.without, arguments.accept_loss};
   for (const std::string& address : arguments.also) {
@@ -185,17 +185,17 @@ Result<std::string> attempt_repair(const ShardClient& client, const ShardReport&
       return Status::invalid(step.status().message() + (is_silence ? failures : ""));
     }
     switch (step->kind) {
-      case Kind::kDone:
+      case Step::kDone:
         return repair_outcome(*report.table.self);
-      case Kind::kListen:
+      case Step::kListen:
         return Status::unavailable("the leader listens for other shards");
-      case Kind::kSend:
+      case Step::kSend:
         return request_of_leader(client, report, step->request);
-      case Kind::kFence:
+      case Step::kFence:
         if (Status sent = client.send(step->shard, step->request); !sent.ok()) return sent;
         input.fenced.push_back(step->request.cluster);
         break;
-      case Kind::kAsk:
+      case Step::kAsk:
         input.asked.push_back(step->shard);
         Result<ShardReport> other = client.ask_leader(step->shard);
         if (other.ok()) {
