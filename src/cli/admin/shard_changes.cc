@@ -171,6 +171,8 @@ Result<std::string> attempt_repair(const ShardClient& client, const ShardReport&
   using Step = node::RepairStep::Kind;
   if (report.own.name.empty()) return Status::invalid("this cluster is not sharded");
   node::RepairInput input{report, arguments.without, arguments.accept_loss};
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  input.time = static_cast<WallMs>(now / std::chrono::milliseconds(1));
   for (const std::string& address : arguments.also) {
     if (!report.in_doubt) break;
     Result<ShardReport> other = client.ask_leader({.members = {{.client = address}}});
