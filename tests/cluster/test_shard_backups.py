@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import re
 import subprocess
 import unittest
 
@@ -115,6 +116,9 @@ class Backups(unittest.TestCase):
         a, b = two.all
         text = two.directory / "text"
         self.ram("load", SAMPLE, at=a)
+        varying = re.compile(r"of \S+Z|\$\d+\n(?=ram dump whole)|crc64: \d+")
+        self.assertEqual(varying.sub("", self.ram("dump", at=b)),
+                         varying.sub("", SAMPLE.read_text()))
         text.write_text(f"INCR {LOW}\nINCR {HIGH}\n")
         b.ask("ACL", "SETUSER", "default", "-incr")
         self.assertIn("to resume", self.ram("load", text, at=a, code=1))
@@ -140,6 +144,22 @@ class Backups(unittest.TestCase):
         piped = subprocess.run([nodes.BINARY, "load", "-", address_of(a)], input=b"SET k 1\n",
                                capture_output=True, timeout=300, check=False)
         self.assertIn(b"once for each shard", piped.stderr)
+
+    def test_the_dump_of_full_shards_fits_back(self):
+        deployment = self.enterContext(shards.Deployment(1, (*PATIENT, "--max-memory", "2MiB")))
+        a, b = deployment.start("a", "b").all
+        for node, tag in ((a, LOW), (b, HIGH)):
+            node.ask("FUNCTION", "LOAD", LIBRARY)
+            with node.connect() as client, self.assertRaisesRegex(resp.NotApplied, "OOM"):
+                for i in range(5000):
+                    client.call("SET", f"{{{tag}}}{i}", "x" * (1000 if i < 1500 else 200))
+        file, sizes = deployment.directory / "dump", [a.ask("DBSIZE"), b.ask("DBSIZE")]
+        self.ram("dump", "-o", file, at=a)
+        for node in (a, b):
+            node.ask("FLUSHALL")
+            node.ask("FUNCTION", "FLUSH")
+        self.ram("load", file, at=a)
+        self.assertEqual([a.ask("DBSIZE"), b.ask("DBSIZE")], sizes)
 
     def dump_during_splits(self):
         """The dumps of a node and of its copy; None if a stall has made a node abandon one."""

@@ -26,6 +26,7 @@
 
 #include "base/function_ref.h"
 #include "base/hash_slot.h"
+#include "base/load_table.h"
 #include "cli/backup/load_sink.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
@@ -35,7 +36,7 @@ namespace ram::cli {
 
 // The table of resume positions. They have no TTL, because a cache would evict them first and lose
 // the progress.
-inline constexpr std::string_view kPlaces = "ram.load";
+inline constexpr std::string_view kPlaces = kLoadTable;
 // The position of a live migration. A cluster has one at a time.
 inline constexpr std::string_view kImportPlaces = "ram.import";
 inline constexpr std::string_view kImportPlaceKey = "position";

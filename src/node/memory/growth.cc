@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/load_table.h"
 #include "base/table_name.h"
 #include "machine/dry_run.h"
 #include "value/collections/editor.h"
@@ -230,6 +231,8 @@ Growth SizeOverlay::total() const {
     if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
     if (name == value::kStagedTable) growth.staged = use.name_bytes + use.value_bytes;
     if (is_system_table(name) && name != value::kLibrariesTable) continue;
+    growth.is_load |= name == kLoadTable ||
+                      (name == value::kLibrariesTable && table_bytes(store_, kLoadTable) > 0);
     growth.data += use.name_bytes + use.value_bytes;
     keys += use.keys;
     value_bytes += use.value_bytes;

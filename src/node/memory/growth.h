@@ -34,6 +34,8 @@ struct Growth {
   bool edits_collections = false;
   // Whether such an edit may remove elements.
   bool removes_elements = false;
+  // Whether it is a batch of `ram load`, or stores a function library during a load.
+  bool is_load = false;
 };
 
 // Cost: a lookup for each key. Requires: `transaction` is well formed.

@@ -18,6 +18,8 @@ namespace {
 
 // The windows of all members together are the limit divided by this.
 constexpr int64_t kWindowsDivisor = 16;
+// What `ram load` may take beyond the limit, for its table of resume positions.
+constexpr int64_t kLoadOverheadBytes = 16 << 10;
 
 // Small enough that sums cannot overflow.
 int64_t signed_bytes(size_t bytes) {
@@ -128,6 +130,9 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
       std::max<int64_t>(ceiling_ - (data_ - staged) - in_flight.grows + in_flight.frees, 0);
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
+    // The dump of a full cluster must fit again, although a batch is overestimated.
+    if (growth.is_load && data_ <= ceiling_ + kLoadOverheadBytes)
+      return {Action::kSend, footprint_of(growth, bound)};
     if (!growth.removes_elements) return {Action::kDataIsFull};
     if (rules_.faults.skips_dry_runs) return {Action::kSend, footprint_of(growth, bound)};
     if (!may_dry_run) return {Action::kNeedsDryRun};

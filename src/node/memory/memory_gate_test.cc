@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "base/load_table.h"
 #include "node/testing/test_village.h"
 #include "value/arguments.h"
 #include "value/collections/list.h"
@@ -101,6 +102,20 @@ size_t peak_of_filling(WhenFull when_full, MemoryFaults faults) {
   cluster.fill();
   EXPECT_GT(cluster.village.state_bytes(0), kLimit * 9 / 10);
   return cluster.peak;
+}
+
+TEST(MemoryAdmission, ALoadExceedsTheLimitByOneBatchAtMost) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  cluster.fill(1);
+  const std::string batch(40'000, 'v');
+  EXPECT_FALSE(cluster.write(Transaction().put("new", batch)));
+  const auto load = [&](size_t i) {
+    return Transaction()
+        .put("new" + key_of(i), batch)
+        .in(std::string(kLoadTable))
+        .put("place", "1");
+  };
+  EXPECT_EQ(cluster.pipeline(10, load, 1), 1U);
 }
 
 TEST(MemoryAdmission, PipelinesAtAllNodesOvershootByASixteenthAtMost) {

@@ -1,0 +1,10 @@
+// The table in which `ram load` keeps its resume positions. Each of its batches writes to it.
+#pragma once
+
+#include <string_view>
+
+namespace ram {
+
+inline constexpr std::string_view kLoadTable = "ram.load";
+
+}  // namespace ram
