@@ -247,7 +247,10 @@ class Backups(unittest.TestCase):
         deployment.must("init", "a")
         a.kill()
         a.told("--shard", "a").start().wait_ok()
-        deployment.add_shard("b", parent="a")
+        deployment.add_shard("b", parent="a")[0].wait_ok()
+        with a.connect() as client:  # a copy is no replica
+            client.call("SET", "{%s}model" % EIGHTHS[0], 300)
+            self.assertEqual(client.call("WAITAOF", 0, 1, 200)[1], 0)
         deployment.split("b")
         self.stop_load(whole, at=a)
         self.stop_load(child_first, at=a)
@@ -263,12 +266,23 @@ class Backups(unittest.TestCase):
             self.assertIn("--from 1", self.ram("load", text, at=a, code=1))
             for name in others:
                 self.ram("load", "--shard", name, text, at=a)
-        a.ask("SET", "{%s}model" % EIGHTHS[0], 300)
         model = a.ask("DUMP", "{%s}model" % EIGHTHS[0])
         self.assertEqual([row for row in content(deployment.all)
                           if not row[1].startswith(b"{key")],
                          sorted((text.name, key.encode(), model, -1)
                                 for text in texts for key in EIGHTHS))
+
+        # A shard that has lost its data inherits nothing.
+        text = deployment.directory / "4"
+        self.stop_load(text, at=a)
+        deployment.durable = False
+        [lost] = deployment.add_shard("e", parent="a")
+        deployment.split("e")
+        lost.kill()
+        deployment.must("repair", "--accept-loss", "--also", address_of(a),
+                        at=lost.start().wait_ok())
+        self.ram("load", "--shard", "e", text, at=a)
+        self.assertEqual(content([lost]), [("4", EIGHTHS[1].encode(), model, -1)])
 
     def test_a_dead_node_is_skipped_and_a_shard_in_doubt_is_saved_alone(self):
         deployment = self.deploy("a")

@@ -41,6 +41,7 @@ Status divide_place(const ShardClient& client, const std::vector<LoadShard>& sha
   for (const LoadShard& shard : shards) {
     const SlotRange part = shard.self.range;
     if (part == range || part.first < range.first || part.first >= end) continue;
+    if (part.first > 0 && shard.self.parent.empty()) continue;  // it has lost its parent's keys
     const Result<std::string> set =
         run_on_places(client, shard, {"SET", place_key(part, source), mark_for(part), "NX"});
     if (!set.ok()) return set.status();
