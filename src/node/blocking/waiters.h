@@ -38,6 +38,7 @@
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "ram/status.h"
+#include "store/same_bytes.h"
 #include "value/answer.h"
 #include "value/operation.h"
 
@@ -154,7 +155,13 @@ class Waiters {
   using Name = std::tuple<std::string_view, std::string_view, bool, std::string_view>;
   struct ByName {
     using is_transparent = void;
-    bool operator()(const Name& left, const Name& right) const { return left < right; }
+    bool operator()(const Name& left, const Name& right) const {
+      if (store::same_bytes(std::get<0>(left), std::get<0>(right))) {
+        if (const int order = std::get<1>(left).compare(std::get<1>(right)); order != 0)
+          return order < 0;
+      }
+      return left < right;
+    }
   };
   using Queues = std::map<std::tuple<std::string, std::string, bool, std::string>, Queue, ByName>;
   struct Link {
