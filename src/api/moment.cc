@@ -22,6 +22,7 @@
 #include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
 #include "value/shard_access.h"
+#include "value/stored_values.h"
 
 namespace ram {
 namespace {
@@ -261,6 +262,26 @@ ShardTable read_shard_table(const Moment& moment) {
 
 bool has_unserved_key(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->has_unserved_key();
+}
+
+RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
+                                                        std::string_view table,
+                                                        std::string_view key) {
+  const auto& inside = MomentAccess::inside(moment);
+  const store::Entry* const entry = inside.attempt == nullptr ? inside.find(table, key) : nullptr;
+  store::LargeValue* const large = entry == nullptr ? nullptr : entry->large();
+  if (large == nullptr) return std::nullopt;
+  return LargeString{large->bytes, large->cardinality};
+}
+
+RAM_EXPORT std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table) {
+  const store::Reading& reading = *MomentAccess::inside(moment).reading;
+  const store::Table* const stored = reading.table(table);
+  return stored == nullptr ? 0 : reading.size(*stored);
+}
+
+RAM_EXPORT size_t work_of_edits(const Attempt& attempt) {
+  return MomentAccess::inside(attempt).attempt->work_bytes();
 }
 
 uint8_t Detail::level(const Moment& moment) {

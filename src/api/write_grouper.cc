@@ -5,6 +5,7 @@
 #include "api/batch_access.h"
 #include "base/raw_writer.h"
 #include "value/answer.h"
+#include "value/stored_values.h"
 #include "value/transaction_sections.h"
 
 namespace ram {
@@ -15,10 +16,9 @@ class WriteGrouper::Group final : public node::WriteGroup {
 
   void on_reply(uint32_t index, const value::Reply& reply) override {
     const size_t bytes = reply.answer_bytes.size();
-    if (reply.outcome != value::Outcome::kApplied || !expected.empty() ||
+    if (reply.outcome != value::Outcome::kApplied || !expected.empty() || reply.first_value ||
         bytes > ShortReply::kSizeMax || reply.answers > ShortReply::kSizeMax) [[unlikely]] {
-      // Decoded here, so that long answers are copied only once.
-      return push(index, BatchAccess::result_of(reply, expected));
+      return push_decoded(index, reply);
     }
     if (replies_.empty()) replies_.reserve(count - index);
     ShortReply& mine = replies_.emplace_back();
@@ -40,6 +40,17 @@ class WriteGrouper::Group final : public node::WriteGroup {
   BatchAccess::Expected expected;  // not empty only in a group of one
 
  private:
+  // Decoded here, so that long answers are copied at most once.
+  [[gnu::noinline]] void push_decoded(uint32_t index, const value::Reply& reply) {
+    const bool is_long = reply.first_value && reply.first_value->size() >= kSharedStringBytesMin;
+    auto* const sharing =
+        is_long && expected.empty() ? dynamic_cast<SharedAnswerSink*>(&sink_) : nullptr;
+    if (sharing == nullptr) return push(index, BatchAccess::result_of(reply, expected));
+    value::Reply rest = reply;
+    rest.first_value = std::make_shared<const SharedBytes>();
+    flush();
+    sharing->push_shared(tags[index], *BatchAccess::result_of(rest, expected), *reply.first_value);
+  }
   void push(uint32_t index, Result<BatchResult> result) {
     flush();  // the sink gets the results in the order of their revisions
     sink_.push(tags[index], std::move(result));

@@ -115,6 +115,7 @@ class Attempt {
   const std::vector<std::string_view>& ahead() const { return ahead_; }
   // What the edits so far count towards kTransactionParts for their elements.
   uint64_t element_parts() const { return work_.parts(); }
+  size_t work_bytes() const { return work_.bytes(); }
   // A key that the caller wanted as a string holds a collection, so the attempt must not commit.
   struct WrongKind {
     std::string table;

@@ -134,11 +134,13 @@ void Machine::apply_transactions(LogIndex index, const RecordReader& record, Rep
     parts_.next_transaction();
     const bool repeat = session.judge(sequence) == Session::Verdict::kRepeat;
     if (repeat && !faults_.apply_repeats) continue;
-    value::Reply& reply = repeat ? of_repeat : session.next_reply();
+    value::Reply& reply = repeat ? (of_repeat = {}) : session.next_reply();
     apply_transaction(now, header.origin, work_left, reply, changes);
     if (staging_.work().has_captures() && !repeat && reply.answers > 0) {
-      with_captures_.emplace_back(sequence, reply).second.answer_bytes =
-          staging_.work().with_captures(reply.answer_bytes);
+      value::Reply& own = with_captures_.emplace_back(sequence, reply).second;
+      if (own.first_value != nullptr) own.answer_bytes = own.encoded();
+      own.first_value.reset();
+      own.answer_bytes = staging_.work().with_captures(own.answer_bytes);
     }
     staging_.finish();
     if (!repeat) session.add();

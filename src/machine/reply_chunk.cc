@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "base/limits.h"
+
 namespace ram::machine {
 namespace {
 
@@ -19,6 +21,9 @@ void make_empty(ReplyChunk& chunk) {
       std::string().swap(reply.answer_bytes);
     }
     reply.answer_bytes.clear();
+  }
+  if (chunk.bytes >= kLargeValueBytes) {
+    for (value::Reply& reply : chunk.replies) reply.first_value.reset();
   }
   chunk.size = 0;
   chunk.bytes = 0;

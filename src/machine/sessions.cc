@@ -47,7 +47,7 @@ void Session::drop_up_to(Sequence to) {
     dropped_bytes_ = places_.front().bytes_before;
     floor_ = places_.front().first.previous();
   }
-  while (floor_ < to) dropped_bytes_ += first_->at(++floor_).answer_bytes.size();
+  while (floor_ < to) dropped_bytes_ += first_->at(++floor_).encoded_size();
 }
 
 void Session::acknowledge(Sequence floor) {
@@ -101,7 +101,7 @@ void Session::check_invariants() const {
     for (; next - chunk->first < chunk->size; ++next) {
       if (next <= floor_) continue;
       const value::Reply& reply = chunk->at(next);
-      answer_bytes += reply.answer_bytes.size();
+      answer_bytes += reply.encoded_size();
       RAM_CHECK(reply.outcome == value::Outcome::kApplied || reply.answers == 0);
     }
     chunk = chunk->next.get();

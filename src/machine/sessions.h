@@ -57,7 +57,7 @@ class Session {
   }
   void add() {
     ReplyChunk& chunk = *places_.back().chunk;
-    const size_t bytes = chunk.replies[chunk.size++].answer_bytes.size();
+    const size_t bytes = chunk.replies[chunk.size++].encoded_size();
     added_bytes_ += bytes;
     chunk.bytes += bytes;
     limbo_.on_answer(bytes);

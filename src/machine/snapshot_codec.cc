@@ -145,13 +145,13 @@ void FrozenState::write_session(const FrozenSession& session) {
 }
 
 void FrozenState::write_reply(const value::Reply& reply) {
-  Writer writer(room_for(kItemHeadBytesMax + reply.answer_bytes.size()));
+  Writer writer(room_for(kItemHeadBytesMax + reply.encoded_size()));
   put_item(writer, Item::kReply);
   writer.u8(static_cast<uint8_t>(reply.outcome));
   writer.varint(reply.revision.value);
   writer.varint(reply.answers);
-  writer.bytes(reply.answer_bytes);
-  read_ += kReplyBytes + reply.answer_bytes.size();
+  writer.bytes(reply.encoded());
+  read_ += kReplyBytes + reply.encoded_size();
 }
 
 void FrozenState::write_entry(const store::Table& table, const store::Entry& entry) {

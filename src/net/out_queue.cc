@@ -47,6 +47,12 @@ void OutQueue::append(SharedBytes bytes) {
   }
   bytes_ += bytes.size();
   shared_bytes_ += bytes.size();
+  pieces_.push_back({{}, std::move(bytes), true});
+}
+
+void OutQueue::append_as_own(SharedBytes bytes) {
+  if (bytes.empty()) return;
+  bytes_ += bytes.size();
   pieces_.push_back({{}, std::move(bytes)});
 }
 
@@ -73,7 +79,7 @@ void OutQueue::sent(size_t bytes) {
   while (bytes > 0) {
     Piece& front = pieces_.front();
     const size_t taken = std::min(bytes, front.view().size() - front_sent_);
-    if (front.own.empty()) shared_bytes_ -= taken;
+    if (front.counts_as_shared) shared_bytes_ -= taken;
     bytes -= taken;
     front_sent_ += taken;
     if (front_sent_ < front.view().size()) break;

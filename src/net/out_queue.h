@@ -20,6 +20,8 @@ class OutQueue {
   void append(std::string_view bytes);
   void append(std::string&& bytes);
   void append(SharedBytes bytes);
+  // The same, but shared_bytes() leaves them out.
+  void append_as_own(SharedBytes bytes);
 
   bool empty() const { return bytes_ == 0; }
   size_t bytes() const { return bytes_; }
@@ -40,6 +42,7 @@ class OutQueue {
   struct Piece {
     std::string own;
     SharedBytes shared;  // if `own` is empty
+    bool counts_as_shared = false;
     std::string_view view() const { return own.empty() ? shared.view() : std::string_view(own); }
   };
 

@@ -81,6 +81,7 @@ class IoThread::Peer final : public Wire {
     }
     output.clear();
   }
+  void send_stored(SharedBytes value) override { stream_->write_as_own(std::move(value)); }
   void share(const SharedBytes& output) override { stream_->write(output); }
   size_t unsent_bytes() const override { return stream_->queued_bytes(); }
   size_t unsent_shared_bytes() const override { return stream_->queued_shared_bytes(); }

@@ -2,9 +2,10 @@
 // something else, such as when it ends, have it in common, and who is told of a change keeps it
 // without a copy.
 //
-// Loop thread only, but for `bytes`, which is immutable.
+// Loop thread only, but for `bytes`, which is immutable, and `cardinality`.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -20,7 +21,8 @@ struct LargeValue {
   static size_t cost(size_t bytes);
 
   const SharedBytes bytes;
-  uint32_t holders = 1;  // entries
+  std::atomic<uint64_t> cardinality = 0;  // cached by readers of a HyperLogLog; 0: unknown
+  uint32_t holders = 1;                   // entries
 
   // For whoever sums up what the store has, and is spared to look at all of it again.
   std::optional<uint64_t> hash;  // of the bytes, once it was needed

@@ -1,8 +1,34 @@
 #include "value/answer.h"
 
+#include <utility>
+
+#include "base/raw_writer.h"
 #include "value/zigzag.h"
 
 namespace ram::value {
+
+std::string Reply::encoded() const {
+  if (first_value == nullptr) return answer_bytes;
+  std::string bytes;
+  bytes.reserve(encoded_size());
+  const size_t head = 1 + varint_bytes(first_value->size());
+  bytes.append(answer_bytes, 0, head).append(first_value->view()).append(answer_bytes, head);
+  return bytes;
+}
+
+bool Reply::operator==(const Reply& other) const {
+  return revision == other.revision && outcome == other.outcome && answers == other.answers &&
+         encoded() == other.encoded();
+}
+
+void AnswerWriter::back_to(const Mark& mark) {
+  if (mark.bytes < shared_bytes_) {
+    reply_->first_value.reset();
+    shared_bytes_ = 0;
+  }
+  out_.resize(mark.bytes - shared_bytes_);
+  nothings_ = mark.nothings;
+}
 
 void AnswerWriter::write_nothings() {
   if (nothings_ == 0) return;
@@ -22,6 +48,15 @@ void AnswerWriter::value(std::string_view value) {
   Writer writer(out_);
   writer.u8(2);
   writer.bytes(value);
+}
+
+void AnswerWriter::shared_value(const SharedBytes& bytes) {
+  if (reply_ == nullptr || !out_.empty() || nothings_ > 0) return value(bytes.view());
+  Writer writer(out_);
+  writer.u8(2);
+  writer.varint(bytes.size());
+  reply_->first_value = std::make_shared<const SharedBytes>(bytes);
+  shared_bytes_ = bytes.size();
 }
 
 void AnswerWriter::number_and_value(int64_t number, std::string_view value) {
@@ -58,7 +93,12 @@ bool AnswerReader::next(Answer& answer) {
       answer.number = unzigzag(reader_.varint());
       break;
     case 2:
-      answer.value = reader_.bytes();
+      if (first_value_ == nullptr) {
+        answer.value = reader_.bytes();
+      } else {
+        reader_.varint();
+        answer.value = std::exchange(first_value_, nullptr)->view();
+      }
       break;
     case 3:
       answer.outcome = static_cast<Outcome>(reader_.u8());

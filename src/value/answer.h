@@ -13,10 +13,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/codec.h"
 #include "base/ids.h"
 #include "base/limits.h"
@@ -60,8 +62,17 @@ struct Reply {
   Outcome outcome = Outcome::kApplied;
   uint32_t answers = 0;      // how many: one per operation if kApplied, else none
   std::string answer_bytes;  // for AnswerReader; what is missing at the end is "nothing"
+  // Not null: the first answer is this value, which is shared with the store. `answer_bytes` then
+  // has only its tag and its length.
+  std::shared_ptr<const SharedBytes> first_value = {};
 
-  bool operator==(const Reply&) const = default;
+  // The answers with that value in its place.
+  std::string encoded() const;
+  size_t encoded_size() const {
+    return answer_bytes.size() + (first_value ? first_value->size() : 0);
+  }
+
+  bool operator==(const Reply& other) const;
 };
 
 class AnswerList;
@@ -70,10 +81,14 @@ class AnswerList;
 class AnswerWriter {
  public:
   explicit AnswerWriter(std::string& out) : out_(out) {}
+  // Requires: `reply` has no answers yet.
+  explicit AnswerWriter(Reply& reply) : out_(reply.answer_bytes), reply_(&reply) {}
 
   void nothing() { ++nothings_; }
   void number(int64_t number);
   void value(std::string_view value);
+  // The same, but without a copy if it is the first answer of a Reply.
+  void shared_value(const SharedBytes& bytes);
   void number_and_value(int64_t number, std::string_view value);
   void list(const AnswerList& list);
   void failed(Outcome outcome);
@@ -83,16 +98,15 @@ class AnswerWriter {
     size_t bytes;
     size_t nothings;
   };
-  Mark mark() const { return {out_.size(), nothings_}; }
-  void back_to(const Mark& mark) {
-    out_.resize(mark.bytes);
-    nothings_ = mark.nothings;
-  }
+  Mark mark() const { return {out_.size() + shared_bytes_, nothings_}; }
+  void back_to(const Mark& mark);
 
  private:
   void write_nothings();
 
   std::string& out_;
+  Reply* reply_ = nullptr;
+  size_t shared_bytes_ = 0;
   size_t nothings_ = 0;  // not written yet: perhaps all that follow are nothing, too
 };
 
@@ -127,7 +141,8 @@ class AnswerList {
 // Reads the answers of a reply, which it borrows.
 class AnswerReader {
  public:
-  explicit AnswerReader(const Reply& reply) : AnswerReader(reply.answers, reply.answer_bytes) {}
+  explicit AnswerReader(const Reply& reply)
+      : reader_(reply.answer_bytes), first_value_(reply.first_value.get()), left_(reply.answers) {}
   AnswerReader(uint32_t count, std::string_view bytes) : reader_(bytes), left_(count) {}
 
   // Reads the answers of a list, given as an Answer or a ram::Answer. Any other answer has none.
@@ -144,6 +159,7 @@ class AnswerReader {
 
  private:
   Reader reader_;
+  const SharedBytes* first_value_ = nullptr;  // until it is read
   uint32_t left_ = 0;
 };
 

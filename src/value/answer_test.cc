@@ -96,5 +96,32 @@ TEST(AnswerCodec, BadBytesAreNoAnswers) {
   }
 }
 
+TEST(SharedAnswers, EncodeAndCountAsCopiesDo) {
+  const SharedBytes value(std::string(kLargeValueBytes, 'v'));
+  Reply shared{.answers = 3};
+  Reply copied{.answers = 3};
+  AnswerWriter sharing(shared);
+  AnswerWriter copying(copied.answer_bytes);
+  const AnswerWriter::Mark start = sharing.mark();
+  for (AnswerWriter* const writer : {&sharing, &copying}) {
+    writer->shared_value(value);
+    const AnswerWriter::Mark second = writer->mark();
+    writer->number(1);
+    writer->back_to(second);
+    writer->number(2);
+    writer->shared_value(value);
+  }
+  EXPECT_EQ(shared.encoded(), copied.answer_bytes);
+  EXPECT_EQ(shared.encoded_size(), copied.answer_bytes.size());
+  EXPECT_EQ(sharing.mark().bytes, copying.mark().bytes);
+  AnswerReader reader(shared);
+  Answer answer;
+  EXPECT_TRUE(reader.next(answer) && answer.value.value_or("").data() == value.view().data());
+  EXPECT_TRUE(reader.next(answer) && answer.number == 2);
+  EXPECT_TRUE(reader.next(answer) && answer.value == value.view() && reader.finished());
+  sharing.back_to(start);
+  EXPECT_EQ(shared.encoded_size(), 0U);
+}
+
 }  // namespace
 }  // namespace ram::value

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "base/limits.h"
 #include "base/table_name.h"
 #include "node/shards/publish_forwarding.h"
 #include "value/keys/key_events.h"
@@ -29,6 +30,14 @@ Cause cause_of(const value::Cell& cell) {
       return Cause::kOwnerGone;
   }
   return Cause::kErased;
+}
+
+// Requires: the key has just been put, with at least kLargeValueBytes.
+[[gnu::noinline]] void note_stored_value(changes::History& history, const store::Store& store,
+                                         Revision revision, std::string_view table,
+                                         std::string_view key) {
+  const SharedBytes& value = store.find(*store.find_table(table), store.key(key))->large()->bytes;
+  history.note(revision, table, key, value.view(), Cause::kPut, &value);
 }
 
 }  // namespace
@@ -149,6 +158,9 @@ void Listeners::on_done(const value::KeyEffect& deed) {
   if (!waiters_.empty()) waiters_.on_changed(table, key);
   if (cell.is_tree() && !cell.is_collection()) {
     paged_.on_paged(revision, table, key, cell);
+  } else if (cell.value_bytes() >= kLargeValueBytes && cell.has_text() && !cell.is_collection()) {
+    paged_.on_replaced(table, key);
+    note_stored_value(watches_.history(), machine_->tables().store(), revision, table, key);
   } else {
     paged_.on_replaced(table, key);
     const std::optional<std::string_view> value =

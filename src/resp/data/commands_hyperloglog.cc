@@ -1,14 +1,17 @@
 // PFADD PFCOUNT PFMERGE. The format is in value/strings/hyperloglog.h.
 #include <algorithm>
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
 #include "resp/registry/command_table.h"
 #include "value/arguments.h"
+#include "value/stored_values.h"
 #include "value/strings/hyperloglog.h"
 #include "value/strings/hyperloglog_cache.h"
 
@@ -67,9 +70,18 @@ void pfadd(WriteCall& call, Reply&) {
 void count_one(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
   if (!found) return reply.integer(uint64_t{0});
+  const std::optional<LargeString> large =
+      found->value.size() >= kLargeValueBytes && call.moment != nullptr
+          ? find_large_string(*call.moment, call.table, call.words[1])
+          : std::nullopt;
+  // relaxed: all readers compute the same number from immutable bytes.
+  const uint64_t known = large ? large->cardinality.load(std::memory_order_relaxed) : 0;
+  if (known != 0) return reply.integer(known);
   thread_local hll::CountCache cache;
   const hll::CountCache::Count count = cache.count_of(found->value);
-  if (check_damage(count.damage, reply)) reply.integer(count.elements);
+  if (!check_damage(count.damage, reply)) return;
+  if (large) large->cardinality.store(count.elements, std::memory_order_relaxed);  // as above
+  reply.integer(count.elements);
 }
 
 void pfcount(ReadCall& call, Reply& reply) {

@@ -15,6 +15,7 @@
 #include "resp/data/scan_args.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
+#include "value/stored_values.h"
 
 namespace ram::resp {
 namespace {
@@ -99,7 +100,7 @@ void dbsize(ReadCall& call, Reply& reply) {
 
 void dbsize_from_node(ControlCall& call, Reply& reply) {
   if (call.node().may_read_table(call.table, call.read_options())) {
-    const std::optional<uint64_t> known = call.node().attempt().known_size(call.table);
+    const std::optional<uint64_t> known = known_table_size(call.node().moment(), call.table);
     if (known) return reply.integer(*known);
   }
   call.node()

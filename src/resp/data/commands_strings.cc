@@ -3,9 +3,11 @@
 #include <optional>
 
 #include "resp/data/common_replies.h"
+#include "resp/protocol/shared_output.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
+#include "value/stored_values.h"
 
 namespace ram::resp {
 namespace {
@@ -13,35 +15,64 @@ namespace strings_family {
 
 // ---- reads ----
 
+[[gnu::noinline]] bool share_string(const ReadCall& call, std::string_view key) {
+  if (call.output == nullptr) return false;
+  const std::optional<LargeString> large = find_large_string(*call.moment, call.table, key);
+  if (large) call.output->bulk(large->bytes);
+  return large.has_value();
+}
+
+// Requires: `reply` is the one that the handler was given.
+[[gnu::always_inline]] inline void reply_with_stored(const ReadCall& call, std::string_view key,
+                                                     const View& string, Reply& reply) {
+  if (value::Views::is_tree(string)) return reply_with_string(string, reply);
+  const std::string_view bytes = value::Views::inline_bytes(string);
+  if (bytes.size() < kSharedStringBytesMin || !share_string(call, key)) reply.bulk(bytes);
+}
+
 void get(ReadCall& call, Reply& reply) {
   const View found = call.view(call.words[1], Kind::kString);
-  found.exists() ? reply_with_string(found, reply) : reply.null();
+  found.exists() ? reply_with_stored(call, call.words[1], found, reply) : reply.null();
 }
 
 void strlen(ReadCall& call, Reply& reply) {
   reply.integer(call.view(call.words[1], Kind::kString).bytes());
 }
 
+// Pauses the call if the reply needs several turns. Requires: call.output.
+void mget_in_one_turn(ReadCall& call, Words keys, Reply& reply) {
+  constexpr size_t kFramingBytesMax = 16;
+  call.moment->prefetch(call.table, keys);
+  const size_t start = reply.output().size();
+  const Lookups lookups = call.lookups;
+  size_t bytes = 0;
+  reply.array(keys.size());
+  for (const std::string_view key : keys) {
+    const View found = call.find(key);
+    const bool is_string = found.exists() && found.kind() == Kind::kString;
+    bytes += kFramingBytesMax + (is_string ? found.bytes() : 0);
+    call.is_paused = bytes > call.context.reply_bytes_max ||
+                     reply.output().size() - start >= call.context.turn_bytes_max;
+    if (call.is_paused) {
+      call.lookups = lookups;
+      return call.output->truncate(start);
+    }
+    call.count_lookup(found.exists());
+    is_string ? reply_with_stored(call, key, found, reply) : reply.null();
+  }
+}
+
 void mget(ReadCall& call, Reply& reply) {
   const Words keys = call.words.subspan(1);
-  if (call.moment != nullptr && call.progress == nullptr) {
-    call.moment->prefetch(call.table, keys);
-  }
+  if (call.output != nullptr && call.progress == nullptr)
+    return mget_in_one_turn(call, keys, reply);
   const auto element = [&call](Reply& out, std::string_view key) {
     const View found = call.find(key);
     call.count_lookup(found.exists());
     found.exists() && found.kind() == Kind::kString ? reply_with_string(found, out) : out.null();
     return true;
   };
-  // The header comes first, because inserting it later would move all values.
-  const size_t start = reply.output().size();
-  reply.array(keys.size());
-  const size_t header_bytes = reply.output().size() - start;
-  bool is_complete = false;
-  stream(
-      call, reply, each_of(keys), element, [&](Reply&, uint64_t) { is_complete = true; },
-      "ask for fewer keys at once");
-  if (!is_complete) reply.output().erase(start, header_bytes);
+  stream(call, reply, each_of(keys), element, array_of_count, "ask for fewer keys at once");
 }
 
 // ---- replies to writes ----

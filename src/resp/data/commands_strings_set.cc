@@ -21,10 +21,6 @@ void answer_ok_or_null(const BatchResult& result, Reply& reply) {
   result.outcome == Outcome::kApplied ? reply.ok() : reply.null();
 }
 
-void answer_value_before(const BatchResult& result, Reply& reply) {
-  if (!is_beyond(result, reply)) answer_old_value(result, reply);
-}
-
 // GETEX with an invalid time, which is an error only if the key exists.
 template <EndFault fault>
 void answer_fault(const BatchResult& result, Reply& reply) {
@@ -82,7 +78,7 @@ void set(WriteCall& call, Reply& error) {
   // A failed XX means that there was no value.
   if (options.get && !call.has_steps) call.batch.get(call.table, key);
   put_until(call, key, call.words[2], end, options.keep);
-  call.answer = options.get ? answer_value_before : answer_ok_or_null;
+  call.answer = options.get ? answer_old_value : answer_ok_or_null;
 }
 
 AccessNeeds needs_of_set(Words words) {
@@ -145,7 +141,7 @@ void getex(WriteCall& call, Reply& error) {
   args.require(!(persist && words.unit));
   if (!args.ok()) return;
   call.batch.get(call.table, key);
-  call.answer = answer_value_before;
+  call.answer = answer_old_value;
   if (persist) call.batch.persist(call.table, key);
   if (!words.unit) return;
   std::optional<Until> end;

@@ -1,5 +1,7 @@
 #include "resp/data/common_replies.h"
 
+#include "resp/data/expiry_args.h"
+
 namespace ram::resp {
 
 void reply_with_part(const View& string, uint64_t offset, uint64_t count, Reply& reply) {
@@ -8,6 +10,13 @@ void reply_with_part(const View& string, uint64_t offset, uint64_t count, Reply&
   out.reserve(out.size() + count + 2);
   string.append_to(out, offset, count);
   out += "\r\n";
+}
+
+void answer_old_value(const BatchResult& result, Reply& reply) {
+  if (result.outcome == Outcome::kApplied && result.answers[0].value) {
+    return reply.bulk(*result.answers[0].value);
+  }
+  if (!is_beyond(result, reply)) reply.null();
 }
 
 }  // namespace ram::resp

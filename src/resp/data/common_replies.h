@@ -43,11 +43,7 @@ inline void answer_count(const BatchResult& result, Reply& reply) {
 }
 
 // Replies with the value that the first operation found, or with null if it found none or a
-// condition failed.
-inline void answer_old_value(const BatchResult& result, Reply& reply) {
-  if (result.outcome != Outcome::kApplied) return reply.null();
-  const std::optional<std::string>& value = result.answers[0].value;
-  value ? reply.bulk(*value) : reply.null();
-}
+// condition failed. A pipeline sends a long stored string in its place, without a copy.
+void answer_old_value(const BatchResult& result, Reply& reply);
 
 }  // namespace ram::resp

@@ -60,6 +60,13 @@ void Completions::push(uint32_t call, Result<BatchResult> result) {
   });
 }
 
+void Completions::push_shared(uint32_t call, BatchResult result, SharedBytes first_value) {
+  auto decoded = std::make_unique<Result<BatchResult>>(std::move(result));
+  push_expected(1, [&](Completed& to) {
+    to.writes.push_back({call, to.replies.size(), std::move(decoded), std::move(first_value)});
+  });
+}
+
 void Completions::push(std::span<const ShortReply> replies, std::string_view answer_bytes) {
   push_expected(replies.size(), [&](Completed& to) {
     to.replies.insert(to.replies.end(), replies.begin(), replies.end());

@@ -29,6 +29,7 @@
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
+#include "value/stored_values.h"
 
 namespace ram::resp {
 
@@ -38,6 +39,7 @@ struct Completed {
     uint32_t call;
     size_t replies_before;  // its place among `replies`
     std::unique_ptr<Result<BatchResult>> result;
+    SharedBytes first_value = {};  // as in SharedAnswerSink
   };
   struct Call {
     uint32_t call;
@@ -70,7 +72,7 @@ struct Completed {
   void clear();
 };
 
-class Completions final : public AnswerSink, public CommitSink {
+class Completions final : public AnswerSink, public CommitSink, public SharedAnswerSink {
  public:
   // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
@@ -80,6 +82,7 @@ class Completions final : public AnswerSink, public CommitSink {
 
   void push(uint32_t call, Result<BatchResult> result) override;
   void push(std::span<const ShortReply> replies, std::string_view answer_bytes) override;
+  void push_shared(uint32_t call, BatchResult result, SharedBytes first_value) override;
   void push(uint32_t call, AnswerFunction answer) override;
   // The caller must wake the loop soon: until then, later pushes do not.
   void push_without_waking(uint32_t call, AnswerFunction answer);

@@ -48,6 +48,7 @@ struct Command;
 class Connection;
 class Front;
 class ServerState;
+class SharedOutput;
 
 inline constexpr std::string_view kWrongType =
     "WRONGTYPE Operation against a key holding the wrong kind of value";
@@ -123,7 +124,8 @@ struct ReadCall {
   std::string_view table;
   Words words;
   Lookups& lookups;
-  Client* client = nullptr;  // null in a transaction or script
+  Client* client = nullptr;        // null in a transaction or script
+  SharedOutput* output = nullptr;  // behind the handler's Reply; likewise
 
   // For stream().
   Progress* progress = nullptr;  // null: `moment` ends with this turn

@@ -5,6 +5,8 @@ ram_folder(
           monitors.cc server_state.cc
           pipeline_blocks.cc pipeline_groups.cc pop_group.cc
           pipeline_shards.cc shard_router.cc shard_view.cc
-  TESTS access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
+          reply_buffer.cc
+  TESTS reply_buffer_test.cc
+        access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
         output_limit_test.cc server_state_test.cc
         shard_router_test.cc shared_commits_test.cc)

@@ -66,18 +66,20 @@ uint32_t NodeCalls::begin_call(Caller& caller) {
   return new_call(caller);
 }
 
-Result<BatchResult>& NodeCalls::result(uint32_t index) {
+[[gnu::noinline]] Result<BatchResult>& NodeCalls::result(uint32_t index) {
   Call& call = calls_[index];
   if (call.decoded == nullptr) {
     call.decoded = std::make_unique<Decoded>();
     CommitQueue::decode(call.reply, call.answer_bytes, *call.decoded->result);
+  } else if (!call.decoded->first_value.empty()) {
+    call.decoded->result->answers.at(0).value = std::exchange(call.decoded->first_value, {}).view();
   }
   return call.decoded->result;
 }
 
 const Result<BatchResult>& NodeCalls::peek_result(uint32_t index) {
   const Call& call = calls_[index];
-  if (call.decoded != nullptr) return call.decoded->result;
+  if (call.decoded != nullptr) return result(index);
   CommitQueue::decode(call.reply, call.answer_bytes, *peeked_);
   return peeked_;
 }
@@ -192,10 +194,11 @@ NodeCalls::Call* NodeCalls::complete_write(uint32_t index, uint64_t revision, si
 
 void NodeCalls::complete(Completed::Write& write) {
   Result<BatchResult>& result = *write.result;
-  Call* const call =
-      complete_write(write.call, result.ok() ? result->revision : 0, bytes_of(result));
+  Call* const call = complete_write(write.call, result.ok() ? result->revision : 0,
+                                    bytes_of(result) + write.first_value.size());
   if (call == nullptr) return;
-  call->decoded = std::make_unique<Decoded>(Decoded{std::move(result), nullptr});
+  call->decoded =
+      std::make_unique<Decoded>(Decoded{std::move(result), nullptr, std::move(write.first_value)});
 }
 
 void NodeCalls::complete(Completed::Call& answered) {

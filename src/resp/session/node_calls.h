@@ -69,10 +69,15 @@ class NodeCalls {
   uint32_t begin_call(Caller& caller);
   Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
   bool is_done(uint32_t index) const { return calls_[index].done; }
-  // These three require is_done(). The result of a write, which is valid until it is released.
+  // These four require is_done(). The result of a write, which is valid until it is released.
   Result<BatchResult>& result(uint32_t index);
   // The same, but cheaper, and valid only until the next call of this function.
   const Result<BatchResult>& peek_result(uint32_t index);
+  // The first answer of an applied write, if it is a long string that those two have not copied.
+  const SharedBytes* shared_answer(uint32_t index) const {
+    const Decoded* const decoded = calls_[index].decoded.get();
+    return decoded == nullptr || decoded->first_value.empty() ? nullptr : &decoded->first_value;
+  }
   // Writes the reply of a call that is no write.
   void answer(uint32_t index, Reply& reply) const { calls_[index].decoded->answer(reply); }
   // Frees the index now, or when the node has answered.
@@ -103,6 +108,7 @@ class NodeCalls {
   struct Decoded {
     Result<BatchResult> result{BatchResult()};  // of a write
     AnswerFunction answer;                      // of any other call
+    SharedBytes first_value = {};               // not empty: `result` still lacks it
   };
   // A write, or a command that replies later. Thousands wait at a time, and leave the cache
   // meanwhile. So they are small, and a short reply is decoded only when it is needed.

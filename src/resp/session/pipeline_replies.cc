@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "ram/detail.h"
+#include "resp/data/common_replies.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/turn_timer.h"
 #include "resp/push/tracking.h"
@@ -59,7 +60,7 @@ bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
     if (is_shard_) redirect_unserved(before);
     front_.stats().count_error(std::string_view(output_.tail()).substr(before + 1));
   }
-  if (client_.skips_this_reply || client_.replies_off) output_.tail().resize(before);
+  if (client_.skips_this_reply || client_.replies_off) output_.truncate(before);
   return true;
 }
 
@@ -178,6 +179,7 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
                 .words = words_of(read),
                 .lookups = front_.stats().lookups,
                 .client = &client_,
+                .output = &output_,
                 .progress = own_moment ? &state.progress : nullptr,
                 .tracks_rows = read.is_tracked};
   const size_t before = output_.tail().size();
@@ -230,6 +232,13 @@ void Pipeline::prefetch_collections(const Moment& moment) {
 
 [[gnu::flatten]] bool Pipeline::answer_write(Queued& write) {
   if (!front_.calls().is_done(write.call)) return false;
+  const SharedBytes* const shared = front_.calls().shared_answer(write.call);
+  if (shared != nullptr && write.answer == answer_old_value) [[unlikely]] {
+    return reply([&](Reply&) {
+      output_.bulk(*shared);
+      return true;
+    });
+  }
   const Result<BatchResult>& result = front_.calls().peek_result(write.call);
   if (!result.ok() && is_shard_ && holds_reply(write)) return false;
   return reply([&](Reply& to) {

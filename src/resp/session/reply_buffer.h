@@ -1,6 +1,7 @@
 // The replies of one connection that have not been handed to its socket.
 //
-// A long reply is kept in the pieces in which it was written, so that it is never copied.
+// A long reply is kept in the pieces in which it was written, so that it is never copied. A long
+// stored string is only referred to.
 //
 // Not thread-safe.
 #pragma once
@@ -10,16 +11,21 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
+#include "resp/protocol/shared_output.h"
 #include "resp/registry/calls.h"
 #include "resp/session/wire.h"
 
 namespace ram::resp {
 
-class ReplyBuffer {
+class ReplyBuffer final : public SharedOutput {
  public:
   size_t size() const { return pieces_bytes_ + tail_.size(); }
   // New replies are appended here.
   std::string& tail() { return tail_; }
+
+  void bulk(const SharedBytes& string) override;
+  void truncate(size_t bytes) override;
 
   // Takes the pieces of a reply that was written over several turns.
   void append_pieces(Progress& progress) {
@@ -30,20 +36,29 @@ class ReplyBuffer {
   }
 
   void send(Wire& wire) {
-    for (std::string& piece : pieces_) wire.send(piece);
-    pieces_.clear();
-    pieces_bytes_ = 0;
+    if (pieces_bytes_ > 0) send_pieces(wire);
     if (!tail_.empty()) wire.send(tail_);
   }
 
   void release_memory() {
     if (tail_.empty()) tail_.shrink_to_fit();
     if (pieces_.empty()) pieces_.shrink_to_fit();
+    if (strings_.empty()) strings_.shrink_to_fit();
   }
 
  private:
-  std::vector<std::string> pieces_;  // they come before tail_
-  size_t pieces_bytes_ = 0;
+  struct SharedString {
+    size_t piece;  // pieces_.size() stands for tail_
+    size_t offset;
+    SharedBytes bytes;
+  };
+
+  // Leaves in tail_ what follows the last string.
+  void send_pieces(Wire& wire);
+
+  std::vector<std::string> pieces_;    // they come before tail_
+  std::vector<SharedString> strings_;  // in order
+  size_t pieces_bytes_ = 0;            // of those two
   std::string tail_;
 };
 

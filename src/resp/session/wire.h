@@ -17,9 +17,12 @@ class Wire {
   virtual ~Wire() = default;
   // Takes all of `output` and leaves it empty.
   virtual void send(std::string& output) = 0;
+  // Sends a stored value without a copy. It does not count as shared, because the key may change
+  // and leave this connection as its only holder.
+  virtual void send_stored(SharedBytes value) = 0;
   // Sends bytes that other connections may share.
   virtual void share(const SharedBytes& output) = 0;
-  // The bytes given to send() or share() that the kernel has not accepted yet.
+  // The bytes given to these three that the kernel has not accepted yet.
   virtual size_t unsent_bytes() const = 0;
   // The part of unsent_bytes() that is shared and was not copied.
   virtual size_t unsent_shared_bytes() const = 0;

@@ -59,6 +59,11 @@ class TestWire final : public Wire {
     largest = std::max(largest, output.size());
     output.clear();
   }
+  void send_stored(SharedBytes value) override {
+    ++stored_values;
+    std::string copy(value.view());
+    send(copy);
+  }
   void share(const SharedBytes& output) override {
     if (!reads) shared.push_back(output);
     std::string copy(output.view());
@@ -82,7 +87,8 @@ class TestWire final : public Wire {
   }
 
   std::string received;
-  size_t largest = 0;  // that was sent at once
+  size_t largest = 0;        // that was sent at once
+  size_t stored_values = 0;  // that were sent without a copy
   size_t unsent = 0;
   std::vector<SharedBytes> shared;  // of that
   uint64_t sent_total = 0;

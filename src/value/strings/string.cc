@@ -18,6 +18,8 @@ namespace {
 void answer_value(const Cell& cell, AnswerWriter& answers) {
   if (cell.is_tree()) {
     answer_pages(cell, answers);
+  } else if (const SharedBytes* const whole = cell.whole()) {
+    answers.shared_value(*whole);
   } else if (cell.exists()) {
     answers.value(cell.value());
   } else {
