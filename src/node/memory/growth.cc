@@ -127,6 +127,7 @@ class SizeOverlay {
     use.written[key] = after;
   }
   bool apply_to_key(const value::Operation& operation);
+  void move_lifted(TableUse& use, std::string_view key);
   void clear(std::string_view table);
   void clear_all();
 
@@ -134,7 +135,13 @@ class SizeOverlay {
   std::map<std::string_view, TableUse> tables_;
   bool has_cleared_all_ = false;
   bool removes_elements_ = false;
-  Size lifted_;  // of the value in the hand
+  // The key whose value is in the hand. It counts there until it is placed, as its step may fail.
+  struct Lifted {
+    TableUse* use = nullptr;  // null: there is none
+    std::string_view key;
+    bool may_fail = false;
+  };
+  Lifted lifted_;
   // By table and key. An edit of a collection may or may not have created or emptied them.
   std::set<std::pair<std::string_view, std::string_view>> edited_;
 };
@@ -156,10 +163,9 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
     resize(use, key, before, Value{.bytes = old.bytes + added, .slack = old.slack});
   };
   if (operation.kind == value::kLift) {
-    lifted_ = before;
-    resize(use, key, before, std::nullopt);
+    lifted_ = {before ? &use : nullptr, key, edited_.contains({operation.table, key})};
   }
-  if (operation.kind == value::kPlace && lifted_) resize(use, key, before, lifted_);
+  if (operation.kind == value::kPlace) move_lifted(use, key);
   if (value::is_of_family(operation.kind) && value::may_change(operation.kind)) {
     edited_.emplace(operation.table, key);
     removes_elements_ |= !value::may_grow(operation.kind);
@@ -170,6 +176,8 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
   }
   switch (operation.kind) {
     case OperationKind::kIfAbsent:
+      // If the step goes on, the key is gone, and there is nothing left to free by replacing it.
+      if (before && edited_.contains({operation.table, key})) use.written[key] = Value();
       return !before || edited_.contains({operation.table, key});
     case OperationKind::kIfPresent:
       return before || edited_.contains({operation.table, key});
@@ -201,6 +209,16 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
       }
   }
   return true;
+}
+
+void SizeOverlay::move_lifted(TableUse& use, std::string_view key) {
+  const Lifted from = std::exchange(lifted_, {});
+  if (from.use == nullptr) return;
+  const Size moved = size_of(*from.use, from.key);
+  resize(*from.use, from.key, moved, std::nullopt);
+  Size replaced = size_of(use, key);
+  if (from.may_fail && replaced) replaced = Value();
+  resize(use, key, replaced, moved);
 }
 
 void SizeOverlay::clear(std::string_view table) {
@@ -284,6 +302,10 @@ int64_t growth_bound_of(const store::Store& store, std::string_view transaction)
   for (value::Operation operation; reader.next(operation);) {
     bound += overhead_of(operation);
     has_renamed |= operation.kind == value::kLift;
+    // While this is in flight, a later patch of the old key still counts on the stored string.
+    if (operation.kind == value::kLift) {
+      bound += static_cast<int64_t>(string_bytes(store, operation.table, operation.key));
+    }
     if (!value::is_patch(operation.kind)) continue;
     const uint64_t size = value::size_after_patch(operation);
     const uint64_t stored = has_renamed ? 0 : string_bytes(store, operation.table, operation.key);

@@ -15,6 +15,8 @@
 #include "value/arguments.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
+#include "value/keys/generic.h"
+#include "value/strings/bit_operations.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
 #include "value/testing/testing.h"
@@ -324,6 +326,34 @@ TEST(MemoryAdmission, ALimitSetAtRunTimeReachesAllNodesAndEndsWithItsNode) {
   ASSERT_TRUE(cluster.village.until([&] { return cluster.village.all_ok(); }));
   EXPECT_EQ(cluster.status(1).memory_bytes_max, 3 * kLimit);
   EXPECT_EQ(cluster.status(1).memory_limited_by, "n2");
+}
+
+TEST(MemoryGate, ARenameThatFailsFreesNothing) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  const std::string large(kLimit / 8, 'v');
+  ASSERT_TRUE(cluster.write(Transaction().put("large", large).put("small", "v")));
+  cluster.fill();
+  Transaction onto_taken;
+  onto_taken.step().with(value::kLift, "large").with(value::OperationKind::kIfAbsent, "small");
+  onto_taken.with(value::kPlace, "small").step().put("new", large.substr(1'000));
+  EXPECT_FALSE(cluster.write(onto_taken));
+  Transaction replacing;
+  replacing.step().with(value::kLift, "small").with(value::kPlace, "large");
+  EXPECT_TRUE(cluster.write(replacing.step().put("new", large.substr(1'000))));
+}
+
+TEST(MemoryGate, CountsBitsThatTheLogDoesNotCarry) {
+  constexpr size_t kBytes = kLimit / 16;
+  LimitedCluster cluster(WhenFull::kRefuse);
+  ASSERT_TRUE(cluster.write(Transaction().put("bits", std::string(kBytes, 'v'))));
+  const auto copy = [](size_t i) {
+    return Transaction()
+        .with(value::kCombineBits, "bits")
+        .operation({.kind = value::kStoreBits, .table = "t", .key = key_of(i), .delta = kBytes});
+  };
+  EXPECT_GT(cluster.pipeline(40, copy, 1), 8U);
+  EXPECT_LE(cluster.peak, kLimit + kLimit / 16);
+  EXPECT_TRUE(cluster.write(copy(0)));
 }
 
 }  // namespace memory_gate_test

@@ -340,11 +340,11 @@ WriteSurvey WorkEstimator::survey_operations(const store::Store& store,
   for (value::Condition condition; reader.next(condition);) {
     found.work += (1 + condition.count) * estimate::kLookup;
   }
-  bool has_patch = false;
+  bool bound_needs_store = false;
   bool has_portions = false;
   Additions hand;
   for (value::Operation operation; reader.next(operation);) {
-    has_patch |= value::is_patch(operation.kind);
+    bound_needs_store |= value::is_patch(operation.kind) || operation.kind == value::kLift;
     has_portions |= operation.step == value::Step::kPortion;
     found.growth_overhead += growth_overhead_of(operation);
     found.names_owner |= operation.kind == value::OperationKind::kOwn;
@@ -359,7 +359,7 @@ WriteSurvey WorkEstimator::survey_operations(const store::Store& store,
     estimate::add(slot.all, on_key.added);
     estimate::add(slot.newer, on_key.added);
   }
-  if (has_patch) found.growth_overhead = 0;
+  if (bound_needs_store) found.growth_overhead = 0;
   if (has_portions) found.work *= 2;  // they may have to be computed twice
   // Rounded, because writes with equal surveys share one entry of the queue.
   found.work = (found.work + kPlainWork / 2) / kPlainWork * kPlainWork;

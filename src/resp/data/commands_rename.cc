@@ -3,14 +3,13 @@
 #include <string>
 
 #include "base/ascii.h"
-#include "base/level.h"
+#include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "value/keys/generic.h"
-#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {
@@ -44,27 +43,33 @@ void put(UpdateCall& call, const Target& to, const HeldString& held) {
            : call.attempt.put(to.table, to.key, held.value);
 }
 
-// These two return false if the handler must not reply. Requires: the key `from` exists.
-
-bool move_value(UpdateCall& call, std::string_view from, std::string_view event, const Target& to,
-                Reply& error) {
-  // Below level 2 there are only strings, and they go through the log.
-  if (Level{Detail::level(call.attempt)} < kLevelTwo &&
-      call.attempt.find(call.table, from).kind() == Kind::kString) {
-    const HeldString held = string_in(call, from);
-    call_it(call, event);
-    call.attempt.erase(call.table, from);
-    put(call, to, held);
-    return true;
-  }
-  Batch batch;
-  if (call.names_events()) batch.publish(value::kCalledChannel, event);
-  Detail::add(batch, {.kind = value::kLift, .table = call.table, .key = from});
-  if (call.names_events()) batch.publish(value::kCalledChannel, to.event);
-  Detail::add(batch, {.kind = value::kPlace, .table = to.table, .key = to.key});
-  return apply_within_limits(call, std::move(batch), error);
+// Below level 2 there are only strings, and they go through the log. Requires: `from` exists.
+void move_string(UpdateCall& call, std::string_view from, std::string_view event,
+                 const Target& to) {
+  const HeldString held = string_in(call, from);
+  call_it(call, event);
+  call.attempt.erase(call.table, from);
+  put(call, to, held);
 }
 
+// Later commands of the pipeline or block cannot see what the new key will hold. Returns false if
+// the call needs an attempt.
+bool prepare_move(WriteCall& call) {
+  if (call.node == nullptr) return true;
+  const Moment now = call.node->moment();
+  const View source = now.peek(call.table, call.words[1]);
+  if (source.kind() == Kind::kList) call.note_list_growth(source.size());
+  // A write is preceded by only one removal of due fields. An attempt waits for all.
+  call.needs_attempt = source.kind() == Kind::kHash && source.size() > kExpiredPerRecordMax &&
+                       value::earliest_field_deadline(source).has_value();
+  return !call.needs_attempt;
+}
+
+void add(WriteCall& call, value::OperationKind kind, std::string_view table, std::string_view key) {
+  Detail::add(call.batch, {.kind = kind, .table = table, .key = key});
+}
+
+// Returns false if the handler must not reply. Requires: the key `from` exists.
 bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply& error) {
   const View source = call.attempt.find(call.table, from);
   if (source.kind() == Kind::kString) {
@@ -84,28 +89,45 @@ bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply
 
 // ---- RENAME, RENAMENX ----
 
-// Whether it was there, and so has its new name, unless that was taken; else the error is written.
-bool rename_to_free(UpdateCall& call, bool only_if_free, Reply& reply) {
+constexpr std::string_view kAbsentSource = "ERR no such key";
+
+void answer_moved(const BatchResult& result, Reply& reply) {
+  reply.integer(int64_t{result.outcome == Outcome::kApplied});
+}
+
+template <bool kIfAbsent>
+void answer_renamed(const BatchResult& result, Reply& reply) {
+  if (result.outcome == Outcome::kNoKey) return reply.error(kAbsentSource);
+  kIfAbsent ? answer_moved(result, reply) : reply.ok();
+}
+
+template <bool kIfAbsent>
+void answer_same_name(const BatchResult& result, Reply& reply) {
+  if (result.outcome != Outcome::kApplied) return reply.error(kAbsentSource);
+  kIfAbsent ? reply.integer(int64_t{0}) : reply.ok();
+}
+
+template <bool kIfAbsent>
+void rename(WriteCall& call, Reply&) {
   const std::string_view from = call.words[1];
   const std::string_view to = call.words[2];
-  if (!exists(call, call.table, from)) {
-    reply.error("ERR no such key");
-    return false;
-  }
-  if (only_if_free && exists(call, call.table, to)) {
-    reply.integer(int64_t{0});
-    return false;
-  }
-  return from == to ||
-         move_value(call, from, "g rename_from", {call.table, to, "g rename_to"}, reply);
+  if (!prepare_move(call)) return;
+  call.answer = from == to ? answer_same_name<kIfAbsent> : answer_renamed<kIfAbsent>;
+  if (from == to) return add(call, value::OperationKind::kIfPresent, call.table, from);
+  // The condition comes second, because an absent source is an error in any case.
+  add(call, value::kLift, call.table, from);
+  if (kIfAbsent) add(call, value::OperationKind::kIfAbsent, call.table, to);
+  add(call, value::kPlace, call.table, to);
 }
 
-void rename(UpdateCall& call, Reply& reply) {
-  if (rename_to_free(call, /*only_if_free=*/false, reply)) reply.ok();
-}
-
-void renamenx(UpdateCall& call, Reply& reply) {
-  if (rename_to_free(call, /*only_if_free=*/true, reply)) reply.integer(int64_t{1});
+template <bool kIfAbsent>
+void rename_string(UpdateCall& call, Reply& reply) {
+  const std::string_view from = call.words[1];
+  const std::string_view to = call.words[2];
+  if (!exists(call, call.table, from)) return reply.error(kAbsentSource);
+  if (kIfAbsent && exists(call, call.table, to)) return reply.integer(int64_t{0});
+  if (from != to) move_string(call, from, "g rename_from", {call.table, to, "g rename_to"});
+  kIfAbsent ? reply.integer(int64_t{1}) : reply.ok();
 }
 
 // ---- COPY, MOVE ----
@@ -133,13 +155,31 @@ void copy(UpdateCall& call, Reply& reply) {
   reply.integer(int64_t{copies});
 }
 
-void move(UpdateCall& call, Reply& reply) {
+// Returns false if it wrote an error.
+bool check_tables(std::string_view from, std::string_view to, Reply& error) {
+  if (is_clients_table(to) && to != from) return true;
+  error.error(to == from ? kSameKey : kNoTable);
+  return false;
+}
+
+void move(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
   const std::string_view table = call.words[2];
-  if (!is_clients_table(table)) return reply.error(kNoTable);
-  if (table == call.table) return reply.error(kSameKey);
+  if (!check_tables(call.table, table, error) || !prepare_move(call)) return;
+  call.batch.if_absent(table, key);
+  call_it(call, "g move_from");
+  add(call, value::kLift, call.table, key);
+  call_it(call, "g move_to");
+  add(call, value::kPlace, table, key);
+  call.answer = answer_moved;
+}
+
+void move_string_to_table(UpdateCall& call, Reply& reply) {
+  const std::string_view key = call.words[1];
+  const std::string_view table = call.words[2];
+  if (!check_tables(call.table, table, reply)) return;
   const bool moves = exists(call, call.table, key) && !exists(call, table, key);
-  if (moves && !move_value(call, key, "g move_from", {table, key, "g move_to"}, reply)) return;
+  if (moves) move_string(call, key, "g move_from", {table, key, "g move_to"});
   reply.integer(int64_t{moves});
 }
 
@@ -168,15 +208,18 @@ const Command kRows[] = {
     row("move", "key table", 3, kWrite | kFast, one_key(use::kModify), kCost,
         "Moves a key to another table, unless the key exists there.",
         "integer: 1 if the key was moved, otherwise 0", move, "0.2.0")
+        .updating_before_level_two(move_string_to_table)
         .inspected_by(needs_of_move),
     row("rename", "key newkey", 3, kWrite, {key_at(1, use::kTake), key_at(2, use::kOverwrite)},
         kCost, "Renames a key. An existing `newkey` is overwritten.",
-        "OK; an error if the key is absent", rename, "0.2.0"),
+        "OK; an error if the key is absent", rename<false>, "0.2.0")
+        .updating_before_level_two(rename_string<false>),
     row("renamenx", "key newkey", 3, kWrite | kFast,
         {key_at(1, use::kTake), key_at(2, use::kCreate)}, kCost,
         "Renames a key, unless `newkey` exists.",
-        "integer: 1 if the key was renamed, otherwise 0; an error if the key is absent", renamenx,
-        "0.2.0"),
+        "integer: 1 if the key was renamed, otherwise 0; an error if the key is absent",
+        rename<true>, "0.2.0")
+        .updating_before_level_two(rename_string<true>),
 };
 
 }  // namespace rename_family
