@@ -12,6 +12,7 @@ ram_layer(NAME value
           strings/bits.cc strings/byte_kernels.cc strings/hyperloglog.cc
           strings/hyperloglog_cache.cc strings/paged_string.cc strings/patch.cc
           strings/hyperloglog_runs.cc strings/string.cc strings/value_condition.cc
+          strings/bit_operations.cc
           tables/import_mode.cc tables/ordered_tables.cc tables/owned_rows.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)

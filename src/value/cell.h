@@ -202,6 +202,12 @@ class Hand {
     has_element_ = true;
     ++fills_;
   }
+  // Puts an empty element unless there is one, and returns it for an edit. It counts as a put().
+  std::string& edit_element() {
+    if (!has_element_) put(std::string_view());
+    ++fills_;
+    return element_;
+  }
   // Valid until the next put(), also after clear().
   std::string_view element() const { return has_element_ ? element_ : std::string_view(); }
 

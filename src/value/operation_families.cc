@@ -33,6 +33,7 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(generic_operations);
   RAM_OPERATIONS(hyperloglog_operations);
   RAM_OPERATIONS(patch_operations);
+  RAM_OPERATIONS(bit_operations);
   RAM_OPERATIONS(value_condition_operations);
   RAM_OPERATIONS(hash_operations);
   RAM_OPERATIONS(field_ttl_operations);

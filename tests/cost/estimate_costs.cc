@@ -18,6 +18,7 @@
 #include "value/keys/generic.h"
 #include "value/streams/stream.h"
 #include "value/streams/stream_rows.h"
+#include "value/strings/bit_operations.h"
 #include "value/strings/hyperloglog.h"
 #include "value/strings/patch.h"
 #include "value/strings/value_condition.h"
@@ -68,6 +69,10 @@ class Scene {
     fresh();
     measure({.kind = kCapture});
     measure(words({"digest"}).in({.kind = kIfValue, .flags = kIfValueDiffers | kIfValueByDigest}));
+    measure_all(
+        one({.kind = kCombineBits})
+            .operation(
+                {.kind = kStoreBits, .table = "t", .key = "other", .delta = std::ssize(text)}));
     measure_all(one({.kind = kLift}).with(kPlace, "other"));
     fresh();
     measure({.kind = kAppend, .value = "x"}, "first ");

@@ -15,6 +15,7 @@
 #include "value/collections/set.h"
 #include "value/keys/generic.h"
 #include "value/streams/stream.h"
+#include "value/strings/bit_operations.h"
 #include "value/strings/patch.h"
 #include "value/tables/function_tables.h"
 #include "value/tables/once_table.h"
@@ -31,10 +32,10 @@ using value::OperationKind;
 constexpr int64_t kNumberBytes = 20;
 
 // What the elements in an operation's arguments take besides their bytes, at most. A sorted set
-// keeps its short members twice.
+// keeps its short members twice. Computed bits have no bytes in the log.
 int64_t overhead_of(const value::Operation& operation) {
   constexpr int64_t kArgumentOverheadBytes = 24;
-  if (operation.count == 0) return 0;
+  if (operation.count == 0) return operation.kind == value::kStoreBits ? operation.delta : 0;
   const bool has_index =
       value::row_of(operation.kind).arguments.parts == value::parts_of_element(Kind::kSortedSet);
   return operation.count * kArgumentOverheadBytes + (has_index ? std::ssize(operation.value) : 0);
@@ -204,6 +205,8 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
         const int64_t added =
             static_cast<int64_t>(value::size_after_patch(operation)) - (old.bytes - old.slack);
         if (added > 0) grow(added);
+      } else if (operation.kind == value::kStoreBits) {
+        resize(use, key, before, Value{.bytes = operation.delta});
       } else if (value::may_grow(operation.kind) || claims_any_id(operation)) {
         grow(std::ssize(operation.value) + overhead_of(operation));
       }
@@ -293,7 +296,7 @@ std::optional<int64_t> measure_growth(const store::Store& store, std::string_vie
   return overlay.total().data;
 }
 
-// Every operation that stores a value carries that value, except for a patch.
+// Every operation that stores a value carries that value or its size, except for a patch.
 int64_t growth_bound_of(const store::Store& store, std::string_view transaction) {
   value::TransactionReader reader(transaction);
   int64_t bound = std::ssize(transaction) + reader.operations() * kKeyOverheadBytes;

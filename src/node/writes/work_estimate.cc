@@ -17,6 +17,7 @@
 #include "value/kind.h"
 #include "value/streams/stream.h"
 #include "value/streams/stream_view.h"
+#include "value/strings/bit_operations.h"
 #include "value/strings/hyperloglog.h"
 #include "value/strings/paged_string.h"
 #include "value/strings/patch.h"
@@ -52,6 +53,7 @@ constexpr uint64_t kPendingEntry = 10'000;
 constexpr uint64_t kExaminedEntry = 6'000;
 constexpr uint64_t kDenseRegisters = 32'000;
 constexpr uint64_t kSparseRegisters = 160'000;
+constexpr uint64_t kByteOfRuns = 20;
 constexpr uint64_t kClearedTable = 16'000;
 
 // Up to here, the size of a value makes no difference.
@@ -121,10 +123,11 @@ class KeyWork {
     if (value::is_patch(kind)) {
       return of_string_edit(value::size_after_patch(operation_), operation_.count);
     }
-    if (kind == value::kRaiseRegisters) {
-      const bool is_dense = !value::Views::is_tree(view()) &&
-                            value::hll::is_dense(value::Views::inline_bytes(view()));
-      return (is_dense ? kDenseRegisters : kSparseRegisters) + operation_.value.size() * 16;
+    if (kind == value::kRaiseRegisters) return of_registers() + operation_.value.size() * 16;
+    if (kind == value::kCombineBits) return string_bytes();
+    if (kind == value::kStoreBits) {
+      added.longest_bytes = static_cast<uint64_t>(operation_.delta);
+      return added.longest_bytes * kStoredByte;
     }
     if (kind == value::kIfValue) return string_bytes() * kStoredByte;
     if (kind == value::kCapture) return answer_work(contiguous_bytes());
@@ -141,6 +144,17 @@ class KeyWork {
       return 0;
     }
     return of_removal_or_search();
+  }
+
+  // A few updates edit the runs of a sparse value, and each adds at most three bytes to them.
+  uint64_t of_registers() {
+    if (!view().exists() || value::Views::is_tree(view())) return kSparseRegisters;
+    const std::string_view stored = value::Views::inline_bytes(view());
+    const uint64_t updates = added.elements = operation_.value.size() / 3;
+    if (value::hll::is_dense(stored)) return updates > 1 ? kDenseRegisters : kDenseRegisters / 2;
+    if (updates > value::hll::kUpdatesOfRunsMax) return kSparseRegisters;
+    const uint64_t bytes = string_bytes() + 3 * unapplied_.elements;
+    return std::min((1 + updates) * bytes * kByteOfRuns, kSparseRegisters);
   }
 
   uint64_t of_removal_or_search() {

@@ -1,12 +1,14 @@
 // SETBIT GETBIT BITCOUNT BITPOS BITOP.
 #include <algorithm>
-#include <cstring>
-#include <functional>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/ascii.h"
+#include "base/level.h"
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/data/bits.h"
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"
@@ -14,6 +16,9 @@
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 #include "value/answer.h"
+#include "value/collections/views.h"
+#include "value/stored_values.h"
+#include "value/strings/bit_operations.h"
 
 namespace ram::resp {
 namespace {
@@ -127,88 +132,77 @@ void bitpos(ReadCall& call, Reply& reply) {
 
 enum class Operator : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
-// One register of SSE2 or NEON, which every processor of its architecture has.
-using Lanes [[gnu::vector_size(16)]] = uint64_t;
+using value::BitJoin;
 
-// The bytes from `at` on, padded with zeros.
-inline Lanes lanes_at(std::string_view bytes, size_t at) {
-  Lanes lanes{};
-  if (at + sizeof lanes <= bytes.size()) [[likely]] {
-    std::memcpy(&lanes, bytes.data() + at, sizeof lanes);
-  } else if (at < bytes.size()) {
-    std::memcpy(&lanes, bytes.data() + at, bytes.size() - at);
+struct Source {
+  BitJoin join;
+  std::string_view key;
+  View string;
+};
+
+// The result comes from joining these to an empty string in turn, except for kOne.
+std::vector<Source> sources_of(const UpdateCall& call, Operator how, Words keys) {
+  BitJoin join = BitJoin::kOr;
+  if (how == Operator::kAnd) join = BitJoin::kAnd;
+  if (how == Operator::kXor) join = BitJoin::kXor;
+  if (how == Operator::kDiff) join = BitJoin::kAndNot;
+  std::vector<Source> sources;
+  sources.reserve(keys.size());
+  for (const std::string_view key : keys)
+    sources.push_back({join, key, call.view(key, Kind::kString)});
+  sources.front().join = how == Operator::kNot ? BitJoin::kNot : BitJoin::kOr;
+  if (how == Operator::kDiff1 || how == Operator::kAndOr) {
+    std::swap(sources.front(), sources.back());
+    sources.back().join = how == Operator::kAndOr ? BitJoin::kAnd : BitJoin::kAndNot;
   }
-  return lanes;
+  return sources;
 }
 
-// value[i] = join(value[i], other[i]), where the shorter one is padded with zeros.
-template <class Join>
-void join_into(std::string& value, std::string_view other, Join join) {
-  value.resize(std::max(value.size(), other.size()));
-  const std::string_view own = value;
-  char* const out = value.data();
-  size_t at = 0;
-  for (; at + sizeof(Lanes) <= own.size(); at += sizeof(Lanes)) {
-    const Lanes lanes = join(lanes_at(own, at), lanes_at(other, at));
-    std::memcpy(out + at, &lanes, sizeof lanes);
-  }
-  const Lanes rest = join(lanes_at(own, at), lanes_at(other, at));
-  std::memcpy(out + at, &rest, own.size() - at);
-}
-
-template <class Join>
-std::string joined(const UpdateCall& call, Words keys, Join join) {
-  std::string value(value_of(call, keys[0]));
-  for (const std::string_view key : keys.subspan(1)) join_into(value, value_of(call, key), join);
-  return value;
-}
-
-// join(the first value, the OR of the others)
-template <class Join>
-std::string first_and_others(const UpdateCall& call, Words keys, Join join) {
-  std::string value(value_of(call, keys[0]));
-  join_into(value, joined(call, keys.subspan(1), std::bit_or()), join);
-  return value;
-}
-
-constexpr auto and_not = [](Lanes a, Lanes b) { return a & ~b; };
-
-std::string set_exactly_once(const UpdateCall& call, Words keys) {
+std::string set_exactly_once(const std::vector<Source>& sources) {
   std::string once;
   std::string ever;
-  for (const std::string_view key : keys) {
-    std::string fresh(value_of(call, key));
-    join_into(once, fresh, and_not);
-    join_into(fresh, ever, and_not);
-    join_into(once, fresh, std::bit_or());
-    join_into(ever, fresh, std::bit_or());
+  for (const Source& source : sources) {
+    std::string fresh;
+    source.string.append_to(fresh);
+    value::join_string(BitJoin::kAndNot, fresh, value::Views::of(Kind::kString, ever));
+    value::join_string(BitJoin::kAndNot, once, source.string);
+    value::join_string(BitJoin::kOr, once, value::Views::of(Kind::kString, fresh));
+    value::join_string(BitJoin::kOr, ever, source.string);
   }
   return once;
 }
 
-std::string combine(const UpdateCall& call, Operator how, Words keys) {
-  switch (how) {
-    case Operator::kAnd:
-      return joined(call, keys, std::bit_and());
-    case Operator::kOr:
-      return joined(call, keys, std::bit_or());
-    case Operator::kXor:
-      return joined(call, keys, std::bit_xor());
-    case Operator::kNot: {
-      std::string value(value_of(call, keys[0]));
-      join_into(value, {}, [](Lanes a, Lanes) { return ~a; });
-      return value;
-    }
-    case Operator::kDiff:
-      return first_and_others(call, keys, and_not);
-    case Operator::kDiff1:
-      return first_and_others(call, keys, [](Lanes a, Lanes b) { return and_not(b, a); });
-    case Operator::kAndOr:
-      return first_and_others(call, keys, std::bit_and());
-    case Operator::kOne:
-      return set_exactly_once(call, keys);
+std::string combine(Operator how, const std::vector<Source>& sources) {
+  if (how == Operator::kOne) return set_exactly_once(sources);
+  std::string bits;
+  for (const Source& source : sources) value::join_string(source.join, bits, source.string);
+  return bits;
+}
+
+// Whether each node should compute the result, which is `size` long. That counts as work, of which
+// most is left for the other commands of a transaction. A script often overwrites its results, and
+// only the last one is logged.
+bool is_cheaper_to_repeat(const UpdateCall& call, uint64_t size, size_t sources) {
+  constexpr size_t kSourcesMax = 8;
+  const uint64_t work = size + sources * value::work_of_combining(size);
+  return size >= kLargeValueBytes && sources <= kSourcesMax && !call.is_nested &&
+         work_of_edits(call.attempt) + work <= kTransactionBytesMax / 4 &&
+         Level{Detail::level(call.attempt)} >= kLevelThree;
+}
+
+Batch combine_in_log(const UpdateCall& call, const std::vector<Source>& sources, uint64_t size) {
+  Batch batch;
+  for (const Source& source : sources) {
+    Detail::add(batch, {.kind = value::kCombineBits,
+                        .table = call.table,
+                        .key = source.key,
+                        .delta = static_cast<int64_t>(source.join)});
   }
-  RAM_CHECK(false);
+  Detail::add(batch, {.kind = value::kStoreBits,
+                      .table = call.table,
+                      .key = call.words[2],
+                      .delta = static_cast<int64_t>(size)});
+  return batch;
 }
 
 void bitop(UpdateCall& call, Reply& reply) {
@@ -222,24 +216,27 @@ void bitop(UpdateCall& call, Reply& reply) {
                                           {"ANDOR", Operator::kAndOr},
                                           {"ONE", Operator::kOne}});
   if (!args.ok()) return;
-  const Words sources = call.words.subspan(3);
-  if (how == Operator::kNot && sources.size() > 1) {
+  const Words keys = call.words.subspan(3);
+  if (how == Operator::kNot && keys.size() > 1) {
     return reply.error("ERR BITOP NOT must be called with a single source key.");
   }
   const bool needs_others =
       how == Operator::kDiff || how == Operator::kDiff1 || how == Operator::kAndOr;
-  if (needs_others && sources.size() < 2) {
+  if (needs_others && keys.size() < 2) {
     return reply.error("ERR BITOP " + to_upper(call.words[1]) +
                        " must be called with at least two source keys.");
   }
-  const std::string value = combine(call, how, sources);
-  const std::string_view target = call.words[2];
-  if (value.empty()) {
-    call.attempt.erase(call.table, target);
-  } else {
-    call.attempt.put(call.table, target, value);
+  const std::vector<Source> sources = sources_of(call, how, keys);
+  uint64_t size = 0;
+  for (const Source& source : sources) size = std::max(size, source.string.bytes());
+  if (size == 0) {
+    call.attempt.erase(call.table, call.words[2]);
+  } else if (how == Operator::kOne || !is_cheaper_to_repeat(call, size, sources.size())) {
+    call.attempt.put(call.table, call.words[2], combine(how, sources));
+  } else if (!apply_within_limits(call, combine_in_log(call, sources, size), reply)) {
+    return;
   }
-  reply.integer(uint64_t{value.size()});
+  reply.integer(size);
 }
 
 constexpr uint32_t kGrows = kWrite | kDenyOom;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <type_traits>
 
 #if defined(__x86_64__)
 #include <immintrin.h>
@@ -47,12 +48,56 @@ void raise_to_packed(std::span<uint8_t> numbers, std::string_view packed) {
   }
 }
 
+// Inlined, so that a vector type uses the instructions of the caller.
+template <class Word, BitJoin kHow>
+[[gnu::always_inline]] inline void join_words(char* into, std::string_view other) {
+  size_t at = 0;
+  for (; at + sizeof(Word) <= other.size(); at += sizeof(Word)) {
+    Word a;
+    Word b;
+    std::memcpy(&a, into + at, sizeof a);
+    std::memcpy(&b, other.data() + at, sizeof b);
+    if (kHow == BitJoin::kAndNot || kHow == BitJoin::kNot) b = static_cast<Word>(~b);
+    if (kHow == BitJoin::kOr) b |= a;
+    if (kHow == BitJoin::kAnd || kHow == BitJoin::kAndNot) b &= a;
+    if (kHow == BitJoin::kXor) b ^= a;
+    std::memcpy(into + at, &b, sizeof b);
+  }
+  if constexpr (!std::is_same_v<Word, uint8_t>)
+    join_words<uint8_t, kHow>(into + at, other.substr(at));
+}
+
+template <class Word>
+[[gnu::always_inline]] inline void join_by(BitJoin how, char* into, std::string_view other) {
+  switch (how) {
+    case BitJoin::kOr:
+      return join_words<Word, BitJoin::kOr>(into, other);
+    case BitJoin::kAnd:
+      return join_words<Word, BitJoin::kAnd>(into, other);
+    case BitJoin::kXor:
+      return join_words<Word, BitJoin::kXor>(into, other);
+    case BitJoin::kAndNot:
+      return join_words<Word, BitJoin::kAndNot>(into, other);
+    case BitJoin::kNot:
+      return join_words<Word, BitJoin::kNot>(into, other);
+  }
+}
+
+void join(BitJoin how, char* into, std::string_view other) {
+  join_by<uint64_t>(how, into, other);
+}
+
 }  // namespace portable_kernels
 
 #if defined(__x86_64__)
 
 [[gnu::target("popcnt")]] uint64_t count_ones_by_popcnt(std::string_view bytes) {
   return portable_kernels::count_by_words(bytes);
+}
+
+void join_by_sse2(BitJoin how, char* into, std::string_view other) {
+  using Lanes [[gnu::vector_size(16)]] = uint64_t;
+  portable_kernels::join_by<Lanes>(how, into, other);
 }
 
 namespace avx2_kernels {
@@ -114,6 +159,11 @@ constexpr size_t kWidth = sizeof(__m256i);
   portable_kernels::raise_to_packed(numbers, packed);
 }
 
+[[gnu::target("avx2")]] void join(BitJoin how, char* into, std::string_view other) {
+  using Lanes [[gnu::vector_size(kWidth)]] = uint64_t;
+  portable_kernels::join_by<Lanes>(how, into, other);
+}
+
 }  // namespace avx2_kernels
 
 #elif defined(__aarch64__)
@@ -165,6 +215,10 @@ void raise_to_packed(std::span<uint8_t> numbers, std::string_view packed) {
   portable_kernels::raise_to_packed(numbers, packed);
 }
 
+void join(BitJoin how, char* into, std::string_view other) {
+  portable_kernels::join_by<uint8x16_t>(how, into, other);
+}
+
 }  // namespace neon_kernels
 
 #endif
@@ -174,18 +228,18 @@ void raise_to_packed(std::span<uint8_t> numbers, std::string_view packed) {
 std::vector<ByteKernels> supported_byte_kernels() {
   std::vector<ByteKernels> all;
   all.push_back({"portable", portable_kernels::count_ones, portable_kernels::count_leading,
-                 portable_kernels::raise_to_packed});
+                 portable_kernels::raise_to_packed, portable_kernels::join});
 #if defined(__x86_64__)
   __builtin_cpu_init();
   if (!__builtin_cpu_supports("popcnt")) return all;
   all.push_back({"popcnt", count_ones_by_popcnt, portable_kernels::count_leading,
-                 portable_kernels::raise_to_packed});
+                 portable_kernels::raise_to_packed, join_by_sse2});
   if (!__builtin_cpu_supports("avx2")) return all;
   all.push_back({"AVX2", avx2_kernels::count_ones, avx2_kernels::count_leading,
-                 avx2_kernels::raise_to_packed});
+                 avx2_kernels::raise_to_packed, avx2_kernels::join});
 #elif defined(__aarch64__)
   all.push_back({"NEON", neon_kernels::count_ones, neon_kernels::count_leading,
-                 neon_kernels::raise_to_packed});
+                 neon_kernels::raise_to_packed, neon_kernels::join});
 #endif
   return all;
 }

@@ -12,6 +12,15 @@
 
 namespace ram::value {
 
+// What becomes of a bit `a` when `b` is joined to it. The numbers are in the log.
+enum class BitJoin : uint8_t {
+  kOr = 0,
+  kAnd = 1,
+  kXor = 2,
+  kAndNot = 3,  // a & ~b
+  kNot = 4,     // ~b
+};
+
 struct ByteKernels {
   std::string_view name;
   uint64_t (*count_ones)(std::string_view bytes);
@@ -20,6 +29,8 @@ struct ByteKernels {
   // Raises each of `numbers` to its counterpart in `packed`, which has 6 bits for each, lowest bits
   // first. Requires: 3 * numbers.size() == 4 * packed.size().
   void (*raise_to_packed)(std::span<uint8_t> numbers, std::string_view packed);
+  // Joins `other` to as many bytes at `into`.
+  void (*join)(BitJoin how, char* into, std::string_view other);
 };
 
 // The sets that this processor can run: the portable one first, the fastest last.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 
 namespace ram::value {
@@ -73,6 +74,32 @@ TEST(ByteKernels, RaiseToPackedNumbers) {
     }
   }
 }
+
+TEST(ByteKernels, JoinAtEverySize) {
+  for (size_t size = 0; size < 140; ++size) {
+    const std::vector<char> before = noise(size + 2, size);
+    const std::vector<char> other = noise(size, size + 1'000);
+    for (size_t how = 0; how <= static_cast<size_t>(BitJoin::kNot); ++how) {
+      std::vector<char> expected = before;
+      for (size_t i = 0; i < size; ++i) {
+        const unsigned a = static_cast<uint8_t>(before[i + 1]);
+        const unsigned b = static_cast<uint8_t>(other[i]);
+        expected[i + 1] = static_cast<char>(std::array{a | b, a & b, a ^ b, a & ~b, ~b}[how]);
+      }
+      for (const ByteKernels& kernels : supported_byte_kernels()) {
+        std::vector<char> bytes = before;
+        kernels.join(static_cast<BitJoin>(how), &bytes[1], {other.data(), size});
+        ASSERT_EQ(bytes, expected) << kernels.name << " " << how << " " << size;
+      }
+    }
+  }
+}
+
+#if defined(__aarch64__)
+TEST(ByteKernels, UseNeonOnArm64) {
+  EXPECT_EQ(byte_kernels().name, "NEON");
+}
+#endif
 
 }  // namespace kernel_test
 }  // namespace

@@ -283,9 +283,8 @@ std::string* raise_dense(std::string_view value, const Operation& operation, Wor
 // registers have to be decoded instead.
 bool raise_sparse(std::string_view value, const Operation& operation, Work& work,
                   std::string*& raised) {
-  constexpr size_t kUpdatesMax = 8;  // each reads the runs again
-  if (ArgumentReader(operation).next().size() > kUpdatesMax * kUpdateBytes || !has_header(value) ||
-      !are_canonical(value.substr(kHeaderBytes))) {
+  if (ArgumentReader(operation).next().size() > kUpdatesOfRunsMax * kUpdateBytes ||
+      !has_header(value) || !are_canonical(value.substr(kHeaderBytes))) {
     return false;
   }
   std::string runs(value.substr(kHeaderBytes));

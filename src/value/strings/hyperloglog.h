@@ -42,6 +42,9 @@ struct Update {
 Update update_for(std::string_view element);
 void append_update(Update update, std::string& updates);
 
+// Each of up to this many updates reads the runs of a sparse value. More decode all registers.
+inline constexpr size_t kUpdatesOfRunsMax = 8;
+
 enum class Damage : uint8_t {
   kNone,
   kHeader,  // it is no HyperLogLog at all
