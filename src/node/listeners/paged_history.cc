@@ -6,7 +6,6 @@
 #include <mutex>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "tree/draft.h"
 #include "value/collections/views.h"
@@ -15,50 +14,21 @@
 namespace ram::node {
 namespace paged_history {
 
-// What the history is charged for a version, and for a run of old bytes, besides those bytes.
-constexpr size_t kOverheadBytes = 96;
+// What the history is charged for a run of old bytes, besides those bytes.
+constexpr size_t kOverheadBytes = 112;
 // A reader holds the lock of a log while it copies this much.
 constexpr size_t kCopyAtOnceBytes = size_t{64} << 10;
-constexpr size_t kCompareAtOnceBytes = 64;
-// Most of a page is unchanged, and is skipped in these steps.
-constexpr size_t kSkipAtOnceBytes = 512;
 
-struct OldBytes {
-  uint64_t offset = 0;
-  std::string bytes;
-};
-
-// The bytes of draft.base() that the draft has overwritten, give or take kCompareAtOnceBytes.
-static std::vector<OldBytes> overwritten_by(const tree::Draft& draft) {
-  std::vector<uint64_t> pages = draft.replaced_positions();
-  std::ranges::sort(pages);
-  pages.erase(std::unique(pages.begin(), pages.end()), pages.end());
-  std::vector<OldBytes> runs;
-  for (const uint64_t page : pages) {
-    if (page >= draft.base().count()) break;
-    const std::string_view before = draft.base().at(page).value;
-    const std::string_view after = draft.version().at(page).value;
-    for (size_t at = 0; at < before.size(); at += kCompareAtOnceBytes) {
-      if (at % kSkipAtOnceBytes == 0 &&
-          after.substr(at).starts_with(before.substr(at, kSkipAtOnceBytes))) {
-        at += kSkipAtOnceBytes - kCompareAtOnceBytes;
-        continue;
-      }
-      const std::string_view old = before.substr(at, kCompareAtOnceBytes);
-      if (old == after.substr(at, old.size())) continue;
-      const uint64_t offset = page * value::kPageBytes + at;
-      if (runs.empty() || runs.back().offset + runs.back().bytes.size() != offset) {
-        runs.push_back({.offset = offset, .bytes = {}});
-      }
-      runs.back().bytes += old;
-    }
-  }
-  return runs;
+template <class Map>
+auto& find_or_add(Map& map, std::string_view name) {
+  const auto found = map.find(name);
+  return found != map.end() ? found->second : map[std::string(name)];
 }
 
 }  // namespace paged_history
 
-// The versions of one key, numbered from 0.
+// The versions of one key. Each has one or more runs of the bytes that it has overwritten, and
+// the number of its last run.
 //
 // The store frees the blocks of a version only after the transaction that replaces it has ended,
 // and the loop thread takes the lock before that. So `newest_` is valid while the lock is held.
@@ -67,17 +37,21 @@ class PagedHistory::UndoLog {
   // Loop thread only, which is the only writer of `newest_`.
   const tree::Version& newest() const { return newest_; }
 
-  // Returns the number of the version. It is kept until release().
-  uint64_t add(const tree::Version& pages, std::vector<paged_history::OldBytes> overwritten) {
+  // Returns the number of the version. It is kept until release(). `edits` may be null.
+  uint64_t add(const tree::Version& pages, const tree::Draft* edits, changes::History& history) {
     const std::lock_guard lock(mutex_);
     newest_ = pages;
-    edits_.push_back({.overwritten = std::move(overwritten)});
-    return first_ + edits_.size() - 1;
+    const size_t before = runs_.size();
+    if (edits != nullptr) history.charge(add_old_bytes(*edits));
+    if (runs_.size() == before) runs_.emplace_back();
+    history.charge(paged_history::kOverheadBytes * (runs_.size() - before));
+    runs_.back().is_needed = true;
+    return first_ + runs_.size() - 1;
   }
   void release(uint64_t number) {
     const std::lock_guard lock(mutex_);
-    edits_[number - first_].is_needed = false;
-    for (; !edits_.empty() && !edits_.front().is_needed; ++first_) edits_.pop_front();
+    runs_[number - first_].is_needed = false;
+    for (; !runs_.empty() && !runs_.front().is_needed; ++first_) runs_.pop_front();
   }
   // From now on the newest version is `last`. Empty: it is lost, and all others with it.
   void detach(std::string last) {
@@ -102,30 +76,43 @@ class PagedHistory::UndoLog {
                                             : value::Views::of(Kind::kString, newest_);
         source.append_to(piece, bytes.size(),
                          std::min<uint64_t>(paged_history::kCopyAtOnceBytes, size - bytes.size()));
-        latest = first_ + edits_.size() - 1;
+        latest = first_ + runs_.size() - 1;
       }
       bytes += piece;  // without the lock, so that the writer gets its turn
     }
     for (; latest > number; --latest) {
       const std::lock_guard lock(mutex_);
-      for (const auto& [offset, old] : edits_[latest - first_].overwritten) {
-        if (offset < size) old.copy(bytes.data() + offset, size - offset);
-      }
+      const Run& run = runs_[latest - first_];
+      if (run.offset < size) run.bytes.copy(bytes.data() + run.offset, size - run.offset);
     }
     return bytes;
   }
 
  private:
-  struct Edit {
-    std::vector<paged_history::OldBytes> overwritten;
-    bool is_needed = true;
+  struct Run {
+    uint64_t offset = 0;
+    std::string bytes;
+    bool is_needed = false;
   };
+
+  // Returns how many they are.
+  size_t add_old_bytes(const tree::Draft& edits) {
+    size_t bytes = 0;
+    for (const auto& [page, begin, end] : edits.overwritten()) {
+      const uint64_t offset = page * value::kPageBytes + begin;
+      if (offset >= edits.base().bytes() || begin == end) continue;
+      const std::string_view old = edits.base().at(page).value.substr(begin, end - begin);
+      runs_.push_back({.offset = offset, .bytes = std::string(old)});
+      bytes += old.size();
+    }
+    return bytes;
+  }
 
   mutable std::mutex mutex_;
   tree::Version newest_;  // empty once the key is deleted or replaced
   std::string last_;
-  std::deque<Edit> edits_;  // each has made one version
-  uint64_t first_ = 0;      // the number of the first of them
+  std::deque<Run> runs_;
+  uint64_t first_ = 0;  // the number of the first of them
 };
 
 class PagedHistory::Value final : public changes::DeferredValue {
@@ -148,21 +135,19 @@ void PagedHistory::on_paged(Revision revision, std::string_view table, std::stri
                             const value::Cell& cell) {
   if (!history_.keeps_any()) return;
   if (additions_until_sweep_ == 0) drop_unused_logs();
-  std::weak_ptr<UndoLog>& known = logs_[std::string(table)][std::string(key)];
+  std::weak_ptr<UndoLog>& known =
+      paged_history::find_or_add(paged_history::find_or_add(logs_, table), key);
   std::shared_ptr<UndoLog> log = known.lock();
   const tree::Draft* const draft = cell.draft();
   const tree::Version& before = draft != nullptr ? draft->base() : cell.tree();
-  std::vector<paged_history::OldBytes> overwritten;
-  if (log == nullptr || log->newest().root != before.root) {
+  const bool is_new = log == nullptr || log->newest().root != before.root;
+  if (is_new) {
     if (log != nullptr) detach(*log);
     known = log = std::make_shared<UndoLog>();
     --additions_until_sweep_;
-  } else if (draft != nullptr && !forgets_old_bytes_) {
-    overwritten = paged_history::overwritten_by(*draft);
   }
-  history_.charge(paged_history::kOverheadBytes * (1 + overwritten.size()));
-  for (const paged_history::OldBytes& run : overwritten) history_.charge(run.bytes.size());
-  const uint64_t number = log->add(cell.tree(), std::move(overwritten));
+  const uint64_t number =
+      log->add(cell.tree(), is_new || forgets_old_bytes_ ? nullptr : draft, history_);
   history_.note(revision, table, key,
                 std::make_unique<Value>(std::move(log), number, cell.tree().bytes()));
 }

@@ -7,14 +7,10 @@ namespace bit_field {
 // Holds every sum of two numbers that a field may have.
 using Wide = __int128;
 
-void set_bits(std::string& bytes, uint64_t at, unsigned width, uint64_t number) {
-  for (uint64_t bit = at + width; bit > at; number >>= 1U) {
-    --bit;
-    const auto mask = static_cast<uint8_t>(0x80U >> (bit % 8));
-    auto byte = static_cast<uint8_t>(bytes[bit / 8]);
-    byte = static_cast<uint8_t>((number & 1U) != 0 ? byte | mask : byte & ~mask);
-    bytes[bit / 8] = static_cast<char>(byte);
-  }
+// Requires: the field ends in the last of `bytes`.
+void flip_bits(std::string& bytes, uint64_t end, uint64_t flipped) {
+  Wide mask = Wide{flipped} << (8 * bytes.size() - end);
+  for (size_t at = bytes.size(); mask != 0; mask >>= 8U) bytes[--at] ^= static_cast<char>(mask);
 }
 
 int64_t number_of(const BitField& field, uint64_t bits) {
@@ -38,25 +34,28 @@ std::optional<uint64_t> bits_of(const BitField& field, Wide number) {
 }  // namespace
 
 uint64_t bits_at(std::string_view bytes, uint64_t at, unsigned width) {
-  uint64_t number = 0;
-  for (uint64_t bit = at; bit < at + width; ++bit) {
-    const bool is_set =
-        bit / 8 < bytes.size() && (static_cast<uint8_t>(bytes[bit / 8]) >> (7 - bit % 8) & 1U) != 0;
-    number = number << 1U | static_cast<uint64_t>(is_set);
+  const uint64_t end = at + width;
+  bit_field::Wide window = 0;
+  for (uint64_t byte = at / 8; 8 * byte < end; ++byte) {
+    window = window << 8U | (byte < bytes.size() ? static_cast<uint8_t>(bytes[byte]) : 0);
   }
-  return number;
+  return static_cast<uint64_t>(window >> (-end % 8) & ((bit_field::Wide{1} << width) - 1));
 }
 
 std::string BitField::bytes_in(const View& string) const {
-  std::string bytes;
-  string.append_to(bytes, first_byte(), end_byte() - first_byte());
-  bytes.resize(end_byte() - first_byte());
+  const size_t size = end_byte() - first_byte();
+  std::string bytes(string.piece(first_byte()).substr(0, size));
+  if (bytes.size() < size) {
+    bytes += string.piece(first_byte() + bytes.size()).substr(0, size - bytes.size());
+    bytes.resize(size);
+  }
   return bytes;
 }
 
 std::optional<int64_t> BitField::apply(std::string& bytes) const {
   using bit_field::Wide;
-  const int64_t before = bit_field::number_of(*this, bits_at(bytes, at % 8, width));
+  const uint64_t old_bits = bits_at(bytes, at % 8, width);
+  const int64_t before = bit_field::number_of(*this, old_bits);
   if (!writes()) return before;
   const bool adds = action == Action::kAdd;
   // As in Redis, what is set in an unsigned field is itself read as unsigned.
@@ -65,7 +64,7 @@ std::optional<int64_t> BitField::apply(std::string& bytes) const {
                                   : Wide{static_cast<uint64_t>(operand)};
   const std::optional<uint64_t> bits = bit_field::bits_of(*this, wanted);
   if (!bits) return std::nullopt;
-  bit_field::set_bits(bytes, at % 8, width, *bits);
+  bit_field::flip_bits(bytes, at % 8 + width, old_bits ^ *bits);
   return adds ? bit_field::number_of(*this, *bits) : before;
 }
 

@@ -60,18 +60,18 @@ void StringEditor::overwrite_pages(uint64_t offset, std::string_view bytes) {
   const uint64_t size = std::max(old_size, end);
   work_.spend(cell_.is_tree() ? end - first : size);
   tree::Draft& draft = this->draft();
-  std::array<char, kPageBytes> buffer;
   for (uint64_t number = first / kPageBytes; number * kPageBytes < end; ++number) {
     const uint64_t start = number * kPageBytes;
-    const bool exists = number < draft.version().count();
-    const std::string_view page(buffer.data(), std::min<uint64_t>(kPageBytes, size - start));
-    const size_t kept =
-        exists ? draft.version().at(number).value.copy(buffer.data(), page.size()) : 0;
-    std::fill(buffer.data() + kept, buffer.data() + page.size(), '\0');
-    if (const uint64_t from = std::max(offset, start); from < start + page.size()) {
-      bytes.copy(buffer.data() + (from - start), start + page.size() - from, from - offset);
+    const uint64_t stop = std::min<uint64_t>(start + kPageBytes, end);
+    const uint64_t from = std::clamp(offset, start, stop);
+    const std::string_view part = from < stop ? bytes.substr(from - offset, stop - from) : "";
+    if (number < draft.version().count()) {
+      draft.overwrite(number, from - start, part);
+    } else {
+      std::array<char, kPageBytes> page;
+      part.copy(std::fill_n(page.data(), from - start, '\0'), part.size());
+      draft.insert(number, {page.data(), stop - start});
     }
-    exists ? draft.replace(number, page) : draft.insert(number, page);
   }
   cell_.change(Kind::kString, draft, work_);
 }
