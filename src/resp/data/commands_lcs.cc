@@ -42,16 +42,23 @@ class Rows {
       : width_((b.size() + kWordBits - 1) / kWordBits),
         words_(std::make_unique_for_overwrite<uint64_t[]>((a.size() + 1) * width_)) {
     // Where each character of `a` is in `b`.
-    std::array<std::vector<uint64_t>, 256> places;
-    for (const char c : a) places[static_cast<uint8_t>(c)].resize(width_);
+    std::array<uint16_t, 256> numbers{};  // of its row in `places`; 0 for all that `a` lacks
+    uint16_t count = 1;
+    for (const char c : a) {
+      uint16_t& number = numbers[static_cast<uint8_t>(c)];
+      if (number == 0) number = count++;
+    }
+    std::vector<uint64_t> places(count * width_);
+    const auto places_of = [&](char c) {
+      return &places[numbers[static_cast<uint8_t>(c)] * width_];
+    };
     for (size_t at = 0; at < b.size(); ++at) {
-      std::vector<uint64_t>& its = places[static_cast<uint8_t>(b[at])];
-      if (!its.empty()) its[at / kWordBits] |= uint64_t{1} << at % kWordBits;
+      places_of(b[at])[at / kWordBits] |= uint64_t{1} << at % kWordBits;
     }
     uint64_t* row = words_.get();
     std::fill_n(row, width_, ~uint64_t{0});
     for (const char c : a) {
-      write_next(row, places[static_cast<uint8_t>(c)]);
+      write_next(row, places_of(c));
       row += width_;
     }
   }
@@ -62,7 +69,7 @@ class Rows {
   }
 
  private:
-  void write_next(uint64_t* row, const std::vector<uint64_t>& places) const {
+  void write_next(uint64_t* row, const uint64_t* places) const {
     bool carry = false;
     for (size_t i = 0; i < width_; ++i) {
       const uint64_t met = row[i] & places[i];
