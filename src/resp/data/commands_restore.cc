@@ -177,7 +177,23 @@ bool add_collection(const RestoreCommands& restored, WriteCall& call) {
   return restored.commands.size() > 1;  // no collection is empty
 }
 
-// The same for commands that do not fit into a transaction. Requires: the call runs on a worker.
+// The same, but if it returns false, the batch is unchanged.
+bool add_or_leave_unchanged(const RestoreCommands& restored, const RestoreOptions& options,
+                            WriteCall& call) {
+  Batch spare;
+  if (call.batch.edits() == 0 && call.batch.steps() <= 1) {
+    spare = call.batch;
+  } else if (WriteCall trial = call.nested(call.words, spare); !add_collection(restored, trial)) {
+    return false;  // a batch with other commands may be too long to copy
+  }
+  if (!options.replaces) call.batch.if_absent(call.table, call.words[1]);
+  if (add_collection(restored, call)) return true;
+  call.batch = std::move(spare);
+  return false;
+}
+
+// As add_collection(), for commands that do not fit into a transaction. Requires: the call runs on
+// a worker.
 bool stage_collection(const RestoreCommands& restored, WriteCall& call) {
   // The commands for a stream can fail, and that must be known before the reply.
   const bool is_stream = restored.commands.back()[0].starts_with('X');
@@ -269,13 +285,8 @@ void restore_with(const RestoreOptions& options, WriteCall& call, Reply& error) 
       return error.error(kBusyKey);
     }
     if (!stage_collection(restored, call)) return error.error(kBadData);
-  } else {
-    // After an error the batch must be unchanged, so this is a trial.
-    Batch scratch;
-    WriteCall trial = call.nested(call.words, scratch);
-    if (!add_collection(restored, trial)) return error.error(kBadData);
-    if (!options.replaces) call.batch.if_absent(call.table, key);
-    (void)add_collection(restored, call);
+  } else if (!add_or_leave_unchanged(restored, options, call)) {
+    return error.error(kBadData);
   }
   call.answer = answer_restored;
   if (!end) return;

@@ -51,6 +51,28 @@ TEST(BulkAdd, EqualsAddingOneByOne) {
   }
 }
 
+TEST(BulkAdd, ANewInlineCollectionEqualsOneThatWasFilledOneByOne) {
+  Random random(1);
+  for (int round = 0; round < 2'000; ++round) {
+    const Kind kind = round % 2 == 0 ? Kind::kHash : Kind::kList;
+    Work single_work;
+    Work work;
+    Cell single_cell;
+    Cell cell;
+    ArgumentWriter arguments;
+    const auto count = static_cast<int64_t>(random.between(1, 16));
+    for (int64_t i = 0; i < count; ++i) {
+      add_element(arguments, kind,
+                  {std::to_string(random.below(200)), std::string(random.below(150), 'v')});
+    }
+    Editor single(single_cell, single_work, kind);
+    const bool fits = add_all(single, kind, arguments.in({})) == count && !single_cell.is_tree();
+    ASSERT_EQ(Editor(cell, work, kind).create_inline(arguments.in({})), fits);
+    ASSERT_EQ(cell.value(), fits ? single_cell.value() : "");
+    ASSERT_EQ(work.bytes(), single_work.bytes());
+  }
+}
+
 TEST(AscendingLookup, AgreesWithFindInAnyOrder) {
   const std::vector<std::string> names = names_in_order_of(Kind::kSet);
   for (const Kind kind : {Kind::kSet, Kind::kSortedSet}) {

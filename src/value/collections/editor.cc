@@ -1,6 +1,8 @@
 #include "value/collections/editor.h"
 
 #include <algorithm>
+#include <array>
+#include <bitset>
 #include <cstring>
 #include <optional>
 #include <vector>
@@ -8,6 +10,7 @@
 #include "base/check.h"
 #include "tree/draft.h"
 #include "tree/lookup.h"
+#include "value/arguments.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"
 #include "value/collections/packed_set.h"
@@ -108,6 +111,33 @@ uint64_t Editor::tree_size() const {
     if (const std::optional<Put> done = put_packed(element.key)) return *done;
   }
   return put_inline(kind_, element);
+}
+
+[[gnu::noinline, gnu::flatten]] bool Editor::create_inline(const Operation& operation) {
+  std::array<char, kInlineCollectionBytesMax> bytes;
+  if (cell_.exists() || operation.count == 0 || operation.value.size() > bytes.size()) return false;
+  size_t size = kInlineHeadBytes;
+  uint16_t count = 0;
+  std::bitset<256> seen;  // by the length and the last byte of a field
+  for (ArgumentReader in(operation); in.more(); ++count) {
+    const Element element{.key = kind_ == Kind::kHash ? in.next() : "", .value = in.next()};
+    if (kind_ == Kind::kHash) {
+      const std::string_view key = element.key;
+      const size_t bit =
+          key.empty() ? 0 : (37 * key.size() + static_cast<uint8_t>(key.back())) % seen.size();
+      if (seen[bit] && find_inline(Kind::kHash, {bytes.data(), size}, key).bytes() > 0)
+        return false;
+      seen[bit] = true;
+    }
+    const size_t end = size + inline_size(kind_, element);
+    if (end > bytes.size()) return false;
+    write_inline(bytes.data() + size, kind_, element);
+    size = end;
+  }
+  std::memcpy(bytes.data(), &count, sizeof count);
+  text_ = &work_.used_text().assign(bytes.data(), size);
+  cell_.change(kind_, *text_, work_);
+  return true;
 }
 
 void Editor::allow_packing(const Operation& operation) {

@@ -97,6 +97,9 @@ class Editor {
   void touch() {
     if (cell_.exists()) cell_.touch();
   }
+  // For a hash or a list: creates it from all arguments at once, as adding them one by one would.
+  // Does nothing, and returns false, if the key exists, a field repeats, or it would be a tree.
+  bool create_inline(const Operation& operation);
 
  private:
   // The bytes of an inline collection, or of an empty one if the key is absent.

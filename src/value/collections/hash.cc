@@ -16,6 +16,10 @@ namespace hash_family {
 
 Outcome set(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   const bool if_absent = (operation.flags & kHashSetIfAbsent) != 0;
+  if (operation.count > 2 && hash.create_inline(operation)) {
+    answers.number(operation.count / 2);
+    return Outcome::kApplied;
+  }
   if (operation.count >= kBulkArgumentsMin && !if_absent) [[unlikely]] {
     answers.number(add_all(hash, Kind::kHash, operation));
     hash.touch();

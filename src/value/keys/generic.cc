@@ -47,7 +47,8 @@ Outcome place(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
 template <Kind kKind>
 Outcome add_elements(Editor& collection, const Operation& operation, AnswerWriter& answers) {
   if (kKind == Kind::kSet) collection.allow_packing(operation);
-  add_all(collection, kKind, operation);
+  constexpr bool kKeepsOrder = kKind == Kind::kHash || kKind == Kind::kList;
+  if (!kKeepsOrder || !collection.create_inline(operation)) add_all(collection, kKind, operation);
   answers.nothing();
   return Outcome::kApplied;
 }
