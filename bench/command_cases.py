@@ -5,7 +5,8 @@ import functools
 import re
 from typing import Any, Iterator
 
-# By the kind of data, the cases that run on it. In "A; B", A prepares and only B is measured.
+# By the kind of data, the cases that run on it. In "A; B", A prepares and only B is measured. In
+# "B < C, D", C and D undo B afterwards, so that the key needs no refill.
 #
 #   {k}  the key                 {i}  the number of an element that no earlier request has used
 #   {d}  an absent key           {e}  that element
@@ -56,8 +57,11 @@ _CASES = {
         BRPOPLPUSH {k} {d} 0 | BLMOVE {k} {d} LEFT RIGHT 0
         LTRIM {k} 1 -1 | LREM {k} 1 {e} | LINSERT {k} BEFORE {e} x | SORT {k} ALPHA STORE {d}
         EXPIRE {k} 1000 | PEXPIRE {k} 1000000 | EXPIREAT {k} 9999999999
-        PEXPIREAT {k} 9999999999000 | !RENAME {k} {d} | !RENAMENX {k} {d} | !MOVE {k} 1""",
-    "list with a TTL": "?TTL {k} | ?PTTL {k} | EXPIRETIME {k} | PEXPIRETIME {k} | !PERSIST {k}",
+        PEXPIREAT {k} 9999999999000 | !RENAME {k} {d} < RENAME {d} {k}
+        !RENAMENX {k} {d} < RENAME {d} {k} | !MOVE {k} 1 < SELECT 1, MOVE {k} 0, SELECT 0""",
+    "list with a TTL": """
+        ?TTL {k} | ?PTTL {k} | EXPIRETIME {k} | PEXPIRETIME {k}
+        !PERSIST {k} < EXPIREAT {k} 9999999999""",
     "set": """
         SCARD {k} | SISMEMBER {k} {e} | SMISMEMBER {k} {e} x | SMEMBERS {k} | ?SRANDMEMBER {k}
         ?SSCAN {k} 0 | SADD {k} x{e} | SREM {k} {e} | SMOVE {k} {d} {e} | ?SPOP {k}""",
@@ -106,6 +110,7 @@ class Case:
     kind: str
     prepare: str  # or empty
     command: str
+    undo: str  # or empty
     once: bool
     replies_vary: bool
     replies_zero: bool
@@ -120,7 +125,8 @@ def all_cases() -> Iterator[Case]:
     for kind, text in _CASES.items():
         for marks, commands in re.findall(r"([!?0]*)([A-Z][^|\n]*)", text):
             prepare, _, command = commands.strip().rpartition("; ")
-            yield Case(kind, prepare, command, "!" in marks, "?" in marks, "0" in marks)
+            command, _, undo = command.partition(" < ")
+            yield Case(kind, prepare, command, undo, "!" in marks, "?" in marks, "0" in marks)
 
 
 def command_table(reply: Any) -> CommandTable:

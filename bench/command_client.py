@@ -112,6 +112,10 @@ class Client:
             dump = self.in_order([encode("DUMP k0")])[0].partition(b"\r\n")[2][:-2]
         return requests(case.command, shape, numbers, dump)
 
+    def undo(self, case: Case, shape: Shape, numbers: range) -> None:
+        for command in case.undo.split(", "):
+            self.in_order(requests(command, shape, numbers))
+
     @staticmethod
     def _send(encoded: Sequence[bytes], connections: Sequence[_Connection], depth: int,
               wait: Sequence[bytes]) -> list[bytes]:

@@ -24,8 +24,11 @@ class Cases(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             client = Client(self.node.client_port, 1, 0, stack)
             client.in_order(fill_requests(kind, shape))
-            for reply in client.in_pipelines(client.prepare(case, shape, range(2)), writes=False):
-                check_hits(case, [reply])
+            for _ in range(2 if case.undo else 1):
+                requests = client.prepare(case, shape, range(2))
+                for reply in client.in_pipelines(requests, writes=False):
+                    check_hits(case, [reply])
+                client.undo(case, shape, range(2))
             self.assertEqual(client.in_order([b"PING\r\n"]), [b"+PONG\r\n"])
 
     def test_no_data_command_is_left_out(self):
