@@ -437,6 +437,12 @@ void Stream::write(std::span<const SharedBytes> pieces) {
   inside_->written();
 }
 
+void Stream::write_as_own(SharedBytes bytes) {
+  if (!inside_->writable()) return;
+  inside_->written_to().append_as_own(std::move(bytes));
+  inside_->written();
+}
+
 size_t Stream::queued_bytes() const {
   return inside_->queued();
 }

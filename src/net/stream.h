@@ -88,6 +88,8 @@ class Stream {
   void write(std::string&& bytes);
   void write(SharedBytes bytes);
   void write(std::span<const SharedBytes> pieces);
+  // As write(), but queued_shared_bytes() leaves them out.
+  void write_as_own(SharedBytes bytes);
   // Written, and not taken by the kernel yet.
   size_t queued_bytes() const;
   // Those of them that others may hold as well.

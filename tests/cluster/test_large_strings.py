@@ -69,6 +69,43 @@ class LargeStrings(unittest.TestCase):
                 commands = [words for at in range(100) for words in edit(at * 99_991)]
                 self.assertLess(self.sent_for(commands) / 100, 2_000)
 
+    def test_every_node_computes_a_large_bitop(self):
+        size = 100_003
+        values = [random.Random(n).randbytes(n) for n in (30_001, size, 5)]
+        self.client.call_all([("SET", "a", values[0]), ("SETRANGE", "b", 0, values[1]),
+                              ("SET", "c", values[2]), ("RPUSH", "list", "x")])
+        a, b, c = (int.from_bytes(value, "little") for value in values)
+        results = {"AND d a b": a & b, "AND d b none": 0, "OR d none c b a": a | b | c,
+                   "XOR d a b c": a ^ b ^ c, "XOR d d a": b ^ c, "NOT d b": ~b % 256 ** size,
+                   "DIFF d b a c": b & ~(a | c), "DIFF1 d a b c": (b | c) & ~a,
+                   "ANDOR d a b c": a & (b | c), "ONE d a b c": (a ^ b ^ c) & ~(a & b & c)}
+        watcher = self.enterContext(self.cluster[0].connect())
+        watcher.call("RAM.WATCH", "d")
+        commands = [("BITOP", *words.split()) for words in results]
+        self.assertEqual(self.client.call_all(commands), [size] * len(results))
+        for bits in results.values():
+            self.assert_same(watcher.reply()[2][4], bits.to_bytes(size, "little"))
+        watcher.close()
+        with self.assertRaisesRegex(resp.Error, "WRONGTYPE"):
+            self.client.call("BITOP", "OR", "d", "b", "list")
+        self.client.call("EXPIRE", "list", 600)
+        self.assertLess(self.sent_for([("BITOP", "OR", "list", "a", "b")] * 20), 10 * size)
+        self.assertEqual(self.client.call("TTL", "list"), -1)
+        # Together these are more work than a transaction may be.
+        replies = self.client.call_all([("MULTI",), *[("BITOP", "NOT", "b", "b")] * 280, ("EXEC",)])
+        self.assertEqual(replies[-1], [size] * 280)
+        self.assert_same(self.client.call("GET", "b"), values[1])
+
+    def test_unread_replies_outlive_their_values(self):
+        values = [bytes([n]) * 3_000_000 for n in range(4)]
+        self.client.call("MSET", *(word for pair in enumerate(values) for word in pair))
+        with self.leader.connect() as slow:
+            for words in (("MGET", 0, 1), ("GETEX", 2, "EX", 600), ("GETDEL", 3), ("FLUSHALL",)):
+                slow.send(*words)
+            nodes.wait_until(lambda: self.client.call("DBSIZE") == 0, "the flush")
+            self.client.call_all([("SET", "other", b"x" * 3_000_000)] * 4)
+            self.assert_same([*slow.reply(), slow.reply(), slow.reply()], values)
+
     def test_twelve_clients_fill_one_filter(self):
         def run(number):
             bits = random.Random(number).sample(range(8 * SIZE), 120)

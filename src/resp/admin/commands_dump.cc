@@ -121,7 +121,8 @@ void in(WriteCall& call, Reply& error) {
   const auto* const write = std::get_if<WriteHandler>(&command->handler);
   const KeySpecs& keys = command->keys;
   const bool has_one_key = keys.first == 1 && (keys.last == 1 || words.size() == 2);
-  if (write == nullptr || !has_one_key || keys.are_scattered) {
+  if (write == nullptr || !has_one_key || keys.are_scattered ||
+      (arity_fits(*command, words) && command->needs(words).destination_table)) {
     return error.error("ERR RAM.IN is for writes of one key; SELECT the table for others");
   }
   if (!arity_fits(*command, words)) return error.error(wrong_arity(*command));

@@ -74,6 +74,17 @@ class SharedCommits : public FrontTest {
   size_t round_trips_ = 0;  // of the last run
 };
 
+TEST_F(SharedCommits, RenamesAreDecidedInTheLog) {
+  run("SET a 1,");
+  EXPECT_EQ(
+      run_behind(Batch().put("0", "a", "2").put("0", "c", "3").put("1", "c", "4"),
+                 "RENAME a b,RENAMENX b c,RENAMENX a c,RENAME a a,RENAMENX b b,MOVE c 1,MOVE a 1,"),
+      "+OK :0 -ERR no such key -ERR no such key :0 :0 :0 ");
+  EXPECT_EQ(round_trips_, 1U);
+  EXPECT_THAT(run("RAM.IN 0 MOVE b 1,"), testing::StartsWith("-ERR RAM.IN is for"));
+  EXPECT_EQ(run("MGET b c,"), "*2 $1 2 $1 3 ");
+}
+
 TEST_F(SharedCommits, TakeOneRoundTripAndKeepTheirRevisions) {
   struct Case {
     std::string fill;
