@@ -86,7 +86,7 @@ class LargeStrings(unittest.TestCase):
         for bits in results.values():
             self.assert_same(watcher.reply()[2][4], bits.to_bytes(size, "little"))
         watcher.close()
-        with self.assertRaisesRegex(resp.Error, "WRONGTYPE"):
+        with self.assertRaisesRegex(resp.CommandError, "WRONGTYPE"):
             self.client.call("BITOP", "OR", "d", "b", "list")
         self.client.call("EXPIRE", "list", 600)
         self.assertLess(self.sent_for([("BITOP", "OR", "list", "a", "b")] * 20), 10 * size)
