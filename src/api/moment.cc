@@ -264,9 +264,8 @@ bool has_unserved_key(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->has_unserved_key();
 }
 
-RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
-                                                        std::string_view table,
-                                                        std::string_view key) {
+std::optional<LargeString> find_large_string(const Moment& moment, std::string_view table,
+                                             std::string_view key) {
   const auto& inside = MomentAccess::inside(moment);
   const store::Entry* const entry = inside.attempt == nullptr ? inside.find(table, key) : nullptr;
   store::LargeValue* const large = entry == nullptr ? nullptr : entry->large();
@@ -274,13 +273,13 @@ RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
   return LargeString{large->bytes, large->cardinality};
 }
 
-RAM_EXPORT std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table) {
+std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table) {
   const store::Reading& reading = *MomentAccess::inside(moment).reading;
   const store::Table* const stored = reading.table(table);
   return stored == nullptr ? 0 : reading.size(*stored);
 }
 
-RAM_EXPORT size_t work_of_edits(const Attempt& attempt) {
+size_t work_of_edits(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->work_bytes();
 }
 

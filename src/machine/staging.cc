@@ -108,7 +108,7 @@ void Staging::load(Item& item, const store::Entry* entry) {
     }
   }
 
-  value::AnswerWriter answers(reply.answer_bytes);
+  value::AnswerWriter answers(reply);
   work_left_ = work_left;
   single_.table = table_if_single(parts.only_operation());
   reply.outcome = single_.table != nullptr ? run_single(parts.take_operation(), answers)
@@ -125,6 +125,7 @@ void Staging::conclude(size_t& work_left, value::Reply& reply) {
     reply.answers = parts_->operations();
   } else {
     std::string().swap(reply.answer_bytes);
+    reply.first_value.reset();
     deeds_.clear();
   }
 }

@@ -154,8 +154,16 @@ void Draft::replace(uint64_t position, std::string_view value, bool flag) {
   RAM_CHECK(version_.order == Order::kPosition);
   RAM_CHECK(position < version_.count());
   begin_edit();
-  replaced_positions_.push_back(position);
   elements().replace(path_to(version_.root, position), {.value = value, .flag = flag});
+  end_edit();
+}
+
+void Draft::overwrite(uint64_t position, size_t offset, std::string_view bytes) {
+  RAM_CHECK(version_.order == Order::kPosition);
+  RAM_CHECK(position < version_.count());
+  begin_edit();
+  overwritten_.push_back({position, offset, offset + bytes.size()});
+  elements().overwrite(path_to(version_.root, position), offset, bytes);
   end_edit();
 }
 
@@ -329,7 +337,10 @@ void Draft::open(const Version& base) {
   opened_at_ = drafts_.allocator_.next_birth();
   captured_at_ = 0;
   edits_ = 0;
-  if (!replaced_positions_.empty()) replaced_positions_ = std::vector<uint64_t>();
+  if (!overwritten_.empty()) {
+    overwritten_.clear();
+    if (overwritten_.capacity() > kReplacedKept) overwritten_.shrink_to_fit();
+  }
   is_committed_ = false;
   may_have_deadlines_ = earliest_deadline(base.root).has_value();
 }

@@ -53,6 +53,13 @@ struct Replaced {
   bool of_index;       // only a member index has it: it is no long member, and has none below it
 };
 
+// The bytes [begin, end) of the element at `position`.
+struct Overwritten {
+  uint64_t position;
+  size_t begin;
+  size_t end;
+};
+
 // An edit invalidates the elements and cursors that were read from version(). They may still be the
 // arguments of that edit.
 class Draft {
@@ -81,6 +88,8 @@ class Draft {
   // kPosition. Requires: position <= count for insert(), position < count for replace().
   void insert(uint64_t position, std::string_view value, bool flag = false);
   void replace(uint64_t position, std::string_view value, bool flag = false);
+  // As replace(), for the value from `offset` on. A shorter one is padded with zeros.
+  void overwrite(uint64_t position, size_t offset, std::string_view bytes);
 
   // Any order. Removes the positions [first, last) in O(height); a sorted set takes up to
   // kEagerCutMax lookups more. Requires: first <= last <= count.
@@ -106,8 +115,8 @@ class Draft {
   const Version& base() const { return base_; }
   // How many edits were made, undone ones too.
   uint64_t edits() const { return edits_; }
-  // What replace() was given, in order, undone calls too.
-  const std::vector<uint64_t>& replaced_positions() const { return replaced_positions_; }
+  // What overwrite() was given, in order, undone calls too.
+  const std::vector<Overwritten>& overwritten() const { return overwritten_; }
   // Erases stale members from the index, from `position` in it on, and reduces `budget` by the work
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.
   uint64_t sweep(uint64_t position, size_t& budget);
@@ -154,7 +163,7 @@ class Draft {
   uint64_t birth_ = 0;
   std::vector<Replaced> replaced_;  // after commit(): those that no reader has seen
   size_t replaced_at_save_ = 0;
-  std::vector<uint64_t> replaced_positions_;
+  std::vector<Overwritten> overwritten_;
   uint64_t edits_ = 0;
   bool is_edited_ = false;  // since the saved point
   bool is_committed_ = false;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <new>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -255,6 +256,40 @@ void Editor::insert(const Path& path, const Element& element) {
 
 void Editor::replace(const Path& path, const Element& element) {
   splice(path, 1, {&element, 1}, Change::kInside);
+}
+
+void Editor::overwrite(const Path& path, size_t offset, std::string_view bytes) {
+  const Leaf& old = path.node[0]->leaf();
+  const size_t i = path.index[0];
+  const Element before = old.element(i);
+  const size_t size = std::max(before.value.size(), offset + bytes.size());
+  const auto write_value = [&](char* to) {
+    std::fill(write_bytes(to, before.value), to + size, '\0');
+    write_bytes(to + offset, bytes);
+  };
+  if (old.long_block(i) == nullptr) {
+    std::string value(size, '\0');
+    write_value(value.data());
+    return replace(path, {.value = value, .flag = before.flag});
+  }
+  // The value is put together in its new block, and the leaf differs only in the pointer to that.
+  Long* const block =
+      make<Long>(draft_.drafts_.allocator_.allocate(Long::size_for(size)), Block::kLong);
+  block->key_bytes = 0;
+  block->value_bytes = static_cast<uint32_t>(size);
+  write_value(reinterpret_cast<char*>(block + 1));
+  block->hash = hash_of_strings({}, block->value());
+  Leaf* const leaf = make_node<Leaf>(old.block_bytes, 0, old.slots);
+  std::memcpy(leaf->body(), old.body(), old.used_bytes() - sizeof(Node));
+  write_word(const_cast<char*>(leaf->data()) + old.offset(i), block);
+  Summary content = old.content();
+  update(order_, content, i, summary_of(before, old.long_block(i)),
+         summary_of({.value = block->value(), .flag = before.flag}, block));
+  leaf->set_content(content);
+  unlink_element(old, i);
+  unlink(&old);
+  Parts parts{1, {{{{}, leaf}}}};
+  replace_leaf(path, parts, Change::kInside);
 }
 
 void Editor::erase(const Path& path) {

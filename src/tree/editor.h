@@ -49,6 +49,7 @@ class Editor {
   // Each path is into this tree as it is now. That of insert() is not read if the tree is empty.
   void insert(const Path& path, const Element& element);
   void replace(const Path& path, const Element& element);
+  void overwrite(const Path& path, size_t offset, std::string_view bytes);  // as in Draft
   void erase(const Path& path);
   // Requires: first < last <= count.
   void cut(uint64_t first, uint64_t last);

@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "ram/batch.h"
+#include "ram/export.h"
 
 namespace ram {
 
@@ -27,14 +28,15 @@ struct LargeString {
 };
 // Nothing unless the key has a contiguous value of at least kLargeValueBytes, and `moment` is no
 // Attempt.
-std::optional<LargeString> find_large_string(const Moment& moment, std::string_view table,
-                                             std::string_view key);
+RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
+                                                        std::string_view table,
+                                                        std::string_view key);
 
 // The number of keys. Nothing: the table has changed since. Requires: `moment` is no Attempt.
-std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table);
+RAM_EXPORT std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table);
 
 // What its edits so far count towards the work limit of a transaction (docs/formats/record.md).
-size_t work_of_edits(const Attempt& attempt);
+RAM_EXPORT size_t work_of_edits(const Attempt& attempt);
 
 // A CommitSink that also derives from this gets a long first answer without a copy.
 class SharedAnswerSink {

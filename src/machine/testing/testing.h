@@ -81,7 +81,8 @@ inline std::string text_of(const value::Reply& reply) {
   std::string text = "r" + std::to_string(reply.revision.value);
   value::AnswerReader answers(reply);
   // A number 0 and nothing look alike to callers who do not ask for their kind.
-  Reader kinds(reply.answer_bytes);
+  const std::string encoded = reply.encoded();
+  Reader kinds(encoded);
   for (value::Answer answer; answers.next(answer);) {
     const uint8_t kind = kinds.rest().empty() ? 0 : kinds.u8();
     if (kind == 1) kinds.varint();

@@ -82,6 +82,7 @@ bool Pipeline::fits_the_log(const Transaction& block, bool is_behind) const {
       may_grow |= command.group == Group::kString || command.group == Group::kBitmap;
       for_each_named_key(command, one.words(), [&](std::string_view key, KeyUse its_use) {
         if ((its_use & use::kAccess) == 0) return;
+        may_grow |= command.group == Group::kGeneric;  // RENAME gives a value to another key
         const View found = now.peek(one.table(), key);
         // HINCRBY and ZINCRBY return a number.
         if (found.exists() && found.kind() != ram::Kind::kString && its_use == use::kModify &&
