@@ -10,12 +10,12 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "ram/batch.h"
 #include "ram/export.h"
 
 namespace ram {
 
 class Attempt;
+struct BatchResult;
 class Moment;
 
 // A shorter string is cheaper to copy than to share.

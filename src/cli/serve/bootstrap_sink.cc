@@ -128,9 +128,12 @@ Status BootstrapSink::amend(std::string_view table, resp::Words words) {
   }
   // Only update() can store a value in parts.
   const bool may_need_parts = bytes > bootstrap_sink::kBytesMax && command.name == "restore";
+  // RENAME and MOVE copy a string, which the size of the batch does not show.
+  const bool moves_value = command.group == resp::Group::kGeneric && command.keys.any() &&
+                           (command.keys.begin()->use & resp::use::kAccess) != 0;
   if (is_user(words)) {
     if (Status added = bootstrap_sink::add_user(words, batch_.step()); !added.ok()) return added;
-  } else if (command.is<resp::WriteHandler>() && !may_need_parts &&
+  } else if (command.is<resp::WriteHandler>() && !may_need_parts && !moves_value &&
              resp::update_of(command, node_.moment()) == nullptr) {
     Step step{.index = batch_.steps(), .command = &command, .answer = nullptr};
     Status added = bootstrap_sink::add_write(command, table, words, batch_.step(), step.answer);
