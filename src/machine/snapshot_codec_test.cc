@@ -208,6 +208,22 @@ TEST(StateCodec, AViewIsOfItsMomentWhateverComesAfter) {
   EXPECT_EQ(frozen->kept_bytes(), 0u);
 }
 
+TEST(StateCodec, AReplyThatSharesItsValueIsSentWhole) {
+  Node node;
+  const std::string value(kLargeValueBytes, 'v');
+  node.run(Transaction().put("k", value));
+  const std::string expected = node.run(Transaction().take("k").add("k", 5));
+  EXPECT_EQ(expected, "r2 =" + value + " #5");
+  const Session& own = *node.machine().sessions().find(node.id());
+  ASSERT_NE(own.reply(own.last())->first_value, nullptr);
+  Loaded loaded;
+  ASSERT_TRUE(loaded.add_all(testing::pieces_of(*node.machine().freeze())).ok());
+  const std::unique_ptr<Machine> machine = loaded.loader->take();
+  const Session& received = *machine->sessions().find(node.id());
+  EXPECT_EQ(testing::text_of(*received.reply(own.last())), expected);
+  EXPECT_EQ(received.answer_bytes(), own.answer_bytes());
+}
+
 TEST(StateCodec, RepliesAreOfTheMomentWhateverBecomesOfTheirSessions) {
   for (const size_t piece_bytes : {size_t{50}, size_t{5'000}}) {
     Node node;
