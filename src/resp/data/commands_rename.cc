@@ -52,16 +52,21 @@ void move_string(UpdateCall& call, std::string_view from, std::string_view event
   put(call, to, held);
 }
 
+// A write is preceded by only one removal of due fields. An attempt waits for all.
+bool may_have_many_due_fields(const View& found) {
+  return found.kind() == Kind::kHash && found.size() > kExpiredPerRecordMax &&
+         value::earliest_field_deadline(found).has_value();
+}
+
 // Later commands of the pipeline or block cannot see what the new key will hold. Returns false if
 // the call needs an attempt.
-bool prepare_move(WriteCall& call) {
+bool prepare_move(WriteCall& call, std::string_view table, std::string_view to, bool if_absent) {
   if (call.node == nullptr) return true;
   const Moment now = call.node->moment();
   const View source = now.peek(call.table, call.words[1]);
   if (source.kind() == Kind::kList) call.note_list_growth(source.size());
-  // A write is preceded by only one removal of due fields. An attempt waits for all.
-  call.needs_attempt = source.kind() == Kind::kHash && source.size() > kExpiredPerRecordMax &&
-                       value::earliest_field_deadline(source).has_value();
+  call.needs_attempt = may_have_many_due_fields(source) ||
+                       (if_absent && may_have_many_due_fields(now.peek(table, to)));
   return !call.needs_attempt;
 }
 
@@ -111,7 +116,7 @@ template <bool kIfAbsent>
 void rename(WriteCall& call, Reply&) {
   const std::string_view from = call.words[1];
   const std::string_view to = call.words[2];
-  if (!prepare_move(call)) return;
+  if (!prepare_move(call, call.table, to, kIfAbsent)) return;
   call.answer = from == to ? answer_same_name<kIfAbsent> : answer_renamed<kIfAbsent>;
   if (from == to) return add(call, value::OperationKind::kIfPresent, call.table, from);
   // The condition comes second, because an absent source is an error in any case.
@@ -165,7 +170,9 @@ bool check_tables(std::string_view from, std::string_view to, Reply& error) {
 void move(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
   const std::string_view table = call.words[2];
-  if (!check_tables(call.table, table, error) || !prepare_move(call)) return;
+  if (!check_tables(call.table, table, error) ||
+      !prepare_move(call, table, key, /*if_absent=*/true))
+    return;
   call.batch.if_absent(table, key);
   call_it(call, "g move_from");
   add(call, value::kLift, call.table, key);
