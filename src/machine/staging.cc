@@ -117,7 +117,7 @@ void Staging::load(Item& item, const store::Entry* entry) {
 }
 
 void Staging::conclude(size_t& work_left, value::Reply& reply) {
-  const size_t work = work_.bytes() + reply.answer_bytes.size();
+  const size_t work = work_.bytes() + reply.encoded_size();
   const bool is_applied = reply.outcome == value::Outcome::kApplied;
   // At level 0 what fails counts for nothing, as members of 0.1 have it.
   if (is_applied || !tables_.empty_stay()) work_left -= std::min(work_left, work);
