@@ -133,7 +133,7 @@ def gone(shard: Shard) -> Shard:
 
 def publish(state: Deployment, number: int, shard: Shard) -> Deployment:
     """Updates a shard. Its hint may arrive anywhere, at any later time, or never."""
-    if shard.phase in STARTED and shard.known and not shard.in_doubt:
+    if shard.phase in STARTED and (shard.known or shard.epoch) and not shard.in_doubt:
         state = state._replace(hints=state.hints | {shard.known | {own_row(number, shard)}})
     return state.update(number, shard)
 
