@@ -19,6 +19,8 @@
 
 namespace ram::machine::testing {
 
+using Strings = std::vector<std::string>;
+
 // Hexadecimal digits, in which a run of 16 or more equal bytes is a word of its own: `78*1100`.
 inline std::string to_short_hex(std::string_view bytes) {
   std::string text;
@@ -76,7 +78,7 @@ inline void expect_golden(const std::string& path, const std::vector<std::string
                 << "\nAll actual lines are in " << save_lines(name, lines);
 }
 
-// Applies records of level 2. Its clocks advance by 1 ms with every fourth record.
+// Applies records of the machine's level. Its clocks advance by 1 ms with every fourth record.
 class Transcript {
  public:
   static constexpr NodeId kOrigin{7};
@@ -125,8 +127,22 @@ class Transcript {
     run("no more padding", {Transaction().in(padding_table()).clear()});
   }
 
+  // Moves the lines so far to `rounds`, as one hash for each kind of line.
+  void end_round(const std::string& title) {
+    rounds.push_back(title);
+    for (const std::string topic : {"  record", "  reply", "  work", "  digest"}) {
+      uint64_t hash = 0;
+      for (const std::string& line : lines) {
+        if (line.starts_with(topic)) hash = digest_of(line, hash);
+      }
+      rounds.push_back(topic + " hash " + std::to_string(hash));
+    }
+    lines.clear();
+  }
+
   bool measures_work = false;
-  std::vector<std::string> lines;
+  Strings lines;
+  Strings rounds;
 
  private:
   static constexpr int64_t kWallAtStart = 1'700'000'000'000;
@@ -145,9 +161,9 @@ class Transcript {
     return session == nullptr ? Sequence() : session->last();
   }
 
-  static std::string record_after(NodeId origin, Sequence last,
-                                  const std::vector<Transaction>& transactions) {
-    RecordWriter writer(origin, last.next(), last, kLevelTwo);
+  std::string record_after(NodeId origin, Sequence last,
+                           const std::vector<Transaction>& transactions) const {
+    RecordWriter writer(origin, last.next(), last, machine_.level());
     for (const Transaction& transaction : transactions) writer.add(transaction.bytes());
     return std::string(writer.finish().view());
   }
