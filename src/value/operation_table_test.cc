@@ -126,13 +126,14 @@ std::string operations_added_by(Level level) {
   return ranges;
 }
 
-// A released node cannot decode any other operation. Give a new one the unreleased level.
+// A released node cannot decode any other operation. Give a new one a new level.
 TEST(OperationTable, ReleasedLevelsKeepTheirOperations) {
   EXPECT_EQ(operations_added_by(kLevelZero), " 1-9");
   EXPECT_EQ(operations_added_by(kLevelOne), " 10-23");
   EXPECT_EQ(operations_added_by(kLevelTwo),
             " 24-26 32-35 48-52 64-70 96-105 128-141 160-161 176-178 184-184 188-188 193-196 "
             "198-198");
+  EXPECT_EQ(operations_added_by(kLevelThree), " 36-39 142-144 162-162");
 }
 
 TEST(OperationTable, WhatHasARunNamesAKey) {

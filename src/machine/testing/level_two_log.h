@@ -297,6 +297,7 @@ inline void log_random(Transcript& log, Generator& generator,
   const auto next = [&] { return random_transaction(generator, operations, family); };
   for (int record = 0; record < records; ++record) {
     generator.wall = log.wall();
+    generator.elapsed = log.elapsed();
     log.measures_work = record % 8 == 0;
     log.run("", {next(), next(), next()});
   }

@@ -36,6 +36,7 @@ struct ReleasedOperation {
   std::string_view arguments = {};
   Bounds delta = {};
   Bounds second = {};
+  bool has_until = false;
 };
 
 // The first of each family adds to its keys.
@@ -113,6 +114,7 @@ class Generator {
     operation.delta = within(released.delta) + (released.number == 128 ? wall : 0);
     operation.second = within(released.second);
     if (released.number == 97 && (operation.flags & 4U) != 0) operation.delta = 1;
+    if (released.has_until) operation.until = until();
     const size_t star = released.arguments.find('*');
     value::ArgumentWriter arguments;
     for (const char letter : released.arguments.substr(0, star)) arguments.add(argument(letter));
@@ -129,6 +131,7 @@ class Generator {
   }
 
   int64_t wall = 0;     // stream ids are close to it
+  int64_t elapsed = 0;  // deadlines are close to it
   uint64_t words = 10;  // how many different ones there are
 
  private:
@@ -138,6 +141,13 @@ class Generator {
     switch (letter) {
       case 'w':
         return word();
+      case 'm':
+        return mostly_integer();
+      case 'd':  // the deadline of a field
+        if (below(3) == 0) return bytes;
+        out.i64(elapsed + within({-2, 5}));
+        out.i64(wall + within({-2, 5}));
+        return bytes;
       case 'e':
         return below(2) == 0 ? "" : "text";
       case 'g':  // a group or a consumer
@@ -171,6 +181,20 @@ class Generator {
         out.varint(below(600));
         return bytes;
     }
+  }
+
+  value::Until until() {
+    const int64_t ms = within({-1, 6});
+    const uint64_t form = below(4);
+    if (form == 0) return {.ms = ms};
+    if (form == 2) return {.ms = elapsed + ms, .is_same = true, .same_wall_ms = wall + 2};
+    return {.ms = wall + ms, .is_wall = true, .is_after_all = form == 3};
+  }
+
+  std::string mostly_integer() {
+    if (below(2'000) == 0) return "007";
+    const int64_t number = static_cast<int64_t>(below(words)) - 10;
+    return std::to_string(below(200) == 0 ? number << below(50) : number);
   }
 
   double score() {

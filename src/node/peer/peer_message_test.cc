@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "base/crash_notice.h"
 #include "base/random.h"
+#include "consensus/sync_queue.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -225,7 +227,6 @@ TEST(PeerMessage, GoldenBytes) {
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
-  static_assert(std::variant_size_v<PeerMessage> == 58, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -265,6 +266,34 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "3a" + id + "09 0163 026869"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
+  EXPECT_EQ(32 + golden.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";
+}
+
+template <class... Enumerators>
+bool count_from_zero(Enumerators... enumerators) {
+  int next = 0;
+  return ((static_cast<int>(enumerators) == next++) && ...);
+}
+
+TEST(PeerMessage, GoldenNumbersOfLevelThree) {
+  using Counts = ProgressAnswer::Counts;
+  using Impaired = Impairment::Kind;
+  using Reason = IncarnationRefused::Reason;
+  EXPECT_TRUE(count_from_zero(Counts::kNothing, Counts::kLog, Counts::kSnapshot, Counts::kPadding));
+  EXPECT_TRUE(count_from_zero(Impaired::kStalled, Impaired::kSlow, Impaired::kNoLease,
+                              Impaired::kStarved, Impaired::kBackpressure, Impaired::kOutpaced,
+                              Impaired::kWritesWait));
+  EXPECT_TRUE(count_from_zero(Reason::kSuperseded, Reason::kLostEntries, Reason::kClone,
+                              Reason::kOutdated));
+  const SharedBytes padding =
+      flat(encode_frame({}, ProgressAnswer{{}, {}, Counts::kPadding, 2, true}));
+  EXPECT_EQ(hex(padding.view().substr(33)), "2d0000000000000000000302010000");
+  EXPECT_TRUE(decode_frame(padding));
+  EXPECT_EQ(consensus::kFeatureSyncing, 0x8000);
+  EXPECT_EQ(store::KeyUsage::id_of("a", 0x7'811c'9dc5), 0xe40c'292cU);
+  EXPECT_EQ(store::KeyUsage::kQueuedMax, 12'000U);
+  EXPECT_EQ(hex(kCrashNoticePrefix), "52414d4e00000000");
+  EXPECT_EQ(kCrashTokenBytes, 32U);
 }
 
 TEST(PeerMessage, TheHeadingOfAResumedNodeNamesIncarnations) {
@@ -352,6 +381,27 @@ TEST(MemberDescription, NamesADiskAndAResumedIncarnation) {
     server.description.back() = last;
     EXPECT_FALSE(decode_description(server.description));
   }
+}
+
+TEST(MemberDescription, GoldenBytesWithEveryField) {
+  const std::string hash(64, 'f');
+  const MemberDescription described{.name = "a",
+                                    .address = "h:1",
+                                    .client = "h:2",
+                                    .version = "v",
+                                    .level = kLevelThree,
+                                    .memory_bytes_max = 5,
+                                    .non_voting = true,
+                                    .token_hash = hash,
+                                    .incarnation = NodeId(0xab),
+                                    .starts = 2,
+                                    .disk_pending = true,
+                                    .shard = "b",
+                                    .is_copy = true};
+  const std::string golden = "a\x1fh:1\x1fh:2\x1fv+pending+non-voting+level.3.memory.5\x1f" + hash +
+                             '\x1d' + "b+copy" + '\x1e' + "00000000000000ab0000000000000002";
+  EXPECT_EQ(encode_description(described), golden);
+  EXPECT_EQ(decode_description(golden), described);
 }
 
 TEST(MemberDescription, ALevelStandsBehindTheVersion) {
