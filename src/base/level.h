@@ -2,8 +2,8 @@
 //
 // A level says what may stand in the log, in a state and between members, and what applying an
 // entry does. It is agreed through the log and only ever rises; what belongs to a level is never
-// changed afterwards. Level 0 is that of release 0.1.0, 1 of 0.2.0, and 2 of 0.3.0. Level 3 may
-// change until 0.4.0 is released.
+// changed afterwards. Level 0 is that of release 0.1.0, 1 of 0.2.0, 2 of 0.3.0, and 3 of 0.4.0.
+// docs/formats/README.md says how to add a level.
 #pragma once
 
 #include <cstdint>

@@ -79,6 +79,11 @@ class Dumps(OneNode):
                 checksum = checksum >> 1 ^ (0x95ac9329ac4bc9b5 if checksum & 1 else 0)
         self.assertTrue(dump.endswith(b", crc64: %d\r\n" % checksum))
 
+        self.node = self.start("additions")
+        self.ram("load", GOLDEN / "dump-3-additions.ram")
+        self.assertEqual(commands(self.ram("dump")),
+                         commands((GOLDEN / "dump-3-additions.ram").read_bytes()))
+
         self.node = self.start("held", "--hold-level", "2")
         self.node.ask("SADD", "s", "1")
         self.node.ask("SREM", "s", "1")
