@@ -206,16 +206,13 @@ void log_import(Transcript& log, const Machine& machine) {
 // level-3-shards.txt has a stop and a fork. The last replies stay in the snapshot.
 void log_shard(Transcript& log, const Machine& machine) {
   const ClusterId cluster = machine.parameters().cluster;
-  const ShardRow other{"c",
-                       9,
-                       {1, 2},
-                       {3, 4},
-                       {Revision(5), LogIndex(6)},
-                       NodeId(9),
-                       {{NodeId(9), 1, "h:1", "h:2"}}};
+  const ShardRow other{
+      "c", 9, {1, 2}, {3, 4}, {Revision(5), LogIndex(6)}, NodeId(9), {{NodeId(9), 1, "h:1", "h:2"}},
+      99,  3};
   ShardSelf self{{8, 9}, "a",    kAllSlots,
                  "c",    {6, 7}, cluster,
                  true,   {},     ShardSplit{"b", 8'192, {5, 6}, {{NodeId(11), "b1"}}, other}};
+  self.epoch = 2;
   const auto enter = [&](ShardState state) {
     self.state = state;
     log.apply(
@@ -235,6 +232,21 @@ void log_shard(Transcript& log, const Machine& machine) {
   }
   self.split.reset();
   enter(ShardState::kServing);
+
+  const auto merge = [&](const std::string& title, const ShardMap& rows) {
+    log.apply(title, encode_set_shard(Transcript::kOrigin,
+                                      {machine.shards().self_revision, {}, rows, {}}));
+  };
+  const auto row = [](const std::string& name, uint16_t first, uint64_t epoch) {
+    return ShardRow{
+        .name = name, .first = first, .split_id = {1, first}, .end = 200, .epoch = epoch};
+  };
+  merge("a superseded row is ignored", {row("d", 98, 2)});
+  merge("rows of the same epoch, or beyond the range, are added",
+        {row("d", 98, 3), row("e", 200, 2)});
+  EXPECT_EQ(machine.shards().map.size(), 3U);
+  merge("a higher epoch replaces a row, and supersedes another", {row("c", 9, 4)});
+  EXPECT_EQ(machine.shards().map, (ShardMap{row("c", 9, 4), row("e", 200, 2)}));
 }
 
 TEST(LevelThree, TheLogAndTheSnapshotAfterItAreGolden) {

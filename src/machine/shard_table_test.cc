@@ -39,6 +39,7 @@ ShardRow row_named(const std::string& name, uint16_t first, uint64_t revision, u
 ShardSelf self_in(ShardState state) {
   const ClusterId id = testing::Node::parameters().cluster;
   ShardSelf self{{8, 9}, "a", kAllSlots, "", id, id, false, state, std::nullopt};
+  self.epoch = 3;
   if (state == ShardState::kStopped || state == ShardState::kGranted) {
     self.split =
         ShardSplit{"b", kLowerHalf.end, kChildId, {{NodeId(11), "b1"}}, row_named("a", 0, 1)};
