@@ -10,6 +10,7 @@
 #include "machine/testing/golden_checks.h"
 #include "machine/testing/level_two_log.h"
 #include "value/collections/field_ttl.h"
+#include "value/strings/bit_operations.h"
 #include "value/tables/import_mode.h"
 #include "value/tables/staged_table.h"
 
@@ -34,6 +35,8 @@ constexpr ReleasedOperation kLevelThreeOperations[] = {
     {144, 14, 8, 'x', "g*i", {}, {-2, 2}},
     {131, 0, 0, 'x', "ii", {-9, 30}, {1, 1}},
     {162, 0, 0, '?'},
+    {179, 0, 0, 'b', "", {0, 4}},
+    {180, 0, 0, 'b', "", {0, 40'000}},
 };
 
 // The family `n` has sets of numbers.
@@ -154,6 +157,27 @@ void log_packed_entries(Transcript& log) {
       {value::kStreamSetLastId, "names", {id(INT64_MAX - 1), id(0)}, 0, -1, 1});
 }
 
+void log_bit_operations(Transcript& log) {
+  log.run("a short and a paged string",
+          {Transaction().put("b0", "abc").erase("b1").append("b1", filler(17'000))});
+  const auto combine = [](const std::string& first, int64_t how, const std::string& second,
+                          int64_t bytes_max) {
+    return calls({{value::kCombineBits, first},
+                  {value::kCombineBits, second, {}, 0, how},
+                  {value::kStoreBits, "bits", {}, 0, bytes_max},
+                  {value::kCapture, "bits"}},
+                 Transaction().put_for("bits", "old", 9'000));
+  };
+  for (int64_t how = 0; how <= 4; ++how) {
+    log.run("bit operation " + std::to_string(how),
+            {combine("b1", how, "b0", 17'000), combine("b0", how, "b1", 17'000),
+             combine("b0", how, "absent", 3)});
+  }
+  log.run(
+      "a long result, a wrong kind, and an empty result",
+      {combine("b0", 0, "b0", 2), combine("b0", 0, "h0", 3), combine("absent", 0, "absent", 0)});
+}
+
 void log_ttls(Transcript& log) {
   Transaction later;
   later.operation(
@@ -260,6 +284,7 @@ TEST(LevelThree, TheLogAndTheSnapshotAfterItAreGolden) {
   log_each_new_operation(log);
   log_new_thresholds(log);
   log_packed_entries(log);
+  log_bit_operations(log);
   log_ttls(log);
   log.end_measuring();
   log_import(log, *machine);

@@ -133,7 +133,7 @@ TEST(OperationTable, ReleasedLevelsKeepTheirOperations) {
   EXPECT_EQ(operations_added_by(kLevelTwo),
             " 24-26 32-35 48-52 64-70 96-105 128-141 160-161 176-178 184-184 188-188 193-196 "
             "198-198");
-  EXPECT_EQ(operations_added_by(kLevelThree), " 36-39 142-144 162-162");
+  EXPECT_EQ(operations_added_by(kLevelThree), " 36-39 142-144 162-162 179-180");
 }
 
 TEST(OperationTable, WhatHasARunNamesAKey) {

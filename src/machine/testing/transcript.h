@@ -106,7 +106,7 @@ class Transcript {
       lines.push_back("  reply " + text_of(reply.outcome) + ", revision " +
                       std::to_string(reply.revision.value) + ", " + std::to_string(reply.answers) +
                       " answers" + (reply.answer_bytes.empty() ? "" : " ") +
-                      to_short_hex(reply.answer_bytes));
+                      to_short_hex(reply.encoded()));
     }
     write_digest();
   }
