@@ -37,12 +37,13 @@ inline void expect_every_operation(const std::string& name, Level level,
   }
   std::map<int, uint32_t> known;
   for (int number = 0; number <= UINT8_MAX; ++number) {
-    const value::OperationRow& row = value::row_of(static_cast<OperationKind>(number));
+    const value::OperationRow& row = value::row_of(static_cast<value::OperationKind>(number));
     if (row.since == level) known[number] = row.arguments.flags;
   }
   EXPECT_EQ(logged, known);
   for (const ReleasedOperation& released : operations) {
-    const value::OperationRow& row = value::row_of(static_cast<OperationKind>(released.number));
+    const value::OperationRow& row =
+        value::row_of(static_cast<value::OperationKind>(released.number));
     EXPECT_EQ(row.arguments.parts, released.parts) << row.name;
   }
 }
