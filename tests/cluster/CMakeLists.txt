@@ -56,6 +56,7 @@ ram_cluster_test(shard_backups)
 ram_cluster_test(run)
 ram_cluster_test(persistence)
 ram_cluster_test(disk_recovery)
+ram_cluster_test(golden_directories)
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.
 ram_cluster_test(upgrade_0_3)

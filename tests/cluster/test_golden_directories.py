@@ -12,7 +12,6 @@ import tarfile
 import unittest
 
 import netns
-import nodes
 import resp
 import shards
 
