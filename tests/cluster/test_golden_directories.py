@@ -87,7 +87,7 @@ class GoldenDirectories(unittest.TestCase):
                 self.assertEqual(node.ask("DBSIZE"), 12)
                 self.assertEqual(node.ask("FCALL", "one", 0), 1)
                 self.assertEqual(node.ask("EVALSHA", hashlib.sha1(SCRIPT).hexdigest(), 0), 2)
-                self.assertEqual(node.ask("AUTH", "shop", "password"), "OK")
+                self.assertEqual(node.ask("AUTH", "shop", "password"), b"OK")
                 self.assertEqual(node.ask("CONFIG", "GET", "maxmemory-policy")[1], b"volatile-lfu")
                 self.assertEqual(node.ask("INCR", TAGS[node.name]), 1)
                 self.assertRaisesRegex(resp.CommandError, "MOVED", node.ask, "GET", TAGS[other])
