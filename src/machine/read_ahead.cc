@@ -78,6 +78,10 @@ bool ReadAhead::next_portion() {
     if (undecoded_ > 0) decode(part);
   }
   prefetch_entries(std::min(decoded_, taken_ + kEntriesAhead));
+  if (operations_left_ >= kDecodedAtOnce && collections_prefetched_ < taken_ + kDecodedAtOnce &&
+      (at(taken_).is_of_family || at(taken_ + 1).is_of_family)) {
+    prefetch_collections();  // for the rest of a long transaction
+  }
 }
 
 // A table that was dropped meanwhile is not freed before the store publishes.
@@ -116,13 +120,13 @@ void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_
 }
 
 [[gnu::noinline]] void ReadAhead::prefetch_collections() {
-  collections_prefetched_ = decoded_;
+  const size_t first = std::max(taken_, std::exchange(collections_prefetched_, decoded_));
   if (decoded_ - taken_ == 1) return;  // it has no others to wait for memory with
   prefetch_entries(decoded_);
   value::CollectionPrefetch prefetch;
   const Part* last = nullptr;
   View view;
-  for (size_t number = taken_; number < decoded_; ++number) {
+  for (size_t number = first; number < decoded_; ++number) {
     const Part& part = at(number);
     if (!part.is_of_family || part.table == nullptr) continue;
     if (last == nullptr || last->table != part.table || last->key_hash != part.key_hash) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/copy_bytes.h"
 #include "tree/deadlines.h"
 
 namespace ram::tree {
@@ -90,7 +91,7 @@ class Editor::LeafWriter {
         flags |= Leaf::kHasValue;
         end_ = write_word(end_, static_cast<uint8_t>(element.key.size()));
       }
-      end_ = write_bytes(write_bytes(end_, element.key), element.value);
+      end_ = copy_bytes(copy_bytes(end_, element.key), element.value);
     }
     *slot_++ = static_cast<uint16_t>(flags | (end_ - data_));
   }
@@ -246,7 +247,7 @@ void Editor::insert(const Path& path, const Element& element) {
   RAM_CHECK(root_->count < kElementsMax);
   bool is_first = path.index[0] == 0;
   bool is_last = path.index[0] == path.node[0]->slots;
-  for (size_t level = 1; level <= path.top; ++level) {
+  for (size_t level = 1; (is_first || is_last) && level <= path.top; ++level) {
     is_first = is_first && path.index[level] == 0;
     is_last = is_last && path.index[level] + 1 == path.node[level]->slots;
   }
@@ -337,7 +338,7 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
     Summary of_added;
     Leaf* const leaf = make_leaf({&old, 0, i}, added, {&old, i + removed, old.slots}, of_added);
     const Summary of_removed =
-        removed == 0 ? Summary() : summary_of(old.element(i), old.long_block(i));
+        removed == 0 ? Summary() : summary_of(Leaf::Reader(old)[i], old.long_block(i));
     Summary content = old.content();
     const bool is_updated = update(order_, content, i, of_removed, of_added);
     leaf->set_content(is_updated ? content : leaf->sum_up(0, leaf->slots));
@@ -348,7 +349,14 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
   }
   if (removed > 0) unlink_element(old, i);
   unlink(&old);
-  replace_leaf(path, parts, change);
+  const Node* const leaf = parts.child[0].node;
+  if (parts.size != 1 || draft_.may_have_deadlines_ ||
+      (change == Change::kShrank && path.top > 0 &&
+       can_join(path.node[1]->inner(), path.index[1], *leaf))) {
+    return replace_leaf(path, parts, change);
+  }
+  order_ == Order::kPosition ? update_path<true>(path, leaf->leaf())
+                             : update_path<false>(path, leaf->leaf());
 }
 
 Editor::Parts Editor::split(const Leaf& leaf, Change change) {
@@ -373,16 +381,55 @@ Editor::Parts Editor::split(const Leaf& leaf, Change change) {
 
 // ---- the path above it ----
 
+// The node itself if the draft may change it, or else a copy that replaces it.
+[[gnu::always_inline]] inline Inner& Editor::writable(const Inner& node) {
+  if (node.birth == draft_.birth_) return const_cast<Inner&>(node);
+  Inner* const copy = make<Inner>(draft_.drafts_.allocator_.allocate(node.block_bytes), node.level);
+  write_bytes(
+      reinterpret_cast<char*>(copy) + sizeof(Block),
+      {reinterpret_cast<const char*>(&node) + sizeof(Block), node.block_bytes - sizeof(Block)});
+  unlink(&node);
+  return *copy;
+}
+
+// The usual case of replace_leaf(): the tree keeps its shape, and has no deadlines. Every summary
+// on the path then changes by the same amounts, except for the digests of a list.
+template <bool kIsList>
+void Editor::update_path(const Path& path, const Leaf& leaf) {
+  const Node& old = *path.node[0];
+  const uint32_t count = leaf.count - old.count;  // these wrap around
+  const uint64_t digest = leaf.digest - old.digest;
+  const uint64_t bytes = leaf.bytes - old.bytes;
+  const uint64_t memory = leaf.memory - old.memory;
+  Summary before{old.count, old.digest};
+  const Node* child = &leaf;
+  for (size_t level = 1; level <= path.top; ++level) {
+    Inner& node = writable(path.node[level]->inner());
+    const size_t i = path.index[level];
+    if constexpr (kIsList) {
+      Summary whole{node.count, node.digest};
+      const Summary of_child = std::exchange(before, whole);
+      const bool is_updated = update(Order::kPosition, whole, node.start_of(i), of_child,
+                                     {child->count, child->digest});
+      node.set_child(i, *child);
+      node.digest = is_updated ? whole.digest : node.sum_up().digest;
+    } else {
+      node.set_child(i, *child);
+      node.digest += digest;
+    }
+    node.count += count;
+    node.bytes += bytes;
+    node.memory += memory;
+    child = &node;
+  }
+  root_ = child;
+}
+
 // `parent` with another child `i`.
 [[gnu::always_inline]] inline const Node* Editor::repoint(const Inner& parent, size_t i,
                                                           const Summary& before,
                                                           const Node& child) {
-  auto* node = const_cast<Inner*>(&parent);
-  if (parent.birth != draft_.birth_) {
-    node = make_node<Inner>(parent.block_bytes, parent.level, parent.slots);
-    std::memcpy(node->body(), parent.body(), parent.block_bytes - sizeof(Node));
-    unlink(&parent);
-  }
+  Inner* const node = &writable(parent);
   const uint64_t start = order_ == Order::kPosition ? parent.start_of(i) : 0;
   Summary content = parent.content();
   const bool is_updated = update(order_, content, start, before, child.summary());

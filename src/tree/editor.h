@@ -103,6 +103,9 @@ class Editor {
 
   void splice(const Path& path, size_t removed, std::span<const Element> added, Change change);
   Parts split(const Leaf& leaf, Change change);
+  template <bool kIsList>
+  void update_path(const Path& path, const Leaf& leaf);
+  Inner& writable(const Inner& node);
   // Overwrites `parts`.
   void replace_leaf(const Path& path, Parts& parts, Change change);
   const Node* repoint(const Inner& parent, size_t i, const Summary& before, const Node& child);

@@ -28,6 +28,16 @@ constexpr auto kPowers = [] {
   return powers;
 }();
 
+[[gnu::flatten]] uint64_t hash_of_nothing(uint64_t seed) {
+  return XXH3_64bits_withSeed("", 0, seed);
+}
+
+// Most elements lack either a key or a value, which then takes no call.
+[[gnu::always_inline]] inline uint64_t hash_with_seed(std::string_view bytes, uint64_t seed) {
+  return bytes.empty() ? hash_of_nothing(seed)
+                       : XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+}
+
 // The first eight bytes, padded with zeros. The loads of a shorter string overlap.
 [[gnu::always_inline]] inline uint64_t big_endian(std::string_view bytes) {
   const size_t size = bytes.size();
@@ -84,8 +94,25 @@ template <class IsBefore>
   if (count == 0) return 0;
   // The first step leaves a power of two, which the others halve.
   size_t step = std::bit_floor(count);
-  size_t first = is_before(step - 1) ? count - step + 1 : 0;
+  size_t first = (count - step + 1) * size_t{is_before(step - 1)};
   for (step /= 2; step > 0; step /= 2) first = is_before(first + step - 1) ? first + step : first;
+  return first;
+}
+
+// The same with branches. A stream's operations look at the same few places again and again, so the
+// processor guesses them, and need not wait for each comparison.
+template <class IsBefore>
+[[gnu::always_inline]] inline size_t guessed_partition_point(size_t count, IsBefore is_before) {
+  size_t first = 0;
+  while (first < count) {
+    const size_t middle = (first + count) / 2;
+    if (is_before(middle)) {
+      first = middle + 1;
+      asm("");  // keeps the branch
+    } else {
+      count = middle;
+    }
+  }
   return first;
 }
 
@@ -99,11 +126,14 @@ template <class IsBefore>
 }
 
 // `head`: that of the separator of `bound`.
+template <bool kGuesses = false>
 [[gnu::always_inline]] inline size_t search_inner(const Inner& node, uint64_t head,
                                                   const Bound& bound) {
   const uint64_t* const heads = node.heads() + 1;
   const size_t count = node.slots - size_t{1};
-  const size_t low = partition_point(count, [&](size_t i) { return heads[i] < head; });
+  const auto is_before = [&](size_t i) { return heads[i] < head; };
+  const size_t low =
+      kGuesses ? guessed_partition_point(count, is_before) : partition_point(count, is_before);
   return low == count || heads[low] != head ? low : child_among_equal_heads(node, low, bound);
 }
 
@@ -133,15 +163,12 @@ size_t first_with_prefix(const Leaf& leaf, uint64_t prefix) {
   const auto is_before = [&](size_t i) __attribute__((always_inline)) {
     return probe.is_above(key_at(first + i));
   };
-  index = static_cast<uint32_t>(first + partition_point(last - first, is_before));
+  index = static_cast<uint32_t>(first + guessed_partition_point(last - first, is_before));
   return index < last && key_at(index) == key;
 }
 
 // Sets `index` to the first element that is not before `bound`. True: it is at exactly that bound.
 bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
-  if (leaf.ordered_by() == Order::kBytes) {
-    return search_keys(leaf, bound.prefix > 0 ? leaf.slots : 0, leaf.slots, bound.key, index);
-  }
   size_t low = 0;
   if (leaf.ordered_by() == Order::kHashed) low = first_with_prefix<uint32_t>(leaf, bound.prefix);
   if (leaf.ordered_by() == Order::kScored) low = first_with_prefix<uint64_t>(leaf, bound.prefix);
@@ -159,6 +186,23 @@ bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
   const size_t equal =
       partition_point(leaf.slots - low, [&](size_t i) { return has_prefix(low + i); });
   return search_keys(leaf, low, low + equal, bound.key, index);
+}
+
+// Sets all of `path` but the index in the leaf.
+template <bool kGuesses>
+[[gnu::always_inline]] inline const Leaf& descend_to_leaf(const Node& root, uint64_t head,
+                                                          const Bound& bound, Path& path) {
+  path.top = root.level;
+  const Node* node = &root;
+  for (size_t level = path.top; level > 0; --level) {
+    const size_t i = search_inner<kGuesses>(node->inner(), head, bound);
+    path.node[level] = node;
+    path.index[level] = static_cast<uint32_t>(i);
+    node = node->inner().children()[i];
+    prefetch(node);
+  }
+  path.node[0] = node;
+  return node->leaf();
 }
 
 // The child that has `position`, which becomes the position in it. From the nearer end.
@@ -183,8 +227,7 @@ uint32_t hash_prefix(std::string_view key) {
 }
 
 uint64_t hash_of_strings(std::string_view key, std::string_view value) {
-  const uint64_t of_key = XXH3_64bits_withSeed(key.data(), key.size(), kElementSeed);
-  return XXH3_64bits_withSeed(value.data(), value.size(), of_key);
+  return hash_with_seed(value, hash_with_seed(key, kElementSeed));
 }
 
 uint64_t list_weight(uint64_t position) {
@@ -253,18 +296,12 @@ Summary Inner::sum_up() const {
 }
 
 bool descend(const Node& root, const Bound& bound, Path& path) {
-  path.top = root.level;
-  const Node* node = &root;
-  const uint64_t head = head_of(root.ordered_by(), bound);
-  for (size_t level = path.top; level > 0; --level) {
-    const size_t i = search_inner(node->inner(), head, bound);
-    path.node[level] = node;
-    path.index[level] = static_cast<uint32_t>(i);
-    node = node->inner().children()[i];
-    prefetch(node);
+  if (root.ordered_by() != Order::kBytes) {
+    return search_leaf(descend_to_leaf<false>(root, bound.prefix, bound, path), bound,
+                       path.index[0]);
   }
-  path.node[0] = node;
-  return search_leaf(node->leaf(), bound, path.index[0]);
+  const Leaf& leaf = descend_to_leaf<true>(root, big_endian(bound.key), bound, path);
+  return search_keys(leaf, bound.prefix > 0 ? leaf.slots : 0, leaf.slots, bound.key, path.index[0]);
 }
 
 size_t child_for(const Inner& node, const Bound& bound) {

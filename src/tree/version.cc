@@ -74,7 +74,16 @@ Lookup::Lookup(const Version& version, std::string_view key) {
   has_key_ = root_ != nullptr && descend(*root_, bound_, path_);
   if (!has_key_) return;
   const Element element = Leaf::Reader(path_.node[0]->leaf())[path_.index[0]];
-  found_ = is_scored ? version.member_of(element) : element;
+  // Field by field: to copy an element that was just written would wait for the cache.
+  Element& found = found_.emplace();
+  found.prefix = is_scored ? load<uint64_t>(element.value.data()) : element.prefix;
+  found.key = element.key;
+  found.flag = element.flag;
+  if (!is_scored) {
+    found.value = element.value;
+  } else if (version.stale_members() > 0 && !version.member_of(element_at(path_))) {
+    found_.reset();
+  }
 }
 
 std::optional<Element> Version::find(std::string_view key) const {

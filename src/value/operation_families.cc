@@ -1,6 +1,7 @@
 // The list of operation families. A family is a source file with operations of level 2 and their
 // rows. docs/formats/record.md gives each family a range of numbers.
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <span>
 
@@ -48,9 +49,18 @@ static RowsByNumber all_family_rows() {
   return rows;
 }
 
-const OperationRow& family_row(OperationKind kind) {
+// Null before the first call. The guard of a local static would double the cost of every call.
+static constinit std::atomic<const RowsByNumber*> known_family_rows{nullptr};
+
+[[gnu::noinline]] static const OperationRow& first_family_row(OperationKind kind) {
   static const RowsByNumber rows = all_family_rows();
+  known_family_rows.store(&rows, std::memory_order_release);  // publishes them
   return *rows[static_cast<size_t>(kind)];
+}
+
+const OperationRow& family_row(OperationKind kind) {
+  const RowsByNumber* const rows = known_family_rows.load(std::memory_order_acquire);  // see above
+  return rows != nullptr ? *(*rows)[static_cast<size_t>(kind)] : first_family_row(kind);
 }
 
 }  // namespace ram::value

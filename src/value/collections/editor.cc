@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "tree/draft.h"
 #include "tree/lookup.h"
+#include "tree/node.h"
 #include "value/arguments.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"
@@ -23,11 +24,23 @@
 namespace ram::value {
 namespace {
 
+// The offset of the first member of a sorted set that is long, or not below `score`.
+size_t skip_lower_scores(std::string_view stored, double score) {
+  size_t offset = kInlineHeadBytes;
+  while (offset + sizeof score < stored.size()) {
+    const auto twice_length = static_cast<uint8_t>(stored[offset + sizeof score]);
+    if (twice_length >= 0x80 || tree::load<double>(stored.data() + offset) >= score) break;
+    offset += sizeof score + 1 + twice_length / 2;
+  }
+  return offset;
+}
+
 // Where `element` is added.
 size_t offset_for(Kind kind, std::string_view stored, const Element& element) {
   if (order_of(kind) == tree::Order::kHashed) return stored.size();
-  InlineReader reader(kind, stored);
-  size_t offset = reader.offset();
+  size_t offset =
+      kind == Kind::kSortedSet ? skip_lower_scores(stored, element.score) : kInlineHeadBytes;
+  InlineReader reader(kind, stored, offset);
   while (reader.more() && !is_before(element, reader.next())) offset = reader.offset();
   return offset;
 }
@@ -38,6 +51,7 @@ InlineRange inline_range(Kind kind, std::string_view stored, uint64_t first, uin
   InlineReader reader(kind, stored);
   reader.skip(first);
   const size_t begin = reader.offset();
+  if (first + count == inline_count(stored)) return {begin, stored.size()};
   reader.skip(count);
   return {begin, reader.offset()};
 }

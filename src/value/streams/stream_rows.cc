@@ -1,14 +1,48 @@
 #include "value/streams/stream_rows.h"
 
+#include <array>
+#include <bit>
+#include <cstring>
+
 #include "base/codec.h"
+#include "base/raw_writer.h"
 
 namespace ram::value::stream_rows {
 namespace {
 
-void append_time(std::string& out, const StreamTime& time) {
-  Writer(out).varint(static_cast<uint64_t>(time.at));
-  Writer(out).varint(static_cast<uint64_t>(time.wall));
-}
+// Writes the numbers of one key or value, without the cost of growing a string byte by byte.
+class RowWriter {
+ public:
+  RowWriter& byte(auto value) {
+    bytes_[size_++] = static_cast<char>(value);
+    return *this;
+  }
+  RowWriter& varint(auto number) {
+    RawWriter out(&bytes_[size_]);
+    out.varint(static_cast<uint64_t>(number));
+    size_ = static_cast<size_t>(out.end() - bytes_.data());
+    return *this;
+  }
+  // As append_sortable().
+  RowWriter& sortable(uint64_t number) {
+    const auto length = static_cast<size_t>(64 - std::countl_zero(number) + 7) / 8;
+    const uint64_t word = __builtin_bswap64(number << (64 - 8 * length) % 64);
+    byte(length);
+    std::memcpy(&bytes_[size_], &word, sizeof word);
+    size_ += length;
+    return *this;
+  }
+  RowWriter& id(StreamId value) { return sortable(value.ms).sortable(value.sequence); }
+  RowWriter& clocks(const StreamTime& value) { return varint(value.at).varint(value.wall); }
+  RowWriter& of_group(uint64_t group, OfGroup part) {
+    return byte(Section::kOfGroups).sortable(group).byte(part);
+  }
+  std::string text() const { return {bytes_.data(), size_}; }
+
+ private:
+  std::array<char, 8 * kVarintBytesMax> bytes_;  // no row has more fields
+  size_t size_ = 0;
+};
 
 StreamTime read_time(Reader& reader) {
   return {ElapsedMs(static_cast<int64_t>(reader.varint())),
@@ -37,53 +71,43 @@ std::string prefix(Section section) {
 }
 
 std::string prefix(uint64_t group, OfGroup part) {
-  std::string key = prefix(Section::kOfGroups);
-  append_sortable(key, group);
-  key.push_back(static_cast<char>(part));
-  return key;
+  return RowWriter().of_group(group, part).text();
 }
 
 std::string prefix(uint64_t group, OfGroup part, uint64_t consumer) {
-  std::string key = prefix(group, part);
-  append_sortable(key, consumer);
-  return key;
+  return RowWriter().of_group(group, part).sortable(consumer).text();
 }
 
 std::string entry_key(StreamId id) {
-  std::string key = prefix(Section::kEntries);
-  append_sortable_id(key, id);
-  return key;
+  return RowWriter().byte(Section::kEntries).id(id).text();
 }
 
 std::string group_key(std::string_view name) {
-  return prefix(Section::kGroups).append(name);
+  std::string key = prefix(Section::kGroups);
+  key += name;
+  return key;
 }
 
 std::string consumer_key(uint64_t group, std::string_view name) {
-  return prefix(group, OfGroup::kConsumers).append(name);
+  std::string key = prefix(group, OfGroup::kConsumers);
+  key += name;
+  return key;
 }
 
 std::string pending_key(uint64_t group, StreamId id) {
-  std::string key = prefix(group, OfGroup::kPending);
-  append_sortable_id(key, id);
-  return key;
+  return RowWriter().of_group(group, OfGroup::kPending).id(id).text();
 }
 
 std::string index_key(uint64_t group, uint64_t consumer, StreamId id) {
-  std::string key = prefix(group, OfGroup::kPendingByConsumer, consumer);
-  append_sortable_id(key, id);
-  return key;
+  return RowWriter().of_group(group, OfGroup::kPendingByConsumer).sortable(consumer).id(id).text();
 }
 
 // ---- values ----
 
 std::string encode(const StreamHeader& header) {
-  std::string value;
-  append_sortable_id(value, header.last);
-  append_sortable_id(value, header.max_deleted);
-  Writer(value).varint(header.removed);
-  Writer(value).varint(header.groups_created);
-  return value;
+  RowWriter value;
+  value.id(header.last).id(header.max_deleted);
+  return value.varint(header.removed).varint(header.groups_created).text();
 }
 
 StreamHeader header_in(const Element& row) {
@@ -95,15 +119,10 @@ StreamHeader header_in(const Element& row) {
 }
 
 std::string encode(const StreamGroup& group) {
-  std::string value;
-  Writer writer(value);
-  writer.varint(group.number);
-  append_sortable_id(value, group.last_delivered);
-  writer.flag(group.entries_read.has_value());
-  if (group.entries_read) writer.varint(*group.entries_read);
-  writer.varint(group.consumers_created);
-  writer.varint(group.orphans);
-  return value;
+  RowWriter value;
+  value.varint(group.number).id(group.last_delivered).byte(group.entries_read.has_value());
+  if (group.entries_read) value.varint(*group.entries_read);
+  return value.varint(group.consumers_created).varint(group.orphans).text();
 }
 
 StreamGroup group_in(const Element& row) {
@@ -117,13 +136,12 @@ StreamGroup group_in(const Element& row) {
 }
 
 std::string encode(const StreamConsumer& consumer) {
-  std::string value;
-  Writer(value).varint(consumer.number);
-  append_time(value, consumer.seen);
-  if (consumer.active == consumer.seen) return value;
-  Writer(value).flag(consumer.active.has_value());
-  if (consumer.active) append_time(value, *consumer.active);
-  return value;
+  RowWriter value;
+  value.varint(consumer.number).clocks(consumer.seen);
+  if (consumer.active == consumer.seen) return value.text();
+  value.byte(consumer.active.has_value());
+  if (consumer.active) value.clocks(*consumer.active);
+  return value.text();
 }
 
 StreamConsumer consumer_in(const Element& row) {
@@ -139,11 +157,8 @@ StreamConsumer consumer_in(const Element& row) {
 }
 
 std::string encode(const StreamPending& pending) {
-  std::string value;
-  Writer(value).varint(pending.consumer);
-  append_time(value, pending.delivered);
-  Writer(value).varint(pending.deliveries);
-  return value;
+  RowWriter value;
+  return value.varint(pending.consumer).clocks(pending.delivered).varint(pending.deliveries).text();
 }
 
 StreamPending pending_in(const Element& row) {
