@@ -117,12 +117,12 @@ ClusterClients::Listener& ClusterClients::listener_at(const Place& place) {
 void ClusterClients::look(Place& place) {
   const ShardSelf* const self = deployment_.self_at(place);
   if (self == nullptr || (!self->split && !self->unswept)) return;
-  // A parent may have to take the slots of a granted child back.
-  for (size_t tag = 0; self->state == ShardState::kGranted && tag < kHashTags.size(); ++tag) {
-    const bool has_moved = slot_of(kHashTags[tag]) >= self->served(self->cluster).range.end;
-    if (has_moved && losses_ == 0 && has_constant_[tag] == place.core().cluster() &&
-        self->range.has_key(kHashTags[tag]) && !stores_key(place, {kConstants, kHashTags[tag]})) {
-      scene_.world.fail(place.name() + " has swept a key before FINISH");
+  // A parent keeps the keys of a granted child, and has them if it takes the slots back.
+  const bool is_current = deployment_.cluster_at(place)->applied == place.core().applied();
+  for (size_t tag = 0; is_current && tag < kHashTags.size(); ++tag) {
+    if (has_constant_[tag] == place.core().cluster() && self->range.has_key(kHashTags[tag]) &&
+        !stores_key(place, {kConstants, kHashTags[tag]})) {
+      scene_.world.fail(place.name() + " has swept a key of its own range");
     }
   }
   while (place.watches().tell()) {

@@ -202,6 +202,11 @@ class RepairPlanner {
     }
     if (has_lost_slots()) may_serve = false;
     if (input_.faults.ghoststart) may_serve = self.state != ShardState::kWaiting;
+    if (!may_serve && self.state != ShardState::kWaiting && !input_.accept_loss) {
+      return Status::invalid(
+          "shard " + self.parent + " has cancelled the split of " + name_ +
+          "; save any keys with ram dump --stale, and add --accept-loss to delete them");
+    }
     return self.in_state(may_serve ? ShardState::kServing : ShardState::kWaiting);
   }
 

@@ -105,7 +105,7 @@ TEST_F(RepairPlan, TakesGrantedSlotsBackOnlyFromADeadOrFencedChild) {
 }
 
 TEST_F(RepairPlan, AChildServesOnlyIfAnotherShardConfirmsIt) {
-  EXPECT_EQ(outcome({recovered(b_)}, {a_}), "waiting 100 200");
+  EXPECT_EQ(outcome({.own = recovered(b_), .accept_loss = true}, {a_}), "waiting 100 200");
   EXPECT_EQ(outcome({recovered(b_)}, {recovered(a_)}), "the parent shard a is in doubt too");
   EXPECT_EQ(outcome({recovered(b_), {"a"}}, {}),
             "only the parent shard a can confirm that b has started");
@@ -152,11 +152,13 @@ TEST_F(RepairPlan, ASecondRepairReturnsNoSlotsToALostChild) {
   EXPECT_EQ(outcome(input, {}), "serving 0 200");
 }
 
-TEST_F(RepairPlan, ASupersededChildKeepsItsDataUnlessItHasOnlyJustStarted) {
+TEST_F(RepairPlan, ASupersededChildKeepsItsDataIfItMayHaveServed) {
   take_slots_back();
   EXPECT_EQ(outcome({.own = recovered(b_), .answers = {c_}}, {a_}),
             "an earlier repair has taken the slots of shard b back");
   b_.table.self->unswept = true;
+  EXPECT_EQ(outcome({recovered(b_)}, {a_}), "shard a has cancelled the split of b");
+  b_.table.self->state = ShardState::kWaiting;
   EXPECT_EQ(outcome({recovered(b_)}, {a_}), "waiting 100 200");
 }
 
