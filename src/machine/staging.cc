@@ -15,6 +15,7 @@
 #include "value/collections/field_ttl.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
+#include "value/strings/bit_operations.h"
 #include "value/tables/ordered_tables.h"
 #include "value/tables/owned_rows.h"
 
@@ -446,7 +447,9 @@ uint32_t Staging::use_of(std::string_view table) {
 [[gnu::noinline]] void Staging::revisit(Item& item, const value::Operation& operation) {
   const value::Cell& cell = item.cell;
   if (cell.exists() && !cell.is_collection()) {
-    needs_second_run_ |= cell.is_tree() || cell.has_text() || value::is_of_family(operation.kind);
+    needs_second_run_ |=
+        cell.is_tree() || cell.has_text() ||
+        (value::is_of_family(operation.kind) && operation.kind != value::kCombineBits);
   }
   needs_second_run_ |= cell.has_only_lost_fields() || operation.kind == value::kExpireFields ||
                        value::row_of(operation.kind).operands[1] == value::Operand::kRevision;
