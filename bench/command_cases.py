@@ -58,7 +58,7 @@ _CASES = {
         LTRIM {k} 1 -1 | LREM {k} 1 {e} | LINSERT {k} BEFORE {e} x | SORT {k} ALPHA STORE {d}
         EXPIRE {k} 1000 | PEXPIRE {k} 1000000 | EXPIREAT {k} 9999999999
         PEXPIREAT {k} 9999999999000 | !RENAME {k} {d} < RENAME {d} {k}
-        !RENAMENX {k} {d} < RENAME {d} {k} | !MOVE {k} 1 < SELECT 1, MOVE {k} 0, SELECT 0""",
+        !RENAMENX {k} {d} < RENAMENX {d} {k} | !MOVE {k} 1 < SELECT 1, MOVE {k} 0, SELECT 0""",
     "list with a TTL": """
         ?TTL {k} | ?PTTL {k} | EXPIRETIME {k} | PEXPIRETIME {k}
         !PERSIST {k} < EXPIREAT {k} 9999999999""",
@@ -114,6 +114,9 @@ class Case:
     once: bool
     replies_vary: bool
     replies_zero: bool
+
+    def undoes_itself(self) -> bool:
+        return self.undo.split()[:1] == self.command.split()[:1]
 
     def name(self, table: CommandTable) -> str:
         words = self.command.lower().split()

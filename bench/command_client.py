@@ -106,6 +106,10 @@ class Client:
 
     def prepare(self, case: Case, shape: Shape, numbers: range) -> list[bytes]:
         """Returns the requests to measure."""
+        if case.undo and len(numbers) > shape.keys:  # each pipeline goes back and forth on one key
+            pairs = zip(*(requests(each, shape, range(shape.keys))
+                          for each in (case.command, case.undo)))
+            return [request for pair in pairs for request in pair * (PIPELINE // 2)]
         self.in_order(requests(case.prepare, shape, numbers))
         dump = b""
         if "{dump}" in case.command:
@@ -113,7 +117,7 @@ class Client:
         return requests(case.command, shape, numbers, dump)
 
     def undo(self, case: Case, shape: Shape, numbers: range) -> None:
-        for command in case.undo.split(", "):
+        for command in case.undo.split(", ") if len(numbers) <= shape.keys else ():
             self.in_order(requests(command, shape, numbers))
 
     @staticmethod
