@@ -237,10 +237,14 @@ std::string encode(const Registers& registers, bool dense) {
   value = new_header(kDense);
   value.resize(kDenseBytes);
   char* const bytes = value.data();
-  for (size_t i = 0; i < kRegisters; i += 4) {
-    const auto shifted = [&](size_t n) { return uint32_t{registers[i + n]} << n * kRegisterBits; };
-    const uint32_t group = shifted(0) | shifted(1) | shifted(2) | shifted(3);
-    std::memcpy(bytes + group_at(i), &group, 3);
+  for (size_t i = 0; i < kRegisters; i += 8) {
+    // Each step closes the gaps within pairs: of registers, of their pairs, and of groups.
+    uint64_t word = 0;
+    std::memcpy(&word, &registers[i], sizeof word);
+    word = (word & 0x003f'003f'003f'003f) | (word & 0x3f00'3f00'3f00'3f00) >> 2U;
+    word = (word & 0x0000'0fff'0000'0fff) | (word & 0x0fff'0000'0fff'0000) >> 4U;
+    word = (word & 0xff'ffff) | word >> 32U << 24U;
+    std::memcpy(bytes + group_at(i), &word, 6);
   }
   return value;
 }

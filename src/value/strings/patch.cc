@@ -20,7 +20,7 @@ namespace patch_family {
 constexpr uint64_t kBitOffsetMax = uint64_t{1} << 40;
 
 // Nothing: it is malformed.
-std::optional<BitField> read_field(std::string_view argument) {
+[[gnu::always_inline]] inline std::optional<BitField> read_field(std::string_view argument) {
   Reader reader(argument);
   BitField field;
   field.action = static_cast<BitField::Action>(reader.u8());
@@ -37,7 +37,7 @@ std::optional<BitField> read_field(std::string_view argument) {
 }
 
 // The size of a string that contains all fields that write. Nothing: one is malformed.
-std::optional<uint64_t> size_for_fields(const Operation& operation) {
+[[gnu::flatten]] std::optional<uint64_t> size_for_fields(const Operation& operation) {
   uint64_t size = 0;
   for (ArgumentReader in(operation); in.more();) {
     const std::optional<BitField> field = read_field(in.next());
