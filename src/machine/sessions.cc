@@ -47,6 +47,7 @@ void Session::drop_up_to(Sequence to) {
     dropped_bytes_ = places_.front().bytes_before;
     floor_ = places_.front().first.previous();
   }
+  if (first_->bytes == 0) floor_ = to;
   while (floor_ < to) dropped_bytes_ += first_->at(++floor_).encoded_size();
 }
 
