@@ -123,7 +123,7 @@ class Deployment(nodes.Nodes):
 
     def run(self, *words, at=None):
         """`ram shard WORDS` at a node: the exit code, standard output and standard error."""
-        if "--timeout" not in words:
+        if words[0] in ("init", "split", "status", "repair") and "--timeout" not in words:
             words += PATIENTLY
         return nodes.run("shard", *map(str, words), address_of(at or self.running()[0]),
                          timeout=3 * nodes.PATIENCE)

@@ -5,6 +5,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import unittest
 
@@ -207,8 +208,8 @@ class Backups(unittest.TestCase):
         nodes.wait_until(second.start().status, "it listens")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             dump = pool.submit(self.ram, "dump", at=deployment["a"][0])
-            nodes.wait_until(lambda: dump.done() or second.calls(b"ram.dump|start") > 1,
-                             "the dump has been refused")
+            nodes.wait_until(lambda: b"errorstat_" in second.ask("INFO", "errorstats")
+                             or dump.done(), "the dump has been refused")
             first.start()
             self.assertIn("shard b, slots", dump.result())
 
@@ -229,9 +230,9 @@ class Backups(unittest.TestCase):
         self.assertIn(int(a.ask("GET", LOW)) - int(b.ask("GET", HIGH)), (0, 1))
 
     def stop_load(self, text, *flags, at):
-        """Writes a file that counts EIGHTHS up to 300, and loads a part of it."""
+        """Writes a file that counts EIGHTHS up to 600, and loads a part of it."""
         table = text.name
-        text.write_text(f"SELECT {table}\n" + "".join(f"INCR {key}\n" for key in EIGHTHS) * 300
+        text.write_text(f"SELECT {table}\n" + "".join(f"INCR {key}\n" for key in EIGHTHS) * 600
                         + f"DECR {{{EIGHTHS[0]}}}\n")
         at.ask("ACL", "SETUSER", "default", "-decr")
         self.assertRegex(self.ram("load", *flags, text, at=at, code=1), "NOPERM.* .000 writes")
@@ -249,7 +250,7 @@ class Backups(unittest.TestCase):
         a.told("--shard", "a").start().wait_ok()
         deployment.add_shard("b", parent="a")[0].wait_ok()
         with a.connect() as client:  # a copy is no replica
-            client.call("SET", "{%s}model" % EIGHTHS[0], 300)
+            client.call("SET", "{%s}model" % EIGHTHS[0], 600)
             self.assertEqual(client.call("WAITAOF", 0, 1, 200)[1], 0)
         deployment.split("b")
         self.stop_load(whole, at=a)
@@ -275,10 +276,10 @@ class Backups(unittest.TestCase):
         # A shard that has lost its data inherits nothing.
         text = deployment.directory / "4"
         self.stop_load(text, at=a)
-        deployment.durable = False
         [lost] = deployment.add_shard("e", parent="a")
         deployment.split("e")
         lost.kill()
+        shutil.rmtree(deployment.directory / lost.name)
         deployment.must("repair", "--accept-loss", "--also", address_of(a),
                         at=lost.start().wait_ok())
         self.ram("load", "--shard", "e", text, at=a)
