@@ -203,11 +203,12 @@ class Backups(unittest.TestCase):
         first, second = deployment.add_shard("b", parent="a")
         deployment.split("b")
         deployment.wait_ok()
-        for node in (first, second):
-            node.kill()
-        nodes.wait_until(second.start().status, "it listens")
-        with concurrent.futures.ThreadPoolExecutor() as pool:
-            dump = pool.submit(self.ram, "dump", at=deployment["a"][0])
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        for asked in (deployment["a"][0], second):
+            for node in (first, second):
+                node.kill()
+            nodes.wait_until(second.start().status, "it listens")
+            dump = pool.submit(self.ram, "dump", at=asked)
             nodes.wait_until(lambda: b"errorstat_" in second.ask("INFO", "errorstats")
                              or dump.done(), "the dump has been refused")
             first.start()

@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "cli/backup/dump_rdb.h"
 #include "cli/backup/dump_shards.h"
+#include "cli/backup/load_shards.h"
 #include "cli/client/credentials.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
@@ -132,13 +133,20 @@ Status finish_rdb(RdbExport& rdb, DumpFile& file) {
                       : Status::unavailable("the file is written, but it lacks: " + list);
 }
 
+// A node without a leader refuses before it says that it has only one shard.
+bool is_refusal_of_shard(RespClient& node, const Status& refusal) {
+  if (refusal.message().ends_with(resp::kDumpNeedsShards)) return true;
+  if (refusal.message().find(" answers: ") == std::string::npos) return false;
+  const Result<bool> is_shard = runs_as_shard(node);
+  return is_shard.ok() && *is_shard;
+}
+
 Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credentials) {
   if (flags.stale) {
     if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
   }
   const Result<RespValue> begun = node.call({"RAM.DUMP", "START"});
-  if (!begun.ok() && !begun.status().message().ends_with(resp::kDumpNeedsShards))
-    return begun.status();
+  if (!begun.ok() && !is_refusal_of_shard(node, begun.status())) return begun.status();
   DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
   std::unique_ptr<RdbExport> rdb;

@@ -35,11 +35,6 @@ bool may_list_users(Front& front, uint64_t client) {
   return user != nullptr && user->may_run("acl|list", catalogue());
 }
 
-bool has_only_a_part(Front& front) {
-  const ServedSlots served = served_slots(front.node().moment());
-  return served.is_shard() ? served.range != kAllSlots : !front.options().shard.empty();
-}
-
 void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& node, Reply& reply) {
   // A stale read passes whatever the node has. What it has before it has any state would look like
   // the whole dump of an empty cluster, and a later one than any other.
@@ -48,11 +43,12 @@ void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& n
     return reply.error(Status::joining("this node has no data to dump yet" +
                                        (unwell.ok() ? "" : ": " + unwell.message())));
   }
-  if (!is_part && has_only_a_part(front))
-    return reply.error("ERR " + std::string(kDumpNeedsShards));
-  if (is_part && !served_slots(front.node().moment()).is_shard()) {
+  const ServedSlots served = served_slots(front.node().moment());
+  if (!served.is_shard() && (is_part || !front.options().shard.empty())) {
     return reply.error("ERR this cluster has no slots; see ram shard status");
   }
+  if (!is_part && served.range != kAllSlots)
+    return reply.error("ERR " + std::string(kDumpNeedsShards));
   ServerState::DumpPermit permit = front.server().permit_dump(client);
   if (permit == nullptr) {
     return reply.error(
@@ -69,9 +65,6 @@ void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& n
 void start(ControlCall& call, Reply& error) {
   const bool is_part = call.words.size() == 3 && is_word(call.words[2], "SHARD");
   if (!is_part && call.words.size() > 2) return error.error(wrong_arity(*find_command(call.words)));
-  // This needs no leader, so `ram dump` learns of the shards during an election too.
-  if (!is_part && has_only_a_part(call.front()))
-    return error.error("ERR " + std::string(kDumpNeedsShards));
   const auto begin = [front = &call.front(), id = call.connection().client().id, is_part](
                          const NodeStatus& node, Reply& reply) {
     begin_dump(*front, id, is_part, node, reply);
