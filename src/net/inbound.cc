@@ -225,7 +225,6 @@ void Inbound::greet(Connection& connection, const Hello& hello) {
   connection.stream->write(preamble());
   connection.stream->write(
       frame_bytes(FrameKind::kAnswer, encode(HelloAnswer{.source = options_.self})));
-  if (info.lane != Lane::kBulk) connection.stream->batch_acks();
   if (paused_.contains(key)) connection.stream->pause();
   if (events->on_up) events->on_up(info);
 }

@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/platform.h"
-#include "net/ack_batching.h"
 #include "net/loop.h"
 #include "net/out_queue.h"
 #include "net/text.h"
@@ -78,7 +77,6 @@ struct Stream::Inside {
   size_t expected = 0;              // by expect(), until on_data has returned: it moves the memory
   Deferred redeliver;
   uint64_t received = 0;
-  std::unique_ptr<AckBatching> acks;
 
   OutQueue plain;  // with `session`: what is to be sealed, and then goes to `out`
   OutQueue out;
@@ -182,7 +180,6 @@ void Stream::Inside::shut() {
   flush_later.cancel();
   handshake.cancel();
   patience.cancel();
-  acks.reset();
   uv_close(reinterpret_cast<uv_handle_t*>(&tcp), [](uv_handle_t* closing) {
     Inside& in = of(closing);
     in.handle_closed = true;
@@ -287,7 +284,6 @@ void Stream::Inside::read(ssize_t size, const uv_buf_t* buffer) {
   if (size < 0) return end(reason_of(static_cast<int>(size)));
   const std::string_view bytes(buffer->base, static_cast<size_t>(size));
   received += bytes.size();
-  if (acks) acks->on_read();
   if (finishing) return;
   if (session) {
     read_sealed(bytes);
@@ -625,15 +621,6 @@ void Stream::set_dead_after(Duration time) {
   using std::chrono::seconds;
   platform::set_retransmission_timeout(fd, std::chrono::ceil<std::chrono::milliseconds>(time));
   platform::set_keepalive(fd, std::max(seconds(1), std::chrono::ceil<seconds>(time)), seconds(1));
-}
-
-void Stream::batch_acks() {
-  Inside& in = *inside_;
-  uv_os_fd_t fd = -1;
-  if (in.closed || uv_fileno(reinterpret_cast<uv_handle_t*>(&in.tcp), &fd) != 0) return;
-  in.acks = std::make_unique<AckBatching>(
-      in.loop.clock(), in.loop.timers(),
-      [fd](bool delays_next) { platform::acknowledge(fd, delays_next); });
 }
 
 const Endpoint& Stream::peer() const {

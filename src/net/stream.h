@@ -116,8 +116,6 @@ class Stream {
   // is silent for that long, or for a few seconds if that is more, while nothing is sent. A peer
   // that does not read (its window is zero) counts as dead too.
   void set_dead_after(Duration time);
-  // For a stream that only receives from now on (ack_batching.h).
-  void batch_acks();
 
   const Endpoint& peer() const;
   // The peer speaks TLS, and has proved who it is as far as our session wants it to.

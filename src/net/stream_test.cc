@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "base/random.h"
-#include "net/ack_batching.h"
 #include "net/listener.h"
 #include "net/testing/test_support.h"
 #include "tls/context.h"
@@ -54,30 +53,6 @@ class StreamTest : public testing::Test {
   End left;
   End right;
 };
-
-TEST(AckBatches, AreDelayedOnlyWhileReadsKeepComing) {
-  struct SetClock final : Clock {
-    Instant now() const override { return time; }
-    WallMs wall() const override { return {}; }
-    Instant time{};
-  } clock;
-  TimerQueue timers;
-  std::string calls;
-  AckBatching acks(clock, timers, [&](bool delays_next) { calls += delays_next ? 'd' : 'q'; });
-  const auto receive = [&](int count, Duration gap) {
-    for (int i = 0; i < count; ++i) {
-      clock.time += gap;
-      timers.run(clock.time);
-      acks.on_read();
-    }
-    return std::exchange(calls, {});
-  };
-  EXPECT_EQ(receive(20, 300us), "");
-  EXPECT_EQ(receive(20, 100us), "ddddd");
-  EXPECT_EQ(receive(1, AckBatching::kDelayMax), "q");
-  EXPECT_EQ(receive(19, 300us), "");
-  EXPECT_EQ(timers.size(), 0U);
-}
 
 TEST_F(StreamTest, CarriesBytesBothWaysInOrder) {
   connect();
