@@ -701,10 +701,11 @@ TEST_F(ScriptWorking, AQuickScriptCountsAsSlowOnlyAfterItsSecondOverrun) {
 TEST_F(ScriptWorking, CompilingALibraryDoesNotMakeItsFunctionsSlow) {
   // Its top-level code takes about two slices.
   add({"FUNCTION", "LOAD",
-       "#!lua name=a\nfor i = 1, 2e5 do end redis.register_function('f', function() end)"});
+       "#!lua name=a\nfor i = 1, 2e5 do end redis.register_function('f', function() end) "
+       "redis.register_function('spin', function() while true do end end)"});
   work();
   const auto lose_compiled_code = [this] {
-    add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(2));
+    add({"FCALL", "spin", "0"}, std::chrono::milliseconds(2));
     work();
   };
   lose_compiled_code();
