@@ -54,7 +54,7 @@ class Scene {
     const Until later{.ms = 1'000'000};
     const auto fresh = [&] { apply(one({.kind = kPutUntil, .value = text, .until = later})); };
     for (const OperationKind kind :
-         {kPut, kExchange, kPutUntil, kPutKeeping, kPublish, kPublishSharded, kErase, kTake, kGet,
+         {kPut, kExchange, kPutUntil, kPutKeeping, kPublish, kPublishSharded, kErase, kTake,
           kSetEnd, kDropEnd, kExpire, kTimeLeft, kEndTime, kIfPresent, kOwn}) {
       fresh();
       measure({.kind = kind, .value = text, .until = later, .owner = 1});
@@ -67,6 +67,8 @@ class Scene {
     measure({.kind = kImport});
     measure({.kind = kAdd, .delta = 1});
     fresh();
+    // The estimate is for a copy. A long first answer is copied only later, for a C++ caller.
+    measure_all(one({.kind = kIfPresent}).get("k"));
     measure({.kind = kCapture});
     measure(words({"digest"}).in({.kind = kIfValue, .flags = kIfValueDiffers | kIfValueByDigest}));
     measure_all(
