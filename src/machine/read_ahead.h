@@ -3,8 +3,8 @@
 //
 // A lookup waits for memory up to three times: for the bucket, for its overflow line, and for the
 // entry. Parts are decoded four at a time, and each group takes one of these steps while another is
-// applied. The blocks of collections are prefetched for all decoded parts at once, between two
-// transactions, because a transaction frees blocks.
+// applied. The blocks of collections are prefetched for all decoded parts at once, and no block
+// is remembered, because a transaction frees blocks.
 //
 //   parts.start(record);
 //   parts.next_transaction();   // for each transaction of the record

@@ -57,6 +57,25 @@ void prefetch_next_pop(const Node& index, const Path& popped) {
   }
 }
 
+// Appends the blocks from `birth` on, at and below `node`. `older` is null, or any node from before
+// that birth. What the two have in the same slot is old, and so need not be fetched from memory.
+void list_born_since(uint64_t birth, const Node* node, const Node* older,
+                     std::vector<const Block*>& blocks) {
+  if (node == nullptr || node->birth < birth) return;
+  blocks.push_back(node);
+  if (node->memory == node->block_bytes) return;  // a leaf without long elements
+  const size_t comparable = older != nullptr && older->level > 0 ? older->slots : 0;
+  for (size_t i = 0; i < node->slots; ++i) {
+    const Long* const apart =
+        node->level > 0 ? node->inner().separator(i).long_block() : node->leaf().owned_block(i);
+    if (apart != nullptr && apart->birth >= birth) blocks.push_back(apart);
+    if (node->level == 0) continue;
+    const Node* const child = node->inner().children()[i];
+    const Node* const before = i < comparable ? older->inner().children()[i] : nullptr;
+    if (child != before) list_born_since(birth, child, before, blocks);
+  }
+}
+
 bool is_valid_in(Order order, const Element& element) {
   switch (order) {
     case Order::kPosition:
@@ -410,11 +429,9 @@ void Draft::forget_saved() {
 }
 
 void Draft::free_born_since(uint64_t birth) {
-  const size_t listed = replaced_.size();
-  for (const Node* const root : {version_.root, version_.index}) {
-    if (root != nullptr) peel({root, /*with_children=*/true, /*of_index=*/false}, birth);
-  }
-  replaced_.resize(listed);
+  const Version& older = birth == opened_at_ ? base_ : saved_;
+  list_born_since(birth, version_.root, older.root, drafts_.unused_);
+  list_born_since(birth, version_.index, older.index, drafts_.unused_);
   free_unused();
 }
 
@@ -429,6 +446,9 @@ void Draft::undo() {
 void Draft::commit(FunctionRef<void(const Replaced&)> each) {
   RAM_CHECK(!std::exchange(is_committed_, true));
   forget_saved();
+  if (edits_ > 1) {
+    for (const Replaced& replaced : replaced_) __builtin_prefetch(replaced.block);
+  }
   size_t unseen = 0;
   for (const Replaced& replaced : replaced_) {
     if (replaced.with_children || drafts_.allocator_.is_exposed(*replaced.block)) {

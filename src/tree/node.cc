@@ -63,7 +63,7 @@ constexpr auto kPowers = [] {
   return __builtin_bswap64(load<uint64_t>(end - 8)) << half << half;
 }
 
-// Compares the keys of a leaf with one other, without a call if they differ in their first 16
+// Compares the keys in blocks with one other, without a call if they differ in their first 16
 // bytes.
 class KeyProbe {
  public:
@@ -72,13 +72,14 @@ class KeyProbe {
         first_(big_endian(key)),
         second_(key.size() > 8 ? big_endian(key.substr(8)) : 0) {}
 
-  [[gnu::always_inline]] bool is_above(std::string_view stored) const {
+  [[gnu::always_inline]] bool is_above(std::string_view stored, bool or_equal = false) const {
     const size_t to_8 = std::min<size_t>(stored.size(), 8);
     const uint64_t first = big_endian_before(stored.data() + to_8, to_8);
     if (first != first_) return first < first_;
     const size_t to_16 = std::min<size_t>(stored.size(), 16);
     const uint64_t second = big_endian_before(stored.data() + to_16, to_16 - to_8);
     if (second != second_) return second < second_;
+    if (or_equal) return stored.size() <= 16 ? stored.size() <= key_.size() : stored <= key_;
     return stored.size() <= 16 ? stored.size() < key_.size() : stored < key_;
   }
 
@@ -120,9 +121,16 @@ template <class IsBefore>
 [[gnu::noinline]] size_t child_among_equal_heads(const Inner& node, size_t low,
                                                  const Bound& bound) {
   const Separator probe = Separator::of(node.ordered_by(), bound);
-  return low + partition_point(node.slots - 1 - low, [&](size_t i) {
-           return !node.separator(low + i + 1).is_above(probe, bound);
-         });
+  const KeyProbe key(bound.key);
+  const uint64_t* const heads = node.heads() + low + 1;
+  const uint64_t* const rests = node.rests() + low + 1;
+  const auto is_before = [&](size_t i) __attribute__((always_inline)) {
+    if (heads[i] != probe.head) return false;
+    const Long* const whole = Separator{heads[i], rests[i]}.long_block();
+    return whole == nullptr ? rests[i] <= probe.rest
+                            : key.is_above(whole->key(), /*or_equal=*/true);
+  };
+  return low + guessed_partition_point(node.slots - 1 - low, is_before);
 }
 
 // `head`: that of the separator of `bound`.
@@ -134,7 +142,11 @@ template <bool kGuesses = false>
   const auto is_before = [&](size_t i) { return heads[i] < head; };
   const size_t low =
       kGuesses ? guessed_partition_point(count, is_before) : partition_point(count, is_before);
-  return low == count || heads[low] != head ? low : child_among_equal_heads(node, low, bound);
+  if (low == count || heads[low] != head) [[likely]]
+    return low;
+  // The prefix of a leaf's first element is usually all of its separator.
+  if (node.rests()[low + 1] == 0 && (low + 1 == count || heads[low + 1] != head)) return low + 1;
+  return child_among_equal_heads(node, low, bound);
 }
 
 [[gnu::always_inline]] inline uint64_t head_of(Order order, const Bound& bound) {

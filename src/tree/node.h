@@ -238,12 +238,6 @@ struct Separator {
     // NOLINTNEXTLINE(performance-no-int-to-ptr)
     return (rest & 0xff) == kIsLong ? reinterpret_cast<const Long*>(rest >> 8) : nullptr;
   }
-  // Whether `bound`, of which `probe` was made, belongs to the left of this.
-  bool is_above(const Separator& probe, const Bound& bound) const {
-    if (head != probe.head) return probe.head < head;
-    const Long* const whole = long_block();
-    return whole == nullptr ? probe.rest < rest : bound.key < whole->key();
-  }
 
   uint64_t head;
   uint64_t rest;

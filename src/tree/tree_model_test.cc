@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "tree/bounded_range.h"
 #include "tree/draft.h"
 #include "tree/testing/checked_allocator.h"
 
@@ -143,6 +144,14 @@ class TreeModel : public testing::TestWithParam<std::tuple<Order, Shape>> {
     const Row row = any_row();
     const auto rank = static_cast<size_t>(place_of(row.bound()) - rows_.begin());
     ASSERT_EQ(version.rank(row.bound()), rank);
+    if (const Row high = any_row(); !rows_.empty() && row.bound() <= high.bound()) {
+      const auto end = high.flag ? std::ranges::upper_bound(rows_, high.bound(), {}, &Row::bound)
+                                 : place_of(high.bound());
+      const Positions range =
+          positions_between(*version.root, row.bound(), high.bound(), high.flag);
+      ASSERT_EQ(range.first, rank);
+      ASSERT_EQ(range.last, static_cast<size_t>(end - rows_.begin()));
+    }
     const Cursor cursor = version.cursor_from(row.bound());
     ASSERT_EQ(cursor.valid(), rank < rows_.size());
     ASSERT_TRUE(!cursor.valid() || cursor.element() == rows_[rank].element());

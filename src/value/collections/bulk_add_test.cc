@@ -8,6 +8,7 @@
 
 #include "base/random.h"
 #include "value/collections/ascending_lookup.h"
+#include "value/collections/sorted_set.h"
 #include "value/keys/generic.h"
 
 namespace ram::value {
@@ -70,6 +71,27 @@ TEST(BulkAdd, ANewInlineCollectionEqualsOneThatWasFilledOneByOne) {
     ASSERT_EQ(Editor(cell, work, kind).create_inline(arguments.in({})), fits);
     ASSERT_EQ(cell.value(), fits ? single_cell.value() : "");
     ASSERT_EQ(work.bytes(), single_work.bytes());
+  }
+}
+
+TEST(ErasedRange, OfMembersIsTheRangeThatReadsFind) {
+  const std::vector<std::string> names = names_in_order_of(Kind::kSortedSet);
+  Work work;
+  Cell cell;
+  Editor set(cell, work, Kind::kSortedSet);
+  for (size_t i = 1; i < names.size(); i += 2) set.put({.key = names[i]});
+  Random random(1);
+  for (size_t i = 0; i < 2 * names.size(); ++i) {
+    if (i == names.size()) set.put({.key = names.back(), .score = 1});
+    const size_t first = i % names.size();
+    const std::string min = (random.one_in(4) ? "(" : "[") + names[first];
+    const size_t last = std::min<size_t>(first + random.below(50) - 2, names.size() - 1);
+    const std::string max = (random.one_in(2) ? "(" : "[") + names[last];
+    const RankRange expected = ranks_by_member(set.view(), min, max);
+    const RankRange found = erased_range(
+        set.view(), ArgumentWriter().add(min).add(max).in({.kind = kSortedSetEraseByMember}));
+    ASSERT_EQ(found.first, expected.first);
+    ASSERT_EQ(found.count, expected.count);
   }
 }
 

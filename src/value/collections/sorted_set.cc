@@ -5,10 +5,12 @@
 #include <optional>
 #include <span>
 
+#include "tree/bounded_range.h"
 #include "tree/draft.h"
 #include "value/arguments.h"
 #include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
+#include "value/collections/views.h"
 #include "value/operation_table.h"
 
 namespace ram::value {
@@ -117,6 +119,21 @@ Outcome pop(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
   return edit<Kind::kSortedSet, pop_members>(cell, operation, answers, work);
 }
 
+// As ranks_by_member(). Searches among equal scores are slow, so a short range takes only one.
+RankRange ranks_of_members(const View& set, std::string_view min, std::string_view max) {
+  if (Views::is_tree(set) && min.starts_with('[') && max.size() > 1 &&
+      min.substr(1) <= max.substr(1)) {
+    const tree::Version members = Views::tree_of(set);
+    const uint64_t score = members.at(0).prefix;
+    if (score == members.at(members.count() - 1).prefix) {
+      const tree::Positions found = tree::positions_between(
+          *members.root, {score, min.substr(1)}, {score, max.substr(1)}, max.starts_with('['));
+      return RankRange::until(found.first, found.last);
+    }
+  }
+  return ranks_by_member(set, min, max);
+}
+
 bool is_score(std::string_view bytes) {
   return bytes.size() == sizeof(double) && !std::isnan(score_in(bytes));
 }
@@ -187,7 +204,9 @@ RankRange erased_range(const View& set, const Operation& operation) {
   ArgumentReader in(operation);
   const std::string_view min = in.next();
   const std::string_view max = in.next();
-  if (operation.kind == kSortedSetEraseByMember) return ranks_by_member(set, min, max);
+  if (operation.kind == kSortedSetEraseByMember) {
+    return sorted_set_family::ranks_of_members(set, min, max);
+  }
   return ranks_by_score(set, {.min = score_in(min),
                               .max = score_in(max),
                               .excludes_min = (operation.flags & kScoreExcludesMin) != 0,

@@ -1,8 +1,24 @@
 #include "value/streams/stream_view.h"
 
+#include "tree/bounded_range.h"
+#include "value/collections/views.h"
 #include "value/streams/packed_entry.h"
 
 namespace ram::value {
+namespace {
+
+RowRange rows_between(const View& rows, std::string_view from, std::string_view to,
+                      bool includes_to) {
+  if (!Views::is_tree(rows) || rows.size() == 0) {
+    const uint64_t first = rows.count_below(from);
+    return {first, rows.count_below(to, includes_to) - first};
+  }
+  const tree::Positions found =
+      tree::positions_between(*Views::tree_of(rows).root, {.key = from}, {.key = to}, includes_to);
+  return {found.first, found.last - found.first};
+}
+
+}  // namespace
 
 // ---- StreamSummary ----
 
@@ -40,13 +56,11 @@ std::optional<int64_t> StreamSummary::lag(const StreamGroup& group) const {
 
 RowRange StreamView::between(std::string_view from, std::string_view to) const {
   if (from > to) return {};
-  const uint64_t first = rows_.count_below(from);
-  return {first, rows_.count_below(to, /*or_equal=*/true) - first};
+  return rows_between(rows_, from, to, /*includes_to=*/true);
 }
 
 RowRange StreamView::up_to(std::string_view from, std::string_view to) const {
-  const uint64_t first = rows_.count_below(from);
-  return {first, rows_.count_below(to) - first};
+  return rows_between(rows_, from, to, /*includes_to=*/false);
 }
 
 StreamHeader StreamView::header() const {
