@@ -33,8 +33,6 @@ void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout) {
                     std::chrono::ceil<std::chrono::seconds>(timeout).count());
 }
 
-void acknowledge(int /*socket*/, bool /*delays_next*/) {}
-
 size_t unacknowledged_bytes(int socket) {
   int bytes = 0;
   socklen_t size = sizeof bytes;
@@ -65,11 +63,6 @@ void set_thread_name(const char* name) {
 
 void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout) {
   set_socket_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, timeout.count());
-}
-
-void acknowledge(int socket, bool delays_next) {
-  set_socket_option(socket, IPPROTO_TCP, TCP_QUICKACK, 1);
-  if (delays_next) set_socket_option(socket, IPPROTO_TCP, TCP_QUICKACK, 0);
 }
 
 size_t unacknowledged_bytes(int socket) {

@@ -80,8 +80,6 @@ int accept_socket(int listener, sockaddr* peer, socklen_t* size);
 void set_keepalive(int socket, std::chrono::seconds idle, std::chrono::seconds interval);
 // Drops the connection when data stays unacknowledged for this long.
 void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout);
-// Sends the acknowledgement that is due, and says whether to delay later ones. Only on Linux.
-void acknowledge(int socket, bool delays_next);
 // The bytes in the send buffer, sent or not. 0 on failure.
 size_t unacknowledged_bytes(int socket);
 
