@@ -198,6 +198,8 @@ void Waiters::look(Queues::iterator queue, Instant now) {
       const uint64_t available = waiter.available(key);
       if (available > claimed) {
         pop(place.waiter, now, /*all_keys=*/false);
+      } else if (speculates_out_of_turn_ && &place != &queue->second.places.back()) {
+        continue;
       } else if (announced <= claimed - available || !pop_speculatively(place, now)) {
         return;
       }
