@@ -36,7 +36,7 @@ def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
             least = no_op_figures(runs, row, no_op)
             lines[-1].append(f"{ratio(least, theirs):.2f}" if least else "")
     head = ["workload", f"{ram.title}, µs", "best peer", "ratio", "target"]
-    return table(head + ["no-op nodes"] if no_op else head, lines)
+    return table(head + ["no-op GET or SET"] if no_op else head, lines)
 
 
 def every_system(runs: Runs, rows: Sequence[Row], systems: Sequence[System]) -> str:

@@ -24,11 +24,13 @@ import nodes
 
 
 class Process:
-    def __init__(self, command: Sequence[str], path: pathlib.Path, environment: dict[str, str]):
+    def __init__(self, command: Sequence[str], path: pathlib.Path, environment: dict[str, str],
+                 own_session: bool):
         self.name = path.name
         self.is_ready = False
         self.jobs: collections.Counter[int] = collections.Counter()
         self._command = command
+        self._own_session = own_session
         self._log = path.with_suffix(".log")
         self._environment = {**environment, "QUEUE_LEDGER": str(path)}
         path.touch()
@@ -37,13 +39,13 @@ class Process:
         self.start()
 
     def start(self) -> None:
-        # In a process group of its own, because workers have children. Not in a session: Linux
-        # would give it as much CPU time as all servers together.
+        # In a process group of its own, because workers have children.
         with open(self._log, "ab") as log:
             self.process = subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", *self._command], cwd=self._log.parent,
                 env=self._environment, stdin=subprocess.PIPE, stdout=log, stderr=log,
-                process_group=0, pipesize=1 << 20)
+                start_new_session=self._own_session, process_group=None if self._own_session else 0,
+                pipesize=1 << 20)
 
     def has_exited(self) -> bool:
         """Leaves the process unreaped, so that its id stays ours until kill()."""
@@ -76,9 +78,11 @@ class Process:
 
 
 class Fleet:
-    """Use as a context: all processes end with it."""
+    """Use as a context: all processes end with it. With `own_sessions`, Linux may give each of
+    them as much CPU time as all servers together."""
 
-    def __init__(self, library: Library) -> None:
+    def __init__(self, library: Library, own_sessions: bool = True) -> None:
+        self._own_sessions = own_sessions
         self.library = library
         self.producers: list[Process] = []
         self.workers: list[Process] = []
@@ -110,7 +114,8 @@ class Fleet:
                 (self.workers, "worker", self.library.worker, workers)):
             for ports in port_lists:
                 environment = {**self._environment, "QUEUE_PORTS": ",".join(map(str, ports))}
-                group.append(Process(command, self._path / f"{name}{len(group) + 1}", environment))
+                group.append(Process(command, self._path / f"{name}{len(group) + 1}", environment,
+                                     self._own_sessions))
         self.wait_until(lambda: all(process.is_ready for process in self.producers + self.workers),
                         "all processes are ready")
 
