@@ -88,6 +88,7 @@ catch_injected_bugs() {
     expect_caught "$bug" 100 --seconds 10
   done
   expect_caught blocking-taken-back 100 --seconds 10 --collections
+  expect_caught blocking-speculates 100 --seconds 10 --collections
   expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
   for bug in range-phantom range-ungated import-expires import-writable; do
