@@ -278,14 +278,13 @@ TEST_F(SharedCommits, AreAppliedAfterADisconnect) {
 TEST_F(SharedCommits, ABlockWhoseValuesGrowInFlightRunsAgainUnlessAWriteFollowsIt) {
   Batch grow;
   grow.put("0", "k", std::string(12'000'000, 'x'));
-  const std::string block = "MULTI,GET k,GET k,GET k,SADD s a,EXEC,";
+  const std::string block = "MULTI,GETRANGE k 0 0,GETRANGE k 1 1,GETRANGE k 2 2,SADD s a,EXEC,";
   EXPECT_THAT(
       run_behind(grow, block + "SADD s b,SCARD s"),
       testing::AllOf(testing::HasSubstr("+QUEUED -TRYAGAIN "), testing::EndsWith(":1 :1 ")));
   run("DEL k s");
-  const std::string replies = run_behind(grow, block + "SCARD s,SREM s a");
-  EXPECT_GT(replies.size(), 36'000'000U);
-  EXPECT_TRUE(replies.ends_with("x :1 :1 :1 "));
+  EXPECT_THAT(run_behind(grow, block + "SCARD s,SREM s a"),
+              testing::EndsWith("*4 $1 x $1 x $1 x :1 :1 :1 "));
 }
 
 }  // namespace
