@@ -51,7 +51,13 @@ Result<bool> runs_as_shard(RespClient& node) {
   if (std::ranges::count(hello->items, std::string_view("cluster"), &RespValue::text) == 0) {
     return false;
   }
-  // Only a shard refuses keys of two slots.
+  if (const Result<RespValue> status = node.call({"RAM.STATUS"}); status.ok()) {
+    for (size_t i = 0; i + 1 < status->items.size(); i += 2) {
+      if (status->items[i].text == "shard") return !status->items[i + 1].text.empty();
+    }
+    return false;
+  }
+  // For a user without that right: only a shard refuses keys of two slots. This needs a quorum.
   std::string requests;
   resp::append_command(requests, {"SELECT", kPlaces});
   resp::append_command(requests, {"WATCH", "0", "1"});

@@ -26,7 +26,7 @@ struct LoadShard {
   ShardRow row;
 };
 
-// Whether the node runs with --shard. This needs no right beyond those of any load.
+// Whether the node belongs to a shard. This needs no right beyond those of any load.
 Result<bool> runs_as_shard(RespClient& node);
 
 // All shards by slot, or the one named `only`.
