@@ -5,6 +5,7 @@ import itertools
 import os
 import random
 import re
+import shutil
 import signal
 import time
 import unittest
@@ -209,6 +210,26 @@ class Repairs(Case):
         nodes.wait_until(lambda: a.ask("DBSIZE") == 0, "the old value is deleted")
         each(self.deployment["a"][1:], "start")
         self.deployment.wait_ok().must("status")
+
+    def test_a_forgotten_child_gives_its_keys_back(self):
+        a = self.forget_split()
+        deployment = self.deployment
+        child, dump = deployment["b"], deployment.directory / "dump"
+        each(child, "kill")
+        self.recover(a.start())
+        self.assertEqual(deployment.must("repair", at=a), "shard a serves slots 0-16383\n")
+        each(child, "start")
+        nodes.wait_until(lambda: state_of(child[0]) == "doubt", "b has heard of the repair")
+        self.assertIn("ram dump --stale", self.refusal("repair", at=child[0]))
+        self.assertEqual(a.ask("GET", MOVING), b"old")
+        self.assertEqual(nodes.run("dump", "--stale", "-o", dump, address_of(child[0]))[0], 0)
+        self.assertEqual(nodes.run("load", dump, address_of(a))[0], 0)
+        for node in child:
+            node.kill()
+            shutil.rmtree(deployment.directory / node.name)
+        each(child, "start")
+        deployment.split("b")
+        self.assertEqual(self.call("GET", MOVING), b"new")
 
     def test_parent_and_child_are_both_recovered(self):
         a = self.forget_split()
