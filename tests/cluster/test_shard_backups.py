@@ -159,6 +159,8 @@ class Backups(unittest.TestCase):
         for node in (a, b):
             node.ask("FLUSHALL")
             node.ask("FUNCTION", "FLUSH")
+        (deployment.directory / "text").write_text(f"SETRANGE {LOW} 5000000 x\n")
+        self.assertIn("OOM", self.ram("load", deployment.directory / "text", at=a, code=1))
         self.ram("load", file, at=a)
         self.assertEqual([a.ask("DBSIZE"), b.ask("DBSIZE")], sizes)
 

@@ -20,6 +20,8 @@ namespace {
 constexpr int64_t kWindowsDivisor = 16;
 // What `ram load` may take beyond the limit, for its table of resume positions.
 constexpr int64_t kLoadOverheadBytes = 16 << 10;
+// The most by which the growth of one of its batches is overestimated.
+constexpr int64_t kLoadOverestimateBytes = 2 << 20;
 
 // Small enough that sums cannot overflow.
 int64_t signed_bytes(size_t bytes) {
@@ -131,7 +133,8 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
     // The dump of a full cluster must fit again, although a batch is overestimated.
-    if (growth.is_load && data_ <= ceiling_ + kLoadOverheadBytes)
+    if (growth.is_load && data_ <= ceiling_ + kLoadOverheadBytes &&
+        net_of(growth) <= room + kLoadOverestimateBytes)
       return {Action::kSend, footprint_of(growth, bound)};
     if (!growth.removes_elements) return {Action::kDataIsFull};
     if (rules_.faults.skips_dry_runs) return {Action::kSend, footprint_of(growth, bound)};
