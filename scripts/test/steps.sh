@@ -100,7 +100,7 @@ catch_injected_bugs() {
   done
   # Shards. The long step shard-bugs has all of them.
   for bug in frontcheck stopexpires tryagain untouched lateowner lostwaiter loudsweep earlysweep \
-    noself noslot checkfirst dumprange nogrant anychild grandchild nosweep; do
+    noself noslot checkfirst dumprange nogrant anychild grandchild nosweep noepoch; do
     expect_caught "shard-$bug" 200
   done
   expect_caught shard-refork 100 --disks
