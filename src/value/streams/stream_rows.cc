@@ -25,7 +25,7 @@ class RowWriter {
   }
   // As append_sortable().
   RowWriter& sortable(uint64_t number) {
-    const auto length = static_cast<size_t>(64 - std::countl_zero(number) + 7) / 8;
+    const size_t length = 8 - static_cast<size_t>(std::countl_zero(number)) / 8;
     const uint64_t word = __builtin_bswap64(number << (64 - 8 * length) % 64);
     byte(length);
     std::memcpy(&bytes_[size_], &word, sizeof word);
