@@ -7,8 +7,10 @@
 #include "base/check.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/collections/views.h"
+#include "value/keys/generic.h"
 #include "value/kind.h"
 #include "value/operation_table.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 namespace {
@@ -20,6 +22,11 @@ View view_of(const store::Entry* entry) {
   const Kind kind = value::kind_of(entry->type());
   return entry->is_tree() ? value::Views::of(kind, entry->tree())
                           : value::Views::of(kind, entry->value());
+}
+
+// Lower families use a value as a whole, and higher ones are for tables, strings and new keys.
+bool may_use_elements(value::OperationKind kind) {
+  return kind > value::kPlace && kind < value::kCreateOrdered;
 }
 
 }  // namespace
@@ -106,7 +113,7 @@ void ReadAhead::decode(Part& part) {
   }
   RAM_CHECK(reader_->next(part.operation));
   if (!value::names_key(part.operation.kind)) return;
-  part.is_of_family = value::is_of_family(part.operation.kind);
+  part.is_of_family = may_use_elements(part.operation.kind);
   prefetch_bucket(part, part.operation.table, part.operation.key);
 }
 
