@@ -63,15 +63,10 @@ class Backups(unittest.TestCase):
         in_rdb = content(three.all)
         self.assertEqual(len(in_rdb), 200)
         c.ask("RAM.IN", "named", "SET", HIGH, "x" * (1 << 20))
-        b.ask("FUNCTION", "LOAD", LIBRARY)
+        a.ask("FUNCTION", "LOAD", LIBRARY)
         a.ask("ACL", "SETUSER", "ann", "on", ">secret", "+get", "~*")
         c.ask("FUNCTION", "LOAD", LIBRARY + " -- changed")
         c.ask("ACL", "SETUSER", "ann")
-        self.assertIn("lacks library lib of shard c, user ann of shard c",
-                      self.ram("dump", "-o", file, at=c, code=1))
-        self.assertIn("ram dump whole, keys: 201", file.read_text())
-        c.ask("FUNCTION", "FLUSH")
-        c.ask("ACL", "DELUSER", "ann")
         c.ask("ACL", "SETUSER", "cy", "on", ">secret")
         self.assertIn("shard b differ", self.ram("dump", "-o", file, at=c))
         with self.assertRaisesRegex(resp.CommandError, "only one shard"):
@@ -85,8 +80,7 @@ class Backups(unittest.TestCase):
         self.assertEqual(content(two.all), content(three.all))
         for node in two.all:
             self.assertEqual(node.ask("FCALL", "one", 0), 1)
-            self.assertCountEqual(node.ask("ACL", "LIST"),
-                                  {*a.ask("ACL", "LIST"), *c.ask("ACL", "LIST")})
+            self.assertEqual(node.ask("ACL", "LIST"), a.ask("ACL", "LIST"))
 
         plain = self.enterContext(nodes.Nodes()).add("p", *nodes.free_ports(2)).start().wait_ok()
         self.ram("load", rdb, at=plain)
@@ -135,8 +129,9 @@ class Backups(unittest.TestCase):
         for right in ("-ram.shard|report", "-ram.status", "-watch"):
             b.ask("ACL", "SETUSER", "default", right)
             self.assertIn("NOPERM", self.ram("load", text, at=b, code=1))
+        a.ask("ACL", "SETUSER", "ann")
         b.ask("ACL", "SETUSER", "default", "-acl|list")
-        self.assertIn("users of shard b are not", self.ram("dump", at=a))
+        self.assertIn("shard b differ", self.ram("dump", at=a))
         b.ask("ACL", "SETUSER", "default", "+@all")
         self.assertIn("no shard z", self.ram("load", "--shard", "z", text, at=a, code=2))
         for flags in ([], ["--follow", "--abort"]):

@@ -168,18 +168,11 @@ Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credent
     if (progress.due()) progress.show(format_size(bytes));
     return Status();
   };
-  if (begun.ok()) {
-    if (Status read = read_dump(node, write); !read.ok()) return read;
-  }
-  const Result<std::string> lacks =
-      begun.ok() ? std::string()
-                 : dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, write);
-  if (!lacks.ok()) return lacks.status();
-  Status finished = rdb ? finish_rdb(*rdb, file) : file.finish();
-  if (!finished.ok() || lacks->empty()) return finished;
-  return Status::unavailable(
-      "the file is written with all keys, but it lacks " + *lacks +
-      "; an earlier shard defines that name differently, so make them equal");
+  Status read = begun.ok()
+                    ? read_dump(node, write)
+                    : dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, write);
+  if (!read.ok()) return read;
+  return rdb ? finish_rdb(*rdb, file) : file.finish();
 }
 
 int run_dump(DumpFlags flags) {

@@ -2,15 +2,14 @@
 
 #include <chrono>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string_view>
 #include <thread>
 #include <utility>
 #include <vector>
 
-#include "base/text.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
 #include "resp/protocol/dump_format.h"
@@ -30,13 +29,7 @@ std::string title_of_part(const ShardSelf& shard) {
   return shard.name + ", slots " + slot_range_text(shard.range);
 }
 
-// The source begins with "#!lua name=NAME".
-std::string name_of_library(std::string_view source) {
-  source.remove_prefix(source.find('=') + 1);
-  return std::string(source.substr(0, source.find_first_of(" \t\r\n")));
-}
-
-// Joins whole dumps into one. It has the time of the first, and the functions and users of all.
+// Joins whole dumps into one. It has the time, the functions and the users of the first.
 class DumpJoiner {
  public:
   Status add(const ShardSelf& shard, RespClient& node, const DumpOutput& output) {
@@ -46,22 +39,18 @@ class DumpJoiner {
     });
     if (!read.ok()) return read;
     if (!part.has_tail) return unreadable_part();
-    if (!part.is_first && part.definitions != definitions_) {
+    if (part.is_first) {
+      definitions_ = std::move(part.definitions);
+    } else if (part.definitions != definitions_) {
       note("dump", "the users or functions of shard " + shard.name +
-                       " differ from those of the shards before it; a load gives all of them to "
-                       "every shard");
-    }
-    for (const auto& [name, command] : part.definitions) {
-      if (definitions_.try_emplace(name, command).first->second == command) continue;
-      lacks_ += (lacks_.empty() ? "" : ", ") + printable(name) + " of shard " + shard.name;
+                       " differ from those of the first shard, and are not in this dump; save "
+                       "them there with ACL LIST and FUNCTION DUMP");
     }
     return {};
   }
 
-  const std::string& lacks() const { return lacks_; }
-
   std::string finish() {
-    for (const auto& [name, command] : definitions_) append(command);
+    for (const auto& [is_of_user, command] : definitions_) append(command);
     echo(std::string(resp::kDumpTail) + std::to_string(keys_) +
          std::string(resp::kDumpTailCommands) + std::to_string(commands_) +
          std::string(resp::kDumpTailChecksum) + std::to_string(checksum_));
@@ -69,8 +58,8 @@ class DumpJoiner {
   }
 
  private:
-  // Commands, by "library NAME" or "user NAME". That is also their order in a dump.
-  using Definitions = std::map<std::string, std::string>;
+  // The commands that define functions (false) and users (true).
+  using Definitions = std::set<std::pair<bool, std::string>>;
   struct Part {
     const ShardSelf& shard;
     bool is_first = false;
@@ -90,10 +79,8 @@ class DumpJoiner {
       const std::string_view command(rest.data(), parser.size());
       if (word(0) == "ECHO") {
         if (!take_echo(part, word(1))) return false;
-      } else if (word(0) == "FUNCTION") {
-        part.definitions.emplace("library " + name_of_library(word(3)), command);
-      } else if (word(0) == "RAM.IN" && word(2) == "ACL") {
-        part.definitions.emplace("user " + std::string(word(4)), command);
+      } else if (word(0) == "FUNCTION" || (word(0) == "RAM.IN" && word(2) == "ACL")) {
+        part.definitions.emplace(word(0) != "FUNCTION", command);
       } else {
         write_title(part);
         append(command);
@@ -115,9 +102,6 @@ class DumpJoiner {
       part.has_tail = true;
     } else if (part.is_first) {
       echo(word);
-    } else if (word == resp::kDumpWithoutUsers) {
-      note("dump", "the users of shard " + part.shard.name +
-                       " are not in this dump; grant this user +acl|list there");
     }
     return true;
   }
@@ -142,7 +126,6 @@ class DumpJoiner {
   uint64_t commands_ = 0;
   uint64_t checksum_ = 0;
   Definitions definitions_;
-  std::string lacks_;
 };
 
 struct StartedPart {
@@ -226,7 +209,7 @@ Status read_dump(RespClient& node, const DumpOutput& output) {
   }
 }
 
-Result<std::string> dump_shards(const ShardClient& client, bool stale, const DumpOutput& output) {
+Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output) {
   DumpJoiner joiner;
   resp::DumpPart known;  // has no range until the typed node has answered
   for (uint16_t slot = 0; slot < kSlotCount;) {
@@ -244,8 +227,7 @@ Result<std::string> dump_shards(const ShardClient& client, bool stale, const Dum
     slot = stale ? kSlotCount : self.range.end;
   }
   if (stale) note("dump", "with --stale, this dump has only shard " + title_of_part(known.self));
-  if (Status written = output(joiner.finish()); !written.ok()) return written;
-  return joiner.lacks();
+  return output(joiner.finish());
 }
 
 }  // namespace ram::cli

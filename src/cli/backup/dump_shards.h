@@ -23,8 +23,7 @@ using DumpOutput = FunctionRef<Status(std::string commands)>;
 Status read_dump(RespClient& node, const DumpOutput& output);
 
 // With `stale` it reads only the typed node's shard, in whatever state that is. The output has its
-// tail only if the result is OK. That lists the users and libraries that the dump lacks, because an
-// earlier shard has different ones of the same names.
-Result<std::string> dump_shards(const ShardClient& client, bool stale, const DumpOutput& output);
+// tail only if the result is OK.
+Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output);
 
 }  // namespace ram::cli
