@@ -91,9 +91,10 @@ class LargeStrings(unittest.TestCase):
         self.client.call("EXPIRE", "list", 600)
         self.assertLess(self.sent_for([("BITOP", "OR", "list", "a", "b")] * 20), 10 * size)
         self.assertEqual(self.client.call("TTL", "list"), -1)
-        # Together these are more work than a transaction may be.
-        replies = self.client.call_all([("MULTI",), *[("BITOP", "NOT", "b", "b")] * 280, ("EXEC",)])
-        self.assertEqual(replies[-1], [size] * 280)
+        # The two SETRANGEs take nearly all the work that a transaction may do.
+        self.client.call_all([("MULTI",), *[("BITOP", "NOT", "b", "b")] * 20,
+                              *[("SETRANGE", key, 16_000_000, "x") for key in "xy"], ("EXEC",)])
+        self.assertEqual(self.client.call("EXISTS", "x", "y"), 2)
         self.assert_same(self.client.call("GET", "b"), values[1])
 
     def test_unread_replies_outlive_their_values(self):

@@ -179,14 +179,13 @@ std::string combine(Operator how, const std::vector<Source>& sources) {
   return bits;
 }
 
-// Whether each node should compute the result, which is `size` long. That counts as work, of which
-// most is left for the other commands of a transaction. A script often overwrites its results, and
-// only the last one is logged.
+// Whether each node should compute the result, which is `size` long. That counts as work, which the
+// other commands of a block or script may need. Requests that share a commit can run again alone.
 bool is_cheaper_to_repeat(const UpdateCall& call, uint64_t size, size_t sources) {
   constexpr size_t kSourcesMax = 8;
   const uint64_t work = size + sources * value::work_of_combining(size);
   return size >= kLargeValueBytes && sources <= kSourcesMax && !call.is_nested &&
-         work_of_edits(call.attempt) + work <= kTransactionBytesMax / 4 &&
+         !call.is_in_multi && work_of_edits(call.attempt) + work <= kTransactionBytesMax / 4 &&
          Level{Detail::level(call.attempt)} >= kLevelThree;
 }
 

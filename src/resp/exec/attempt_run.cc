@@ -34,7 +34,10 @@ AttemptRun::AttemptRun(const RequestContext& context, Attempt& attempt,
                        std::vector<Looked>* looked)
     : transaction_(transaction),
       replies_(replies),
-      call_{.context = context, .attempt = attempt, .looked = looked} {
+      call_{.context = context,
+            .attempt = attempt,
+            .looked = looked,
+            .is_in_multi = transaction.is_open} {
   replies_.reset(transaction.commands.size());
 }
 

@@ -261,6 +261,7 @@ struct UpdateCall {
   std::vector<Looked>* looked = nullptr;  // if not null, collects the keys of those reads
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
   bool is_nested = false;                 // it comes from a script or RAM.ONCE
+  bool is_in_multi = false;               // it shares the limits of a transaction with others
   bool is_on_loop = false;                // other clients wait while the handler runs
   bool shares_worker = false;             // other transactions wait while the handler runs
   bool is_last = false;                   // nothing reads the attempt after this command
