@@ -71,10 +71,11 @@ int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint6
         const std::string& shard = "") {
   for (const auto& [what, count] : target.not_taken()) left_out[what] += count;
   const int told = finish(
-      "load",
-      std::to_string(target.taken()) + " writes of " + printable(flags.source) +
-          (shard.empty() ? " are in the cluster of " + flags.address : " are in shard " + shard) +
-          (users == 0 ? "" : "; users skipped without --users: " + std::to_string(users)) + "\n");
+      "load", std::to_string(target.taken()) + " writes of " + printable(flags.source) +
+                  (shard.empty() ? " are in the cluster of " + flags.address
+                                 : " were added to shard " + shard) +
+                  (users == 0 ? "" : "; users skipped without --users: " + std::to_string(users)) +
+                  "\n");
   if (left_out.empty()) return told;
   for (const std::string& example : target.examples()) note("load", example);
   return fail(kFailed, "load", "not loaded: " + list_counts(left_out));
@@ -170,7 +171,7 @@ constexpr std::string_view kStreamMark = "stream-";
 
 // Has `target` begin, and says in `from` with which command. `survey`: null, if there was none.
 Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, uint64_t& from,
-             std::string& stream) {
+             std::string& stream, const std::string& shard) {
   const bool goes_on = survey == nullptr && flags.from.starts_with(kStreamMark);
   std::string source = survey != nullptr ? survey->fingerprint : flags.from;
   if (survey == nullptr && !goes_on) source = std::string(kStreamMark) + access::random_digits(16);
@@ -187,6 +188,7 @@ Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, u
   if (from == 0) return no_place();
   if (from > 1 && flags.from.empty()) {
     note("load", "resuming at command " + std::to_string(from) +
+                     (shard.empty() ? "" : " in shard " + shard) +
                      ", where an earlier load of this source stopped; --from 1 starts over");
   }
   return {};
@@ -280,7 +282,7 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
   const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
   LoadTarget& target = pass.target;
   progress.clear();
-  if (Status begun = begin(flags, known, target, pass.from, pass.stream); !begun.ok()) {
+  if (Status begun = begin(flags, known, target, pass.from, pass.stream, pass.shard); !begun.ok()) {
     return fail("load", pass.named(begun));
   }
   const uint64_t from = pass.from;

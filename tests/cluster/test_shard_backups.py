@@ -119,7 +119,9 @@ class Backups(unittest.TestCase):
         self.assertIn("to resume", self.ram("load", text, at=a, code=1))
         self.assertEqual((a.ask("GET", LOW), b.ask("GET", HIGH)), (b"2", b"2"))
         b.ask("ACL", "SETUSER", "default", "+incr")
-        self.ram("load", text, at=a)
+        self.assertIn("shard b has an unfinished ram load", self.ram("dump", at=a))
+        self.assertIn("resuming at command 3 in shard a", self.ram("load", text, at=a))
+        self.assertNotIn("unfinished", self.ram("dump", at=a))
         self.assertEqual((a.ask("GET", LOW), b.ask("GET", HIGH)), (b"2", b"3"))
 
         text.write_text(f"MSET {{{LOW}}} 1 {{{HIGH}}} 2\nRENAME {LOW} {HIGH}\nDEL {LOW} {HIGH}\n")

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/load_table.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
 #include "resp/protocol/dump_format.h"
@@ -39,6 +40,11 @@ class DumpJoiner {
     });
     if (!read.ok()) return read;
     if (!part.has_tail) return unreadable_part();
+    if (part.has_load) {  // its resume position depends on the shards' ranges
+      note("dump", "shard " + shard.name +
+                       " has an unfinished ram load, which is not safe to resume after a restore; "
+                       "finish it, and dump again");
+    }
     if (part.is_first) {
       definitions_ = std::move(part.definitions);
     } else if (part.definitions != definitions_) {
@@ -65,6 +71,7 @@ class DumpJoiner {
     bool is_first = false;
     bool has_title = false;
     bool has_tail = false;
+    bool has_load = false;
     Definitions definitions = {};
   };
 
@@ -82,6 +89,7 @@ class DumpJoiner {
       } else if (word(0) == "FUNCTION" || (word(0) == "RAM.IN" && word(2) == "ACL")) {
         part.definitions.emplace(word(0) != "FUNCTION", command);
       } else {
+        part.has_load |= word(0) == "RAM.IN" && word(1) == kLoadTable;
         write_title(part);
         append(command);
       }

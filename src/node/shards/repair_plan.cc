@@ -221,7 +221,7 @@ class RepairPlanner {
     if (!input_.accept_loss) {
       return Status::invalid("shard " + name_ +
                              " has lost its data; to serve its slots empty, add --accept-loss, "
-                             "and then restore a backup with ram load --shard " +
+                             "and then restore a backup with ram load FILE ADDRESS --shard " +
                              name_ + " --users");
     }
     return ShardSelf{.deployment = deployment_,
