@@ -50,7 +50,7 @@ class Rows {
     }
     std::vector<uint64_t> places(count * width_);
     const auto places_of = [&](char c) {
-      return &places[numbers[static_cast<uint8_t>(c)] * width_];
+      return places.data() + numbers[static_cast<uint8_t>(c)] * width_;  // `b` may be empty
     };
     for (size_t at = 0; at < b.size(); ++at) {
       places_of(b[at])[at / kWordBits] |= uint64_t{1} << at % kWordBits;
