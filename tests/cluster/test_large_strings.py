@@ -1,9 +1,11 @@
 """Small edits of large strings: what they send, and what watches, dumps and new members see."""
 
 import concurrent.futures
+import contextlib
 import pathlib
 import random
 import subprocess
+import threading
 import unittest
 
 import nodes
@@ -198,6 +200,103 @@ class LargeStrings(unittest.TestCase):
             with self.assertRaisesRegex(resp.NotApplied, "OOM"):
                 node.ask(*words)
         self.assertEqual(node.ask("SETRANGE", "b", SIZE - 1, "x"), SIZE)
+
+
+class Failover(unittest.TestCase):
+    def test_concurrent_bitops_apply_once(self):
+        writers, rounds, depth = 3, 12, 4
+        count = writers * rounds * depth
+        # Of the lowest `count` bits, mask n has only bit n. So the sum shows which were applied.
+        sizes = [20_000 + 37 * n for n in range(count)]
+        masks = [random.Random(n).getrandbits(8 * size - count) << count | 1 << n
+                 for n, size in enumerate(sizes)]
+        cluster = self.enterContext(nodes.Nodes()).cluster(3, FLAGS)
+        with cluster[0].connect() as loader:
+            loader.call_all([("SET", n, masks[n].to_bytes(sizes[n], "little"))
+                             for n in range(count)])
+        leader = nodes.leader_of(cluster)
+        survivors = [node for node in cluster if node is not leader]
+        acknowledged, refused = set(), set()
+
+        def run(writer):
+            for turn in range(rounds):
+                first = (turn * writers + writer) * depth
+                numbers = range(first, first + depth)
+                is_on_leader = writer == 0 and turn <= rounds // 2
+                node = leader if is_on_leader else survivors[writer % 2]
+                with node.wait_ok().connect() as client:
+                    client.send_all([("BITOP", "XOR", "sum", "sum", n) for n in numbers])
+                    if turn == rounds // 2:
+                        all_sent.wait()
+                    for n in numbers:
+                        try:
+                            self.assertGreaterEqual(client.reply(), sizes[n])
+                            acknowledged.add(n)
+                        except resp.NotApplied:
+                            refused.add(n)
+                        except resp.Unknown:
+                            pass
+
+        all_sent = threading.Barrier(writers, leader.kill, nodes.PATIENCE)
+        with concurrent.futures.ThreadPoolExecutor(writers) as pool:
+            list(pool.map(run, range(writers)))
+        leader.start().wait_ok()
+        self.assertGreaterEqual(max(acknowledged), count // 2 + writers * depth)
+        for node in cluster:
+            found = node.ask("GET", "sum")
+            applied = {n for n in range(count) if found[n // 8] >> n % 8 & 1}
+            self.assertEqual(acknowledged - applied, set())
+            self.assertEqual(refused & applied, set())
+            expected = 0
+            for n in applied:
+                expected ^= masks[n]
+            self.assertTrue(found == expected.to_bytes(sizes[max(applied)], "little"), node.name)
+        nodes.wait_equal_digests(cluster)
+
+
+class Renames(unittest.TestCase):
+    """A RENAME is a short request, whatever the size of its string."""
+
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+
+    def connect(self, *flags):
+        node, = self.nodes.cluster(1, (*FLAGS, *flags))
+        if "--found-from" in flags:
+            nodes.wait_until(lambda: node.is_ok() and "bootstrapped from" in node.log(),
+                             "it has loaded the file")
+        return self.enterContext(node.connect())
+
+    def test_a_bootstrap_moves_more_than_fits_into_a_transaction(self):
+        commands = [("SELECT", 0), ("SET", 0, bytes(1_000_000))]
+        commands += [("RENAME", n, n + 1) for n in range(40)]
+        commands += [("MOVE", 40, 1), ("SELECT", 1), ("MOVE", 40, 0), ("SELECT", 0)] * 20
+        log = self.nodes.directory / "appendonly.aof"
+        log.write_bytes(b"".join(map(resp._encoded, commands)))
+        client = self.connect("--found-from", str(log))
+        self.assertEqual(client.call_all([("KEYS", "*"), ("STRLEN", 40)]), [[b"40"], 1_000_000])
+
+    def test_a_pipelined_block_reads_more_than_fits_into_a_transaction(self):
+        client = self.connect()
+        value = bytes(1_000_000)
+        client.call("SET", "a", value)
+        replies = client.call_all([("RENAME", "a", "b"), ("MULTI",), ("RENAME", "b", "c"),
+                                   *[("GET", "c")] * 40, ("EXEC",), ("DEL", "c")])
+        self.assertTrue(replies[-2:] == [[b"OK", *[value] * 40], 1], "the replies differ")
+
+    def test_padding_a_key_that_is_being_renamed_counts_against_the_memory_limit(self):
+        client = self.connect("--max-memory", "16MiB")
+        pad = ("SETRANGE", "a", 2 ** 20 - 1, "x")
+        client.call(*pad)
+        # The blocks keep each RENAME and the next SETRANGE in separate transactions.
+        commands = [words for n in range(40)
+                    for words in (("RENAME", "a", n), ("MULTI",), pad, ("EXEC",))]
+        client.send_all(commands)
+        for _ in commands:
+            # After an OOM there is no key to rename.
+            with contextlib.suppress(resp.NotApplied, resp.CommandError):
+                client.reply()
+        self.assertIn(client.call("DBSIZE"), range(12, 18))
 
 
 if __name__ == "__main__":

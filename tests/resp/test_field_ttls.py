@@ -53,6 +53,14 @@ class Expiry(unittest.TestCase):
     def ask(self, text):
         return run_lines(self.client, text)[-1]
 
+    def make_backlog(self, names):
+        """Returns as soon as these fields of "h" are due."""
+        self.client.call_all([("MULTI",), ("HSETEX", "h", "PX", 1, *pairs(names)),
+                              ("SET", "clock", 1, "PX", 1), ("EXEC",)])
+        while self.call("EXISTS", "clock"):
+            pass
+        self.call("SET", "the node now knows that time", 1)
+
     def test_fields_expire_without_a_command_and_the_last_takes_the_key(self):
         self.call("CONFIG", "SET", "notify-keyspace-events", "KA")
         self.addCleanup(self.call, "CONFIG", "SET", "notify-keyspace-events", "")
@@ -78,11 +86,14 @@ class Expiry(unittest.TestCase):
                 ("MULTI; SET s 1; HLEN h; EXEC", [b"OK", 0]),
                 ("EVAL return(redis.call('HLEN','h')) 0", 0)):
             with self.subTest(line):
-                self.client.call_all([("MULTI",), ("HSETEX", "h", "PX", 1, *pairs(names)),
-                                      ("SET", "clock", 1, "PX", 1), ("EXEC",)])
-                while self.call("EXISTS", "clock"):
-                    pass
-                self.call("SET", "the node now knows that time", 1)
+                self.make_backlog(names)
+                self.assertEqual(self.ask(line), expected)
+
+    def test_a_backlog_is_neither_renamed_nor_in_the_way_of_a_rename(self):
+        for line, expected in (("MOVE h 2", 0), ("RENAMENX s h", 1), ("SELECT 1; MOVE h 0", 1)):
+            with self.subTest(line):
+                self.ask("FLUSHALL; SELECT 1; SET h v; SELECT 0; SET s v")
+                self.make_backlog(range(12_000))
                 self.assertEqual(self.ask(line), expected)
 
     def test_a_ttl_that_a_script_writes_back_keeps_its_deadline(self):
