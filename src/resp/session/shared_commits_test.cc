@@ -276,8 +276,9 @@ TEST_F(SharedCommits, AreAppliedAfterADisconnect) {
 }
 
 TEST_F(SharedCommits, ABlockWhoseValuesGrowInFlightRunsAgainUnlessAWriteFollowsIt) {
+  constexpr size_t kOverAThirdOfATransaction = 12'000'000;
   Batch grow;
-  grow.put("0", "k", std::string(12'000'000, 'x'));
+  grow.put("0", "k", std::string(kOverAThirdOfATransaction, 'x'));
   const std::string block = "MULTI,GETRANGE k 0 0,GETRANGE k 1 1,GETRANGE k 2 2,SADD s a,EXEC,";
   EXPECT_THAT(
       run_behind(grow, block + "SADD s b,SCARD s"),
