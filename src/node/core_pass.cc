@@ -214,17 +214,23 @@ void NodeCore::Inside::send_own_records(Instant now) {
   own_.set_paused(is_paused);
   // Evictions come before a reserved attempt runs, or after its commit: it may read their keys.
   if (!own_reservations_.is_running() && !own_.has_reserved_writes()) evict_keys(now, carry);
-  if (own_.waiting() > 0) {
+  const bool has_writes = own_.waiting() > 0;
+  const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
+  if (has_writes || (has_waiters && waiters_.has_changes())) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
-    const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
-    const bool trickles = window == 0 && node_.machine().level() >= kLevelThree &&
+    const bool trickles = window == 0 && has_writes && node_.machine().level() >= kLevelThree &&
                           own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
     own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
     if (has_waiters && waiters_.has_changes() && !own_.has_deferred_dry_run()) {
-      // Their pops then leave in the same message as these writes.
-      waiters_.turn(now);
+      // Their pops then leave in the same message as these writes. They and their read barriers
+      // ask for another pass, which only a pop that stays unsent needs.
+      const bool was_woken = node_.is_woken();
+      waiters_.turn(now, /*is_idle_leader=*/!has_writes && node_.leads() &&
+                             node_.applied() == node_.replica().last());
+      node_.begin_pass();
       own_.pack(now, window, carry, &gate, &waiters_);
+      node_.wake_if(was_woken || own_.waiting() > 0);
     }
     if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());

@@ -22,14 +22,12 @@ constexpr std::array kOnlyRemove = {value::OperationKind::kErase,
                                     value::OperationKind::kClearAll,
                                     value::OperationKind::kExpire,
                                     value::OperationKind::kRemove,
-                                    value::kListPop,
                                     value::kListRemove,
                                     value::kListRemoveAt,
                                     value::kSortedSetErase,
                                     value::kSortedSetEraseByRank,
                                     value::kSortedSetEraseByScore,
                                     value::kSortedSetEraseByMember,
-                                    value::kSortedSetPop,
                                     value::kStreamErase,
                                     value::kStreamDelete,
                                     value::kStreamDeliver};
@@ -59,6 +57,7 @@ bool is_long_ttl(const value::Until& until) {
 ElementEffect element_effect(const value::Operation& operation, const value::Operation& previous) {
   constexpr uint64_t kAll = ElementEffect::kAll;
   const value::OperationKind kind = operation.kind;
+  if (kind == value::kListPop || kind == value::kSortedSetPop) return {.adds = 0};
   if (kind == value::kListPush) return {.adds = operation.count, .keeps = kAll};
   if (kind == value::kListPushHand || kind == value::kStreamAdd) return {.adds = 1, .keeps = kAll};
   if (kind == value::kSortedSetAdd) return {.adds = operation.count / 2};

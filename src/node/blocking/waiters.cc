@@ -5,8 +5,23 @@
 
 #include "base/served_slots.h"
 #include "base/wait_errors.h"
+#include "store/hash.h"
+#include "store/same_bytes.h"
 
 namespace ram::node {
+namespace {
+
+constexpr uint64_t kKeyHalfOfHash = UINT32_MAX;
+
+uint64_t lowest_queue_hash(std::string_view table) {
+  return store::hash_of(table, 0) & ~kKeyHalfOfHash;
+}
+
+uint64_t queue_hash(std::string_view table, std::string_view key) {
+  return lowest_queue_hash(table) | (store::hash_of(key, 0) & kKeyHalfOfHash);
+}
+
+}  // namespace
 
 bool Waiter::has_any() const {
   return std::ranges::any_of(request_.keys,
@@ -30,9 +45,11 @@ void Waiters::add(Instant now, Pointer waiter) {
                                            std::to_string(kWaitedKeysMax) +
                                            " keys, which is the limit; use another node"));
   }
+  waiter->links_.reserve(request.keys.size());
   for (const std::string& key : request.keys) {
-    const auto queue =
-        queues_.try_emplace({request.table, key, request.count == 0, request.group}).first;
+    Name<std::string> name{queue_hash(request.table, key), request.table, key, request.count == 0,
+                           request.group};
+    const auto queue = queues_.try_emplace(std::move(name)).first;
     std::list<Place>& places = queue->second.places;
     if (!places.empty() && places.back().waiter == waiter) continue;  // it names the key twice
     waiter->links_.push_back({queue, places.insert(places.end(), {waiter})});
@@ -70,21 +87,31 @@ void Waiters::mark(Queues::iterator queue) {
   if (!std::exchange(queue->second.is_changed, true)) changed_.push_back(queue);
 }
 
-void Waiters::on_changed(std::string_view table, std::string_view key) {
-  for (auto queue = queues_.lower_bound(std::tuple(table, key, false, std::string_view()));
-       queue != queues_.end() && std::get<0>(queue->first) == table &&
-       std::get<1>(queue->first) == key;
+[[gnu::flatten]] void Waiters::for_each_queue(std::string_view table, std::string_view key,
+                                              VisitQueue visit) {
+  const uint64_t hash = queue_hash(table, key);
+  for (auto queue = queues_.lower_bound(Name<std::string_view>{hash, table, key});
+       queue != queues_.end() && queue->first.hash == hash &&
+       store::same_bytes(key, queue->first.key) && store::same_bytes(table, queue->first.table);
        ++queue) {
-    mark(queue);
+    visit(queue);
   }
 }
 
-void Waiters::on_cleared(std::string_view table) {
-  const std::string_view none;
-  for (auto queue = queues_.lower_bound(std::tuple(table, none, false, none));
-       queue != queues_.end() && std::get<0>(queue->first) == table; ++queue) {
-    mark(queue);
+void Waiters::for_each_queue(std::string_view table, VisitQueue visit) {
+  const uint64_t lowest = lowest_queue_hash(table);
+  for (auto queue = queues_.lower_bound(Name<std::string_view>{lowest, {}, {}});
+       queue != queues_.end() && queue->first.hash <= (lowest | kKeyHalfOfHash); ++queue) {
+    if (queue->first.table == table) visit(queue);
   }
+}
+
+void Waiters::on_changed(std::string_view table, std::string_view key) {
+  for_each_queue(table, key, [this](Queues::iterator queue) { mark(queue); });
+}
+
+void Waiters::on_cleared(std::string_view table) {
+  for_each_queue(table, [this](Queues::iterator queue) { mark(queue); });
 }
 
 void Waiters::on_all_changed() {
@@ -182,7 +209,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
     queues_.erase(queue);
     return;
   }
-  const std::string& key = std::get<1>(queue->first);
+  const std::string& key = queue->first.key;
   ++series_;
   const uint64_t announced = std::exchange(queue->second.announced, 0);
   uint64_t claimed = 0;  // by the pops in flight
@@ -252,8 +279,9 @@ bool Waiters::is_next(const Link& link) const {
 
 std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool all_keys) const {
   std::vector<std::string_view> keys;
+  keys.reserve(waiter.links_.size());
   for (const Link& link : waiter.links_) {
-    const std::string& key = std::get<1>(link.queue->first);
+    const std::string& key = link.queue->first.key;
     link.place->is_popped = all_keys || is_next(link);
     if (link.place->is_popped) {
       keys.emplace_back(key);

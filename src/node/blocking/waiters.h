@@ -34,11 +34,11 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "base/hash_slot.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "ram/status.h"
-#include "store/same_bytes.h"
 #include "value/answer.h"
 #include "value/operation.h"
 
@@ -151,19 +151,25 @@ class Waiters {
     std::list<Place> places;
     bool is_changed = false;  // it is in changed_
   };
-  // Table, key, whether its waiters only read, and their group.
-  using Name = std::tuple<std::string_view, std::string_view, bool, std::string_view>;
+  template <class Text>
+  struct Name {
+    uint64_t hash;  // of the table in its upper half, and of the key in its lower half
+    Text table;
+    Text key;
+    bool only_reads = false;
+    Text group = {};
+  };
+  // The hash comes first, so that a search compares few strings. Collisions cost only those.
   struct ByName {
     using is_transparent = void;
-    bool operator()(const Name& left, const Name& right) const {
-      if (store::same_bytes(std::get<0>(left), std::get<0>(right))) {
-        if (const int order = std::get<1>(left).compare(std::get<1>(right)); order != 0)
-          return order < 0;
-      }
-      return left < right;
+    template <class Left, class Right>
+    bool operator()(const Left& left, const Right& right) const {
+      if (left.hash != right.hash) return left.hash < right.hash;
+      return std::tie(left.table, left.key, left.only_reads, left.group) <
+             std::tie(right.table, right.key, right.only_reads, right.group);
     }
   };
-  using Queues = std::map<std::tuple<std::string, std::string, bool, std::string>, Queue, ByName>;
+  using Queues = std::map<Name<std::string>, Queue, ByName>;
   struct Link {
     Queues::iterator queue;
     std::list<Place>::iterator place;
@@ -171,6 +177,9 @@ class Waiters {
   using Deadlines = std::multimap<Instant, Pointer>;
 
   bool is_in_served_slots(const Waiter& waiter) const;
+  using VisitQueue = FunctionRef<void(Queues::iterator)>;
+  void for_each_queue(std::string_view table, std::string_view key, VisitQueue visit);
+  void for_each_queue(std::string_view table, VisitQueue visit);
   void mark(Queues::iterator queue);
   void admit_early();
   void settle(const Pointer& waiter, Instant now);
@@ -193,7 +202,7 @@ class Waiters {
   void send_repairs();
   // Calls each(queue, operation, effect) for each edit and each queue that it concerns.
   template <class Each>
-  void for_each_edited(std::string_view transaction, Each each);
+  void for_each_edited(std::string_view transaction, bool only_additions, Each each);
   static Demand demand_of(std::string_view key, const Queue& queue, uint64_t arrival);
   void start_hold_timer(Instant now);
 

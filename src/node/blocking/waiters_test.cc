@@ -410,6 +410,20 @@ TEST_F(WaiterQueues, ACancelAfterTheResultGivesBackOnce) {
   EXPECT_EQ(lists['a'], "x");
 }
 
+TEST_F(WaiterQueues, AChangeConcernsOnlyItsOwnTableAndKey) {
+  const auto first = block("a"), second = block("b");
+  for (const char* other : {"", "s", "u", "ta"}) {
+    waiters.on_cleared(other);
+    waiters.on_changed(other, "a");
+    waiters.on_changed("t", other);
+  }
+  EXPECT_FALSE(waiters.has_changes());
+  lists['a'] = lists['b'] = "x";
+  waiters.on_cleared("t");
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome, "axbx");
+}
+
 TEST_F(WaiterQueues, ARefusedRepairIsSentAgain) {
   lists['a'] = "x";
   waiters.cancel(block("a"));
@@ -488,6 +502,18 @@ TEST_F(WaitersInACluster, APopInFlightSurvivesAFailover) {
   ASSERT_TRUE(is_served());
   EXPECT_EQ(taker->outcome, "job");
   EXPECT_EQ(taker->pops, 2);
+}
+
+TEST_F(WaitersInACluster, AFirstPopTakesOnePass) {
+  const size_t leader = cluster.leader();
+  NodeCore& core = cluster.core(leader);
+  core.on_time(cluster.now());
+  core.turn(cluster.now());
+  const LogIndex before = cluster.replica(leader).last();
+  core.waiters().add(cluster.now(), std::make_shared<Taker>(cluster, leader));
+  core.turn(cluster.now());
+  EXPECT_EQ(cluster.replica(leader).last(), before.next());
+  EXPECT_GT(core.next_deadline(), cluster.now());
 }
 
 TEST_F(WaitersInACluster, WithoutAQuorumAnIdleWaiterHasTakenNothing) {

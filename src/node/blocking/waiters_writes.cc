@@ -61,19 +61,22 @@ uint64_t Waiters::Additions::exposed_to(const value::Operation& operation) const
 }
 
 template <class Each>
-void Waiters::for_each_edited(std::string_view transaction, Each each) {
+void Waiters::for_each_edited(std::string_view transaction, bool only_additions, Each each) {
   value::TransactionReader reader(transaction);
   value::Operation previous;
   for (value::Operation operation; reader.next(operation);) {
     if (!value::may_change(operation.kind)) continue;
-    const value::Names names = value::row_of(operation.kind).names;
-    // What it does not name is empty, so this is the first queue that it can concern.
-    for (auto queue = queues_.lower_bound(Name(operation.table, operation.key, false, {}));
-         queue != queues_.end(); ++queue) {
-      const std::string& key = std::get<1>(queue->first);
-      if (names != value::Names::kEverything && std::get<0>(queue->first) != operation.table) break;
-      if (names == value::Names::kOneKey && key != operation.key) break;
+    const auto visit = [&](Queues::iterator queue) {
       each(queue, operation, element_effect(operation, previous));
+    };
+    if (!only_additions || element_effect(operation, previous).adds > 0) {
+      if (value::names_key(operation.kind)) {
+        for_each_queue(operation.table, operation.key, visit);
+      } else if (value::names_table(operation.kind)) {
+        for_each_queue(operation.table, visit);
+      } else {
+        for (auto queue = queues_.begin(); queue != queues_.end(); ++queue) visit(queue);
+      }
     }
     previous.kind = operation.kind;
     previous.flags = operation.flags;
@@ -86,9 +89,9 @@ bool Waiters::holds(std::string_view transaction, uint64_t arrival, Sequence app
   uint64_t added = 0;  // by the transaction's earlier operations
   const Queue* searched = nullptr;
   Demand demand;
-  for_each_edited(transaction, [&](Queues::iterator edited, const value::Operation& operation,
-                                   ElementEffect effect) {
-    const std::string& key = std::get<1>(edited->first);
+  const auto examine = [&](Queues::iterator edited, const value::Operation& operation,
+                           ElementEffect effect) {
+    const std::string& key = edited->first.key;
     Queue& queue = edited->second;
     if (queue.additions.last <= applied) queue.additions = {};
     if (effect.keeps != ElementEffect::kAll) {
@@ -100,7 +103,8 @@ bool Waiters::holds(std::string_view transaction, uint64_t arrival, Sequence app
       }
     }
     added += effect.adds;
-  });
+  };
+  for_each_edited(transaction, /*only_additions=*/arrival == 0, examine);
   next_write_adds_ = added > 0;
   if (arrival == 0) return false;
   if (awaits_additions || !awaits_pops) {
@@ -133,16 +137,16 @@ Waiters::Demand Waiters::demand_of(std::string_view key, const Queue& queue, uin
 
 void Waiters::on_sent(std::string_view transaction, Sequence sequence) {
   if (!next_write_adds_) return;
-  for_each_edited(transaction, [&](Queues::iterator edited, const value::Operation& operation,
-                                   ElementEffect effect) {
-    if (effect.adds == 0) return;
+  const auto announce = [&](Queues::iterator edited, const value::Operation& operation,
+                            ElementEffect effect) {
     Queue& queue = edited->second;
     queue.additions.last = sequence;
     queue.additions.add(operation, effect.adds);
-    if (!is_push_for(std::get<3>(edited->first), operation.kind)) return;
+    if (!is_push_for(edited->first.group, operation.kind)) return;
     queue.announced += effect.adds;
     mark(edited);
-  });
+  };
+  for_each_edited(transaction, /*only_additions=*/true, announce);
 }
 
 bool Waiters::pop_speculatively(const Place& place, Instant now) {
