@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "value/arguments.h"
 #include "value/collections/editor.h"
+#include "value/collections/view_walk.h"
 #include "value/operation_table.h"
 
 namespace ram::value {
@@ -48,12 +49,13 @@ Outcome pop(Editor& list, const Operation& operation, AnswerWriter& answers) {
     AnswerList popped;
     if (has(operation, kListPopOfMany)) popped.value(operation.key);
     uint64_t left = count;
-    list.view().for_each(end, at_tail ? Direction::kBackward : Direction::kForward,
-                         [&](const Element& element) {
-                           if (left-- == 0) return false;
-                           popped.value(element.value);
-                           return !popped.is_too_large();
-                         });
+    const auto add = [&](const Element& element) {
+      popped.value(element.value);
+      return --left > 0 && !popped.is_too_large();
+    };
+    if (count == 1) add(list.view().at(end));
+    if (count > 1)
+      list.view().for_each(end, at_tail ? Direction::kBackward : Direction::kForward, add);
     if (popped.is_too_large()) return Outcome::kTooLarge;
     answers.list(popped);
   }
@@ -138,9 +140,13 @@ Outcome remove_runs(Editor& list, std::string_view runs, AnswerWriter& answers) 
       return Outcome::kOutOfRange;
     }
     if (!list.work().spend_parts(1)) return Outcome::kTooLarge;
+    size -= count;
+    if (descending.empty() && in.rest().empty() && !list.is_tree()) {
+      list.erase_range(first, count);  // the only run
+      break;
+    }
     if (!descending.empty() && first + count > descending.back().first) erase_collected();
     descending.push_back({first, first + count});
-    size -= count;
   }
   erase_collected();
   answers.number(static_cast<int64_t>(size_before - size));
@@ -164,19 +170,34 @@ Outcome insert_at(Editor& list, const Operation& operation, AnswerWriter& answer
 // Calls found(position) for each element that equals `wanted`, until that returns false. Returns
 // false if the search is too long for the log.
 template <class OnFound>
-bool search(Editor& list, std::string_view wanted, Direction direction, OnFound found) {
+[[gnu::flatten]] bool search(Editor& list, std::string_view wanted, Direction direction,
+                             OnFound found) {
   const View view = list.view();
+  if (view.size() == 0) return true;
   const bool is_forward = direction == Direction::kForward;
   Work& work = list.work();
-  bool fits = true;
+  const size_t room = work.on_attempt()
+                          ? SIZE_MAX
+                          : kTransactionBytesMax - std::min(work.bytes(), kTransactionBytesMax);
+  const size_t comparison = std::max(Work::kElementBytes, wanted.size());
+  size_t spent = 0;
   uint64_t position = is_forward ? 0 : view.size() - 1;
-  view.for_each(position, direction, [&](const Element& element) {
-    const size_t compared = element.value.size() == wanted.size() ? wanted.size() : 0;
-    fits = work.on_attempt() || work.examine(1, compared);
+  const auto examine = [&](const Element& element) {
+    const bool is_compared = element.value.size() == wanted.size();
+    spent += is_compared ? comparison : Work::kElementBytes;
     const uint64_t current = is_forward ? position++ : position--;
-    return fits && (element.value != wanted || found(current));
-  });
-  return fits;
+    // The elements of one list often begin alike, and seldom end alike.
+    const bool is_equal =
+        is_compared &&
+        (wanted.empty() || (element.value.back() == wanted.back() && element.value == wanted));
+    return spent <= room && (!is_equal || found(current));
+  };
+  if (is_forward) {
+    walk_forward</*kMayBeSet=*/false>(view, 0, examine);
+  } else {
+    view.for_each(position, direction, examine);
+  }
+  return work.on_attempt() || work.examine(0, spent);
 }
 
 // In an attempt, has the log get `kind` with one argument instead of the search.
