@@ -153,14 +153,18 @@ void hincrbyfloat(UpdateCall& call, Reply& reply) {
   if (!std::isfinite(*number + *increment)) return reply.error(kSumIsNotFinite);
   const std::string sum = float_text(*number + *increment);
   call_it(call, "h hincrbyfloat");
-  Batch batch;
+  Batch& batch = Detail::begin_step(call.attempt);
   value::Operation set{.kind = value::kHashSet, .table = call.table, .key = key};
   if (before && before->end) {
     set.kind = value::kHashSetUntil;
     set.flags = value::kKeepsFieldTtls;
   }
   Detail::add(batch, value::ArgumentWriter().add(field).add(sum).in(set));
-  if (apply_within_limits(call, std::move(batch), reply)) reply.bulk(sum);
+  BatchResult* result = nullptr;
+  const Status applied = Detail::apply_step(call.attempt, result);
+  if (applied.ok()) return reply.bulk(sum);
+  call.over_limit = error_line(applied);
+  reply.error(call.over_limit);
 }
 
 constexpr uint32_t kGrows = kWrite | kDenyOom | kFast;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/protocol/words.h"
 #include "value/keys/key_events.h"
 
@@ -25,9 +26,11 @@ void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event) {
   call_it(call, event);
   const std::optional<Found> found = call.attempt.get(call.table, key);
+  Batch& step = Detail::begin_step(call.attempt);
   // Members of 0.1 know no word for keys that have an end, nor have them.
-  if (!found || !found->ends) return call.attempt.put(call.table, key, value);
-  if (call.attempt.apply(Batch().put_keeping_end(call.table, key, value)).ok()) return;
+  found && found->ends ? step.put_keeping_end(call.table, key, value)
+                       : step.put(call.table, key, value);
+  if (BatchResult* result = nullptr; Detail::apply_step(call.attempt, result).ok()) return;
   // The attempt has no room left: not for this either, which makes all of it fail.
   call.attempt.put(call.table, key, value);
 }

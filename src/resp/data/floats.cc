@@ -3,6 +3,7 @@
 #include <array>
 #include <cctype>
 #include <cerrno>
+#include <charconv>
 #include <cmath>
 #include <cstdint>
 #include <cstdio>
@@ -39,7 +40,7 @@ std::optional<long double> parse_short_decimal(std::string_view word) {
 }
 
 // As "%.17Lf". That is slow, so integers do it if 64 bits hold either side of the point.
-std::string with_17_decimals(long double number) {
+std::string_view with_17_decimals(long double number, std::array<char, kFloatDigitsMax>& digits) {
   constexpr uint64_t kScale = 100'000'000'000'000'000;
   constexpr uint64_t kHalf = uint64_t{1} << 63U;
   if (const long double size = std::fabs(number); size < 0x1p63L) {
@@ -50,12 +51,14 @@ std::string with_17_decimals(long double number) {
     const auto rest = static_cast<uint64_t>(product);
     const uint64_t decimals = static_cast<uint64_t>(product >> 64U) + (rest > kHalf ? 1 : 0);
     if (static_cast<long double>(fraction) == shifted && rest != kHalf && decimals < kScale) {
-      std::string text = std::to_string(kScale + decimals);
-      text.front() = '.';
-      return (number < 0 ? "-" : "") + std::to_string(whole) + text;
+      char* const last = &digits.back();
+      digits[0] = '-';
+      char* const point = std::to_chars(&digits[number < 0 ? 1 : 0], last, whole).ptr;
+      char* const end = std::to_chars(point, last, kScale + decimals).ptr;
+      *point = '.';
+      return {digits.data(), end};
     }
   }
-  std::array<char, kFloatDigitsMax> digits;
   const int size = std::snprintf(digits.data(), digits.size(), "%.17Lf", number);
   return {digits.data(), static_cast<size_t>(size)};
 }
@@ -76,10 +79,11 @@ std::optional<long double> parse_float(std::string_view word) {
 }
 
 std::string float_text(long double number) {
-  std::string text = with_17_decimals(number);
-  text.resize(text.find_last_not_of('0') + 1);
-  if (text.back() == '.') text.pop_back();
-  return text == "-0" ? "0" : text;
+  std::array<char, kFloatDigitsMax> digits;
+  std::string_view text = with_17_decimals(number, digits);
+  text = text.substr(0, text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.remove_suffix(1);
+  return std::string(text == "-0" ? "0" : text);
 }
 
 }  // namespace ram::resp
