@@ -112,6 +112,7 @@ class RAM_EXPORT Attempt : public Moment {
   Batch batch() const;
 
  private:
+  friend class AttemptPortions;
   friend class Detail;
   friend class Node;
   friend class StagedParts;
@@ -126,6 +127,8 @@ class RAM_EXPORT Attempt : public Moment {
   // Releases the read snapshot. After this, nothing can be read, and only keys that were already
   // read can be edited.
   void let_go();
+  // For AttemptPortions.
+  bool withdraw_portion();
 
   // For StagedParts, which describes them.
   bool has_room(uint64_t parts, uint64_t bytes) const;

@@ -143,6 +143,12 @@ void Attempt::begin_portion() {
   if (!edits_->writers.empty()) edits_->writers[edits_->attempt.edits().size()] = 0;
 }
 
+bool Attempt::withdraw_portion() {
+  if (edits_->too_large || !edits_->attempt.withdraw_portion()) return false;
+  begin_portion();  // which forgets the writer of the withdrawn one
+  return true;
+}
+
 void Attempt::written_by(const Owner& owner) {
   edits_->writers[edits_->attempt.portion_start()] = owners::Owners::number_of(owner);
 }

@@ -454,6 +454,13 @@ void Attempt::back_to(const Point& point) {
   while (!deadlines_.empty() && deadlines_.back().first >= point.edits) deadlines_.pop_back();
 }
 
+bool Attempt::withdraw_portion() {
+  if (is_spent() || wrong_kind || has_unserved_key_ || !ahead_.empty()) return false;
+  edits_.resize(portion_at_);
+  while (!deadlines_.empty() && deadlines_.back().first >= portion_at_) deadlines_.pop_back();
+  return true;
+}
+
 // The log would refuse them, and with them the edits that follow the undo.
 void Attempt::drop_unserved_guards() {
   std::erase_if(histories_, [this](const Condition& guard) { return !is_served(served_, guard); });

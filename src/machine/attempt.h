@@ -140,6 +140,9 @@ class Attempt {
     read_end_.reset();
   }
 
+  // Removes the current portion from edits(), but not from what look() shows. Its guards stay.
+  // False: nothing was removed, because it takes an undo().
+  bool withdraw_portion();
   // The number of the current portion's first edit.
   size_t portion_start() const { return portion_at_; }
 

@@ -12,11 +12,16 @@ constexpr size_t kTableSpeed = 32;
 
 }  // namespace
 
+bool Budget::is_late(Instant now) {
+  if (now >= deadline_ && extend_ != nullptr) deadline_ = std::max(deadline_, (*extend_)());
+  return now >= deadline_;
+}
+
 bool Budget::look() {
   if (end_ != End::kNone) return false;
   if (stop_ != nullptr && stop_->load(std::memory_order_relaxed)) {
     end_ = End::kStopped;
-  } else if (last_look_.emplace(clock_.now()) >= deadline_) {
+  } else if (is_late(last_look_.emplace(clock_.now()))) {
     end_ = End::kTime;
   } else {
     left_ = kWorkBetweenLooks;

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <utility>
@@ -28,10 +29,12 @@ class Budget {
 
   Budget(const Clock& clock, size_t bytes_max) : clock_(clock), bytes_max_(bytes_max) {}
 
-  // `stop` ends it as well, once it is true; null: nobody does.
-  void begin(Instant deadline, const std::atomic<bool>* stop) {
+  // `stop` ends it as well, once it is true; null: nobody does. `extend` is as in Run.
+  void begin(Instant deadline, const std::atomic<bool>* stop,
+             const std::function<Instant()>* extend = nullptr) {
     deadline_ = deadline;
     stop_ = stop;
+    extend_ = extend;
     end_ = End::kNone;
     left_ = 0;
     last_look_.reset();
@@ -81,10 +84,13 @@ class Budget {
   // Some ten microseconds.
   static constexpr size_t kWorkBetweenLooks = 65'536;
 
+  bool is_late(Instant now);
+
   const Clock& clock_;
   const size_t bytes_max_;
   Instant deadline_ = kNever;
   const std::atomic<bool>* stop_ = nullptr;
+  const std::function<Instant()>* extend_ = nullptr;
   End end_ = End::kNone;
   std::optional<Instant> last_look_;
   size_t left_ = 0;  // work until the next look

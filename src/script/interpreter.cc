@@ -282,7 +282,7 @@ Ending Interpreter::load(const Run& run, std::vector<RegisteredFunction>& functi
 Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool>* stop) {
   if (state_ == nullptr) state_ = std::make_unique<State>(clock_, limits_);
   Inside& inside = state_->inside;
-  inside.budget.begin(deadline, stop);
+  inside.budget.begin(deadline, stop, task.run != nullptr ? task.run->extend : nullptr);
   if (task.run != nullptr && task.run->is_in_time) inside.budget.note_in_time();
   if (state_->lua == nullptr) state_->lua = lua_newstate(allocate, &inside);
   lua_State* const lua = state_->lua;

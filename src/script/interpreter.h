@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -54,6 +55,8 @@ struct Run {
   Duration compile_allowance{};
   bool is_in_time = false;     // the caller has just seen that the deadline has not passed
   bool may_use_server = true;  // for load(); see Registration
+  // Asked when the deadline has passed. The run goes on if this returns a later one. May be null.
+  const std::function<Instant()>* extend = nullptr;
 };
 
 enum class Ending : uint8_t {

@@ -29,6 +29,9 @@ constexpr Duration kForgiven = std::chrono::milliseconds(100);
 constexpr Duration kOverrunsWithin = std::chrono::seconds(1);
 // If compiling counted against the slice, a long source would never get to run in it.
 constexpr Duration kQuickCompile = std::chrono::milliseconds(10);
+constexpr Duration kCompileAllowance = 2 * kQuickCompile;
+// Preemption extends a slice by at most this: a few time slices of the kernel.
+constexpr Duration kPreemptionMax = std::chrono::milliseconds(20);
 constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
@@ -72,6 +75,7 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
   host_.forget_bytes();
   host_.wake_check().begin(tries.pool != ScriptPool::kReading ? &attempt : nullptr);
   is_first_job_ = true;
+  if (tries.off_cpu_time != nullptr) off_cpu_seen_ = tries.off_cpu_time();
 }
 
 ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
@@ -80,6 +84,8 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.allows_oom = true;
   began_ = clock_.now();
   slice_end_ = began_ + std::min(tries_->slice, job.context.script_timeout);
+  // Even with the time for compiling, a slice must end before the run does.
+  slice_end_max_ = std::min(slice_end_ + kPreemptionMax, run_end(job) - 2 * kCompileAllowance);
   has_begun_ = false;
   late_ = nullptr;
   portions_ = 0;
@@ -94,6 +100,16 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
 Instant ScriptCommands::take_time() {
   const std::optional<Instant> known = std::exchange(just_now_, std::nullopt);
   return known ? *known : clock_.now();
+}
+
+// Reading that clock is a system call, so it is not read for each job. A job may therefore be
+// credited with the preemption of earlier ones, but with no more than it has taken itself.
+Instant ScriptCommands::extend_slice() {
+  if (tries_->off_cpu_time == nullptr || slice_end_ >= slice_end_max_) return slice_end_;
+  const Duration before = std::exchange(off_cpu_seen_, tries_->off_cpu_time());
+  const Duration lost = std::clamp(off_cpu_seen_ - before, Duration(), clock_.now() - began_);
+  slice_end_ = std::min(slice_end_ + lost, slice_end_max_);
+  return slice_end_;
 }
 
 void ScriptCommands::begin_portion(const ScriptJob& job) {
@@ -155,7 +171,9 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
 
 ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
-  if (has_slice(job) && command_began_ > slice_end_) return End::kLate;
+  if (has_slice(job) && command_began_ > slice_end_ && command_began_ > extend_slice()) {
+    return End::kLate;
+  }
   if (job.is_row) {
     if (end_portion()) return End::kYields;
     begin_portion(job);
@@ -258,7 +276,8 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
                       .stop = &stop_,
                       .library = function ? function->source : std::string_view(),
                       .compile_allowance = compile_allowance(*known, job),
-                      .is_in_time = command_began_ < slice_end_},
+                      .is_in_time = command_began_ < slice_end_,
+                      .extend = &extend_slice_},
                      known, words, job, reply);
 }
 
@@ -351,8 +370,8 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
 }
 
 Duration ScriptCommands::compile_allowance(const KnownScript& known, const ScriptJob& job) const {
-  constexpr Duration kAllowance = 2 * kQuickCompile;
-  return known.compiles_quickly && slice_end_ + kAllowance < run_end(job) ? kAllowance : Duration();
+  return known.compiles_quickly && slice_end_ + kCompileAllowance < run_end(job) ? kCompileAllowance
+                                                                                 : Duration();
 }
 
 std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& job,

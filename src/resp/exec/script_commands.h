@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,10 +34,14 @@ inline constexpr size_t kScriptBytesMax = size_t{128} << 20;
 // The time slice of a script while others wait behind it. Most scripts take a few microseconds.
 inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 
+// A clock that advances only while the calling thread is off the CPU.
+using OffCpuTime = Duration (*)();
+
 // The state shared by the successive attempts at one group of jobs.
 struct ScriptTries {
   Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
+  OffCpuTime off_cpu_time = nullptr;  // does not count against a slice; null: all time counts
   // Whether the transaction may include bookkeeping writes that the client did not ask for, which
   // older members do not understand; and whether the last attempt included any.
   bool may_add = true;
@@ -98,6 +103,8 @@ class ScriptCommands {
  private:
   // just_now_ if it is set, which it then no longer is; otherwise the clock.
   Instant take_time();
+  // Adds the time for which the job was preempted to its slice. Returns the end of the slice.
+  Instant extend_slice();
   void begin_portion(const ScriptJob& job);
   // Returns whether the portion has to yield.
   bool end_portion();
@@ -135,17 +142,20 @@ class ScriptCommands {
   ScriptSources& sources_;
   ScriptHost host_;
   script::Interpreter interpreter_;
+  const std::function<Instant()> extend_slice_ = [this] { return extend_slice(); };
   // Set by begin().
   Attempt* attempt_ = nullptr;
   ScriptTries* tries_ = nullptr;
   bool has_flushed_ = false;  // SCRIPT FLUSH
   bool is_first_job_ = true;
+  Duration off_cpu_seen_{};  // the last reading of ScriptTries::off_cpu_time
   // The script that ran last on this attempt. The next is often the same, and needs no lookup then.
   ScriptSources::Known current_;
   // For the current job. Its slice ends no later than its run.
   Instant began_{};
   Instant ended_{};
   Instant slice_end_{};
+  Instant slice_end_max_{};  // for extend_slice()
   Instant command_began_{};
   std::optional<Instant> just_now_;  // a reading of the clock that need not be repeated
   bool has_begun_ = false;

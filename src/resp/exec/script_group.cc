@@ -10,6 +10,7 @@
 
 #include "base/limits.h"
 #include "ram/detail.h"
+#include "resp/exec/attempt_portions.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/request_slots.h"
 
@@ -90,6 +91,7 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
       if (commands_.portions() > 1) {
         split_row(*job, commands_.portions() - 1, clock_, pass_on_);
       } else if (has_others) {
+        is_clean_ = AttemptPortions::withdraw_last(attempt);  // so the others need not run again
         break;
       } else {
         tries.awaits_pops = true;

@@ -19,6 +19,13 @@ class ScriptQueue {
   bool empty() const { return size() == 0; }
   size_t size() const { return jobs_.size() - taken_; }
   size_t bytes() const { return bytes_; }
+  // How many jobs at the back of the queue have arrived since `time`.
+  size_t count_asked_since(Instant time) const {
+    const auto is_older = [time](const ScriptJob& job) { return job.asked < time; };
+    const auto queued = std::span(jobs_).subspan(taken_);
+    return static_cast<size_t>(std::find_if(queued.rbegin(), queued.rend(), is_older) -
+                               queued.rbegin());
+  }
 
   void push(ScriptJob&& job) {
     bytes_ += job.said->bytes;

@@ -15,6 +15,7 @@
 #include "base/c_locale.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "net/clock_boot.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
@@ -45,6 +46,10 @@ std::optional<size_t> contention_hash(const Transaction& said) {
     if (runs_script(command)) return hash(one.words()[1].substr(0, kSourceBytesHashed));
   }
   return std::nullopt;
+}
+
+Duration thread_off_cpu_time() {
+  return net::BootClock().now().time_since_epoch() - net::thread_cpu_time();
 }
 
 }  // namespace
@@ -131,7 +136,7 @@ void ScriptRunner::go() {
     for (Pool* const pool : all_) {
       if (pool->jobs.empty()) continue;
       add_threads(*pool);
-      if (pool->idle > 0) to_wake[count++] = pool;
+      if (pool->idle > 0 && pool->jobs.size() >= pool->awaited) to_wake[count++] = pool;
     }
   }
   // Not under the lock: a thread that is woken often preempts this one, and would block on it.
@@ -211,7 +216,7 @@ void ScriptRunner::add_threads(Pool& pool) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); },
-        readers_of(pool)));
+        readers_of(pool), thread_off_cpu_time));
     threads_.emplace_back(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
       const CLocale locale;
       work(pool, worker);
@@ -229,23 +234,54 @@ std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& w
   return jobs;
 }
 
+void ScriptRunner::await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock) {
+  ++pool.idle;
+  pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
+  --pool.idle;
+}
+
+void ScriptRunner::await_group(Pool& pool, std::unique_lock<std::mutex>& lock,
+                               ScriptWorker::Commit commit, Instant began) {
+  const size_t older = pool.jobs.size() - pool.jobs.count_asked_since(commit.at);
+  // A lone client has nobody to share a commit with.
+  if (older + commit.jobs == 1) return await_jobs(pool, lock);
+  const Duration busy = commit.at - began;
+  if (const Duration left = commit.at + pool.delay.limit(busy) - clock_.now(); left > Duration()) {
+    pool.awaited = std::min(older + commit.jobs, pool.at_once);
+    ++pool.idle;
+    pool.changed.wait_for(
+        lock, left, [this, &pool] { return is_closing_ || pool.jobs.size() >= pool.awaited; });
+    --pool.idle;
+    pool.awaited = 0;
+  }
+  const size_t arrived = pool.jobs.size() - older;
+  await_jobs(pool, lock);
+  pool.delay.on_cycle({.answered = commit.jobs,
+                       .arrived = arrived,
+                       .busy = busy,
+                       .idle = clock_.now() - commit.at});
+}
+
 void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
   const ScriptWorker::TakeMore take_more = [&](size_t group_size) {
     const std::lock_guard held(mutex_);
     return take_jobs(pool, worker, pool.at_once - group_size);
   };
   std::unique_lock lock(mutex_);
-  for (;;) {
-    ++pool.idle;
-    pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
-    --pool.idle;
-    if (is_closing_) return;
+  await_jobs(pool, lock);
+  while (!is_closing_) {
     std::vector<ScriptJob> jobs = take_jobs(pool, worker, pool.at_once);
     lock.unlock();
+    const Instant began = clock_.now();
     std::vector<ScriptJob> later =
         worker.work(std::move(jobs), pool.slice, pool.id.kind, take_more);
     lock.lock();
     pool.jobs.put_back(std::move(later));
+    if (pool.id.kind == ScriptPool::kWriting && worker.last_commit().jobs > 0) {
+      await_group(pool, lock, worker.last_commit(), began);
+    } else {
+      await_jobs(pool, lock);
+    }
   }
 }
 

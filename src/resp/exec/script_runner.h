@@ -4,6 +4,7 @@
 // The threads start with the first script, and form four pools:
 //
 // - Writing: one thread runs all waiting jobs that may write, as one transaction (script_worker.h).
+//   It may wait briefly for more of them (commit_delay.h).
 // - Reading: one thread runs the jobs that are believed to only read. They never wait for writers.
 // - Contended: one thread runs the jobs that keep conflicting and, for a while, all jobs that name
 //   the same key. They commit in reservations.
@@ -32,6 +33,7 @@
 #include "base/sized_thread.h"
 #include "ram/node.h"
 #include "resp/exec/blocked_keys.h"
+#include "resp/exec/commit_delay.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_queue.h"
 #include "resp/exec/script_sources.h"
@@ -73,6 +75,8 @@ class ScriptRunner {
     std::condition_variable changed = {};
     std::vector<std::unique_ptr<ScriptWorker>> workers = {};  // a thread each
     size_t idle = 0;
+    CommitDelay delay = {};
+    size_t awaited = 0;  // during a delay, the queue length that ends it
   };
 
   // In the order of ScriptPool.
@@ -91,6 +95,10 @@ class ScriptRunner {
   // Both require that mutex_ is held.
   void add_threads(Pool& pool);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);
+  void await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock);
+  // The same with a delay, after the commit of a group that started at `began`.
+  void await_group(Pool& pool, std::unique_lock<std::mutex>& lock, ScriptWorker::Commit commit,
+                   Instant began);
   void work(Pool& pool, ScriptWorker& worker);
   // Runs the commands of `row` that have no reply yet, one after the other.
   void run_one_by_one(const std::shared_ptr<ScriptJob>& row);

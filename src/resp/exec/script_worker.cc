@@ -102,19 +102,21 @@ TimeBudget budget_of(const ScriptJob& job, Instant now) {
 }  // namespace
 
 ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources,
-                           PassOn pass_on, TakeReaders take_readers)
+                           PassOn pass_on, TakeReaders take_readers, OffCpuTime off_cpu_time)
     : node_(node),
       clock_(clock),
       sources_(sources),
       pass_on_(pass_on),
       take_readers_(std::move(take_readers)),
+      off_cpu_time_(off_cpu_time),
       group_(clock, log, sources, std::move(pass_on)),
       policy_({.seed = seed_of(this, clock), .needs_reservation = needs_reservation}),
       reservations_(node, clock, policy_, seed_of(this, clock)) {}
 
 ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool,
                                       const TakeMore& take_more) {
-  ScriptTries tries{.slice = slice, .pool = pool};
+  ScriptTries tries{.slice = slice, .pool = pool, .off_cpu_time = off_cpu_time_};
+  last_commit_ = {};
   policy_.restart();
   for (ScriptJob& job : jobs) job.restart_timeout(last_progress_);
   const bool only_reads = pool == ScriptPool::kReading;
@@ -319,6 +321,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
     last_progress_ = clock_.now();  // for the queued jobs, even if these have no patient run left
+    last_commit_ = {.jobs = jobs.size(), .at = last_progress_};
     for (ScriptJob& job : jobs) job.revision = done->revision;
     if (jobs.size() == 1 && jobs[0].context.needs_own_revision) note_own_write(jobs[0], node_);
     policy_.on_applied(round_trip);

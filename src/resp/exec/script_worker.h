@@ -50,12 +50,18 @@ class ScriptWorker {
 
   // The references outlive this.
   ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on,
-               TakeReaders take_readers = nullptr);
+               TakeReaders take_readers = nullptr, OffCpuTime off_cpu_time = nullptr);
 
   // Runs `jobs` of `pool`, and answers them or passes them on. A job that takes longer than `slice`
   // counts as slow. Returns the jobs that did not fit, which should run next.
   Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting,
             const TakeMore& take_more = nullptr);
+  // How many jobs the last work() has committed together, and when. That was before any reply.
+  struct Commit {
+    size_t jobs = 0;
+    Instant at = {};
+  };
+  Commit last_commit() const { return last_commit_; }
   // Whether others were still writing the keys of the last jobs.
   bool is_contended() const { return reservations_.asks_in_advance(); }
 
@@ -89,12 +95,14 @@ class ScriptWorker {
   ScriptSources& sources_;
   const PassOn pass_on_;
   const TakeReaders take_readers_;
+  const OffCpuTime off_cpu_time_;
   ScriptGroup group_;
   RetryPolicy policy_;
   ScriptReservations reservations_;
   TableGuards table_guards_;
   std::unique_ptr<StagedUpload> upload_;  // of the last attempt, if it has large values
   Instant last_progress_ = Instant::min();
+  Commit last_commit_;
 };
 
 }  // namespace ram::resp

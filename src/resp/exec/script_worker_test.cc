@@ -12,6 +12,7 @@
 
 #include "base/limits.h"
 #include "resp/data/staged_parts.h"
+#include "resp/exec/blocked_keys.h"
 #include "resp/exec/script_store.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
@@ -381,6 +382,54 @@ TEST_F(ScriptWorking, OneThatTakesLongIsPutAside) {
   // By now it is known to be slow.
   add_script("redis.call('SET', KEYS[1], 50) for i = 1, 1e6 do end return redis.call('GET', 'k')");
   EXPECT_EQ(work(std::chrono::milliseconds(1)).slow.size(), 1U);
+}
+
+TEST_F(ScriptWorking, PreemptionDoesNotCountAgainstASliceUpToALimit) {
+  static const Clock* always_preempted = nullptr;
+  always_preempted = &clock_;
+  ScriptWorker worker(
+      *node_, clock_, log_, sources_,
+      [this](ScriptJob job, PoolReason why) { pass_on(std::move(job), why); }, nullptr,
+      [] { return always_preempted->now().time_since_epoch(); });
+  const auto is_put_aside = [&] {
+    worker.work(std::exchange(jobs_, {}), std::chrono::milliseconds(1));
+    return !std::exchange(left_, {}).slow.empty();
+  };
+  add_script("for i = 1, 1e6 do end return 1");
+  EXPECT_FALSE(is_put_aside());
+  EXPECT_EQ(replies_.back(), ":1\r\n");
+  add_exec(std::vector<std::vector<std::string>>(300, {"INCR", "k"}));
+  EXPECT_FALSE(is_put_aside());
+  EXPECT_EQ(value("k"), "300");
+  add_script("while true do end");
+  EXPECT_TRUE(is_put_aside());
+}
+
+TEST_F(ScriptWorking, AScriptThatYieldsLeavesNoEditAndMakesNoOtherRunAgain) {
+  BlockedKeys blocked;
+  const BlockedKeys::Waiter waiter = blocked.add("0", std::vector<std::string>{"q"}, Kind::kList);
+  add_script(
+      "redis.log(redis.LOG_WARNING, 'here') redis.call('SET', 'k', 1, 'EX', 100) "
+      "return redis.call('RPUSH', 'q', 'a')");
+  add_script(
+      "redis.call('INCR', 'k') redis.call('PEXPIRE', 'old', redis.call('PTTL', 'old')) "
+      "return redis.call('LPOP', 'q')");
+  for (ScriptJob& job : jobs_) {
+    job.blocked_keys = &blocked;
+    job.last_waiter = waiter.number;
+  }
+  Jobs group = std::exchange(jobs_, {});
+  add({"SET", "old", "v", "EX", "100"});
+  work();
+  jobs_ = std::move(group);
+  jobs_ = work().later;
+  EXPECT_EQ(replies_[0], ":1\r\n");
+  EXPECT_EQ(replies_[1], "none");
+  EXPECT_EQ(log_.lines, 1U);
+  EXPECT_EQ(value("k"), "1");
+  work();
+  EXPECT_EQ(replies_[1], "$1\r\na\r\n");
+  EXPECT_EQ(value("k"), "2");
 }
 
 // A second try on top of the first would be quick each time, and change nothing.
