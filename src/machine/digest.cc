@@ -7,11 +7,13 @@
 #include <xxhash.h>
 
 #include "base/limits.h"
+#include "base/long_hash.h"
 #include "base/random.h"
 
 namespace ram::machine {
 
 [[gnu::noinline]] uint64_t digest_of(std::string_view bytes, uint64_t seed) {
+  if (bytes.size() >= kLongHashBytesMin) return hash_long_bytes(bytes, seed);
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
