@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <utility>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "base/long_hash.h"
 #include "base/random.h"
 
 namespace ram::tree {
@@ -15,6 +17,8 @@ namespace {
 // These two are part of the state's format.
 constexpr uint64_t kPrefixSeed = 0x7261'6d66'6965'6c64;
 constexpr uint64_t kElementSeed = 0x7261'6d65'6c65'6d74;
+
+constexpr size_t kNoHint = SIZE_MAX;
 
 // kListBase to the power of each value of each byte of an exponent.
 constexpr auto kPowers = [] {
@@ -34,6 +38,7 @@ constexpr auto kPowers = [] {
 
 // Most elements lack either a key or a value, which then takes no call.
 [[gnu::always_inline]] inline uint64_t hash_with_seed(std::string_view bytes, uint64_t seed) {
+  if (bytes.size() >= kLongHashBytesMin) return hash_long_bytes(bytes, seed);
   return bytes.empty() ? hash_of_nothing(seed)
                        : XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
@@ -82,6 +87,16 @@ class KeyProbe {
     if (or_equal) return stored.size() <= 16 ? stored.size() <= key_.size() : stored <= key_;
     return stored.size() <= 16 ? stored.size() < key_.size() : stored < key_;
   }
+  [[gnu::always_inline]] bool equals(std::string_view stored) const {
+    if (stored.size() != key_.size()) return false;
+    if (stored.size() > sizeof first_) return stored == key_;
+    return big_endian_before(stored.data() + stored.size(), stored.size()) == first_;
+  }
+  // As Separator::of() in a kBytes tree.
+  Separator separator() const {
+    const size_t length = std::min(key_.size(), Separator::inline_bytes_max(Order::kBytes) + 1);
+    return {first_, (second_ & ~uint64_t{0xff}) | length};
+  }
 
  private:
   std::string_view key_;
@@ -100,11 +115,19 @@ template <class IsBefore>
   return first;
 }
 
-// The same with branches. A stream's operations look at the same few places again and again, so the
-// processor guesses them, and need not wait for each comparison.
+// The same with branches. If `hint` is the result or one below it, this takes two comparisons. A
+// hint above `count` is ignored.
 template <class IsBefore>
-[[gnu::always_inline]] inline size_t guessed_partition_point(size_t count, IsBefore is_before) {
+[[gnu::always_inline]] inline size_t guessed_partition_point(size_t count, size_t hint,
+                                                             IsBefore is_before) {
   size_t first = 0;
+  if (hint < count && is_before(hint)) {
+    if (hint + 1 == count || !is_before(hint + 1)) return hint + 1;
+    first = hint + 2;
+  } else if (hint <= count) {
+    if (hint == 0 || is_before(hint - 1)) return hint;
+    count = hint - 1;
+  }
   while (first < count) {
     const size_t middle = (first + count) / 2;
     if (is_before(middle)) {
@@ -117,6 +140,14 @@ template <class IsBefore>
   return first;
 }
 
+// Requires: `stored` has the head of `probe`, which is the separator of `key`.
+[[gnu::always_inline]] inline bool is_not_above(const Separator& stored, const Separator& probe,
+                                                const KeyProbe& key) {
+  const Long* const whole = stored.long_block();
+  return whole == nullptr ? stored.rest <= probe.rest
+                          : key.is_above(whole->key(), /*or_equal=*/true);
+}
+
 // Among the children from `low` on, whose separators begin with one that has the head of `bound`.
 [[gnu::noinline]] size_t child_among_equal_heads(const Inner& node, size_t low,
                                                  const Bound& bound) {
@@ -125,23 +156,18 @@ template <class IsBefore>
   const uint64_t* const heads = node.heads() + low + 1;
   const uint64_t* const rests = node.rests() + low + 1;
   const auto is_before = [&](size_t i) __attribute__((always_inline)) {
-    if (heads[i] != probe.head) return false;
-    const Long* const whole = Separator{heads[i], rests[i]}.long_block();
-    return whole == nullptr ? rests[i] <= probe.rest
-                            : key.is_above(whole->key(), /*or_equal=*/true);
+    return heads[i] == probe.head && is_not_above({heads[i], rests[i]}, probe, key);
   };
-  return low + guessed_partition_point(node.slots - 1 - low, is_before);
+  return low + guessed_partition_point(node.slots - 1 - low, kNoHint, is_before);
 }
 
 // `head`: that of the separator of `bound`.
-template <bool kGuesses = false>
 [[gnu::always_inline]] inline size_t search_inner(const Inner& node, uint64_t head,
                                                   const Bound& bound) {
   const uint64_t* const heads = node.heads() + 1;
   const size_t count = node.slots - size_t{1};
   const auto is_before = [&](size_t i) { return heads[i] < head; };
-  const size_t low =
-      kGuesses ? guessed_partition_point(count, is_before) : partition_point(count, is_before);
+  const size_t low = partition_point(count, is_before);
   if (low == count || heads[low] != head) [[likely]]
     return low;
   // The prefix of a leaf's first element is usually all of its separator.
@@ -161,8 +187,9 @@ size_t first_with_prefix(const Leaf& leaf, uint64_t prefix) {
 }
 
 // As search_leaf(), among the elements [first, last), which have the prefix of the bound.
-[[gnu::noinline]] bool search_keys(const Leaf& leaf, size_t first, size_t last,
-                                   std::string_view key, uint32_t& index) {
+[[gnu::always_inline]] inline bool search_keys(const Leaf& leaf, size_t first, size_t last,
+                                               size_t hint, const KeyProbe& probe,
+                                               uint32_t& index) {
   const uint16_t* const slots = leaf.slot_array();
   const char* const data = leaf.data();
   const auto key_at = [=](size_t i) __attribute__((always_inline)) {
@@ -171,12 +198,16 @@ size_t first_with_prefix(const Leaf& leaf, uint64_t prefix) {
     if ((slots[i] & Leaf::kIsLong) != 0) return load<const Long*>(at)->key();
     return std::string_view(at, data + (slots[i] & Leaf::kOffsetMask));
   };
-  const KeyProbe probe(key);
   const auto is_before = [&](size_t i) __attribute__((always_inline)) {
     return probe.is_above(key_at(first + i));
   };
-  index = static_cast<uint32_t>(first + guessed_partition_point(last - first, is_before));
-  return index < last && key_at(index) == key;
+  index = static_cast<uint32_t>(first + guessed_partition_point(last - first, hint, is_before));
+  return index < last && probe.equals(key_at(index));
+}
+
+[[gnu::noinline]] bool search_equal_prefixes(const Leaf& leaf, size_t first, size_t last,
+                                             std::string_view key, uint32_t& index) {
+  return search_keys(leaf, first, last, kNoHint, KeyProbe(key), index);
 }
 
 // Sets `index` to the first element that is not before `bound`. True: it is at exactly that bound.
@@ -197,17 +228,16 @@ bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
   }
   const size_t equal =
       partition_point(leaf.slots - low, [&](size_t i) { return has_prefix(low + i); });
-  return search_keys(leaf, low, low + equal, bound.key, index);
+  return search_equal_prefixes(leaf, low, low + equal, bound.key, index);
 }
 
 // Sets all of `path` but the index in the leaf.
-template <bool kGuesses>
-[[gnu::always_inline]] inline const Leaf& descend_to_leaf(const Node& root, uint64_t head,
-                                                          const Bound& bound, Path& path) {
+[[gnu::always_inline]] inline const Leaf& descend_to_leaf(const Node& root, const Bound& bound,
+                                                          Path& path) {
   path.top = root.level;
   const Node* node = &root;
   for (size_t level = path.top; level > 0; --level) {
-    const size_t i = search_inner<kGuesses>(node->inner(), head, bound);
+    const size_t i = search_inner(node->inner(), bound.prefix, bound);
     path.node[level] = node;
     path.index[level] = static_cast<uint32_t>(i);
     node = node->inner().children()[i];
@@ -215,6 +245,44 @@ template <bool kGuesses>
   }
   path.node[0] = node;
   return node->leaf();
+}
+
+// By level, the indexes of this thread's last search for a key with the first four bytes of `head`.
+// A stream's operations return to the same few places, one in each section of its rows. Any numbers
+// will do, because a search checks them.
+using Hints = std::array<uint8_t, Path::kLevelsMax + 1>;
+Hints& hints_for(uint64_t head) {
+  constexpr unsigned kBits = 7;
+  thread_local std::array<Hints, size_t{1} << kBits> hints{};
+  return hints[(head >> 32) * kListBase >> (64 - kBits)];
+}
+
+[[gnu::noinline]] bool descend_by_bytes(const Node& root, const Bound& bound, Path& path) {
+  const KeyProbe key(bound.key);
+  const Separator probe = key.separator();
+  Hints& hints = hints_for(probe.head);
+  path.top = root.level;
+  const Node* node = &root;
+  for (size_t level = path.top; level > 0; --level) {
+    const uint64_t* const heads = node->inner().heads() + 1;
+    const uint64_t* const rests = node->inner().rests() + 1;
+    const Node* const* const children = node->inner().children();
+    const auto is_before = [&](size_t i) __attribute__((always_inline)) {
+      if (heads[i] != probe.head) return heads[i] < probe.head;
+      return is_not_above({heads[i], rests[i]}, probe, key);
+    };
+    const size_t i = guessed_partition_point(node->slots - size_t{1}, hints[level], is_before);
+    path.node[level] = node;
+    path.index[level] = static_cast<uint32_t>(i);
+    node = children[i];
+    if (std::exchange(hints[level], static_cast<uint8_t>(i)) != i) prefetch(node);
+  }
+  path.node[0] = node;
+  path.index[0] = node->slots;
+  if (bound.prefix > 0) return false;
+  const bool is_found = search_keys(node->leaf(), 0, node->slots, hints[0], key, path.index[0]);
+  hints[0] = static_cast<uint8_t>(path.index[0]);
+  return is_found;
 }
 
 // The child that has `position`, which becomes the position in it. From the nearer end.
@@ -308,12 +376,8 @@ Summary Inner::sum_up() const {
 }
 
 bool descend(const Node& root, const Bound& bound, Path& path) {
-  if (root.ordered_by() != Order::kBytes) {
-    return search_leaf(descend_to_leaf<false>(root, bound.prefix, bound, path), bound,
-                       path.index[0]);
-  }
-  const Leaf& leaf = descend_to_leaf<true>(root, big_endian(bound.key), bound, path);
-  return search_keys(leaf, bound.prefix > 0 ? leaf.slots : 0, leaf.slots, bound.key, path.index[0]);
+  if (root.ordered_by() == Order::kBytes) return descend_by_bytes(root, bound, path);
+  return search_leaf(descend_to_leaf(root, bound, path), bound, path.index[0]);
 }
 
 size_t child_for(const Inner& node, const Bound& bound) {
