@@ -32,6 +32,9 @@ class ChangeSink {
   // cell may have those of a later revision, and the store those of an earlier one.
   virtual void on_changed(Revision revision, std::string_view table, std::string_view key,
                           const value::Cell& cell) = 0;
+  // The draft of a paged string, which was not committed when on_changed() last saw it, has reached
+  // the store (staging_series.cc). No other change has come in between.
+  virtual void on_series_stored(const value::Cell&) {}
   virtual void on_cleared(Revision revision, std::string_view table) = 0;
 };
 

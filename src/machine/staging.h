@@ -256,6 +256,7 @@ class Staging {
   Single single_;
   std::vector<value::Operation> series_;  // have changed its cell, but not yet the store
   Revision series_revision_;              // of the last of them
+  ChangeSink* series_sink_ = nullptr;     // that has heard of them
   bool needs_reset_ = false;              // the last transaction was not single
   std::vector<TableUse> uses_;
   std::vector<Item> items_;

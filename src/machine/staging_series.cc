@@ -3,6 +3,9 @@
 // gets an entry. Nobody can miss the others: readers and snapshots see whole records, and a
 // ChangeSink does not read elements. Each transaction still has its own revision and reply.
 //
+// Edits of a paged string form a series, too, and copy and hash each page once. A ChangeSink may
+// read the string, but must not keep its pages before on_series_stored().
+//
 // The draft has no saved points. If an operation fails after an edit, the draft is discarded, and
 // the operations before it run again. That ends the series, so none runs more than twice.
 //
@@ -16,6 +19,7 @@
 #include "store/same_bytes.h"
 #include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
+#include "value/strings/patch.h"
 
 namespace ram::machine {
 namespace {
@@ -24,7 +28,8 @@ constexpr size_t kSeriesOperationsMax = 1'024;
 
 // These neither capture their key, nor need its revision. The removal of due fields needs that to
 // keep the key's owner.
-bool can_be_in_series(value::OperationKind kind) {
+bool can_be_in_series(value::OperationKind kind, const value::Cell& cell) {
+  if (!cell.is_collection()) return value::is_patch(kind) || kind == value::OperationKind::kAppend;
   if (!value::is_of_family(kind)) return kind == value::OperationKind::kSetEnd;
   return value::may_change(kind) && kind != value::kExpireFields;
 }
@@ -34,8 +39,8 @@ bool can_be_in_series(value::OperationKind kind) {
 bool Staging::series_continues() const {
   const value::Operation* const next = parts_->next_single_on(single_.item.key.hash);
   return next != nullptr && store::same_bytes(next->key, single_.item.key.bytes) &&
-         can_be_in_series(next->kind) && table_if_single(next) == single_.table &&
-         series_.size() < kSeriesOperationsMax;
+         can_be_in_series(next->kind, single_.item.cell) &&
+         table_if_single(next) == single_.table && series_.size() < kSeriesOperationsMax;
 }
 
 [[gnu::noinline]] bool Staging::add_to_series(Revision revision, ChangeSink* sink) {
@@ -43,12 +48,13 @@ bool Staging::series_continues() const {
   const value::Operation& operation = parts_->last_operation();
   if (!series_.empty()) {
     count_skipped_write(*single_.table, item);
-  } else if (!series_continues() || !can_be_in_series(operation.kind) ||
-             !item.cell.is_collection() || item.base == nullptr) {
+  } else if (!series_continues() || !can_be_in_series(operation.kind, item.cell) ||
+             item.base == nullptr) {
     return false;
   }
   series_.push_back(operation);
   series_revision_ = revision;
+  series_sink_ = sink;
   if (sink != nullptr) sink->on_changed(revision, single_.table_name, item.key.bytes, item.cell);
   item.cell.settle();
   return true;
@@ -71,7 +77,7 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
   const value::Cell& cell = single_.item.cell;
   if (reply.outcome != value::Outcome::kApplied) {
     if (cell.is_touched()) roll_back_series();
-  } else if (!cell.is_tree() || !cell.is_collection()) {
+  } else if (!cell.is_tree()) {
     // apply() erases or replaces the key.
     count_skipped_write(*single_.table, single_.item);
     series_.clear();
@@ -98,6 +104,9 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
 
 [[gnu::noinline]] void Staging::write_series() {
   put(*single_.table, single_.item, series_revision_);
+  if (series_sink_ != nullptr && !single_.item.cell.is_collection()) {
+    series_sink_->on_series_stored(single_.item.cell);
+  }
   series_.clear();
   work_.finish();
 }

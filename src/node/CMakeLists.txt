@@ -6,6 +6,7 @@ ram_layer(NAME node
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
           expiry/expiry.cc expiry/overdue_keys.cc
           listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc
+          listeners/delta_history.cc
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
           membership/crash_notices.cc membership/description_changes.cc
@@ -46,6 +47,7 @@ ram_test(NAME node
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc
+          listeners/string_history_test.cc
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
           memory/memory_gate_test.cc
           peer/peer_message_test.cc

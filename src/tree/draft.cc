@@ -44,12 +44,13 @@ Path path_to(const Node* root, uint64_t position) {
   return path;
 }
 
-// Pops take neighbors, but those lie anywhere in the index.
-void prefetch_next_pop(const Node& index, const Path& popped) {
-  const Leaf& leaf = popped.node[0]->leaf();
-  const size_t i = popped.index[0];
-  if (leaf.slots == 1 || (i > 0 && i + 1 < leaf.slots) || index.level < 2) return;
-  const Bound next = bound_of(Order::kHashed, leaf.element(i == 0 ? 1 : i - 1).key);
+// Pops and trims take neighbors, but those lie anywhere in the index. `stride` is how far the
+// position has moved since the last cut.
+void prefetch_next_cut(const Node& index, const Path& cut, int64_t stride) {
+  const Leaf& leaf = cut.node[0]->leaf();
+  const auto i = static_cast<uint64_t>(cut.index[0] + stride + (stride < 0 ? 0 : 1));
+  if (i >= leaf.slots || index.level < 2) return;
+  const Bound next = bound_of(Order::kHashed, leaf.element(i).key);
   const Node* node = &index;
   for (size_t level = index.level; level > 0; --level) {
     node = node->inner().children()[child_for(node->inner(), next)];
@@ -181,9 +182,20 @@ void Draft::overwrite(uint64_t position, size_t offset, std::string_view bytes) 
   RAM_CHECK(version_.order == Order::kPosition);
   RAM_CHECK(position < version_.count());
   begin_edit();
-  overwritten_.push_back({position, offset, offset + bytes.size()});
-  elements().overwrite(path_to(version_.root, position), offset, bytes);
+  const Path path = path_to(version_.root, position);
+  const std::string_view old = element_at(path).value;
+  if (offset < old.size() && !bytes.empty()) {
+    overwritten_.push_back({position, offset, std::string(old.substr(offset, bytes.size()))});
+  }
+  elements().overwrite(path, offset, bytes);
+  const auto place = std::ranges::lower_bound(unhashed_, position);
+  if (place == unhashed_.end() || *place != position) unhashed_.insert(place, position);
   end_edit();
+}
+
+void Draft::update_digest() {
+  for (const uint64_t position : unhashed_) elements().rehash(path_to(version_.root, position));
+  unhashed_.clear();
 }
 
 void Draft::cut(uint64_t first, uint64_t last) {
@@ -195,7 +207,8 @@ void Draft::cut(uint64_t first, uint64_t last) {
   if (count == 1) {
     const Path path = path_to(version_.root, first);
     if (version_.order == Order::kScored) {
-      if (edits_ > 1) prefetch_next_pop(*version_.index, path);
+      const auto stride = static_cast<int64_t>(first - std::exchange(last_cut_, first));
+      if (edits_ > 1) prefetch_next_cut(*version_.index, path, stride);
       index().erase(path_to(version_.index, bound_of(Order::kHashed, element_at(path).key)));
     }
     elements().erase(path);
@@ -356,10 +369,6 @@ void Draft::open(const Version& base) {
   opened_at_ = drafts_.allocator_.next_birth();
   captured_at_ = 0;
   edits_ = 0;
-  if (!overwritten_.empty()) {
-    overwritten_.clear();
-    if (overwritten_.capacity() > kReplacedKept) overwritten_.shrink_to_fit();
-  }
   is_committed_ = false;
   may_have_deadlines_ = earliest_deadline(base.root).has_value();
 }
@@ -384,6 +393,7 @@ void Draft::end_edit() {
 }
 
 Version Draft::capture() {
+  update_digest();
   drafts_.allocator_.expose();
   captured_at_ = drafts_.allocator_.next_birth();
   birth_ = captured_at_;
@@ -420,6 +430,7 @@ void Draft::free_unused() {
 // Frees the draft's own blocks that only the saved version has. Only those of the base stay listed.
 void Draft::forget_saved() {
   if (!std::exchange(is_edited_, false)) return;
+  if (!unhashed_.empty()) update_digest();
   if (saved_.root == base_.root && saved_.index == base_.index) return;  // it has none
   const size_t end = replaced_.size();
   for (size_t i = replaced_at_save_; i < end; ++i) peel(Replaced(replaced_[i]), opened_at_);
@@ -438,6 +449,7 @@ void Draft::free_born_since(uint64_t birth) {
 void Draft::undo() {
   RAM_CHECK(!is_committed_);
   is_edited_ = false;
+  unhashed_.clear();
   free_born_since(saved_at_);
   replaced_.resize(replaced_at_save_);
   version_ = saved_;
@@ -461,6 +473,11 @@ void Draft::commit(FunctionRef<void(const Replaced&)> each) {
 }
 
 void Draft::discard() {
+  unhashed_.clear();
+  if (!overwritten_.empty()) {
+    overwritten_.clear();
+    if (overwritten_.capacity() > kReplacedKept) overwritten_.shrink_to_fit();
+  }
   if (is_committed_) {
     for (const Replaced& replaced : replaced_) drafts_.allocator_.release(*replaced.block);
   } else if (edits_ > 0) {

@@ -23,6 +23,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -53,11 +54,11 @@ struct Replaced {
   bool of_index;       // only a member index has it: it is no long member, and has none below it
 };
 
-// The bytes [begin, end) of the element at `position`.
+// What the element at `position` had from `offset` on.
 struct Overwritten {
   uint64_t position;
-  size_t begin;
-  size_t end;
+  size_t offset;
+  std::string bytes;
 };
 
 // An edit invalidates the elements and cursors that were read from version(). They may still be the
@@ -88,8 +89,12 @@ class Draft {
   // kPosition. Requires: position <= count for insert(), position < count for replace().
   void insert(uint64_t position, std::string_view value, bool flag = false);
   void replace(uint64_t position, std::string_view value, bool flag = false);
-  // As replace(), for the value from `offset` on. A shorter one is padded with zeros.
+  // As replace(), for the value from `offset` on. A shorter one is padded with zeros. The digest
+  // lags until update_digest(), so that many edits hash an element once. Requires: no element moves
+  // or is removed before that, and `bytes` do not lie in this tree.
   void overwrite(uint64_t position, size_t offset, std::string_view bytes);
+  // Saving, capturing and committing do this, too.
+  void update_digest();
 
   // Any order. Removes the positions [first, last) in O(height); a sorted set takes up to
   // kEagerCutMax lookups more. Requires: first <= last <= count.
@@ -115,8 +120,9 @@ class Draft {
   const Version& base() const { return base_; }
   // How many edits were made, undone ones too.
   uint64_t edits() const { return edits_; }
-  // What overwrite() was given, in order, undone calls too.
-  const std::vector<Overwritten>& overwritten() const { return overwritten_; }
+  // What overwrite() has replaced, in order, in undone calls too.
+  std::span<const Overwritten> overwritten() const { return overwritten_; }
+  bool is_committed() const { return is_committed_; }
   // Erases stale members from the index, from `position` in it on, and reduces `budget` by the work
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.
   uint64_t sweep(uint64_t position, size_t& budget);
@@ -164,7 +170,9 @@ class Draft {
   std::vector<Replaced> replaced_;  // after commit(): those that no reader has seen
   size_t replaced_at_save_ = 0;
   std::vector<Overwritten> overwritten_;
+  std::vector<uint64_t> unhashed_;  // ascending positions; their blocks have birth_
   uint64_t edits_ = 0;
+  uint64_t last_cut_ = 0;   // the position of the last member that was cut alone
   bool is_edited_ = false;  // since the saved point
   bool is_committed_ = false;
   bool may_have_deadlines_ = false;

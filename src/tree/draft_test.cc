@@ -149,6 +149,45 @@ TEST_F(Trees, ManyStepsKeepNoMoreThanTheirLastTwoVersions) {
   EXPECT_LT(allocator_.bytes() - base.memory_bytes(), 10'000);
 }
 
+TEST_F(Trees, ValuesOfTheSameSizeAreReplacedInPlaceUnlessCaptured) {
+  Draft& draft = drafts_.open(filled(Order::kHashed, 5'000));
+  draft.put(name_of(7), "a");
+  const size_t before = allocator_.allocations();
+  draft.put(name_of(7), "b");
+  EXPECT_EQ(allocator_.allocations(), before);
+  const Version captured = draft.capture();
+  draft.put(name_of(7), "c");
+  EXPECT_EQ(captured.find(name_of(7)).value_or(Element()).value, "b");
+  EXPECT_EQ(draft.version().find(name_of(7)).value_or(Element()).value, "c");
+  captured.check_invariants();
+  draft.version().check_invariants();
+}
+
+TEST_F(Trees, OverwritesShareACopyAndHaveTheirDigestOnceSavedCapturedOrCommitted) {
+  const auto page = [](const char* text) { return text + std::string(1'000, '.'); };
+  const auto digest = [&](const char* text) {
+    return digest_of(Order::kPosition, {{.value = page(text)}});
+  };
+  Draft& draft = drafts_.create(Order::kPosition);
+  draft.insert(0, page("...."));
+  drafts_.save();
+  draft.overwrite(0, 0, "a");
+  const size_t before = allocator_.allocations();
+  draft.overwrite(0, 1, "b");
+  EXPECT_EQ(allocator_.allocations(), before);
+  const Version captured = draft.capture();
+  draft.overwrite(0, 2, "c");
+  drafts_.save();
+  draft.overwrite(0, 0, "x");
+  drafts_.undo();
+  EXPECT_EQ(draft.version().digest(), digest("abc."));
+  EXPECT_EQ(captured.at(0).value, page("ab.."));
+  EXPECT_EQ(captured.digest(), digest("ab.."));
+  draft.overwrite(0, 3, "d");
+  const Version committed = commit(draft);
+  EXPECT_EQ(committed.digest(), digest("abcd"));
+}
+
 TEST_F(Trees, UndoDiscardsTheDraftsThatWereOpenedSince) {
   Draft& kept = drafts_.create(Order::kBytes);
   kept.put("a");

@@ -237,6 +237,18 @@ void Editor::unlink_nodes(const Node& node) {
   unlink(&node);
 }
 
+// The node itself if the draft may change it, or else a copy that replaces it.
+template <class T>
+[[gnu::always_inline]] inline T& Editor::writable(const T& node) {
+  if (node.birth == draft_.birth_) return const_cast<T&>(node);
+  T* const copy = make<T>(draft_.drafts_.allocator_.allocate(node.block_bytes), node.level);
+  write_bytes(
+      reinterpret_cast<char*>(copy) + sizeof(Block),
+      {reinterpret_cast<const char*>(&node) + sizeof(Block), node.block_bytes - sizeof(Block)});
+  unlink(&node);
+  return *copy;
+}
+
 // ---- edits of one leaf ----
 
 void Editor::insert(const Path& path, const Element& element) {
@@ -256,22 +268,47 @@ void Editor::insert(const Path& path, const Element& element) {
 }
 
 void Editor::replace(const Path& path, const Element& element) {
-  splice(path, 1, {&element, 1}, Change::kInside);
+  const Leaf& old = path.node[0]->leaf();
+  const size_t i = path.index[0];
+  const Element before = Leaf::Reader(old)[i];
+  const size_t size = element.value.size();
+  if (size == 0 || size != before.value.size() || element.flag != before.flag ||
+      old.long_block(i) != nullptr || draft_.may_have_deadlines_) {
+    return splice(path, 1, {&element, 1}, Change::kInside);
+  }
+  Leaf& leaf = resummarize(path, summary_of(before, nullptr), summary_of(element, nullptr));
+  std::memmove(leaf.body() + (before.value.data() - old.body()), element.value.data(), size);
+}
+
+Leaf& Editor::resummarize(const Path& path, const Summary& before, const Summary& after) {
+  const Summary old = path.node[0]->summary();
+  Summary content = path.node[0]->content();
+  update(order_, content, path.index[0], before, after);
+  Leaf& leaf = writable(path.node[0]->leaf());
+  leaf.set_content(content);
+  order_ == Order::kPosition ? update_path<true>(path, old, leaf)
+                             : update_path<false>(path, old, leaf);
+  return leaf;
 }
 
 void Editor::overwrite(const Path& path, size_t offset, std::string_view bytes) {
   const Leaf& old = path.node[0]->leaf();
   const size_t i = path.index[0];
-  const Element before = old.element(i);
+  const Element before = Leaf::Reader(old)[i];
   const size_t size = std::max(before.value.size(), offset + bytes.size());
   const auto write_value = [&](char* to) {
     std::fill(write_bytes(to, before.value), to + size, '\0');
     write_bytes(to + offset, bytes);
   };
-  if (old.long_block(i) == nullptr) {
+  const Long* const apart = old.long_block(i);
+  if (apart == nullptr) {
     std::string value(size, '\0');
     write_value(value.data());
     return replace(path, {.value = value, .flag = before.flag});
+  }
+  if (apart->birth == draft_.birth_ && size == before.value.size()) {
+    copy_bytes(const_cast<char*>(before.value.data()) + offset, bytes);
+    return;
   }
   // The value is put together in its new block, and the leaf differs only in the pointer to that.
   Long* const block =
@@ -279,18 +316,21 @@ void Editor::overwrite(const Path& path, size_t offset, std::string_view bytes) 
   block->key_bytes = 0;
   block->value_bytes = static_cast<uint32_t>(size);
   write_value(reinterpret_cast<char*>(block + 1));
-  block->hash = hash_of_strings({}, block->value());
-  Leaf* const leaf = make_node<Leaf>(old.block_bytes, 0, old.slots);
-  std::memcpy(leaf->body(), old.body(), old.used_bytes() - sizeof(Node));
-  write_word(const_cast<char*>(leaf->data()) + old.offset(i), block);
-  Summary content = old.content();
-  update(order_, content, i, summary_of(before, old.long_block(i)),
-         summary_of({.value = block->value(), .flag = before.flag}, block));
-  leaf->set_content(content);
+  block->hash = apart->hash;
   unlink_element(old, i);
-  unlink(&old);
-  Parts parts{1, {{{{}, leaf}}}};
-  replace_leaf(path, parts, Change::kInside);
+  const Leaf& leaf = resummarize(path, summary_of(before, apart),
+                                 summary_of({.value = block->value(), .flag = before.flag}, block));
+  write_word(const_cast<char*>(leaf.data()) + leaf.offset(i), block);
+}
+
+void Editor::rehash(const Path& path) {
+  const Long* const apart = path.node[0]->leaf().long_block(path.index[0]);
+  if (apart == nullptr) return;
+  RAM_CHECK(apart->birth == draft_.birth_);
+  const Element element = element_at(path);
+  const Summary before = summary_of(element, apart);
+  const_cast<Long*>(apart)->hash = hash_of_strings({}, element.value);
+  resummarize(path, before, summary_of(element, apart));
 }
 
 void Editor::erase(const Path& path) {
@@ -355,8 +395,8 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
        can_join(path.node[1]->inner(), path.index[1], *leaf))) {
     return replace_leaf(path, parts, change);
   }
-  order_ == Order::kPosition ? update_path<true>(path, leaf->leaf())
-                             : update_path<false>(path, leaf->leaf());
+  order_ == Order::kPosition ? update_path<true>(path, old.summary(), leaf->leaf())
+                             : update_path<false>(path, old.summary(), leaf->leaf());
 }
 
 Editor::Parts Editor::split(const Leaf& leaf, Change change) {
@@ -381,23 +421,11 @@ Editor::Parts Editor::split(const Leaf& leaf, Change change) {
 
 // ---- the path above it ----
 
-// The node itself if the draft may change it, or else a copy that replaces it.
-[[gnu::always_inline]] inline Inner& Editor::writable(const Inner& node) {
-  if (node.birth == draft_.birth_) return const_cast<Inner&>(node);
-  Inner* const copy = make<Inner>(draft_.drafts_.allocator_.allocate(node.block_bytes), node.level);
-  write_bytes(
-      reinterpret_cast<char*>(copy) + sizeof(Block),
-      {reinterpret_cast<const char*>(&node) + sizeof(Block), node.block_bytes - sizeof(Block)});
-  unlink(&node);
-  return *copy;
-}
-
 // The usual case of replace_leaf(): the tree keeps its shape, and has no deadlines. Every summary
 // on the path then changes by the same amounts, except for the digests of a list.
 template <bool kIsList>
-void Editor::update_path(const Path& path, const Leaf& leaf) {
-  const Node& old = *path.node[0];
-  const uint32_t count = leaf.count - old.count;  // these wrap around
+void Editor::update_path(const Path& path, const Summary& old, const Leaf& leaf) {
+  const auto count = static_cast<uint32_t>(leaf.count - old.count);  // these wrap around
   const uint64_t digest = leaf.digest - old.digest;
   const uint64_t bytes = leaf.bytes - old.bytes;
   const uint64_t memory = leaf.memory - old.memory;

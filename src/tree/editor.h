@@ -1,7 +1,7 @@
 // Changes the shape of one tree of a draft: splits, joins and cuts. For this layer alone.
 //
-// A leaf has exactly the size of its elements, and every edit makes a new one. An inner node is
-// changed in place if the draft may do that and its number of children stays.
+// A leaf has exactly the size of its elements, and an edit that changes it makes a new one. Any
+// node is changed in place if the draft may do that and its size stays.
 //
 // A node that overflows is split in the middle, or at the end of the tree if it grew there, so that
 // lists and ascending keys fill their leaves. A node below a quarter is joined with a neighbor if
@@ -49,7 +49,9 @@ class Editor {
   // Each path is into this tree as it is now. That of insert() is not read if the tree is empty.
   void insert(const Path& path, const Element& element);
   void replace(const Path& path, const Element& element);
-  void overwrite(const Path& path, size_t offset, std::string_view bytes);  // as in Draft
+  // As in Draft. A long element keeps its old hash until rehash().
+  void overwrite(const Path& path, size_t offset, std::string_view bytes);
+  void rehash(const Path& path);
   void erase(const Path& path);
   // Requires: first < last <= count.
   void cut(uint64_t first, uint64_t last);
@@ -104,8 +106,11 @@ class Editor {
   void splice(const Path& path, size_t removed, std::span<const Element> added, Change change);
   Parts split(const Leaf& leaf, Change change);
   template <bool kIsList>
-  void update_path(const Path& path, const Leaf& leaf);
-  Inner& writable(const Inner& node);
+  void update_path(const Path& path, const Summary& old, const Leaf& leaf);
+  // Returns the leaf of `path`, ready for an edit of its element that moves no other one.
+  Leaf& resummarize(const Path& path, const Summary& before, const Summary& after);
+  template <class T>
+  T& writable(const T& node);
   // Overwrites `parts`.
   void replace_leaf(const Path& path, Parts& parts, Change change);
   const Node* repoint(const Inner& parent, size_t i, const Summary& before, const Node& child);

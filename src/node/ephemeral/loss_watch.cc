@@ -46,6 +46,10 @@ void LossWatch::on_changed(Revision revision, std::string_view table, std::strin
   if (before != 0 && before != after) note({revision, portion_, before, own_if(cell)});
 }
 
+void LossWatch::on_series_stored(const value::Cell& cell) {
+  if (next_ != nullptr) next_->on_series_stored(cell);
+}
+
 void LossWatch::on_cleared(Revision revision, std::string_view table) {
   if (next_ != nullptr) next_->on_cleared(revision, table);
   const auto keys = tables_.find(table);

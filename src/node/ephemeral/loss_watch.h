@@ -71,6 +71,7 @@ class LossWatch final : public machine::ChangeSink {
   void on_portion(uint32_t number) override;
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override;
+  void on_series_stored(const value::Cell& cell) override;
   void on_cleared(Revision revision, std::string_view table) override;
 
   OwnIf own_if(const value::Cell& cell) const;

@@ -33,11 +33,12 @@ Cause cause_of(const value::Cell& cell) {
 }
 
 // Requires: the key has just been put, with at least kLargeValueBytes.
-[[gnu::noinline]] void note_stored_value(changes::History& history, const store::Store& store,
+[[gnu::noinline]] void note_stored_value(DeltaHistory& history, const store::Store& store,
                                          Revision revision, std::string_view table,
                                          std::string_view key) {
-  const SharedBytes& value = store.find(*store.find_table(table), store.key(key))->large()->bytes;
-  history.note(revision, table, key, value.view(), Cause::kPut, &value);
+  const store::Key hashed = store.key(key);
+  const SharedBytes& value = store.find(*store.find_table(table), hashed)->large()->bytes;
+  history.note(revision, table, key, hashed.hash, value);
 }
 
 }  // namespace
@@ -160,7 +161,7 @@ void Listeners::on_done(const value::KeyEffect& deed) {
     paged_.on_paged(revision, table, key, cell);
   } else if (cell.value_bytes() >= kLargeValueBytes && cell.has_text() && !cell.is_collection()) {
     paged_.on_replaced(table, key);
-    note_stored_value(watches_.history(), machine_->tables().store(), revision, table, key);
+    note_stored_value(deltas_, machine_->tables().store(), revision, table, key);
   } else {
     paged_.on_replaced(table, key);
     const std::optional<std::string_view> value =

@@ -18,6 +18,7 @@
 #include "machine/change_sink.h"
 #include "machine/machine.h"
 #include "node/blocking/waiters.h"
+#include "node/listeners/delta_history.h"
 #include "node/listeners/paged_history.h"
 #include "node/node_core.h"
 #include "ram/status.h"
@@ -36,7 +37,8 @@ class Listeners final : public machine::ChangeSink {
         waiters_(waiters),
         forwarding_(forwarding),
         mistakes_(mistakes),
-        paged_(watches.history(), mistakes.forgets_old_bytes) {}
+        paged_(watches.history(), mistakes.forgets_old_bytes),
+        deltas_(watches.history()) {}
 
   // ---- a state ----
 
@@ -77,6 +79,7 @@ class Listeners final : public machine::ChangeSink {
   void on_done(const value::KeyEffect& deed) override;
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override;
+  void on_series_stored(const value::Cell& cell) override { paged_.on_series_stored(cell); }
   void on_cleared(Revision revision, std::string_view table) override;
 
   channels::Subscriptions& audience_;
@@ -85,6 +88,7 @@ class Listeners final : public machine::ChangeSink {
   PublishForwarding& forwarding_;
   const Mistakes mistakes_;
   PagedHistory paged_;
+  DeltaHistory deltas_;
   bool is_replaying_ = false;
   bool has_other_shards_ = false;
   bool has_unserved_keys_ = false;  // nobody hears of their changes

@@ -5,6 +5,7 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "tree/draft.h"
@@ -32,17 +33,24 @@ auto& find_or_add(Map& map, std::string_view name) {
 //
 // The store frees the blocks of a version only after the transaction that replaces it has ended,
 // and the loop thread takes the lock before that. So `newest_` is valid while the lock is held.
+//
+// A series edits its pages in place, so `newest_` stays at the version before it until it is
+// stored. Undoing the runs of the series on that version changes nothing.
 class PagedHistory::UndoLog {
  public:
   // Loop thread only, which is the only writer of `newest_`.
   const tree::Version& newest() const { return newest_; }
 
-  // Returns the number of the version. It is kept until release(). `edits` may be null.
-  uint64_t add(const tree::Version& pages, const tree::Draft* edits, changes::History& history) {
+  void set_newest(const tree::Version& pages) {
     const std::lock_guard lock(mutex_);
     newest_ = pages;
+  }
+  // Returns the number of the version that `edits` make. It is kept until release().
+  uint64_t add(std::span<const tree::Overwritten> edits, changes::History& history) {
+    const std::lock_guard lock(mutex_);
     const size_t before = runs_.size();
-    if (edits != nullptr) history.charge(add_old_bytes(*edits));
+    // The first version has no older one to restore.
+    if (!runs_.empty()) history.charge(add_old_bytes(edits));
     if (runs_.size() == before) runs_.emplace_back();
     history.charge(paged_history::kOverheadBytes * (runs_.size() - before));
     runs_.back().is_needed = true;
@@ -96,13 +104,10 @@ class PagedHistory::UndoLog {
   };
 
   // Returns how many they are.
-  size_t add_old_bytes(const tree::Draft& edits) {
+  size_t add_old_bytes(std::span<const tree::Overwritten> edits) {
     size_t bytes = 0;
-    for (const auto& [page, begin, end] : edits.overwritten()) {
-      const uint64_t offset = page * value::kPageBytes + begin;
-      if (offset >= edits.base().bytes() || begin == end) continue;
-      const std::string_view old = edits.base().at(page).value.substr(begin, end - begin);
-      runs_.push_back({.offset = offset, .bytes = std::string(old)});
+    for (const auto& [page, offset, old] : edits) {
+      runs_.push_back({.offset = page * value::kPageBytes + offset, .bytes = old});
       bytes += old.size();
     }
     return bytes;
@@ -134,22 +139,35 @@ class PagedHistory::Value final : public changes::DeferredValue {
 void PagedHistory::on_paged(Revision revision, std::string_view table, std::string_view key,
                             const value::Cell& cell) {
   if (!history_.keeps_any()) return;
+  const tree::Draft* const draft = cell.draft();
+  if (series_ == nullptr)
+    series_ = log_of(table, key, draft != nullptr ? draft->base() : cell.tree());
+  std::span<const tree::Overwritten> edits;
+  if (draft != nullptr && !forgets_old_bytes_) edits = draft->overwritten().subspan(logged_);
+  logged_ += edits.size();
+  const uint64_t number = series_->add(edits, history_);
+  history_.note(revision, table, key,
+                std::make_unique<Value>(series_, number, cell.tree().bytes()));
+  if (draft == nullptr || draft->is_committed()) on_series_stored(cell);
+}
+
+void PagedHistory::on_series_stored(const value::Cell& cell) {
+  if (series_ != nullptr) std::exchange(series_, nullptr)->set_newest(cell.tree());
+  logged_ = 0;
+}
+
+std::shared_ptr<PagedHistory::UndoLog> PagedHistory::log_of(std::string_view table,
+                                                            std::string_view key,
+                                                            const tree::Version& pages) {
   if (additions_until_sweep_ == 0) drop_unused_logs();
   std::weak_ptr<UndoLog>& known =
       paged_history::find_or_add(paged_history::find_or_add(logs_, table), key);
   std::shared_ptr<UndoLog> log = known.lock();
-  const tree::Draft* const draft = cell.draft();
-  const tree::Version& before = draft != nullptr ? draft->base() : cell.tree();
-  const bool is_new = log == nullptr || log->newest().root != before.root;
-  if (is_new) {
-    if (log != nullptr) detach(*log);
-    known = log = std::make_shared<UndoLog>();
-    --additions_until_sweep_;
-  }
-  const uint64_t number =
-      log->add(cell.tree(), is_new || forgets_old_bytes_ ? nullptr : draft, history_);
-  history_.note(revision, table, key,
-                std::make_unique<Value>(std::move(log), number, cell.tree().bytes()));
+  if (log != nullptr && log->newest().root == pages.root) return log;
+  if (log != nullptr) detach(*log);
+  known = log = std::make_shared<UndoLog>();
+  --additions_until_sweep_;
+  return log;
 }
 
 void PagedHistory::on_cleared(std::string_view table) {

@@ -46,6 +46,9 @@ class PagedHistory {
   }
   void on_cleared(std::string_view table);
 
+  // Must follow the on_paged() calls of a draft that was not committed yet.
+  void on_series_stored(const value::Cell& cell);
+
   // Must be called before the store is freed. Values that refer to it are lost.
   void forget();
 
@@ -54,6 +57,9 @@ class PagedHistory {
   class Value;
   using LogsByKey = std::map<std::string, std::weak_ptr<UndoLog>, std::less<>>;
 
+  // The log whose newest version is `pages`, or else a new one.
+  std::shared_ptr<UndoLog> log_of(std::string_view table, std::string_view key,
+                                  const tree::Version& pages);
   void detach(std::string_view table, std::string_view key);
   void detach(UndoLog& log);
   void drop_unused_logs();
@@ -62,6 +68,8 @@ class PagedHistory {
   const bool forgets_old_bytes_;
   // By table. The values in the history own the logs.
   std::map<std::string, LogsByKey, std::less<>> logs_;
+  std::shared_ptr<UndoLog> series_;  // of the draft that is not committed yet
+  size_t logged_ = 0;                // of that draft's overwritten()
   size_t additions_until_sweep_ = 0;
   size_t copy_bytes_left_ = kCopyBytesPerRecordMax;
 };

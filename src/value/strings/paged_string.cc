@@ -73,6 +73,8 @@ void StringEditor::overwrite_pages(uint64_t offset, std::string_view bytes) {
       draft.insert(number, {page.data(), stop - start});
     }
   }
+  // Reads on an attempt tell the versions of a string apart by their digests.
+  if (work_.on_attempt()) draft.update_digest();
   cell_.change(Kind::kString, draft, work_);
 }
 

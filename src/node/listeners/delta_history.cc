@@ -1,0 +1,101 @@
+#include "node/listeners/delta_history.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/codec.h"
+#include "value/strings/paged_string.h"
+
+namespace ram::node {
+namespace delta_history {
+
+// What the history is charged for a delta, besides its bytes.
+constexpr size_t kOverheadBytes = 160;
+constexpr size_t kRunBytes = 8;
+// Each step of the search compares parts that are this much shorter than those of the last.
+constexpr size_t kFanOut = 16;
+
+// Appends `offset:varint run:bytes` for the parts of `now` that differ from `old`, which is as
+// long. Both begin at `offset`. Stops once `runs` exceeds `bytes_max`.
+void append_differences(std::string_view old, std::string_view now, size_t offset, size_t bytes_max,
+                        std::string& runs) {
+  const size_t step = std::max(now.size() / kFanOut, kRunBytes);
+  for (size_t at = 0; at < now.size() && runs.size() <= bytes_max; at += step) {
+    const std::string_view part = now.substr(at, step);
+    if (part == old.substr(at, step)) continue;
+    if (part.size() > kRunBytes) {
+      append_differences(old.substr(at, step), part, offset + at, bytes_max, runs);
+    } else {
+      Writer(runs).varint(offset + at);
+      Writer(runs).bytes(part);
+    }
+  }
+}
+
+// Nothing: `now` is shorter, or its runs exceed `bytes_max`.
+std::optional<std::string> runs_between(std::string_view old, std::string_view now,
+                                        size_t bytes_max) {
+  if (now.size() < old.size() || now.size() - old.size() > bytes_max) return std::nullopt;
+  std::string runs;
+  if (now.size() > old.size()) {
+    Writer(runs).varint(old.size());
+    Writer(runs).bytes(now.substr(old.size()));
+  }
+  append_differences(old, now.substr(0, old.size()), 0, bytes_max, runs);
+  if (runs.size() > bytes_max) return std::nullopt;
+  return runs;
+}
+
+}  // namespace delta_history
+
+struct DeltaHistory::Delta {
+  std::string replay() const {
+    std::string bytes = previous != nullptr ? previous->replay() : std::string(base.view());
+    for (Reader reader(runs); !reader.rest().empty();) {
+      const uint64_t offset = reader.varint();
+      const std::string_view run = reader.bytes();
+      bytes.replace(offset, run.size(), run);
+    }
+    return bytes;
+  }
+
+  std::shared_ptr<const Delta> previous;
+  SharedBytes base;  // if there is none
+  std::string runs;
+};
+
+class DeltaHistory::Value final : public changes::DeferredValue {
+ public:
+  explicit Value(std::shared_ptr<const Delta> delta) : delta_(std::move(delta)) {}
+
+  std::optional<std::string> read() const override { return delta_->replay(); }
+
+ private:
+  const std::shared_ptr<const Delta> delta_;
+};
+
+void DeltaHistory::note(Revision revision, std::string_view table, std::string_view key,
+                        uint64_t key_hash, const SharedBytes& value) {
+  if (!history_.keeps_any() || value.size() > value::kContiguousBytesMax) {
+    return history_.note(revision, table, key, value.view(), Cause::kPut, &value);
+  }
+  Chain& chain = chains_[key_hash % kChains];
+  std::optional<std::string> runs;
+  if (chain.key_hash == key_hash && chain.deltas < kDeltasPerChainMax) {
+    runs = delta_history::runs_between(chain.newest.view(), value.view(), kDeltaBytesMax);
+  }
+  if (!runs) {
+    chain = {.key_hash = key_hash, .newest = value, .last = nullptr};
+    return history_.note(revision, table, key, value.view(), Cause::kPut, &value);
+  }
+  history_.charge(delta_history::kOverheadBytes + runs->size());
+  SharedBytes base = std::exchange(chain.newest, value);
+  if (chain.deltas++ > 0) base = {};
+  chain.last = std::make_shared<const Delta>(
+      Delta{std::move(chain.last), std::move(base), *std::move(runs)});
+  history_.note(revision, table, key, std::make_unique<Value>(chain.last));
+}
+
+}  // namespace ram::node
