@@ -74,7 +74,7 @@ TEST(BulkAdd, ANewInlineCollectionEqualsOneThatWasFilledOneByOne) {
   }
 }
 
-TEST(ErasedRange, OfMembersIsTheRangeThatReadsFind) {
+TEST(ErasedRange, OfMembersLiesBetweenTheRanksOfItsBounds) {
   const std::vector<std::string> names = names_in_order_of(Kind::kSortedSet);
   Work work;
   Cell cell;
@@ -87,12 +87,36 @@ TEST(ErasedRange, OfMembersIsTheRangeThatReadsFind) {
     const std::string min = (random.one_in(4) ? "(" : "[") + names[first];
     const size_t last = std::min<size_t>(first + random.below(50) - 2, names.size() - 1);
     const std::string max = (random.one_in(2) ? "(" : "[") + names[last];
-    const RankRange expected = ranks_by_member(set.view(), min, max);
+    const RankRange expected = RankRange::until(set.view().count_below(names[first], min[0] == '('),
+                                                set.view().count_below(names[last], max[0] == '['));
     const RankRange found = erased_range(
         set.view(), ArgumentWriter().add(min).add(max).in({.kind = kSortedSetEraseByMember}));
     ASSERT_EQ(found.first, expected.first);
     ASSERT_EQ(found.count, expected.count);
   }
+}
+
+TEST(EditorFind, ServesOnlyTheNextEditOfItsKey) {
+  const std::vector<std::string> names = names_in_order_of(Kind::kHash);
+  Work work;
+  Cell cell;
+  Editor hash(cell, work, Kind::kHash);
+  std::vector<bool> exists(names.size());
+  Random random(1);
+  for (size_t step = 0; step < 8 * (names.size() - 1); ++step) {
+    const size_t i = step / 8 + random.below(2);
+    if (random.one_in(2)) {
+      ASSERT_EQ(hash.find(names[i]).has_value(), exists[i]);
+    } else if (!random.one_in(4)) {
+      ASSERT_EQ(hash.put({.key = names[i]}) != Editor::Put::kAdded, exists[i]);
+      exists[i] = true;
+    } else if (const std::optional<uint64_t> rank = hash.view().rank_of(names[i])) {
+      hash.erase_range(*rank, 1);
+      exists[i] = false;
+    }
+  }
+  ASSERT_TRUE(cell.is_tree());
+  cell.tree().check_invariants();
 }
 
 TEST(AscendingLookup, AgreesWithFindInAnyOrder) {

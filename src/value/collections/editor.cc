@@ -115,6 +115,27 @@ uint64_t Editor::tree_size() const {
   return cell_.tree().count();
 }
 
+[[gnu::always_inline]] inline const tree::Lookup& Editor::look_up(std::string_view key) {
+  const bool is_known =
+      found_key_ && found_key_->data() == key.data() && found_key_->size() == key.size();
+  found_key_.reset();
+  return is_known && lookup_ ? *lookup_ : lookup_.emplace(cell_.tree(), key);
+}
+
+std::optional<Element> Editor::find(std::string_view key) {
+  if (!cell_.is_tree()) return view().find(key);
+  const std::optional<tree::Element>& found = look_up(key).found();
+  found_key_ = key;
+  return found ? std::optional(element_of(kind_, *found)) : std::nullopt;
+}
+
+std::optional<HashField> Editor::find_field(std::string_view name) {
+  if (!cell_.is_tree()) return value::find_field(view(), name);
+  const std::optional<tree::Element>& found = look_up(name).found();
+  found_key_ = name;
+  return found ? std::optional(hash_field_of(*found)) : std::nullopt;
+}
+
 // The common edits are flattened for tests/cost, and what only trees need is marked noinline.
 [[gnu::flatten]] Editor::Put Editor::put(const Element& element) {
   RAM_CHECK(kind_ != Kind::kList);
@@ -228,7 +249,7 @@ Editor::Put Editor::put_inline(Kind kind, const Element& element) {
 }
 
 [[gnu::noinline]] Editor::Put Editor::put_in_tree(const Element& element) {
-  const tree::Lookup key(cell_.tree(), element.key);
+  const tree::Lookup& key = look_up(element.key);
   const std::optional<tree::Element>& old = key.found();
   if (old && !old->flag && has_same_content(kind_, element_of(kind_, *old), element)) {
     return Put::kUnchanged;
@@ -254,14 +275,16 @@ void Editor::put_field(std::string_view name, std::string_view value,
       splice(kind_, bytes, old, old.bytes() == 0 ? 0 : 1, &field, &*end);
       return;
     }
+    draft();
   }
-  draft().put(name, with_deadline(*end, value), /*flag=*/true);
+  const tree::Lookup& key = look_up(name);
+  draft().put(key, with_deadline(*end, value), /*flag=*/true);
 }
 
 bool Editor::erase(std::string_view key) {
   RAM_CHECK(kind_ != Kind::kList);
   if (cell_.is_tree()) {
-    const tree::Lookup lookup(cell_.tree(), key);
+    const tree::Lookup& lookup = look_up(key);
     return lookup.found() && draft().erase(lookup);
   }
   if (is_packed(stored())) {
@@ -363,6 +386,7 @@ std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange ran
 }
 
 [[gnu::noinline]] tree::Draft& Editor::draft() {
+  found_key_.reset();
   tree::Draft* draft = cell_.is_tree() ? cell_.draft() : nullptr;
   if (draft == nullptr && cell_.is_tree()) draft = &work_.drafts().open(cell_.tree());
   if (draft == nullptr) {

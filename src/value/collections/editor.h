@@ -24,8 +24,10 @@
 
 #include "ram/view.h"
 #include "tree/element.h"
+#include "tree/lookup.h"
 #include "value/answer.h"
 #include "value/cell.h"
+#include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"
 #include "value/operation.h"
 
@@ -57,6 +59,10 @@ class Editor {
 
   // ---- every kind but lists ----
 
+  // As view().find(). If the next edit is of this key, it need not search again. Requires: `key`
+  // lives as long as this editor, and does not lie in the collection.
+  std::optional<Element> find(std::string_view key);
+
   enum class Put : uint8_t { kAdded, kChanged, kUnchanged };
   // Adds the element, or replaces the one with its key. Requires: its score is not NaN.
   Put put(const Element& element);
@@ -72,6 +78,8 @@ class Editor {
 
   // ---- hashes ----
 
+  // Like find(), with the TTL.
+  std::optional<HashField> find_field(std::string_view name);
   // Like put(), which removes a field's TTL, but gives it the deadline `end`. The key counts as
   // written.
   void put_field(std::string_view name, std::string_view value, const std::optional<End>& end);
@@ -119,6 +127,8 @@ class Editor {
   // A copy of stored(), to be edited and given to the cell.
   std::string& own_text();
   uint64_t tree_size() const;
+  // Searches the tree, unless find() has just done that. Valid until the next call.
+  const tree::Lookup& look_up(std::string_view key);
   Put put_in_tree(const Element& element);
   // For an edit: converts an inline collection, and counts the key as written.
   tree::Draft& draft();
@@ -128,6 +138,8 @@ class Editor {
   const Kind kind_;
   bool may_pack_ = false;
   std::string* text_ = nullptr;  // begins with the cell's bytes, once this editor has copied them
+  std::optional<tree::Lookup> lookup_;
+  std::optional<std::string_view> found_key_;  // that of lookup_, from find() until an edit
 };
 
 // The `run` function of a row, for an operation on a collection of one kind.

@@ -27,7 +27,7 @@ Outcome erase_due(Editor& hash, const Operation& operation, AnswerWriter& answer
   const uint64_t size = hash.size();
   for (ArgumentReader in(operation); in.more();) {
     const std::string_view name = in.next();
-    const std::optional<HashField> field = find_field(hash.view(), name);
+    const std::optional<HashField> field = hash.find_field(name);
     if (field && field->is_due(now)) hash.erase(name);
   }
   const std::vector<uint64_t> due =
@@ -123,7 +123,7 @@ Outcome set_ttls(Editor& hash, const Operation& operation, AnswerWriter& answers
   std::string copy;
   for (ArgumentReader in(operation); in.more();) {
     const std::string_view name = in.next();
-    const std::optional<HashField> field = find_field(hash.view(), name);
+    const std::optional<HashField> field = hash.find_field(name);
     const int64_t verdict = change.verdict(field);
     if (has(operation, kAnswersFieldValues)) {
       field ? results.value(field->value) : results.nothing();
@@ -166,7 +166,7 @@ Outcome set_until(Editor& hash, const Operation& operation, AnswerWriter& answer
   int64_t added = 0;
   for (ArgumentReader in(operation); in.more();) {
     const std::string_view name = in.next();
-    const std::optional<HashField> old = find_field(hash.view(), name);
+    const std::optional<HashField> old = hash.find_field(name);
     change.put(name, in.next(), old ? old->end : std::nullopt);
     if (!old) ++added;
   }

@@ -28,7 +28,7 @@ Outcome set(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   int64_t added = 0;
   for (ArgumentReader in(operation); in.more();) {
     const Element field{.key = in.next(), .value = in.next()};
-    if (if_absent && hash.view().find(field.key)) continue;
+    if (if_absent && hash.find(field.key)) continue;
     if (hash.put(field) == Editor::Put::kAdded) ++added;
     // Like SET, it is a write even if the value stays the same.
     hash.touch();
@@ -49,7 +49,7 @@ Outcome take(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   AnswerList values;
   for (ArgumentReader in(operation); in.more();) {
     const std::string_view key = in.next();
-    const std::optional<Element> field = hash.view().find(key);
+    const std::optional<Element> field = hash.find(key);
     field ? values.value(field->value) : values.nothing();
     if (values.is_too_large()) return Outcome::kTooLarge;
     if (field) hash.erase(key);
@@ -60,7 +60,7 @@ Outcome take(Editor& hash, const Operation& operation, AnswerWriter& answers) {
 
 Outcome add(Editor& hash, const Operation& operation, AnswerWriter& answers) {
   const std::string_view key = ArgumentReader(operation).next();
-  const std::optional<HashField> field = find_field(hash.view(), key);
+  const std::optional<HashField> field = hash.find_field(key);
   const std::optional<int64_t> before = field ? parse_decimal(field->value) : 0;
   if (!before) return Outcome::kNotANumber;
   int64_t sum = 0;

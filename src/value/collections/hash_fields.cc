@@ -3,6 +3,7 @@
 #include "tree/deadlines.h"
 #include "tree/walk.h"
 #include "value/collections/inline_collection.h"
+#include "value/collections/tree_element.h"
 #include "value/collections/views.h"
 
 namespace ram::value {
@@ -10,11 +11,6 @@ namespace {
 
 End end_stored_at(const char* bytes) {
   return {tree::load<ElapsedMs>(bytes), tree::load<WallMs>(bytes + sizeof(ElapsedMs))};
-}
-
-HashField hash_field_of(const tree::Element& element) {
-  if (!tree::has_deadline(element)) return {element.key, element.value};
-  return {element.key, element.value.substr(sizeof(End)), end_stored_at(element.value.data())};
 }
 
 HashField next_hash_field(InlineReader& reader, std::string_view bytes) {
@@ -25,6 +21,11 @@ HashField next_hash_field(InlineReader& reader, std::string_view bytes) {
 }
 
 }  // namespace
+
+HashField hash_field_of(const tree::Element& element) {
+  if (!tree::has_deadline(element)) return {element.key, element.value};
+  return {element.key, element.value.substr(sizeof(End)), end_stored_at(element.value.data())};
+}
 
 std::optional<HashField> find_field(const View& hash, std::string_view name) {
   if (Views::is_tree(hash)) {

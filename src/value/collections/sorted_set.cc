@@ -40,7 +40,7 @@ Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
   for (ArgumentReader in(operation); in.more();) {
     const double score = in.next_score();
     const std::string_view member = in.next();
-    if (has(operation, kConditions) && !allows(operation, set.view().find(member), score)) continue;
+    if (has(operation, kConditions) && !allows(operation, set.find(member), score)) continue;
     const Editor::Put put = set.put({.key = member, .score = score});
     const bool counts_change = put == Editor::Put::kChanged && has(operation, kScoreCountsChanges);
     if (put == Editor::Put::kAdded || counts_change) ++count;
@@ -53,7 +53,7 @@ Outcome increment(Editor& set, const Operation& operation, AnswerWriter& answers
   ArgumentReader in(operation);
   double score = in.next_score();
   const std::string_view member = in.next();
-  const std::optional<Element> before = set.view().find(member);
+  const std::optional<Element> before = set.find(member);
   if (before) score += before->score;
   if (std::isnan(score) && !has(operation, kScoreIfAbsent)) return Outcome::kNotANumber;
   if (allows(operation, before, score)) {
@@ -97,12 +97,17 @@ Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answe
   }
   const bool highest = has(operation, kScorePopsHighest);
   uint64_t left = count;
-  set.view().for_each(highest ? size - 1 : 0, highest ? Direction::kBackward : Direction::kForward,
-                      [&](const Element& member) {
-                        popped.value(member.key);
-                        popped.value(score_bytes(member.score));
-                        return --left > 0 && !popped.is_too_large();
-                      });
+  const auto answer = [&](const Element& member) {
+    popped.value(member.key);
+    popped.value(score_bytes(member.score));
+    return --left > 0 && !popped.is_too_large();
+  };
+  const uint64_t first = highest ? size - 1 : 0;
+  if (count == 1) {
+    answer(set.view().at(first));
+  } else {
+    set.view().for_each(first, highest ? Direction::kBackward : Direction::kForward, answer);
+  }
   if (popped.is_too_large()) return Outcome::kTooLarge;
   set.erase_range(highest ? size - count : 0, count);
   if (highest) set.work().name_event("z zpopmax");
@@ -117,21 +122,6 @@ Outcome pop(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
     return Outcome::kApplied;
   }
   return edit<Kind::kSortedSet, pop_members>(cell, operation, answers, work);
-}
-
-// As ranks_by_member(). Searches among equal scores are slow, so a short range takes only one.
-RankRange ranks_of_members(const View& set, std::string_view min, std::string_view max) {
-  if (Views::is_tree(set) && min.starts_with('[') && max.size() > 1 &&
-      min.substr(1) <= max.substr(1)) {
-    const tree::Version members = Views::tree_of(set);
-    const uint64_t score = members.at(0).prefix;
-    if (score == members.at(members.count() - 1).prefix) {
-      const tree::Positions found = tree::positions_between(
-          *members.root, {score, min.substr(1)}, {score, max.substr(1)}, max.starts_with('['));
-      return RankRange::until(found.first, found.last);
-    }
-  }
-  return ranks_by_member(set, min, max);
 }
 
 bool is_score(std::string_view bytes) {
@@ -197,6 +187,26 @@ constexpr OperationRow kRows[] = {
 }  // namespace sorted_set_family
 }  // namespace
 
+RankRange ranks_by_member(const View& view, std::string_view min, std::string_view max) {
+  // Searches among equal scores are slow, so a short range takes only one.
+  if (Views::is_tree(view) && min.starts_with('[') && max.size() > 1 &&
+      min.substr(1) <= max.substr(1)) {
+    const tree::Version members = Views::tree_of(view);
+    const uint64_t score = members.at(0).prefix;
+    if (score == members.at(members.count() - 1).prefix) {
+      const tree::Positions found = tree::positions_between(
+          *members.root, {score, min.substr(1)}, {score, max.substr(1)}, max.starts_with('['));
+      return RankRange::until(found.first, found.last);
+    }
+  }
+  const auto rank = [&view](std::string_view bound, char after_member) {
+    if (bound == "-") return uint64_t{0};
+    if (bound == "+") return view.size();
+    return view.count_below(bound.substr(1), bound.front() == after_member);
+  };
+  return RankRange::until(rank(min, '('), rank(max, '['));
+}
+
 RankRange erased_range(const View& set, const Operation& operation) {
   if (operation.kind == kSortedSetEraseByRank) {
     return ranks_between(set, operation.delta, operation.second);
@@ -204,9 +214,7 @@ RankRange erased_range(const View& set, const Operation& operation) {
   ArgumentReader in(operation);
   const std::string_view min = in.next();
   const std::string_view max = in.next();
-  if (operation.kind == kSortedSetEraseByMember) {
-    return sorted_set_family::ranks_of_members(set, min, max);
-  }
+  if (operation.kind == kSortedSetEraseByMember) return ranks_by_member(set, min, max);
   return ranks_by_score(set, {.min = score_in(min),
                               .max = score_in(max),
                               .excludes_min = (operation.flags & kScoreExcludesMin) != 0,

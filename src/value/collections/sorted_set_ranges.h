@@ -41,13 +41,6 @@ inline bool is_member_bound(std::string_view bound) {
 }
 
 // Meaningful only if all scores are equal. Requires: is_member_bound() of both.
-inline RankRange ranks_by_member(const View& view, std::string_view min, std::string_view max) {
-  const auto rank = [&view](std::string_view bound, char after_member) {
-    if (bound == "-") return uint64_t{0};
-    if (bound == "+") return view.size();
-    return view.count_below(bound.substr(1), bound.front() == after_member);
-  };
-  return RankRange::until(rank(min, '('), rank(max, '['));
-}
+RankRange ranks_by_member(const View& view, std::string_view min, std::string_view max);
 
 }  // namespace ram::value

@@ -4,6 +4,7 @@
 #include "ram/view.h"
 #include "tree/deadlines.h"
 #include "tree/element.h"
+#include "value/collections/hash_fields.h"
 
 namespace ram::value {
 
@@ -15,5 +16,7 @@ namespace ram::value {
           .value = element.value,
           .score = kind == Kind::kSortedSet ? element.score() : 0};
 }
+
+HashField hash_field_of(const tree::Element& element);
 
 }  // namespace ram::value

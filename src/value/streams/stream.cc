@@ -110,7 +110,7 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
       header.last < header.max_deleted) {
     return Outcome::kExists;
   }
-  if (stream.entries_after(header.last).count > 0) return Outcome::kOutOfRange;
+  if (stream.last_id(header) > header.last) return Outcome::kOutOfRange;
   if (const StreamId deleted = id_in(in.next()); !deleted.is_zero()) header.max_deleted = deleted;
   if (operation.delta >= 0) {
     const auto added = static_cast<uint64_t>(operation.delta);

@@ -120,8 +120,9 @@ Outcome erase_consumer(GroupEditor& editor, const Operation&, ArgumentReader& in
   const std::string_view name = in.next();
   uint64_t pending = 0;
   if (const auto consumer = editor.stream().consumer(editor.group(), name)) {
+    const bool had_orphans = editor.group().orphans > 0;
     pending = editor.erase_consumer(*consumer);
-    editor.save();
+    if (had_orphans || editor.group().orphans > 0) editor.save();
   }
   answers.number(static_cast<int64_t>(pending));
   return Outcome::kApplied;

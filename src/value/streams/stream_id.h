@@ -3,9 +3,11 @@
 // Pure functions.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <compare>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,10 +41,14 @@ inline constexpr StreamId kHighestStreamId{UINT64_MAX, UINT64_MAX};
 
 // A sortable number is the count of its bytes, and then those bytes, the highest first. Such
 // strings compare as their numbers do.
-inline void append_sortable(std::string& out, uint64_t number) {
-  const int bytes = (64 - std::countl_zero(number) + 7) / 8;
-  out.push_back(static_cast<char>(bytes));
-  for (int i = bytes - 1; i >= 0; --i) out.push_back(static_cast<char>(number >> (8 * i)));
+inline constexpr size_t kSortableBytesMax = 9;
+// Returns its length. Requires: `to` has room for kSortableBytesMax.
+inline size_t write_sortable(char* to, uint64_t number) {
+  const size_t length = 8 - static_cast<size_t>(std::countl_zero(number)) / 8;
+  const uint64_t word = __builtin_bswap64(number << (64 - 8 * length) % 64);
+  *to = static_cast<char>(length);
+  std::memcpy(to + 1, &word, sizeof word);
+  return 1 + length;
 }
 inline uint64_t read_sortable(Reader& reader) {
   uint64_t number = 0;
@@ -51,19 +57,15 @@ inline uint64_t read_sortable(Reader& reader) {
   return number;
 }
 
-inline void append_sortable_id(std::string& out, StreamId id) {
-  append_sortable(out, id.ms);
-  append_sortable(out, id.sequence);
-}
 inline StreamId read_sortable_id(Reader& reader) {
   return {read_sortable(reader), read_sortable(reader)};
 }
 
 // An id as an argument or an answer.
 inline std::string id_bytes(StreamId id) {
-  std::string bytes;
-  append_sortable_id(bytes, id);
-  return bytes;
+  std::array<char, 2 * kSortableBytesMax> bytes;
+  const size_t first = write_sortable(bytes.data(), id.ms);
+  return {bytes.data(), first + write_sortable(&bytes[first], id.sequence)};
 }
 inline StreamId id_in(std::string_view bytes) {
   Reader reader(bytes);

@@ -1,8 +1,6 @@
 #include "value/streams/stream_rows.h"
 
 #include <array>
-#include <bit>
-#include <cstring>
 
 #include "base/codec.h"
 #include "base/raw_writer.h"
@@ -23,13 +21,8 @@ class RowWriter {
     size_ = static_cast<size_t>(out.end() - bytes_.data());
     return *this;
   }
-  // As append_sortable().
   RowWriter& sortable(uint64_t number) {
-    const size_t length = 8 - static_cast<size_t>(std::countl_zero(number)) / 8;
-    const uint64_t word = __builtin_bswap64(number << (64 - 8 * length) % 64);
-    byte(length);
-    std::memcpy(&bytes_[size_], &word, sizeof word);
-    size_ += length;
+    size_ += write_sortable(&bytes_[size_], number);
     return *this;
   }
   RowWriter& id(StreamId value) { return sortable(value.ms).sortable(value.sequence); }
