@@ -67,6 +67,8 @@ void pfadd(WriteCall& call, Reply&) {
   call.answer = answer_pfadd;
 }
 
+// A dense value in the store keeps its count, which saves hashing 12 KiB. Sparse values and those
+// of a transaction have no place for it, so they use the CountCache.
 void count_one(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
   if (!found) return reply.integer(uint64_t{0});

@@ -48,6 +48,18 @@ void raise_to_packed(std::span<uint8_t> numbers, std::string_view packed) {
   }
 }
 
+void pack(std::span<const uint8_t> numbers, char* packed) {
+  for (; !numbers.empty(); numbers = numbers.subspan(8), packed += 6) {
+    // Each step closes the gaps within pairs: of numbers, of their pairs, and of those.
+    uint64_t word = 0;
+    std::memcpy(&word, numbers.data(), sizeof word);
+    word = (word & 0x003f'003f'003f'003f) | (word & 0x3f00'3f00'3f00'3f00) >> 2U;
+    word = (word & 0x0000'0fff'0000'0fff) | (word & 0x0fff'0000'0fff'0000) >> 4U;
+    word = (word & 0xff'ffff) | word >> 32U << 24U;
+    std::memcpy(packed, &word, 6);
+  }
+}
+
 // Inlined, so that a vector type uses the instructions of the caller.
 template <class Word, BitJoin kHow>
 [[gnu::always_inline]] inline void join_words(char* into, std::string_view other) {
@@ -159,6 +171,21 @@ constexpr size_t kWidth = sizeof(__m256i);
   portable_kernels::raise_to_packed(numbers, packed);
 }
 
+[[gnu::target("avx2")]] void pack(std::span<const uint8_t> numbers, char* packed) {
+  const __m256i from_words = _mm256_broadcastsi128_si256(
+      _mm_setr_epi8(0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, -1, -1, -1, -1));
+  const __m256i from_halves = _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 3, 7);
+  // Each store writes 8 bytes too many, which the next one replaces.
+  for (; numbers.size() >= 2 * kWidth; numbers = numbers.subspan(kWidth), packed += 24) {
+    const __m256i pairs = _mm256_maddubs_epi16(load(numbers.data()), _mm256_set1_epi16(0x4001));
+    const __m256i words = _mm256_madd_epi16(pairs, _mm256_set1_epi32(0x1000'0001));
+    _mm256_storeu_si256(
+        reinterpret_cast<__m256i*>(packed),
+        _mm256_permutevar8x32_epi32(_mm256_shuffle_epi8(words, from_words), from_halves));
+  }
+  portable_kernels::pack(numbers, packed);
+}
+
 [[gnu::target("avx2")]] void join(BitJoin how, char* into, std::string_view other) {
   using Lanes [[gnu::vector_size(kWidth)]] = uint64_t;
   portable_kernels::join_by<Lanes>(how, into, other);
@@ -228,18 +255,19 @@ void join(BitJoin how, char* into, std::string_view other) {
 std::vector<ByteKernels> supported_byte_kernels() {
   std::vector<ByteKernels> all;
   all.push_back({"portable", portable_kernels::count_ones, portable_kernels::count_leading,
-                 portable_kernels::raise_to_packed, portable_kernels::join});
+                 portable_kernels::raise_to_packed, portable_kernels::join,
+                 portable_kernels::pack});
 #if defined(__x86_64__)
   __builtin_cpu_init();
   if (!__builtin_cpu_supports("popcnt")) return all;
   all.push_back({"popcnt", count_ones_by_popcnt, portable_kernels::count_leading,
-                 portable_kernels::raise_to_packed, join_by_sse2});
+                 portable_kernels::raise_to_packed, join_by_sse2, portable_kernels::pack});
   if (!__builtin_cpu_supports("avx2")) return all;
   all.push_back({"AVX2", avx2_kernels::count_ones, avx2_kernels::count_leading,
-                 avx2_kernels::raise_to_packed, avx2_kernels::join});
+                 avx2_kernels::raise_to_packed, avx2_kernels::join, avx2_kernels::pack});
 #elif defined(__aarch64__)
   all.push_back({"NEON", neon_kernels::count_ones, neon_kernels::count_leading,
-                 neon_kernels::raise_to_packed, neon_kernels::join});
+                 neon_kernels::raise_to_packed, neon_kernels::join, portable_kernels::pack});
 #endif
   return all;
 }

@@ -31,6 +31,8 @@ struct ByteKernels {
   void (*raise_to_packed)(std::span<uint8_t> numbers, std::string_view packed);
   // Joins `other` to as many bytes at `into`.
   void (*join)(BitJoin how, char* into, std::string_view other);
+  // Writes the form that raise_to_packed() reads. Requires: a multiple of 8 numbers, all below 64.
+  void (*pack)(std::span<const uint8_t> numbers, char* packed);
 };
 
 // The sets that this processor can run: the portable one first, the fastest last.

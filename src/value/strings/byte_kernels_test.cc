@@ -75,6 +75,19 @@ TEST(ByteKernels, RaiseToPackedNumbers) {
   }
 }
 
+TEST(ByteKernels, PackWhatWasUnpacked) {
+  for (size_t words = 0; words < 40; ++words) {
+    const std::vector<char> expected = noise(6 * words, words);
+    for (const ByteKernels& kernels : supported_byte_kernels()) {
+      std::vector<uint8_t> numbers(8 * words);
+      kernels.raise_to_packed(numbers, {expected.data(), expected.size()});
+      std::vector<char> packed(expected.size());
+      kernels.pack(numbers, packed.data());
+      ASSERT_EQ(packed, expected) << kernels.name << " " << words;
+    }
+  }
+}
+
 TEST(ByteKernels, JoinAtEverySize) {
   for (size_t size = 0; size < 140; ++size) {
     const std::vector<char> before = noise(size + 2, size);

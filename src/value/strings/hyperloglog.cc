@@ -23,7 +23,6 @@ constexpr size_t kCountAt = 8;
 constexpr size_t kHeaderBytes = 16;
 constexpr char kDense = 0;
 constexpr char kSparse = 1;
-constexpr uint8_t kStale = 0x80;  // in the last byte of the header
 
 constexpr unsigned kIndexBits = 14;
 constexpr unsigned kRankBits = 64 - kIndexBits;
@@ -59,12 +58,10 @@ bool has_header(std::string_view value) {
          (value[kEncodingAt] == kDense && value.size() == kDenseBytes);
 }
 
-std::string new_header(char encoding) {
-  std::string header(kMagic);
-  header.resize(kHeaderBytes);
-  header[kEncodingAt] = encoding;
-  header.back() = static_cast<char>(kStale);
-  return header;
+// Its cached count is stale.
+std::string_view new_header(char encoding) {
+  return {encoding == kDense ? "HYLL\0\0\0\0\0\0\0\0\0\0\0\x80" : "HYLL\1\0\0\0\0\0\0\0\0\0\0\x80",
+          kHeaderBytes};
 }
 
 // Four registers share three bytes, lowest bits first.
@@ -107,7 +104,7 @@ Damage merge_sparse(Registers& registers, std::string_view runs) {
 
 // Empty if the registers need the dense encoding.
 std::string encode_sparse(const Registers& registers) {
-  std::string sparse = new_header(kSparse);
+  std::string sparse(new_header(kSparse));
   Writer writer(sparse);
   for (size_t index = 0, length = 0; index < kRegisters; index += length) {
     const uint8_t value = registers[index];
@@ -236,16 +233,7 @@ std::string encode(const Registers& registers, bool dense) {
   if (!value.empty()) return value;
   value = new_header(kDense);
   value.resize(kDenseBytes);
-  char* const bytes = value.data();
-  for (size_t i = 0; i < kRegisters; i += 8) {
-    // Each step closes the gaps within pairs: of registers, of their pairs, and of groups.
-    uint64_t word = 0;
-    std::memcpy(&word, &registers[i], sizeof word);
-    word = (word & 0x003f'003f'003f'003f) | (word & 0x3f00'3f00'3f00'3f00) >> 2U;
-    word = (word & 0x0000'0fff'0000'0fff) | (word & 0x0fff'0000'0fff'0000) >> 4U;
-    word = (word & 0xff'ffff) | word >> 32U << 24U;
-    std::memcpy(bytes + group_at(i), &word, 6);
-  }
+  byte_kernels().pack(registers, value.data() + kHeaderBytes);
   return value;
 }
 
