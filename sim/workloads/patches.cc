@@ -3,6 +3,11 @@
 // Each transaction adds 1 to one counter in the string, to the total at its end, and to a plain
 // key. The check: those three agree in every reply, in the store of every node, and in every value
 // that a watch delivers.
+//
+// From level 3 on, a transaction may also store a BITOP of the string, whose result must equal it.
+//
+// A second string gets bursts of single patches, which form series. Its total must equal its sum,
+// and a watch must see it grow by 1 with each change.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -13,6 +18,7 @@
 #include "changes/watches.h"
 #include "sim/workloads/workload.h"
 #include "value/collections/views.h"
+#include "value/strings/bit_operations.h"
 #include "value/strings/paged_string.h"
 #include "value/strings/patch.h"
 
@@ -23,6 +29,9 @@ namespace patches {
 constexpr const char* kTable = "patches";
 constexpr const char* kCount = "count";
 constexpr const char* kString = "string";
+constexpr const char* kCombined = "combined";
+constexpr const char* kSeries = "series";
+constexpr uint64_t kBurstMax = 4;
 // Each lies across the end of a page. The last one is the total.
 constexpr uint64_t kCounters = 5;
 static_assert(kCounters * value::kPageBytes > value::kContiguousBytesMax);
@@ -30,6 +39,46 @@ static_assert(kCounters * value::kPageBytes > value::kContiguousBytesMax);
 value::BitField counter(uint64_t number, value::BitField::Action action) {
   return {
       .action = action, .width = 32, .at = 8 * value::kPageBytes * (number + 1) - 29, .operand = 1};
+}
+
+int64_t counter_in(const View& string, uint64_t number) {
+  const value::BitField field = counter(number, value::BitField::Action::kGet);
+  std::string bytes = field.bytes_in(string);
+  return field.apply(bytes).value_or(0);
+}
+
+Edit edit_of(value::OperationKind kind, const char* key,
+             const std::vector<value::BitField>& fields) {
+  value::ArgumentWriter arguments;
+  for (const value::BitField& field : fields) value::add_field(arguments, field);
+  const value::Operation operation = arguments.in({});
+  return {.kind = kind,
+          .key = {kTable, key},
+          .value = std::string(operation.value),
+          .count = operation.count};
+}
+
+Edit increment(const char* key, Random& random) {
+  return edit_of(value::kEditBits, key,
+                 {counter(kCounters - 1, value::BitField::Action::kAdd),
+                  counter(random.below(kCounters - 1), value::BitField::Action::kAdd)});
+}
+
+// Stores a combination of the string with itself that equals it, and reads the total of that.
+void add_bitop(std::vector<Edit>& edits, Random& random) {
+  using enum value::BitJoin;
+  const std::vector<std::vector<value::BitJoin>> identities = {
+      {kOr, kAnd}, {kOr, kXor, kXor}, {kOr, kAndNot, kXor}, {kNot, kXor, kAnd}};
+  for (const value::BitJoin join : identities[random.below(identities.size())]) {
+    edits.push_back({.kind = value::kCombineBits,
+                     .key = {kTable, kString},
+                     .delta = static_cast<int64_t>(join)});
+  }
+  const value::BitField total = counter(kCounters - 1, value::BitField::Action::kGet);
+  edits.push_back({.kind = value::kStoreBits,
+                   .key = {kTable, kCombined},
+                   .delta = static_cast<int64_t>(total.end_byte())});
+  edits.push_back(edit_of(value::kReadBits, kCombined, {total}));
 }
 
 class Patches final : public Workload {
@@ -56,6 +105,11 @@ class Patches final : public Workload {
         check_store(place);
         follow(place);
       });
+    } else if (random.one_in(64)) {
+      for (uint64_t left = random.between(2, kBurstMax); left > 0; --left) {
+        scene_.calls.write(place, {.transaction = {.edits = {increment(kSeries, random)}}}, {},
+                           [](const StoreOperation&) {});
+      }
     }
     next();
   }
@@ -66,14 +120,11 @@ class Patches final : public Workload {
     uint64_t life = 0;
     bool is_open = false;
     int64_t count = 0;  // as last delivered, which is before the string of the same transaction
+    int64_t series_total = 0;  // 0: none was delivered
   };
 
   void write(Place& place, Random& random) {
     using value::OperationKind;
-    value::ArgumentWriter fields;
-    value::add_field(fields, counter(kCounters - 1, value::BitField::Action::kAdd));
-    value::add_field(fields, counter(random.below(kCounters - 1), value::BitField::Action::kAdd));
-    const value::Operation patch = fields.in({});
     Transaction transaction;
     const bool erases = random.one_in(40);
     if (erases) {
@@ -81,10 +132,10 @@ class Patches final : public Workload {
                            {.kind = OperationKind::kErase, .key = {kTable, kString}}};
     } else {
       transaction.edits = {{.kind = OperationKind::kAdd, .key = {kTable, kCount}, .delta = 1},
-                           {.kind = value::kEditBits,
-                            .key = {kTable, kString},
-                            .value = std::string(patch.value),
-                            .count = patch.count}};
+                           increment(kString, random)};
+      if (random.one_in(16) && place.slot().current().level() >= kLevelThree) {
+        add_bitop(transaction.edits, random);
+      }
     }
     scene_.calls.write(place, {.transaction = std::move(transaction)}, {},
                        [this, erases](const StoreOperation& operation) {
@@ -94,21 +145,19 @@ class Patches final : public Workload {
   }
 
   void check_reply(const std::vector<Answer>& answers) {
-    value::Answer total;
-    if (answers.size() != 2 || !value::AnswerReader::of_list(answers[1]).next(total) ||
-        total.number != answers[0].number) {
-      fail("a patch failed, or answered a wrong total");
+    const auto has_total = [&](const Answer& list) {
+      value::Answer total;
+      return value::AnswerReader::of_list(list).next(total) && total.number == answers[0].number;
+    };
+    if (answers.size() < 2 || !has_total(answers[1]) || !has_total(answers.back())) {
+      fail("a patch or a BITOP failed, or answered a wrong total");
     }
   }
 
   void check(const View& string, int64_t count, const std::string& where) {
     int64_t sum = 0;
-    int64_t total = 0;
-    for (uint64_t number = 0; number < kCounters; ++number) {
-      const value::BitField field = counter(number, value::BitField::Action::kGet);
-      std::string bytes = field.bytes_in(string);
-      (number + 1 < kCounters ? sum : total) += field.apply(bytes).value_or(0);
-    }
+    for (uint64_t number = 0; number + 1 < kCounters; ++number) sum += counter_in(string, number);
+    const int64_t total = counter_in(string, kCounters - 1);
     if (sum == count && total == count) return;
     fail(where + " has a paged string with the sum " + std::to_string(sum) + " and the total " +
          std::to_string(total) + " after " + std::to_string(count) + " patches");
@@ -143,7 +192,13 @@ class Patches final : public Workload {
     const std::string_view bytes = change->value.value_or("");
     if (change->key == kCount) {
       follower.count = number_in(std::string(bytes.empty() ? "0" : bytes)).value_or(0);
-    } else if (change->key == kString) {
+    } else if (change->key == kSeries) {
+      const View string = value::Views::of(ram::Kind::kString, bytes);
+      const bool follows = follower.series_total > 0 && change->value.has_value();
+      follower.series_total =
+          follows ? follower.series_total + 1 : counter_in(string, kCounters - 1);
+      check(string, follower.series_total, "a watch of a series");
+    } else if (change->key == kString || change->key == kCombined) {
       check(value::Views::of(ram::Kind::kString, bytes), follower.count, "a watch");
     }
   }
