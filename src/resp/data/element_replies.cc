@@ -30,7 +30,12 @@ class BulkWriter {
     }
     *at_++ = '$';
     const auto tens = static_cast<uint32_t>(size) / 10;
-    if (tens > 0) *at_++ = static_cast<char>('0' + tens);
+    if (tens >= 10) {
+      *at_++ = static_cast<char>('0' + tens / 10);
+      *at_++ = static_cast<char>('0' + tens % 10);
+    } else if (tens > 0) {
+      *at_++ = static_cast<char>('0' + tens);
+    }
     *at_++ = static_cast<char>('0' + size - size_t{10} * tens);
     at_ = copy_bytes(copy_bytes(copy_bytes(at_, "\r\n"), bytes), "\r\n");
   }
@@ -50,8 +55,8 @@ class BulkWriter {
   size_t bytes() const { return flushed_ + static_cast<size_t>(at_ - begin_); }
 
  private:
-  static constexpr size_t kShortBytesMax = 99;
-  static constexpr size_t kEncodedBytesMax = kShortBytesMax + sizeof "$99\r\n\r\n";
+  static constexpr size_t kShortBytesMax = 256;
+  static constexpr size_t kEncodedBytesMax = kShortBytesMax + sizeof "$256\r\n\r\n";
 
   Reply& out_;
   const size_t start_;
