@@ -367,7 +367,7 @@ void BatchAccess::clear(Batch& batch, size_t kept_max) {
   too_large = misplaced = allows_oom = false;
 }
 
-Status BatchAccess::why_invalid(const Batch& batch) {
+[[gnu::noinline]] Status BatchAccess::why_invalid(const Batch& batch) {
   if (batch.misplaced_) {
     return Status::invalid(
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");

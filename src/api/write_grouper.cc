@@ -66,7 +66,7 @@ WriteGrouper::WriteGrouper(const channels::Subscriptions& subscriptions, CommitS
 
 WriteGrouper::~WriteGrouper() = default;
 
-void WriteGrouper::add(Batch& batch, uint32_t tag) {
+[[gnu::flatten]] void WriteGrouper::add(Batch& batch, uint32_t tag) {
   if (!BatchAccess::is_valid(batch)) return refuse(batch, tag, BatchAccess::why_invalid(batch));
   const value::TransactionSections sections = BatchAccess::sections_of(batch);
   const size_t size = sections.size();
@@ -89,7 +89,7 @@ void WriteGrouper::add(Batch& batch, uint32_t tag) {
   BatchAccess::clear(batch, 2 * kCopiedBytesMax);
 }
 
-void WriteGrouper::refuse(Batch& batch, uint32_t tag, Status why) {
+[[gnu::noinline]] void WriteGrouper::refuse(Batch& batch, uint32_t tag, Status why) {
   refused_.emplace_back(tag, std::move(why));
   BatchAccess::clear(batch, 2 * kCopiedBytesMax);
 }
@@ -101,7 +101,7 @@ WriteGrouper::Groups& WriteGrouper::finish() {
   return groups_;
 }
 
-void WriteGrouper::open_group(Batch& batch) {
+[[gnu::noinline]] void WriteGrouper::open_group(Batch& batch) {
   close_group();
   open_ = std::make_shared<Group>(sink_);
   open_->allow_oom = BatchAccess::allows_oom(batch);
@@ -111,7 +111,7 @@ void WriteGrouper::open_group(Batch& batch) {
   }
 }
 
-void WriteGrouper::close_group() {
+[[gnu::noinline]] void WriteGrouper::close_group() {
   if (open_ == nullptr) return;
   if (used_ > HeadroomBuffer::kRoom) {
     open_->transactions = HeadroomBuffer(std::string(buffer_.data(), used_), HeadroomBuffer::kRoom);

@@ -66,6 +66,11 @@ bool parse_set(Words words, size_t first, SetOptions& set, Reply& error) {
 
 void set(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
+  if (call.words.size() == 3) {
+    call.batch.put(call.table, key, call.words[2]);
+    call.answer = answer_ok_or_null;
+    return;
+  }
   SetOptions options;
   std::optional<Until> end;
   if (!parse_set(call.words, 3, options, error) || !read_end(call, options.end, end, error)) return;

@@ -15,7 +15,7 @@ namespace ram::resp {
 template <class T>
 class Fifo {
  public:
-  bool empty() const { return head_ == items_.size(); }
+  bool empty() const { return items_.empty(); }
   size_t size() const { return items_.size() - head_; }
 
   T& front() { return items_[head_]; }
@@ -40,7 +40,7 @@ class Fifo {
   // Requires: count <= size().
   void pop(size_t count = 1) {
     head_ += count;
-    if (empty()) {
+    if (items_.data() + head_ == items_.data() + items_.size()) {
       items_.clear();
       head_ = 0;
     } else if (head_ >= kCompactAt && head_ >= items_.size() / 2) {

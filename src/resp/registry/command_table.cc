@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -61,13 +62,26 @@ class Index {
   static constexpr unsigned kSlotBits = 11;
   static constexpr size_t kSlots = size_t{1} << kSlotBits;
 
-  // The first bytes of a name in lower case. For most commands that is the whole name.
+  // The first bytes of a name in lower case, some of them twice. For most commands that is the
+  // whole name. Requires: it is not empty.
   static uint64_t head_of(std::string_view name) {
-    uint64_t head = 0;
-    for (const char c : name.substr(0, kHeadBytes)) {
-      head = head << 8U | static_cast<unsigned char>(to_lower(c));
+    const size_t size = std::min(name.size(), kHeadBytes);
+    uint32_t front = 0;
+    uint32_t back = 0;
+    if (size >= sizeof front) {
+      std::memcpy(&front, name.data(), sizeof front);
+      std::memcpy(&back, name.data() + size - sizeof back, sizeof back);
+    } else {
+      const auto byte = [name](size_t i) -> uint32_t { return static_cast<uint8_t>(name[i]); };
+      front = byte(0) << 8U | byte(size / 2);
+      back = byte(size - 1);
     }
-    return head;
+    const uint64_t head = uint64_t{front} << 32U | back;
+    // In each byte, the high bit of a sum says whether the byte has reached that letter.
+    constexpr uint64_t kEach = 0x0101010101010101;
+    const uint64_t low = head & (kEach * 0x7f);
+    const uint64_t upper = (low + kEach * (0x80 - 'A')) & ~(low + kEach * (0x7f - 'Z')) & ~head;
+    return head | (upper & (kEach * 0x80)) >> 2U;
   }
   static size_t first_slot(uint64_t head, std::string_view name) {
     const uint64_t last = static_cast<unsigned char>(name.back()) | 0x20U;  // of either case
@@ -115,13 +129,6 @@ const Command* find_command(std::string_view name) {
   const Command* const command = index().find(words[0], Index::Names::kWithoutSubcommands);
   if (command == nullptr || !command->is_container() || words.size() < 2) return command;
   return find_subcommand(*command, words[1]);
-}
-
-bool arity_fits(const Command& command, Words words) {
-  // What stands in the row of a container without a handler is for its subcommands.
-  if (command.is<std::monostate>()) return false;
-  const auto count = static_cast<int>(words.size());
-  return command.arity >= 0 ? count == command.arity : count >= -command.arity;
 }
 
 std::string unknown_command(Words words) {

@@ -38,7 +38,12 @@ void for_each_subcommand(const Command& container, Each each) {
   }
 }
 
-bool arity_fits(const Command& command, Words words);
+inline bool arity_fits(const Command& command, Words words) {
+  // What stands in the row of a container without a handler is for its subcommands.
+  if (command.is<std::monostate>()) return false;
+  const auto count = static_cast<int>(words.size());
+  return command.arity >= 0 ? count == command.arity : count >= -command.arity;
+}
 
 // Error lines, in Redis' words.
 std::string unknown_command(Words words);
