@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "api/batch_access.h"
+#include "api/hashed_lookups.h"
 #include "api/moment_inside.h"
 #include "base/random.h"
 #include "machine/attempt.h"
@@ -249,6 +250,21 @@ uint64_t Moment::revision() const {
 struct MomentAccess {
   static const Moment::Inside& inside(const Moment& moment) { return Moment::Inside::of(moment); }
 };
+
+[[gnu::flatten]] bool peek_hashed(const Moment& moment, std::string_view table,
+                                  const HashedKeys& hashed, std::span<View> views) {
+  const auto& inside = MomentAccess::inside(moment);
+  const store::Reading& reading = *inside.reading;
+  if (&reading.store() != &hashed.store) return false;
+  const store::Table* const at = reading.table(table);
+  for (size_t i = 0; i < hashed.keys.size(); ++i) {
+    const store::Entry* const entry =
+        at == nullptr ? nullptr : reading.find(*at, {hashed.keys[i], hashed.hashes[i]});
+    // In place: copying a View that was just made waits for its stores.
+    new (&views[i]) View(entry == nullptr ? View() : view_of(*entry, inside.copies));
+  }
+  return true;
+}
 
 ServedSlots served_slots(const Moment& moment) {
   const auto& inside = MomentAccess::inside(moment);

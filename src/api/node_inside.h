@@ -22,6 +22,7 @@
 #include "ram/node.h"
 #include "runtime/runtime.h"
 #include "store/entry.h"
+#include "store/reading.h"
 #include "value/overdue_fields.h"
 
 namespace ram {
@@ -68,8 +69,9 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   Passage passage(Reads asked, std::string_view table, const Keys& keys) const;
   // As readable_keys() in ram/detail_pipeline.h. A hash with overdue fields is not readable, and
   // their removal is left to the caller, which knows the fields that it needs.
-  uint64_t readable(Reads asked, std::string_view table, std::span<const std::string_view> keys)
-      const;
+  // Sets `hashes` to those of the keys in the store of `reading`, if any key is readable.
+  uint64_t readable(Reads asked, std::string_view table, std::span<const std::string_view> keys,
+                    const store::Reading& reading, std::span<uint64_t> hashes) const;
   Passage passage_of_table(Reads asked, std::string_view table) const;
   Passage passage_of_all(Reads asked) const;
   // The same, and after the removals that earlier passages have started.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "api/attempt_inside.h"
+#include "api/hashed_lookups.h"
 #include "api/leased_read.h"
 #include "api/node_inside.h"
 #include "api/table_access.h"
@@ -19,6 +20,7 @@
 #include "ram/node.h"
 #include "store/reading.h"
 #include "value/cell.h"
+#include "value/leased_lookups.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
 
@@ -135,7 +137,8 @@ template Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_vi
                                                      const std::vector<std::string>& keys) const;
 
 uint64_t Node::Inside::readable(Reads asked, std::string_view table,
-                                std::span<const std::string_view> keys) const {
+                                std::span<const std::string_view> keys,
+                                const store::Reading& reading, std::span<uint64_t> hashes) const {
   RAM_CHECK(keys.size() <= kReadableKeysMax);
   const std::optional<Passage> fixed = chosen(asked);
   if (fixed && fixed->kind == Passage::Kind::kClosed) return 0;
@@ -148,23 +151,23 @@ uint64_t Node::Inside::readable(Reads asked, std::string_view table,
     }
     start_removals(checked.take_removals());
   }
-  const store::Reading reading(runtime->slot());
   const store::Table* const at = reading.table(table);
   const node::ReadGate& gate = runtime->gate();
-  std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
+  for (size_t i = 0; i < keys.size(); ++i) hashes[i] = reading.store().key(keys[i]).hash;
+  // A prefetch waits for its page table walk, and only a short loop overlaps several of those.
   for (size_t i = 0; i < keys.size(); ++i) {
-    const store::Key key = reading.store().key(keys[i]);
-    hashes[i] = key.hash;
-    if (at != nullptr) reading.prefetch(*at, key);
-    gate.prefetch(key.hash);
+    if (at != nullptr) reading.prefetch(*at, {keys[i], hashes[i]});
+    gate.prefetch(hashes[i]);
   }
   // All these reads began before the lease is looked at, so one look serves them all.
   const LocalRead leased(gate);
   const bool is_leased = !fixed && leased.holds(runtime->now());
   const bool is_stale = fixed && fixed->open();
+  for (size_t i = 0; at != nullptr && i < keys.size(); ++i) {
+    reading.prefetch_entry(*at, {keys[i], hashes[i]});
+  }
   uint64_t open = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
-    if (at != nullptr) reading.prefetch_entry(*at, {keys[i], hashes[i]});
     if (is_stale) open |= uint64_t{1} << i;
     if (!is_leased || (overdue >> i & 1U) != 0) continue;
     LocalRead read = leased;
@@ -332,7 +335,25 @@ bool try_leased_read(const Node& node, std::string_view table, std::string_view 
 
 uint64_t readable_keys(const Node& node, std::string_view table,
                        std::span<const std::string_view> keys, Reads reads) {
-  return TableAccess::inside(node).readable(reads, table, keys);
+  const auto& inside = TableAccess::inside(node);
+  const store::Reading reading(inside.runtime->slot());
+  std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
+  return inside.readable(reads, table, keys, reading, hashes);
+}
+
+void look_up_leased(const Node& node, std::string_view table,
+                    std::span<const std::string_view> keys, Reads reads, std::span<View> views,
+                    FunctionRef<void(const LeasedLookups&)> use) {
+  const auto& inside = TableAccess::inside(node);
+  const store::Reading reading(inside.runtime->slot());
+  std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
+  uint64_t readable = inside.readable(reads, table, keys, reading, hashes);
+  // `reading` is from before the check, and may lack an acknowledged write (read_gate.h, step 4).
+  const Moment moment = node.moment();
+  if (readable != 0 && !peek_hashed(moment, table, {reading.store(), keys, hashes}, views)) {
+    readable = 0;
+  }
+  use({.moment = moment, .readable = readable, .counts_uses = reading.store().usage().is_on()});
 }
 
 Status Node::fence(ReadOptions options) {

@@ -63,6 +63,7 @@ size_t read_short_number(std::string_view input, size_t at, size_t& number) {
   const auto digit_at = [input](size_t i) { return static_cast<uint8_t>(input[i] - '0'); };
   if (at + 3 > input.size() || digit_at(at) == 0 || digit_at(at) > 9) return 0;
   number = digit_at(at);
+  if (std::memcmp(input.data() + at + 1, "\r\n", 2) == 0) return at + 3;
   const size_t most = std::min(input.size() - 2, at + kDigitsMax);
   for (++at; at < most && digit_at(at) <= 9; ++at) number = number * 10 + digit_at(at);
   return std::memcmp(input.data() + at, "\r\n", 2) == 0 ? at + 2 : 0;
@@ -92,6 +93,24 @@ size_t read_short_number(std::string_view input, size_t at, size_t& number) {
     if (const Progress step = step_bulk(seen); step != Progress::kRequest) return step;
   }
   return Progress::kRequest;
+}
+
+[[gnu::flatten]] Parser::Peeked Parser::peek(std::string_view input, const Limits& limits,
+                                             std::span<std::string_view> words) {
+  size_t count = 0;
+  size_t at = read_short_number(input, 1, count);
+  if (at == 0 || input[0] != '*' || count > words.size() || count > limits.arguments_max) return {};
+  for (std::string_view& word : words.first(count)) {
+    size_t bytes = 0;
+    const size_t begin = read_short_number(input, at + 1, bytes);
+    if (begin == 0 || input[at] != '$' || bytes > limits.bulk_bytes_max ||
+        !has_crlf_at(input, begin + bytes)) {
+      return {};
+    }
+    word = {input.data() + begin, bytes};
+    at = begin + bytes + 2;
+  }
+  return at > limits.request_bytes_max ? Peeked() : Peeked{.words = count, .bytes = at};
 }
 
 [[gnu::noinline]] Parser::Progress Parser::step_inline(std::span<char> input) {

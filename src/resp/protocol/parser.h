@@ -63,6 +63,23 @@ class Parser {
   // first.
   Progress next(std::span<char> input);
 
+  // Splits the multibulk request at the start of `input`, as next() would, but keeps no state. It
+  // finds no words unless the request is whole and valid, has no empty word, and fits into `words`.
+  struct Peeked {
+    size_t words = 0;
+    size_t bytes = 0;
+  };
+  static Peeked peek(std::string_view input, const Limits& limits,
+                     std::span<std::string_view> words);
+  // False if it holds a request or an error, for which it may have changed the input.
+  bool may_restart() const { return state_ != State::kDone && state_ != State::kMalformed; }
+  // Forgets the part of a request that it has seen.
+  void restart() {
+    state_ = State::kStart;
+    at_ = 0;
+    words_.clear();
+  }
+
   // After kIncomplete: the request has so many bytes at least.
   size_t size_at_least() const { return state_ == State::kBulk ? at_ + bulk_bytes_ + 2 : at_; }
 
@@ -71,9 +88,7 @@ class Parser {
   size_t size() const { return at_; }
   void accept() {
     RAM_CHECK(state_ == State::kDone);
-    state_ = State::kStart;
-    at_ = 0;
-    words_.clear();
+    restart();
     // A request of a million words leaves no million words behind.
     if (words_.capacity() > 4096) words_.shrink_to_fit();
   }

@@ -21,6 +21,10 @@ int64_t expiry_of(const ReadCall& call, std::string_view key, Capture needed, Pa
     RAM_CHECK(call.captured->what == needed);
     return call.captured->find(key).number;
   }
+  if (call.known_view != nullptr) {
+    const View found = call.peek(key);
+    if (!found.has_ttl()) return found.exists() ? kKeyHasNoTtl : kKeyIsAbsent;
+  }
   if (const std::optional<Ending> ending = call.moment->ending(call.table, key)) {
     return part(*ending);
   }
@@ -81,7 +85,7 @@ View ReadCall::find_otherwise(std::string_view key) const {
 }
 
 bool ReadCall::contains(std::string_view key) const {
-  if (moment != nullptr) return moment->peek(table, key).exists();
+  if (moment != nullptr) return peek(key).exists();
   const Answer& answer = captured->find(key);
   return has_values(*captured) ? answer.value.has_value() : answer.number != kKeyIsAbsent;
 }

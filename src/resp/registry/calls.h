@@ -126,6 +126,9 @@ struct ReadCall {
   Lookups& lookups;
   Client* client = nullptr;        // null in a transaction or script
   SharedOutput* output = nullptr;  // behind the handler's Reply; likewise
+  // If `known_view` is not null, it is what `moment` has for this word of the request.
+  std::string_view known_key = {};
+  const View* known_view = nullptr;
 
   // For stream().
   Progress* progress = nullptr;  // null: `moment` ends with this turn
@@ -165,9 +168,11 @@ struct ReadCall {
 
   // These count no hit or miss, and accept every kind. Only find() is a use for LRU and LFU.
   View find(std::string_view key) const {
+    if (is_known(key)) return *known_view;
     return moment != nullptr && !context.no_touch ? moment->find(table, key) : find_otherwise(key);
   }
   View peek(std::string_view key) const {
+    if (is_known(key)) return *known_view;
     return moment != nullptr ? moment->peek(table, key) : find_captured(key);
   }
   bool contains(std::string_view key) const;
@@ -175,6 +180,10 @@ struct ReadCall {
   int64_t expire_time_ms(std::string_view key) const;  // since 1970
 
  private:
+  bool is_known(std::string_view key) const {
+    return known_view != nullptr && key.data() == known_key.data() &&
+           key.size() == known_key.size();
+  }
   View find_captured(std::string_view key) const;
   View find_otherwise(std::string_view key) const;
 };

@@ -1,5 +1,6 @@
 ram_folder(
   SOURCES acl_cache.cc block_on_keys.cc connection.cc connection_push.cc dump_keys.cc
+          direct_reads.cc
           dump_stream.cc execution.cc front.cc login.cc node_calls.cc output_budget.cc pipeline.cc
           pipeline_replies.cc pipeline_requests.cc pipeline_transactions.cc redirect.cc
           monitors.cc server_state.cc
@@ -9,4 +10,4 @@ ram_folder(
   TESTS reply_buffer_test.cc
         access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
         output_limit_test.cc server_state_test.cc
-        shard_router_test.cc shared_commits_test.cc)
+        shard_router_test.cc shared_commits_test.cc direct_reads_test.cc)

@@ -85,6 +85,12 @@ void Connection::pump() {
   update_reading();
 }
 
+[[gnu::flatten]] void Connection::skip_answered(size_t bytes) {
+  pipeline_.skip_answered(bytes);
+  update_reading();
+  count_unread();
+}
+
 // Once its time is over. As in Redis, the commands behind it are not run.
 void Connection::cancel_blocked() {
   if (!ended_ && pipeline_.blocked()->waits_for_keys()) {
@@ -155,7 +161,9 @@ size_t Connection::unread_bytes() const {
 }
 
 void Connection::count_unread() {
-  front_.output_budget().count(account_, unread_bytes() - shared_bytes());
+  const size_t unread = unread_bytes();
+  const bool may_share = unread > output_.size();  // only the wire has shared bytes
+  front_.output_budget().count(account_, may_share ? unread - shared_bytes() : unread);
 }
 
 bool Connection::is_output_full() const {

@@ -52,13 +52,10 @@ class Connection final : public Subscriber {
   // For the front, when something may have changed: answers, parses and runs as much as possible.
   void pump();
   void wake_within(Duration time) { wire_.wake_within(time); }
-  // As in Pipeline.
-  std::optional<std::string_view> peek_lone_key() {
-    // pump() may be about to raise the parser's limits.
-    if (!is_open() || is_unauthenticated_) return std::nullopt;
-    return pipeline_.peek_lone_key();
-  }
-  void note_lone_key_readable() { pipeline_.note_lone_key_readable(); }
+  // Whether pump() would parse requests, with the limits of an authenticated client.
+  bool takes_requests() const { return is_open() && !is_unauthenticated_ && !holds_output(); }
+  // As in Pipeline. It also counts the replies, and pauses or resumes the socket.
+  void skip_answered(size_t bytes);
   // For the front, at the end of a turn: hands the replies to the wire.
   void flush();
   // For the front, about once a second: closes a client that does not read, and releases memory.
@@ -69,6 +66,7 @@ class Connection final : public Subscriber {
 
   // ---- buffers ----
 
+  ReplyBuffer& output() { return output_; }
   size_t output_bytes() const { return output_.size() + wire_.unsent_bytes(); }
   size_t input_bytes() const { return input_.size(); }
   // Whether the client has so much unread output that no more of its requests are parsed.

@@ -1,7 +1,6 @@
 #include "resp/session/front.h"
 
 #include <algorithm>
-#include <array>
 #include <string>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "resp/exec/loop_link.h"
 #include "resp/exec/script_runner.h"
 #include "resp/push/tracking.h"
+#include "resp/session/direct_reads.h"
 
 namespace ram::resp {
 namespace {
@@ -31,6 +31,7 @@ Front::Front(ServerState& server, std::function<void()> wake)
       loop_link_(std::make_shared<LoopLink>(*this, server, node_, wake_)),
       acl_(node_, server.users()),
       key_events_(node_, acl_),
+      direct_reads_(std::make_unique<DirectReads>(*this)),
       channels_(node_, calls_.completions(), server.log(), server.topic_counts(),
                 server.master_names()),
       watchers_(node_, channels_, server.log(), server.watch_bytes(), wake_),
@@ -173,14 +174,11 @@ void Front::turn() {
   if (absent_keys_.is_active()) absent_keys_.catch_up();
   run_queue_.begin_turn();
   if (run_queue_.has_waiting_for_room() && calls_.has_room()) run_queue_.on_room();
-  check_lone_reads();
 
   // Once there is too much to read, the others have the next turn.
   run_queue_.run_batch([this] { return !output_budget_.is_exceeded(); },
-                       [](Connection& connection) {
-                         connection.pump();
-                         connection.count_unread();
-                       });
+                       [this](Connection& connection) { direct_reads_->run(connection); });
+  direct_reads_->finish();
   if (key_events_.has_misses()) publish_misses();
   if (monitors_.has_lines()) monitors_.publish();
   if (tracking_->is_active()) {
@@ -201,37 +199,6 @@ void Front::turn() {
     wake_();
   }
   in_turn_ = false;
-}
-
-// The reads of clients without a pipeline share a check of the lease, and wait for memory together,
-// as those of one pipeline do. All have arrived before the check. The reads that it leaves out or
-// does not pass are checked when they start.
-void Front::check_lone_reads() {
-  const std::span<RunQueue::Entry* const> ready = run_queue_.ready();
-  if (ready.size() < 2) return;
-  std::array<Connection*, kReadableKeysMax> readers{};
-  std::array<std::string_view, kReadableKeysMax> keys;
-  for (size_t next = 0; next < ready.size();) {
-    size_t count = 0;
-    for (; next < ready.size() && count < keys.size(); ++next) {
-      Connection& reader = ready[next]->connection;
-      if (count > 0 && (reader.client().table != readers[0]->client().table ||
-                        reader.client().reads != readers[0]->client().reads)) {
-        continue;
-      }
-      if (const std::optional<std::string_view> key = reader.peek_lone_key()) {
-        keys[count] = *key;
-        readers[count++] = &reader;
-      }
-    }
-    if (count == 0) return;
-    const Client& first = readers[0]->client();
-    const uint64_t readable =
-        readable_keys(node_, first.table, std::span(keys).first(count), first.reads);
-    for (size_t i = 0; i < count; ++i) {
-      if ((readable >> i & 1U) != 0) readers[i]->note_lone_key_readable();
-    }
-  }
 }
 
 void Front::collect() {

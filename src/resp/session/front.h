@@ -41,6 +41,7 @@
 
 namespace ram::resp {
 
+class DirectReads;
 class LoopLink;
 class Tracking;
 
@@ -143,7 +144,6 @@ class Front {
   void count_tracking();
   void collect();
   void follow_shard();
-  void check_lone_reads();
   void publish_misses();
   void sample_rate(Instant now);
   void record_interval(Duration length);
@@ -169,6 +169,7 @@ class Front {
   AclCache acl_;
   KeyEventCache key_events_;
   std::vector<std::string_view> scratch_;
+  const std::unique_ptr<DirectReads> direct_reads_;
 
   Channels channels_;
   Watchers watchers_;

@@ -208,10 +208,13 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
 
 // Whether the user is known to have all rights, so that look_up() and check() have nothing to do.
 bool Login::is_unrestricted(const Command& command) {
-  const access::User* const user = this->user();
-  return user != nullptr && session_.was_authenticated && user->rights.are_all() &&
-         cached_->is_current && fence_ == 0 && !command.has(kNoAuth) &&
+  return is_settled() && cached_->user->rights.are_all() && !command.has(kNoAuth) &&
          !needs_known_rights(command, client_.reads);
+}
+
+bool Login::allows(const Command& command, Words words) {
+  return acl_.request().check(cached_->user->rights, command, words, client_.next_table()).denial ==
+         access::Denial::kNone;
 }
 
 Login::Admission Login::admit(const Command& command, Words words, Position position,

@@ -60,6 +60,12 @@ class Login {
 
   // Checks a request against the user's current rights. kWaits: ask again when the connection runs.
   Admission admit(const Command& command, Words words, Position position, Refuse refuse);
+  // Whether the client is authenticated, and its rights are known to be current.
+  bool is_settled() {
+    return user() != nullptr && session_.was_authenticated && cached_->is_current && fence_ == 0;
+  }
+  // Whether those rights cover a request. A denial is not logged. Requires: is_settled().
+  bool allows(const Command& command, Words words);
   // The error line if the user may no longer run one of the commands; otherwise empty.
   std::string lost_rights(const Transaction& transaction);
   // Whether the user may still have the client's subscriptions and watches.

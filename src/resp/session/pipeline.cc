@@ -37,9 +37,15 @@ void Pipeline::run(bool may_parse) {
     drain();
     if (!stalled_) break;  // the input has no more requests
   }
-  is_held_readable_ = false;
   if (scripts_ != nullptr) hand_over_scripts();
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
+}
+
+void Pipeline::skip_answered(size_t bytes) {
+  parser_.restart();
+  parsed_ += bytes;
+  input_.release_to(parsed_);
+  stalled_ = unparsed_bytes() > 0;
 }
 
 [[gnu::noinline]] void Pipeline::update_context() {

@@ -15,8 +15,8 @@
 // MULTI blocks are pipelined like writes if they can be (pipeline_blocks.cc). An optimistic command
 // or a blocking pop may share its commit with the requests behind it (request_group.h).
 //
-// The reads of one key each that are parsed together share one check of the read lease. So do
-// the lone reads of all connections in a turn (Front).
+// The reads of one key each that are parsed together share one check of the read lease. Most
+// reads that find the queue empty never enter it (direct_reads.h).
 //
 // A read is executed when its reply is written, on a snapshot (Moment) taken then. That is after
 // its barrier, after the writes before it, and before any later command that it conflicts with.
@@ -68,10 +68,16 @@ class Pipeline {
   // Answers, parses and starts as much as one turn allows.
   void run(bool may_parse);
 
-  // The key of the next request, if that is the only one, and reads one key. Valid until run().
-  std::optional<std::string_view> peek_lone_key();
-  // That key has passed the check of the read lease. It holds for the next run().
-  void note_lone_key_readable() { is_held_readable_ = true; }
+  // Whether nothing is under way, and unparsed() is a request or its start.
+  bool is_at_request() const {
+    return unparsed_bytes() > 0 && queue_.empty() && parser_.may_restart() && route_fence_ == 0;
+  }
+  std::string_view unparsed() const { return {input_.from(parsed_).data(), unparsed_bytes()}; }
+  // Drops requests that DirectReads has answered. Requires: is_at_request().
+  void skip_answered(size_t bytes);
+  // The next read takes several turns, so it starts with a Moment of its own.
+  void expect_long_read() { expects_long_read_ = true; }
+  void log_slow(const Command& command, const SlowLogArguments& arguments, Duration took);
 
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
@@ -102,6 +108,13 @@ class Pipeline {
   std::shared_ptr<RequestGroup> look_ahead(std::shared_ptr<Transaction> first,
                                            AcceptFollower accept);
 
+  // For the next request. `events` is the current setting, which changes without notice.
+  const RequestContext& context(value::KeyEvents events) {
+    if (is_context_stale_) [[unlikely]]
+      update_context();
+    context_.events = events;
+    return context_;
+  }
   // Call it when something that a RequestContext holds may change before the next request.
   void invalidate_context() { is_context_stale_ = true; }
   void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
@@ -137,13 +150,6 @@ class Pipeline {
     Progress progress;  // of a read that takes several turns
   };
 
-  // For the next request. `events` is the current setting, which changes without notice.
-  const RequestContext& context(value::KeyEvents events) {
-    if (is_context_stale_) [[unlikely]]
-      update_context();
-    context_.events = events;
-    return context_;
-  }
   void update_context();
 
   // Returns whether it took a request.
@@ -261,7 +267,7 @@ class Pipeline {
   Parser parser_;
   uint64_t parsed_ = 0;  // the stream offset of the request being parsed
   bool held_ = false;    // the parser has a request that waits
-  bool is_held_readable_ = false;
+  bool expects_long_read_ = false;
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;  // of queued commands that need them, in order; counted from their `begin`

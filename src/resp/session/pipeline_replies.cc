@@ -16,6 +16,7 @@
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
+#include "resp/session/read_prefetch.h"
 #include "resp/session/request_group.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/overdue_fields.h"
@@ -25,12 +26,6 @@ namespace {
 
 // The blocks of this many reads fit into the first-level cache.
 constexpr size_t kCollectionReadsPrefetched = 32;
-
-bool is_on_collection(const Command& command) {
-  return (command.group == Group::kHash || command.group == Group::kList ||
-          command.group == Group::kSet || command.group == Group::kSortedSet) &&
-         command.keys.first == 1;
-}
 
 // Whether `read` would still show an expired hash field, whose removal has now begun.
 [[gnu::noinline]] bool awaits_field_expiry(const Node& node, const Client& client,
@@ -115,11 +110,15 @@ void Pipeline::log_slow(const Queued& queued, Duration took) {
   if (queued.command->has(kBlocks)) return;
   const SlowLogArguments arguments =
       queued.words > 0 ? SlowLogArguments(*queued.command, words_of(queued)) : arguments_.front();
+  log_slow(*queued.command, arguments, took);
+}
+
+void Pipeline::log_slow(const Command& command, const SlowLogArguments& arguments, Duration took) {
   front_.server().slow_log().add(
       {.id = 0,
        .at = static_cast<int64_t>(front_.clock().wall()) / 1000,
        .microseconds = std::chrono::duration_cast<std::chrono::microseconds>(took).count(),
-       .words = arguments.words(*queued.command),
+       .words = arguments.words(command),
        .address = client_.address,
        .name = client_.name});
 }
@@ -165,12 +164,13 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
     front_.tracking().note(connection_, *read.command, words_of(read), client_.table);
     taken.reset();
   }
-  const bool own_moment = read.exclusive || slow_ != nullptr;
+  const bool own_moment =
+      std::exchange(expects_long_read_, false) || read.exclusive || slow_ != nullptr;
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
   if (is_shard_ && !serves_slots(state.moment, read.slots)) return answer_unserved(read);
-  if (is_on_collection(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
+  if (reads_elements(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
     prefetch_collections(state.moment);
   }
   ReadCall call{.context = context(front_.key_events()),
@@ -218,7 +218,7 @@ void Pipeline::prefetch_collections(const Moment& moment) {
   View view;
   for (size_t i = 0, first_word = 0; i < commands; first_word += queue_[i++].words) {
     const Queued& read = queue_[i];
-    if (read.kind != Kind::kRead || read.words < 2 || !is_on_collection(*read.command)) continue;
+    if (read.kind != Kind::kRead || read.words < 2 || !reads_elements(*read.command)) continue;
     const auto word = [&](size_t number) {
       const Span span = words_[first_word + number];
       return std::string_view(input_.from(read.begin).data() + span.offset, span.size);

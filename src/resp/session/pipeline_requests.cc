@@ -56,6 +56,11 @@ bool Pipeline::parse() {
   const size_t first_word = words_.size();
   bool is_output_full = connection_.is_output_full();
   while (connection_.is_open() && (!solo_ || scripts_ != nullptr) && !is_output_full) {
+    // Before the parser takes a request, which would keep DirectReads from the next turn.
+    if (budget_ == 0 && unparsed_bytes() > 0) {
+      front_.again(connection_);
+      break;
+    }
     if (!held_) {
       const Parser::Progress progress = parser_.next(input_.from(parsed_));
       if (progress == Parser::Progress::kIncomplete) {
@@ -69,10 +74,6 @@ bool Pipeline::parse() {
       }
       held_ = true;
     }
-    if (budget_ == 0) {
-      front_.again(connection_);
-      break;
-    }
     const uint64_t last_queued = number_;
     if (!dispatch()) break;
     // A command that was not queued has written its reply.
@@ -82,25 +83,9 @@ bool Pipeline::parse() {
     parsed_ += parser_.size();
     parser_.accept();
     held_ = false;
-    is_held_readable_ = false;
   }
   if (words_.size() > first_word) check_reads(first, first_word);
   return taken;
-}
-
-std::optional<std::string_view> Pipeline::peek_lone_key() {
-  if (!queue_.empty() || held_ || client_.in_multi()) return std::nullopt;
-  held_ = parser_.next(input_.from(parsed_)) == Parser::Progress::kRequest;
-  if (!held_ || parser_.words().empty() || parser_.size() < unparsed_bytes()) return std::nullopt;
-  const Words words = request();
-  const Command* const command = find_command(words);
-  if (command == nullptr || !command->is<ReadHandler>() || !arity_fits(*command, words) ||
-      command->keys.are_scattered || count_keys(*command, words) != 1) {
-    return std::nullopt;
-  }
-  const std::string_view key = words[static_cast<size_t>(command->keys.first)];
-  if (key.size() > kKeyBytesMax) return std::nullopt;
-  return key;
 }
 
 // The words of the request that the parser has.
@@ -269,7 +254,7 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
            .kind = Kind::kRead,
            .exclusive = solo,
            .is_tracked = client_.tracked != nullptr && client_.tracked->remembers(),
-           .is_unchecked = has_one_key && !is_held_readable_,
+           .is_unchecked = has_one_key,
            .words = static_cast<uint32_t>(words.size()),
            .call = 0,
            .fence = fence,

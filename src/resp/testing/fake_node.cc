@@ -12,6 +12,7 @@
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
+#include "value/leased_lookups.h"
 #include "value/overdue_fields.h"
 
 namespace ram {
@@ -212,6 +213,15 @@ uint64_t readable_keys(const Node& node, std::string_view table,
       readable |= uint64_t{1} << i;
   }
   return readable;
+}
+
+void look_up_leased(const Node& node, std::string_view table,
+                    std::span<const std::string_view> keys, Reads reads, std::span<View> views,
+                    FunctionRef<void(const LeasedLookups&)> use) {
+  const uint64_t readable = readable_keys(node, table, keys, reads);
+  const Moment moment = node.moment();
+  for (size_t i = 0; i < keys.size(); ++i) views[i] = moment.peek(table, keys[i]);
+  use({.moment = moment, .readable = readable, .counts_uses = false});
 }
 
 bool Node::may_read(std::string_view, std::string_view key, ReadOptions options) const {
