@@ -10,34 +10,28 @@ namespace {
 
 // Up to this a copy is cheaper than a piece of its own.
 constexpr size_t kCopyBytesMax = 1024;
+// An idle connection keeps no more memory than this.
+constexpr size_t kKeptBytesMax = 2048;
 // A gathered piece grows no further: it must stay cheap to move when it does.
 constexpr size_t kQueueGatherBytesMax = size_t{16} << 10;
 
 }  // namespace
 
-bool OutQueue::may_grow() const {
-  return pieces_.size() > lent_ && !pieces_.back().own.empty() &&
-         pieces_.back().own.size() < kQueueGatherBytesMax;
+void OutQueue::close_tail() {
+  if (!tail_.empty()) pieces_.push_back({std::exchange(tail_, {}), {}});
 }
 
 void OutQueue::append(std::string_view bytes) {
-  if (bytes.empty()) return;
+  if (tail_.size() >= kQueueGatherBytesMax) close_tail();
   bytes_ += bytes.size();
-  if (may_grow()) {
-    pieces_.back().own.append(bytes);
-  } else {
-    pieces_.push_back({std::move(spare_.assign(bytes)), {}});
-  }
+  tail_.append(bytes);
 }
 
 void OutQueue::append(std::string&& bytes) {
-  if (bytes.empty()) return;
-  if (bytes.size() <= kCopyBytesMax && may_grow()) {
-    append(std::string_view(bytes));
-    return;
-  }
+  if (bytes.size() <= kCopyBytesMax) return append(std::string_view(bytes));
+  close_tail();
   bytes_ += bytes.size();
-  pieces_.push_back({std::move(bytes), {}});
+  tail_ = std::move(bytes);
 }
 
 void OutQueue::append(SharedBytes bytes) {
@@ -47,20 +41,23 @@ void OutQueue::append(SharedBytes bytes) {
   }
   bytes_ += bytes.size();
   shared_bytes_ += bytes.size();
+  close_tail();
   pieces_.push_back({{}, std::move(bytes), true});
 }
 
 void OutQueue::append_as_own(SharedBytes bytes) {
   if (bytes.empty()) return;
   bytes_ += bytes.size();
+  close_tail();
   pieces_.push_back({{}, std::move(bytes)});
 }
 
 size_t OutQueue::front(std::span<std::string_view> views, size_t bytes_max) const {
   size_t count = 0;
   size_t bytes = 0;
-  while (count < views.size() && count < pieces_.size() && (count == 0 || bytes < bytes_max)) {
-    views[count] = pieces_[count].view();
+  while (count < views.size() && bytes < bytes_ && (count == 0 || bytes < bytes_max)) {
+    const bool is_tail = bytes_ - bytes == tail_.size();
+    views[count] = is_tail ? std::string_view(tail_) : pieces_[count].view();
     if (count == 0) views[count].remove_prefix(front_sent_);
     bytes += views[count].size();
     ++count;
@@ -69,13 +66,21 @@ size_t OutQueue::front(std::span<std::string_view> views, size_t bytes_max) cons
 }
 
 size_t OutQueue::lend(std::span<std::string_view> views, size_t bytes_max) {
-  lent_ = front(views, bytes_max);
-  return lent_;
+  close_tail();
+  return front(views, bytes_max);
 }
 
 void OutQueue::sent(size_t bytes) {
   RAM_CHECK(bytes <= bytes_);
+  const bool is_all = bytes == bytes_;
   bytes_ -= bytes;
+  if (is_all) {
+    bytes -= tail_.size();
+    tail_.clear();
+    if (tail_.capacity() > kKeptBytesMax) tail_.shrink_to_fit();
+  } else if (bytes_ < tail_.size()) {
+    close_tail();
+  }
   while (bytes > 0) {
     Piece& front = pieces_.front();
     const size_t taken = std::min(bytes, front.view().size() - front_sent_);
@@ -83,15 +88,14 @@ void OutQueue::sent(size_t bytes) {
     bytes -= taken;
     front_sent_ += taken;
     if (front_sent_ < front.view().size()) break;
-    if (front.own.capacity() <= kCopyBytesMax) spare_ = std::move(front.own);
     pieces_.pop_front();
     front_sent_ = 0;
   }
-  lent_ = 0;
 }
 
 void OutQueue::clear() {
   *this = OutQueue();
+  tail_.shrink_to_fit();
 }
 
 }  // namespace ram::net

@@ -46,14 +46,16 @@ class OutQueue {
     std::string_view view() const { return own.empty() ? shared.view() : std::string_view(own); }
   };
 
-  bool may_grow() const;
+  // Makes a piece of the tail, which nothing is added to.
+  void close_tail();
 
-  std::deque<Piece> pieces_;  // none is empty
-  std::string spare_;         // the memory of a small one that was sent, for the next
-  size_t front_sent_ = 0;     // of the first piece
-  size_t lent_ = 0;           // pieces
   size_t bytes_ = 0;
   size_t shared_bytes_ = 0;
+  size_t front_sent_ = 0;  // of the first piece
+  // Gathers the small writes that follow the pieces. Usually it is all there is, and then no call
+  // touches the deque.
+  std::string tail_;
+  std::deque<Piece> pieces_;  // none is empty
 };
 
 }  // namespace ram::net
