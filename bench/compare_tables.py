@@ -35,8 +35,10 @@ def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
         if no_op:
             least = no_op_figures(runs, row, no_op)
             lines[-1].append(f"{ratio(least, theirs):.2f}" if least else "")
+            share = runs.median("kernel_share", row.load.title, ram.title)
+            lines[-1].append(f"{share * ratio(ours, theirs):.2f}" if row.figure == "cpu_us" else "")
     head = ["workload", f"{ram.title}, µs", "best peer", "ratio", "target"]
-    return table(head + ["no-op GET or SET"] if no_op else head, lines)
+    return table(head + ["no-op GET or SET", "ram's kernel time"] if no_op else head, lines)
 
 
 def every_system(runs: Runs, rows: Sequence[Row], systems: Sequence[System]) -> str:

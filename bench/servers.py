@@ -43,6 +43,13 @@ def processor_seconds(processes: Iterable[Process]) -> float:
     return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
+def sampled_seconds(processes: Sequence[Process]) -> tuple[float, float]:
+    """All CPU time, and the part in user space, as the kernel samples them with each tick."""
+    total, user = (sum(time.clock_gettime(~process.pid << 3 | clock) for process in processes)
+                   for clock in (0, 1))
+    return total, user
+
+
 def resident_bytes(process: Process) -> int:
     statm = pathlib.Path(f"/proc/{process.pid}/statm").read_text(encoding="ascii")
     return int(statm.split()[1]) * PAGE

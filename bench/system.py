@@ -35,6 +35,7 @@ class Run:
     rate: float  # per second
     cpu_us: float  # per request, summed over all servers
     p50_us: float = 0  # 0 if the client does not report it
+    kernel_share: float = 0  # of cpu_us
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,6 +95,7 @@ class Meter:
         self._system = system
         self._begin = time.monotonic()
         self._before = servers.processor_seconds(system.processes)
+        self._sampled = servers.sampled_seconds(system.processes)
 
     def figures(self, answers: int, seconds: float = 0) -> Figures:
         """`seconds`: of whoever knows better than the clock."""
@@ -102,7 +104,12 @@ class Meter:
         return answers / took, 1e6 * spent / max(answers, 1)
 
     def run(self, answers: int, seconds: float = 0, p50_us: float = 0) -> Run:
-        return Run(answers, *self.figures(answers, seconds), p50_us)
+        return Run(answers, *self.figures(answers, seconds), p50_us, self.kernel_share())
+
+    def kernel_share(self) -> float:
+        total, user = (after - before for before, after
+                       in zip(self._sampled, servers.sampled_seconds(self._system.processes)))
+        return 1 - user / total if total else 0
 
     def cores(self) -> float:
         """How many cores the servers have kept busy, on average."""

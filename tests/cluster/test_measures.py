@@ -126,18 +126,22 @@ class Measures(unittest.TestCase):
         self.assertEqual(ways.misses_in("events: Ir D1mr DLmr DLmw\ntotals: 900 80 7 2\n"), 9)
 
     def test_hollow_nodes_write_to_sockets_as_often_as_a_write_needs(self):
-        def write_calls():
+        def counter(name):
             texts = (pathlib.Path(f"/proc/{each.pid}/io").read_text() for each in hollow.processes)
-            return sum(int(text.partition("syscw:")[2].split()[0]) for text in texts)
+            return sum(int(text.partition(name)[2].split()[0]) for text in texts)
 
         with nodes.Nodes() as all_nodes:
             hollow, = peers.start(["hollow"], [], all_nodes)
             self.addCleanup(hollow.stop)
-            for at_leader, needed in ((False, 8), (True, 5)):
-                before = write_calls()
+            for at_leader, peer_messages in ((False, 7), (True, 4)):
+                before = {name: counter(name) for name in ("syscw:", "wchar:")}
                 port = hollow.ports[-1 if at_leader else 0]
                 servers.ask([port], "set", "--no-fill", "--connections", "1", "--requests", "500")
-                self.assertAlmostEqual((write_calls() - before) / 500, needed, places=1)
+                calls, size = ((counter(name) - was) / 500 for name, was in before.items())
+                # The reply has 5 bytes, a peer message 12, and waking the other thread takes 8.
+                wake_ups = (size - 5 - 12 * peer_messages) / 8
+                self.assertAlmostEqual(calls, 1 + peer_messages + wake_ups, places=1)
+                self.assertLess(wake_ups, 2.05)
 
     def test_tables_go_to_their_place_in_a_page(self):
         with tempfile.TemporaryDirectory() as directory:
