@@ -33,6 +33,8 @@ void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout) {
                     std::chrono::ceil<std::chrono::seconds>(timeout).count());
 }
 
+void acknowledge_promptly(int /*socket*/) {}
+
 size_t unacknowledged_bytes(int socket) {
   int bytes = 0;
   socklen_t size = sizeof bytes;
@@ -63,6 +65,10 @@ void set_thread_name(const char* name) {
 
 void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout) {
   set_socket_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, timeout.count());
+}
+
+void acknowledge_promptly(int socket) {
+  set_socket_option(socket, IPPROTO_TCP, TCP_QUICKACK, 1);
 }
 
 size_t unacknowledged_bytes(int socket) {

@@ -80,6 +80,8 @@ int accept_socket(int listener, sockaddr* peer, socklen_t* size);
 void set_keepalive(int socket, std::chrono::seconds idle, std::chrono::seconds interval);
 // Drops the connection when data stays unacknowledged for this long.
 void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout);
+// Sends a delayed acknowledgement, and delays no more until data flows both ways. Only Linux can.
+void acknowledge_promptly(int socket);
 // The bytes in the send buffer, sent or not. 0 on failure.
 size_t unacknowledged_bytes(int socket);
 

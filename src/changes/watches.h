@@ -40,6 +40,9 @@ class Watches : public std::enable_shared_from_this<Watches> {
   // As Detail::defer_values().
   static void defer_values(Watch& watch);
 
+  // May be out of date by the time that it returns.
+  bool is_empty() const { return listed_.load(std::memory_order_relaxed) == 0; }
+
   // The node's thread: something was added to the history, or it ended.
   void ring();
 

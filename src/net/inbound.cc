@@ -46,6 +46,8 @@ struct Inbound::Connection {
 
   std::unique_ptr<Stream> stream;
   Timer patience;  // until its hello has come
+  bool has_unanswered_frame = false;
+  bool is_answering = false;
   FrameReader reader{kHelloBytesMax};
   bool preamble_seen = false;
   bool known = false;    // its hello was accepted: it stands in peers_
@@ -170,6 +172,7 @@ bool Inbound::take(Connection& connection, Frame frame) {
       close(connection, "it sent a second hello");
       return false;
     }
+    connection.has_unanswered_frame = true;
     const auto events = events_;
     events->on_frame(connection.info, std::move(frame.body));
     return !connection.gone;
@@ -238,6 +241,32 @@ Status Inbound::check_proof(const Connection& connection) const {
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
   return Status::invalid("it authenticated with the id of another node");
+}
+
+const PeerInfo* Inbound::find(NodeId source, Lane lane) const {
+  const auto found = peers_.find({source, lane});
+  return found == peers_.end() ? nullptr : &found->second->info;
+}
+
+bool Inbound::answer(NodeId source, Lane lane, std::span<const SharedBytes> pieces) {
+  const auto found = peers_.find({source, lane});
+  if (found == peers_.end()) return false;
+  Connection& connection = *found->second;
+  if (!connection.has_unanswered_frame || connection.stream->queued_bytes() > 0) return false;
+  connection.has_unanswered_frame = false;
+  connection.is_answering = true;
+  const auto head = frame_head(FrameKind::kMessage, pieces);
+  connection.stream->write(std::string_view(head.data(), head.size()));
+  connection.stream->write(pieces);
+  return true;
+}
+
+void Inbound::stop_answering(NodeId source, Lane lane) {
+  const auto found = peers_.find({source, lane});
+  if (found == peers_.end()) return;
+  Connection& connection = *found->second;
+  connection.has_unanswered_frame = false;
+  if (std::exchange(connection.is_answering, false)) connection.stream->acknowledge_promptly();
 }
 
 uint64_t Inbound::bytes_received(NodeId source, Lane lane) const {

@@ -21,6 +21,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -96,6 +97,16 @@ class Inbound {
   bool paused(NodeId source, Lane lane) const { return paused_.contains({source, lane}); }
   // Closes the links of `source`, if any; on_down is called before this returns.
   void cut(NodeId source, std::string_view reason);
+
+  // Null: there is no such link. Valid until the loop goes on.
+  const PeerInfo* find(NodeId source, Lane lane) const;
+  // Sends a frame back to a dialler that has LinkEvents::on_frame. False: nothing is sent, because
+  // no frame has come on that link since the last answer, or the dialler does not read. Requires:
+  // at most kHelloBytesMax.
+  bool answer(NodeId source, Lane lane, std::span<const SharedBytes> pieces);
+  // The link's frames so far get no answer(). TCP would otherwise hold its acknowledgement back for
+  // one, and a dialler with a full congestion window would wait.
+  void stop_answering(NodeId source, Lane lane);
 
   // On the open link from `source`; for no `source`, on all links of the lane.
   uint64_t bytes_received(NodeId source, Lane lane) const;

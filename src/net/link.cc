@@ -150,10 +150,7 @@ Duration Link::next_delay() {
 size_t Link::read(std::string_view unread) {
   const size_t offered = unread.size();
   // What ends the stream, or us, is the last thing done here.
-  if (up()) {
-    broke("it sent data on a one-way link");
-    return offered;
-  }
+  if (up()) return read_answers(unread);
   if (!greeted_) {
     const Result<bool> taken = take_preamble(unread);
     if (!taken.ok()) {
@@ -179,9 +176,31 @@ size_t Link::read(std::string_view unread) {
   } else if (!answer->source) {
     attempt_failed("refused by it: " + printable(answer->reason), /*ask_rarely=*/true);
   } else {
+    const std::weak_ptr<void> life = life_;
     came_up(answer->source);
+    if (!life.expired() && up() && !unread.empty()) return used + read_answers(unread);
   }
   return used;
+}
+
+size_t Link::read_answers(std::string_view unread) {
+  const size_t offered = unread.size();
+  const auto events = events_;
+  if (!events->on_frame) {
+    broke("it sent data on a one-way link");
+    return offered;
+  }
+  const std::weak_ptr<void> life = life_;
+  while (std::optional<Frame> frame = answer_reader_.next(unread)) {
+    if (frame->kind != FrameKind::kMessage) {
+      broke("it sent a second handshake");
+      return offered;
+    }
+    events->on_frame(peer_, std::move(frame->body));
+    if (life.expired() || !up()) return offered;
+  }
+  if (!answer_reader_.status().ok()) broke(answer_reader_.status().message());
+  return offered - unread.size();
 }
 
 void Link::came_up(NodeId peer) {

@@ -2,7 +2,7 @@
 //
 // Frames go one way. What the peer has to say comes on a link of its own, which it dials
 // (inbound.h): so each direction of each pair has one owner, who alone decides when it is made
-// anew. The only bytes that come back here are the answer to our hello.
+// anew. All that comes back here is the answer to our hello, and short answers to our frames.
 //
 // One link is one ordered stream until it breaks; what was sent and not delivered is lost then, and
 // whoever cares sends it again at on_up. Nothing waits for a link that is not there. What is sent
@@ -68,6 +68,8 @@ struct LinkEvents {
   std::function<void(NodeId peer)> on_up;
   // After on_up, once: a new attempt follows by itself. `reason` is one line.
   std::function<void(std::string_view reason)> on_down;
+  // Optional: takes what Inbound::answer() sends. Without it, such a frame breaks the link.
+  std::function<void(NodeId peer, SharedBytes body)> on_frame = {};
 };
 
 class Link {
@@ -115,6 +117,7 @@ class Link {
   void connect(const std::vector<Endpoint>& to);
   void greet();
   size_t read(std::string_view unread);
+  size_t read_answers(std::string_view unread);
   void came_up(NodeId peer);
   void cut(std::string reason);
   void broke(std::string reason);
@@ -129,6 +132,7 @@ class Link {
   Log& log_;
   const LinkOptions options_;
   const std::shared_ptr<const LinkEvents> events_;  // shared: outlive a link that they destroy
+  const std::shared_ptr<void> life_ = std::make_shared<char>();  // shows whether they have
 
   State state_ = State::kWaiting;
   Resolver resolver_;

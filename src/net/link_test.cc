@@ -234,6 +234,75 @@ TEST_F(LinkTest, SurvivesAnyAnswer) {
   EXPECT_EQ(downs.back(), "it sent data on a one-way link");
 }
 
+TEST_F(LinkTest, EachFrameMayGetOneAnswerOnItsOwnConnection) {
+  Bob bob(loop, log);
+  Random jitter(1);
+  std::vector<std::string> answers;
+  LinkEvents events;
+  events.on_frame = [&](NodeId peer, const SharedBytes& body) {
+    EXPECT_EQ(peer, kBob);
+    answers.emplace_back(body.view());
+  };
+  Link link(loop, jitter, log, options(bob.address(), Lane::kLog), events);
+  const auto answer = [&](const std::string& text) {
+    return bob.inbound->answer(kAlice, Lane::kLog, std::vector{SharedBytes(text)});
+  };
+  EXPECT_FALSE(answer("no link"));
+  ASSERT_TRUE(until([&] { return link.up(); }));
+  EXPECT_FALSE(answer("no frame"));
+
+  ASSERT_TRUE(send(link, "x") && until([&] { return bob.frames == 1; }));
+  EXPECT_TRUE(answer("first"));
+  ASSERT_TRUE(until([&] { return !answers.empty(); }));
+  EXPECT_FALSE(answer("twice"));
+
+  ASSERT_TRUE(send(link, "y") && until([&] { return bob.frames == 2; }));
+  bob.inbound->stop_answering(kAlice, Lane::kLog);
+  EXPECT_FALSE(answer("stopped"));
+  EXPECT_EQ(answers, std::vector<std::string>{"first"});
+}
+
+TEST_F(LinkTest, AnAnswerMayFollowTheHandshakeAtOnceAndDestroyTheLink) {
+  RawListener listener;
+  Random jitter(1);
+  std::unique_ptr<Link> link;
+  int answers = 0;
+  LinkEvents events;
+  events.on_frame = [&](NodeId, const SharedBytes&) {
+    if (++answers == 2) link.reset();
+  };
+  link = std::make_unique<Link>(loop, jitter, log, options(listener.address()), events);
+  std::unique_ptr<RawPeer> peer;
+  ASSERT_TRUE(until([&] { return peer != nullptr || (peer = listener.accept()) != nullptr; }));
+  const std::string one = frame_bytes(FrameKind::kMessage, "x");
+  peer->send(std::string(preamble()) +
+             frame_bytes(FrameKind::kAnswer, encode(HelloAnswer{.source = kBob})) + one + one +
+             one);
+  ASSERT_TRUE(until([&] { return link == nullptr; }));
+  EXPECT_EQ(answers, 2);
+}
+
+TEST_F(LinkTest, AMalformedAnswerBreaksTheLink) {
+  const std::string accepted = frame_bytes(FrameKind::kAnswer, encode(HelloAnswer{.source = kBob}));
+  std::string damaged = frame_bytes(FrameKind::kMessage, "x");
+  damaged.back() = 'y';
+  const std::string too_long =
+      frame_bytes(FrameKind::kMessage, std::string(kHelloBytesMax + 1, 'x'));
+  for (const std::string& bad : {accepted, damaged, too_long}) {
+    RawListener listener;
+    Random jitter(1);
+    bool is_down = false;
+    LinkEvents events;
+    events.on_down = [&](std::string_view) { is_down = true; };
+    events.on_frame = [](NodeId, const SharedBytes&) { ADD_FAILURE(); };
+    Link link(loop, jitter, log, options(listener.address()), events);
+    std::unique_ptr<RawPeer> peer;
+    ASSERT_TRUE(until([&] { return peer != nullptr || (peer = listener.accept()) != nullptr; }));
+    peer->send(std::string(preamble()).append(accepted).append(bad));
+    EXPECT_TRUE(until([&] { return is_down; }));
+  }
+}
+
 TEST_F(LinkTest, ARefusalIsLoggedOnceWithItsReasonAndAskedAgain) {
   Bob bob(loop, log);
   bob.admit = Status::invalid("this is another cluster, of \"узел-1\"");

@@ -623,6 +623,13 @@ void Stream::set_dead_after(Duration time) {
   platform::set_keepalive(fd, std::max(seconds(1), std::chrono::ceil<seconds>(time)), seconds(1));
 }
 
+void Stream::acknowledge_promptly() {
+  Inside& in = *inside_;
+  uv_os_fd_t fd = -1;
+  if (in.closed || uv_fileno(reinterpret_cast<uv_handle_t*>(&in.tcp), &fd) != 0) return;
+  platform::acknowledge_promptly(fd);
+}
+
 const Endpoint& Stream::peer() const {
   return inside_->peer;
 }

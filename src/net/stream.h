@@ -116,6 +116,9 @@ class Stream {
   // is silent for that long, or for a few seconds if that is more, while nothing is sent. A peer
   // that does not read (its window is zero) counts as dead too.
   void set_dead_after(Duration time);
+  // Makes TCP acknowledge what arrives without waiting for data to send with it, until the stream
+  // answers again.
+  void acknowledge_promptly();
 
   const Endpoint& peer() const;
   // The peer speaks TLS, and has proved who it is as far as our session wants it to.

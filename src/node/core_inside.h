@@ -143,6 +143,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void append_record(Instant now, SharedBytes& record);
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
+  // Whether a client of this node could notice a delay of the next entry.
+  bool has_waiting_clients() const;
   void send_messages(Instant now);
   bool is_long_apply_due();
   void send_before_applying(Instant now);
@@ -174,6 +176,7 @@ class NodeCore::Inside final : public consensus::Transport,
   bool is_copy(NodeId origin, Sequence last);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceAnswer& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const StableDemand& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
@@ -253,6 +256,8 @@ class NodeCore::Inside final : public consensus::Transport,
 
   LocalNode node_;
   ReadGate& gate_;
+  const channels::Subscriptions& audience_;
+  const changes::Watches& watches_;
   Remains remains_;
   std::unique_ptr<Persistence> persistence_;  // null: memory-only
   DiskReports disk_reports_{node_};

@@ -293,11 +293,22 @@ void NodeCore::Inside::turn_leases(Instant now) {
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 
+bool NodeCore::Inside::has_waiting_clients() const {
+  return reads_.waits_for_entries() || !waiters_.empty() || !audience_.is_empty() ||
+         !watches_.is_empty();
+}
+
 void NodeCore::Inside::send_messages(Instant now) {
+  const bool has_level_three = node_.machine().level() >= kLevelThree;
+  if (has_level_three && has_waiting_clients() && !node_.leads() &&
+      node_.stable() < node_.replica().last()) {
+    outbox_.demand_stable(node_.context(now));
+  }
   ReadGate::barrier();
-  outbox_.send(node_.context(now),
-               {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
-                node_.options().limits.stable_delay_scale, availability_.is_silent()});
+  outbox_.send(
+      node_.context(now),
+      {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
+       node_.options().limits.stable_delay_scale, availability_.is_silent(), has_level_three});
 }
 
 // A short entry can be much work, such as a search through a long list.

@@ -322,6 +322,11 @@ void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& 
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
+                                  const StableDemand& /*demand*/) {
+  if (node_.accepts(heading) && node_.leads()) outbox_.expedite(from.id);
+}
+
+void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
                                   const CopiesRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
   const uint64_t copies = copies_elsewhere(node_.replica(), request.index, from.id);

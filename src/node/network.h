@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/ids.h"
 #include "base/lane.h"
@@ -21,6 +22,11 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
+  // Like send() on the control lane, for a short answer to the peer's entries. It may overtake
+  // other frames. Requires: the peer understands cluster level 3.
+  virtual void answer(const std::string& address, Pieces frame) {
+    send(address, Lane::kControl, std::move(frame));
+  }
   // Opens the link that send() would use, if there are links.
   virtual void connect(const std::string& /*address*/, Lane /*lane*/) {}
   // Sends at once what send() has gathered for the end of the pass, if it gathers. Requires: called

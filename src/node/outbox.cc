@@ -5,6 +5,26 @@
 #include <variant>
 
 namespace ram::node {
+namespace {
+
+// Whether both acknowledge entries, and `later` says all that `earlier` does.
+bool supersedes(const consensus::Message& later, const consensus::Message& earlier) {
+  const auto* second = std::get_if<consensus::AppendEntriesResult>(&later);
+  const auto* first = std::get_if<consensus::AppendEntriesResult>(&earlier);
+  return second != nullptr && first != nullptr && !first->rejected && !second->rejected &&
+         first->term == second->term && first->features == second->features &&
+         first->last <= second->last;
+}
+
+}  // namespace
+
+void Outbox::add(NodeId to, consensus::Message message) {
+  if (!messages_.empty() && messages_.back().first == to &&
+      supersedes(message, messages_.back().second)) {
+    messages_.pop_back();
+  }
+  messages_.emplace_back(to, std::move(message));
+}
 
 void Outbox::keep(const consensus::Configuration& members) {
   std::erase_if(told_, [&](const auto& told) { return members.find(told.first) == nullptr; });
@@ -12,6 +32,14 @@ void Outbox::keep(const consensus::Configuration& members) {
 
 void Outbox::expedite(NodeId member) {
   if (const auto told = told_.find(member); told != told_.end()) told->second.is_waiting = true;
+}
+
+void Outbox::demand_stable(const Context& context) {
+  const consensus::Replica& replica = context.replica;
+  if (!replica.leader() || (replica.term() == demanded_in_ && context.now < next_demand_)) return;
+  demanded_in_ = replica.term();
+  next_demand_ = context.now + kDemandInterval;
+  context.peers.post_to(replica.leader(), StableDemand{});
 }
 
 void Outbox::restart() {
@@ -41,9 +69,9 @@ void Outbox::send(const Context& context, const News& news) {
 
 LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
   Told& told = told_[member];
-  told.stable = news.stable;
+  if (std::exchange(told.stable, news.stable) < news.stable) told.advanced = now;
   told.round = news.round;
-  told.is_waiting = false;
+  if (std::exchange(told.is_waiting, false)) told.demand_ends = now + kDemandLifetime;
   return {now, news.round, news.stable, news.leases.grant(member)};
 }
 
@@ -52,6 +80,7 @@ void Outbox::send_messages(const Context& context, const News& news) {
   const consensus::Replica& replica = context.replica;
   for (auto& [to, message] : messages_) {
     RaftMessage raft;
+    Peers::Via via = Peers::Via::kOwnLink;
     const Term term = std::visit([](const auto& m) { return m.term; }, message);
     const bool of_now = term == replica.term();
     if (std::holds_alternative<consensus::AppendEntries>(message) ||
@@ -68,21 +97,28 @@ void Outbox::send_messages(const Context& context, const News& news) {
     } else if (std::holds_alternative<consensus::AppendEntriesResult>(message)) {
       if (of_now && !replica.is_leader()) raft.news = news.leases.member_news(now, replica);
       if (to == owed_) owed_ = NodeId();
+      if (news.has_level_three) via = Peers::Via::kAnswer;
     } else if (const auto* vote = std::get_if<consensus::RequestVoteResult>(&message)) {
       if (!vote->pre_vote) raft.news = VoteNews{news.leases.quiet(now)};
     }
     raft.message = std::move(message);
-    context.peers.post_to(to, std::move(raft));
+    context.peers.post_to(to, std::move(raft), via);
   }
   messages_.clear();
+}
+
+Instant Outbox::stable_due(Instant now, const Told& told, const News& news) const {
+  if (told.is_waiting) return now;
+  if (news.has_level_three && now >= told.demand_ends) {
+    return told.advanced + kIdleStableInterval * news.delay_scale;
+  }
+  const bool expects_write = credits_ >= kCreditsMin && stable_moved_ != kNever;
+  return expects_write ? stable_moved_ + kStableDelayMax * news.delay_scale : now;
 }
 
 void Outbox::tell_members(const Context& context, const News& news) {
   const Instant now = context.now;
   const consensus::Replica& replica = context.replica;
-  const Duration delay_max = kStableDelayMax * news.delay_scale;
-  const bool expects_write =
-      credits_ >= kCreditsMin && stable_moved_ != kNever && now - stable_moved_ < delay_max;
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == replica.id()) continue;
     Told& told = told_[server.id];
@@ -90,8 +126,8 @@ void Outbox::tell_members(const Context& context, const News& news) {
     const bool idle = now - context.timeouts.heartbeat >= told.asked;
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
-      if (expects_write && !told.is_waiting) {
-        delayed_until_ = stable_moved_ + delay_max;
+      if (const Instant due = stable_due(now, told, news); now < due) {
+        delayed_until_ = std::min(delayed_until_, due);
         continue;
       }
     }

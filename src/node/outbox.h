@@ -4,9 +4,13 @@
 // A leader tells what is stable and which round it is in, a member what it has; so that under load
 // no message is sent for the news alone (docs/internals/read-leases.md section 3).
 //
-// While each write closely follows the previous one, the leader expects another, and lets a new
-// stable index wait for it, for at most kStableDelayMax. That saves a message and a wake-up for
-// each follower. A member that is known to wait for the index is told at once.
+// A new stable index may wait for the next write, which saves a message and a wake-up for each
+// follower. How long depends on the member:
+// - One that is known to wait for the index is told at once.
+// - One that has waited within kDemandLifetime is also told at once, unless each write closely
+//   follows the previous one. Then the index waits for at most kStableDelayMax.
+// - Any other is told when its index is kIdleStableInterval old. This needs cluster level 3, where
+//   members report that their clients wait.
 //
 // One thread.
 #pragma once
@@ -28,15 +32,19 @@ namespace ram::node {
 
 class Outbox {
  public:
-  // Several writes long: setting the timer for each of them would cost as much as a message. Both
-  // durations are multiplied by News::delay_scale.
+  // Several writes long: setting the timer for each of them would cost as much as a message. The
+  // first three durations are multiplied by News::delay_scale.
   static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
+  static constexpr Duration kIdleStableInterval = std::chrono::milliseconds(2);
   // A write that comes within kCloseWriteGap of the stable index earns one credit, and a later one
   // costs kCreditsMin. The index waits only while there are that many. So a client that reads each
   // of its writes at a follower is delayed at most once in kCreditsMin writes.
   static constexpr Duration kCloseWriteGap = std::chrono::microseconds(200);
   static constexpr size_t kCreditsMin = 32;
   static constexpr size_t kCreditsMax = 3 * kCreditsMin;
+  // A member repeats its demand several times within the lifetime, so one may be lost.
+  static constexpr Duration kDemandLifetime = std::chrono::seconds(2);
+  static constexpr Duration kDemandInterval = kDemandLifetime / 4;
 
   struct News {
     LogIndex stable;
@@ -45,16 +53,17 @@ class Outbox {
     Backpressure& backpressure;  // hears of states that members are sent for
     int delay_scale;
     bool is_silent = false;  // the leader sends no pings (progress/availability.h)
+    bool has_level_three = false;
   };
 
-  void add(NodeId to, consensus::Message message) {
-    messages_.emplace_back(to, std::move(message));
-  }
+  void add(NodeId to, consensus::Message message);
   // `leader`, who leads this node, wants an answer.
   void owe(NodeId leader) { owed_ = leader; }
 
   // `member` waits for the stable index: it gets that without delay, once.
   void expedite(NodeId member);
+  // Clients of this follower wait for an entry that is not yet stable. Requires: level 3.
+  void demand_stable(const Context& context);
 
   // We lead since now: nobody was told anything.
   void restart();
@@ -71,11 +80,15 @@ class Outbox {
   struct Told {
     LogIndex stable;
     Round round;
-    Instant asked = Instant::min();  // something that will be answered
-    bool is_waiting = false;         // for the stable index
+    Instant asked = Instant::min();     // something that will be answered
+    bool is_waiting = false;            // for the stable index
+    Instant advanced = Instant::min();  // when `stable` last rose
+    Instant demand_ends = Instant::min();
   };
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
+  // When `told` must get a new stable index, if no write carries it there first.
+  Instant stable_due(Instant now, const Told& told, const News& news) const;
   void note_stable(Instant now, LogIndex stable);
   void note_write(Instant now, const News& news);
   void send_messages(const Context& context, const News& news);
@@ -91,6 +104,9 @@ class Outbox {
   Instant stable_moved_ = kNever;
   size_t credits_ = 0;
   Instant delayed_until_ = kNever;  // kNever: no member's index is delayed
+
+  Term demanded_in_;
+  Instant next_demand_ = Instant::min();  // in that term
 };
 
 }  // namespace ram::node

@@ -8,8 +8,8 @@
 namespace ram::node {
 namespace {
 
-// Three nodes, 10 microseconds apart, after enough writes in a row for the leader to expect more.
-class OutboxOfABusyLeader : public ::testing::Test {
+// Three nodes, 10 microseconds apart.
+class OutboxOfALeader : public ::testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(nodes.until([&] { return nodes.all_ok(); }));
@@ -20,10 +20,20 @@ class OutboxOfABusyLeader : public ::testing::Test {
     follower = nodes.followers().front();
     nodes.passes = [this](size_t, size_t, const PeerMessage& message) {
       if (const auto* ping = std::get_if<Ping>(&message); ping != nullptr && !ping->answer) ++pings;
-      return true;
+      if (!std::holds_alternative<StableDemand>(message)) return true;
+      ++demands;
+      return !loses_demands;
     };
-    ASSERT_TRUE(nodes.write_some(leader, Outbox::kCreditsMin + 2));
-    pings = 0;
+  }
+
+  // How long a read at `follower` waits for the latest write.
+  Duration read_delay() {
+    const Instant begun = nodes.now();
+    bool is_done = false;
+    nodes.core(follower).wait_applied(begun, nodes.visible(leader), kNever,
+                                      [&](const Status& status) { is_done = status.ok(); });
+    EXPECT_TRUE(nodes.until([&] { return is_done; }));
+    return nodes.now() - begun;
   }
 
   // How long it takes from now until `follower` shows all that the leader shows.
@@ -37,6 +47,90 @@ class OutboxOfABusyLeader : public ::testing::Test {
   size_t leader = 0;
   size_t follower = 0;
   size_t pings = 0;  // that only carry the stable index
+  size_t demands = 0;
+  bool loses_demands = false;
+};
+
+TEST_F(OutboxOfALeader, AnnouncesAWriteAfterAPauseAtOnce) {
+  ASSERT_TRUE(nodes.write_some(leader, 1));
+  EXPECT_EQ(follower_delay(), nodes.step);
+}
+
+TEST_F(OutboxOfALeader, LetsAFollowerWithoutClientsWaitForTheNextWrite) {
+  for (int i = 0; i < 20; ++i) {
+    nodes.run(Outbox::kIdleStableInterval / 4);
+    ASSERT_TRUE(nodes.write_some(leader, 1));
+  }
+  EXPECT_LE(pings, 2U) << "only the first write is announced";
+  EXPECT_EQ(demands, 0U);
+  EXPECT_LE(nodes.core(leader).next_deadline(), nodes.now() + Outbox::kIdleStableInterval);
+  EXPECT_LE(follower_delay(), Outbox::kIdleStableInterval + nodes.step);
+}
+
+TEST_F(OutboxOfALeader, AWaitingReadEndsTheDelayUntilItsDemandExpires) {
+  ASSERT_TRUE(nodes.write_some(leader, 3));
+  EXPECT_LE(read_delay(), 3 * nodes.step);
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(nodes.write_some(leader, 1));
+    EXPECT_EQ(read_delay(), nodes.step);
+  }
+  EXPECT_EQ(demands, 1U);
+
+  nodes.step = 1ms;
+  nodes.run(Outbox::kDemandLifetime);
+  nodes.step = 10us;
+  nodes.run(1ms);
+  pings = 0;
+  ASSERT_TRUE(nodes.write_some(leader, 10));
+  EXPECT_LE(pings, 2U);
+}
+
+TEST_F(OutboxOfALeader, ALostDemandCostsAReadAtMostTheInterval) {
+  loses_demands = true;
+  ASSERT_TRUE(nodes.write_some(leader, 3));
+  EXPECT_LE(read_delay(), Outbox::kIdleStableInterval + nodes.step);
+  EXPECT_EQ(demands, 1U);
+}
+
+TEST_F(OutboxOfALeader, DoesNotDelayASubscriber) {
+  const Result<Subscription> subscription =
+      nodes.audience(follower).subscribe({{}, "news"}, [](const Result<Message>&) {});
+  ASSERT_TRUE(subscription.ok());
+  ASSERT_TRUE(nodes.write_some(leader, 3));
+  EXPECT_EQ(follower_delay(), nodes.step);
+}
+
+TEST_F(OutboxOfALeader, DoesNotDelayAWatch) {
+  const Result<Watch> watch =
+      nodes.watches(follower).watch({}, std::nullopt, [](const Result<Change>&) {});
+  ASSERT_TRUE(watch.ok());
+  ASSERT_TRUE(nodes.write_some(leader, 3));
+  EXPECT_EQ(follower_delay(), nodes.step);
+}
+
+TEST_F(OutboxOfALeader, AFollowerAcknowledgesTheEntriesOfOnePassOnce) {
+  size_t results = 0;
+  nodes.passes = [&](size_t from, size_t, const PeerMessage& message) {
+    if (from == follower && std::holds_alternative<RaftMessage>(message)) ++results;
+    return true;
+  };
+  ASSERT_TRUE(nodes.write_some(leader, 1));
+  results = 0;
+  const auto other = nodes.write(nodes.followers().back(), "a", "x");
+  ASSERT_TRUE(nodes.write_and_wait(follower, "b", "x"));
+  EXPECT_TRUE(other->has_value());
+  EXPECT_EQ(results, 1U);
+}
+
+// `follower` has had a client, and enough writes came in a row for the leader to expect more.
+class OutboxOfABusyLeader : public OutboxOfALeader {
+ protected:
+  void SetUp() override {
+    OutboxOfALeader::SetUp();
+    ASSERT_TRUE(nodes.write_some(follower, 1));
+    ASSERT_TRUE(nodes.write_some(leader, Outbox::kCreditsMin + 2));
+    pings = 0;
+  }
 };
 
 TEST_F(OutboxOfABusyLeader, SendsTheStableIndexWithTheNextWrite) {

@@ -82,6 +82,17 @@ void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
 }
 
+void PeerLinks::answer(const std::string& address, Pieces frame) {
+  net::Link* const control = link_to(address, Lane::kControl);
+  if (control == nullptr) return;
+  const NodeId peer = control->peer();
+  const Instant now = loop_.now();
+  if (now < next_control_probe_ && inbound_.answer(peer, Lane::kLog, frame)) return;
+  next_control_probe_ = now + kControlProbeInterval;
+  inbound_.stop_answering(peer, Lane::kLog);
+  (void)control->send(frame);
+}
+
 void PeerLinks::flush() {
   loop_.flush();
 }
@@ -130,6 +141,12 @@ std::unique_ptr<net::Link> PeerLinks::dial(const std::string& address, Lane lane
   events.on_up = [this, address, lane](NodeId peer) { on_up(address, lane, peer); };
   if (lane == Lane::kControl) {
     events.on_down = [this, address](std::string_view reason) { on_control_down(address, reason); };
+  } else if (lane == Lane::kLog) {
+    events.on_frame = [this](NodeId peer, SharedBytes frame) {
+      if (const net::PeerInfo* from = inbound_.find(peer, Lane::kControl)) {
+        events_.on_frame({peer, from->address}, std::move(frame));
+      }
+    };
   }
   return std::make_unique<net::Link>(loop_, random_, log_, std::move(options), std::move(events));
 }

@@ -6,6 +6,10 @@
 // and carries what is sent to the others. An address is dialled anew when another peer dials us and
 // says that it lives there.
 //
+// Frequent answers to entries go back on the connection that brought the entries. TCP's own
+// acknowledgements then travel with the frames, which halves the packets of a commit. Once in
+// kControlProbeInterval an answer takes the control link, so that a fault of that link still shows.
+//
 // What is sent to an address that cannot be dialled, or beyond kPeerLinksMax links, is lost, as the
 // core expects of a network. A link that nobody used for a minute or two, and that is not up, is
 // dialled no more.
@@ -50,6 +54,7 @@ class PeerLinks final : public Network {
   };
 
   static constexpr Duration kUnusedMax = std::chrono::minutes(1);
+  static constexpr Duration kControlProbeInterval = std::chrono::milliseconds(5);
 
   // A peer that is silent on the control lane for `dead_after` is dialled anew. `security` may be
   // null: nobody proves anything then.
@@ -70,6 +75,7 @@ class PeerLinks final : public Network {
   std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
+  void answer(const std::string& address, Pieces frame) override;
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   void forget(const std::string& address) override;
@@ -107,6 +113,7 @@ class PeerLinks final : public Network {
   net::Inbound inbound_;
   std::array<ByAddress, kLaneCount> links_;  // by Lane
   net::Timer sweeper_;
+  Instant next_control_probe_ = Instant::min();
 };
 
 }  // namespace ram::node

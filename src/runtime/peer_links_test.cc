@@ -77,6 +77,29 @@ TEST(PeerLinks, TwoAddressesOfOnePeerShareALinkInsteadOfFightingForIt) {
   EXPECT_EQ(alice.ups.size(), ups);
 }
 
+TEST(PeerLinks, FrequentAnswersUseTheLogConnectionAndStillProbeTheControlLink) {
+  net::Loop loop;
+  End alice(loop, kAlice, "127.0.0.1:0"), bob(loop, kBob, "127.0.0.1:0");
+  const Pieces frame = {SharedBytes(std::string("frame"))};
+  size_t exchanges = 0;
+  // True if the answer came on the control link.
+  const auto exchange = [&] {
+    ++exchanges;
+    const std::optional<uint64_t> before = alice.links.bytes_received(kBob, Lane::kControl);
+    alice.links.send(bob.at("127.0.0.1"), Lane::kLog, frame);
+    EXPECT_TRUE(net::run_until(loop, [&] { return bob.heard.size() == exchanges; }));
+    bob.links.answer(alice.at("127.0.0.1"), frame);
+    EXPECT_TRUE(net::run_until(loop, [&] { return alice.heard.size() == exchanges; }));
+    return alice.links.bytes_received(kBob, Lane::kControl) != before;
+  };
+  EXPECT_TRUE(exchange());
+  const Instant deadline = loop.now() + 30s;
+  for (const bool on_control : {false, true, false}) {
+    while (exchange() != on_control) ASSERT_LT(loop.now(), deadline);
+  }
+  EXPECT_EQ(alice.heard, std::vector(exchanges, kBob));
+}
+
 // Bob's second address becomes Carol's.
 TEST(PeerLinks, AnAddressThatBecomesAnothersIsDialledAnew) {
   net::Loop loop;

@@ -269,6 +269,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.u8(m.is_full ? 1 : 0);
                  },
                  [&](const CrashNotice& m) { out.bytes(m.token); },
+                 [](const StableDemand&) {},
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -425,6 +426,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
     case 58:
       return ShardPublish{read_cluster(in), in.varint(), text(in, kKeyBytesMax),
                           text(in, kValueBytesMax)};
+    case 59:
+      return StableDemand{};
     default:
       return read_membership(kind, in);
   }

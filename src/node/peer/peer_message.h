@@ -472,6 +472,11 @@ struct DiskReport {
 
 // 53 to 58: shard_messages.h.
 
+// 59 To the leader: clients of the sender wait for entries to become stable (outbox.h). From level
+// 3
+//    on. The body is empty.
+struct StableDemand {};
+
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
@@ -481,7 +486,7 @@ using PeerMessage = std::variant<
     StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
     RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
-    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish>;
+    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -159,7 +159,8 @@ std::vector<PeerMessage> all_kinds() {
           SplitAnswer{{1, 2}, Revision(300), true},
           ShardProbe{"b"},
           ShardProbeAnswer{"b", true},
-          ShardPublish{{1, 2}, 9, "c", "hi"}};
+          ShardPublish{{1, 2}, 9, "c", "hi"},
+          StableDemand{}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -263,7 +264,8 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "37" + id + "ac02 01",
       "38 0162",
       "39 0162 01",
-      "3a" + id + "09 0163 026869"};
+      "3a" + id + "09 0163 026869",
+      "3b"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
   EXPECT_EQ(32 + golden.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";

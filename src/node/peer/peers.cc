@@ -184,7 +184,7 @@ void Peers::fit_to_destination(Heading& heading) const {
   }
 }
 
-void Peers::post_to(NodeId node, const PeerMessage& message) {
+void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   const std::string address = address_of(node);
   const auto way = ways_.find(node);
   if (address.empty() && way == ways_.end()) return;
@@ -192,6 +192,7 @@ void Peers::post_to(NodeId node, const PeerMessage& message) {
   Pieces frame = encode_frame(heading_to(cluster_, node), message);
   const bool relayed = way != ways_.end() && relay(node, message, frame);
   if (address.empty() || (relayed && alone)) return;
+  if (via == Via::kAnswer) return network_.answer(address, std::move(frame));
   network_.send(address, lane_of(message), std::move(frame));
 }
 

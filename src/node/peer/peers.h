@@ -69,9 +69,11 @@ class Peers {
   }
   void reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
                 const PeerMessage& message);
+  // kAnswer: through Network::answer().
+  enum class Via : uint8_t { kOwnLink, kAnswer };
   // The rest requires that we entered a cluster.
   // Also to one who is no member, if it was heard.
-  void post_to(NodeId node, const PeerMessage& message);
+  void post_to(NodeId node, const PeerMessage& message, Via via = Via::kOwnLink);
   // See Network::flush().
   void flush() { network_.flush(); }
   // The connection to `address` is new: tells the members for which this node has relayed there.

@@ -42,6 +42,7 @@ class WaitingReads {
   Instant expire(Instant now);
   void fail_all(const Status& why);
 
+  bool waits_for_entries() const { return !entries_.empty(); }
   FenceAsker& asker() { return asker_; }
   const Counts& counts() const { return counts_; }
 

@@ -106,6 +106,8 @@ class Hamlet {
   }
   NodeCore& core(size_t at) { return *houses_[at]->core; }
   const consensus::Replica& replica(size_t at) { return *core(at).replica(); }
+  channels::Subscriptions& audience(size_t at) { return *houses_[at]->audience; }
+  changes::Watches& watches(size_t at) { return *houses_[at]->watches; }
   NodeId id(size_t at) const { return houses_[at]->id; }
   LogIndex visible(size_t at) const { return houses_[at]->gate.applied(); }
   Instant now() const { return now_; }
