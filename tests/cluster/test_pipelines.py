@@ -106,12 +106,22 @@ class SharedCluster(BlockingCase):
     def test_all_pops_of_a_client_that_has_gone_are_pushed_back(self):
         reads = "LRANGE p 0 -1,LRANGE q 0 -1,PEXPIRETIME p,PEXPIRETIME q"
         pipeline(self.client, "RPUSH p a b,EXPIRE p 1000,RPUSH q c d e")
+        self.check_four_pops_are_undone("BLPOP p q 0,", reads)
+
+    def test_pops_of_several_elements_are_pushed_back(self):
+        pipeline(self.client, "RPUSH l a b c d e f g,ZADD z 1 a 2 b 3 c 4 d 5 e 6 f 7 g")
+        pipeline(self.client, "EXPIRE z 1000")
+        self.check_four_pops_are_undone("BLMPOP 0 1 l RIGHT COUNT 2,", "LRANGE l 0 -1")
+        self.check_four_pops_are_undone("BZMPOP 0 1 z MAX COUNT 2,",
+                                        "ZRANGE z 0 -1 WITHSCORES,PEXPIRETIME z")
+
+    def check_four_pops_are_undone(self, pop, reads):
         contents = pipeline(self.client, reads)
         before = self.node.status()["revision"]
         self.leader.pause()
         try:
             with self.node.connect() as client:
-                send(client, "BLPOP p q 0," * 4)
+                send(client, pop * 4)
                 wait_until(lambda: blocked_clients(self.node) == 1, "blocked")
                 for _ in range(2):  # each status takes a pass of the node, which sends the pops
                     self.node.status()

@@ -2,6 +2,7 @@
 // and in scripts, and otherwise waits in the node's queue (session/block_on_keys.h).
 #include <algorithm>
 #include <cmath>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,12 +13,14 @@
 #include "resp/data/floats.h"
 #include "resp/data/list_pops.h"
 #include "resp/data/sorted_set_pops.h"
+#include "resp/protocol/scores.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/block_on_keys.h"
 #include "resp/session/connection.h"
 #include "resp/session/pop_group.h"
 #include "value/answer.h"
 #include "value/arguments.h"
+#include "value/collections/list.h"
 #include "value/collections/sorted_set.h"
 
 namespace ram::resp {
@@ -37,6 +40,7 @@ struct Pop {
   std::optional<std::string> destination = std::nullopt;
   ListEnd destination_end = ListEnd::kFront;
   AnswerWriter answer = nullptr;
+  bool nests_elements = false;  // in its reply
 
   void add_to(Batch& batch, string_view table, Words keys) const {
     if (destination) {
@@ -99,7 +103,8 @@ Request blmove(Words words, Args& args) {
 
 template <Kind kKind>
 Request blmpop(Words words, Args& args) {
-  Request request{{.kind = kKind}, keys_after_numkeys(words, 2), args.next()};
+  Request request{
+      {.kind = kKind, .nests_elements = true}, keys_after_numkeys(words, 2), args.next()};
   for (size_t i = 0; i <= request.keys.size(); ++i) args.next();
   if (kKind == Kind::kList) {
     request.pop.list_end = parse_list_end(args);
@@ -224,8 +229,45 @@ class WaitingPop final : public BlockingCommand {
   BatchResult result_;
 };
 
-// Requests of one command. Each pop is a portion, which first checks that it would choose the same
-// key as it did in this node's snapshot.
+// The pops of a group know their key, so their answers leave it out. Each answers a list of
+// elements, or of members and scores, unless it takes one element of a list.
+bool answers_bare_element(const Pop& pop) {
+  return pop.kind == Kind::kList && pop.count == 1;
+}
+
+string_view value_in(const Answer& answer) {
+  return answer.value ? string_view(*answer.value) : string_view();
+}
+
+// Calls each(element, score). The elements of a list have no score.
+template <class Each>
+void for_each_popped(const Pop& pop, const Answer& answer, Each each) {
+  if (answers_bare_element(pop)) return each(value_in(answer), 0.0);
+  value::AnswerReader list = value::AnswerReader::of_list(answer);
+  for (value::Answer element, score; list.next(element);) {
+    const bool is_scored = pop.kind == Kind::kSortedSet && list.next(score);
+    each(element.value.value_or(""), is_scored ? value::score_in(score.value.value_or("")) : 0.0);
+  }
+}
+
+void write_popped(const Pop& pop, string_view key, const Answer& answer, Reply& reply) {
+  if (pop.destination) return reply.bulk(value_in(answer));
+  const bool is_scored = pop.kind == Kind::kSortedSet;
+  reply.array(is_scored && !pop.nests_elements ? 3 : 2);
+  reply.bulk(key);
+  if (pop.nests_elements) {
+    reply.array(
+        answers_bare_element(pop) ? 1 : static_cast<size_t>(answer.number / (is_scored ? 2 : 1)));
+  }
+  for_each_popped(pop, answer, [&](string_view element, double score) {
+    if (is_scored && pop.nests_elements) reply.array(2);
+    reply.bulk(element);
+    if (is_scored) write_score(reply, score);
+  });
+}
+
+// Requests of one command. Each pop is a portion, and all fail unless each chooses the same key as
+// it did in this node's snapshot.
 class PipelinedPops final : public PopGroup {
  public:
   PipelinedPops(string_view table, Kind kind) : table_(table) { options_.group = kind_name(kind); }
@@ -235,25 +277,63 @@ class PipelinedPops final : public PopGroup {
     constexpr size_t kKeysMax = 128;
     if (sources_.size() + request.keys.size() > kKeysMax) return false;
     const size_t known = sources_.size();
-    for (size_t i = 0; i < request.keys.size(); ++i) {
-      const size_t source = source_of(moment, request.keys[i], request.pop.kind);
-      if (sources_[source].is_other_kind) break;
-      if (sources_[source].left == 0) continue;
-      add_pop(request.pop, request.keys.first(i + 1), source);
+    const size_t skipped = skipped_.size();
+    for (const string_view key : request.keys) {
+      const size_t index = source_of(moment, key, request.pop.kind);
+      Source& source = sources_[index];
+      if (source.is_other_kind) break;
+      if (source.left == 0) {
+        skipped_.push_back(index);
+        continue;
+      }
+      const uint64_t taken = std::min(source.left, static_cast<uint64_t>(request.pop.count));
+      source.left -= taken;
+      options_.count += taken;
+      source.last_pop = pops_.size();
+      pops_.push_back({.pop = request.pop, .source = index, .skipped_end = skipped_.size()});
       return true;
     }
     sources_.resize(known);
     options_.keys.resize(known);
+    skipped_.resize(skipped);
     return false;
   }
 
-  std::vector<std::string> replies(Version version) const override {
-    std::vector<std::string> each(pops_.size());
-    BatchResult result;
+  // Call it once, after the last add().
+  void encode() {
+    // A key that exists at its last pop has existed at the earlier ones, unless a move refills it.
+    const auto refills = [this](const Planned& one) {
+      return one.pop.destination && std::ranges::count(options_.keys, *one.pop.destination) > 0;
+    };
+    const bool guards_all = pops_.size() <= sources_.size() || std::ranges::any_of(pops_, refills);
+    size_t skipped = 0;
     for (size_t i = 0; i < pops_.size(); ++i) {
+      Planned& one = pops_[i];
+      Source& source = sources_[one.source];
+      const string_view key = options_.keys[one.source];
+      if (i > 0) next_step_ = value::Step::kPortion;
+      for (; skipped < one.skipped_end; ++skipped) {
+        append(value::OperationKind::kIfAbsent, options_.keys[skipped_[skipped]]);
+      }
+      if (guards_all || source.last_pop == i) append(value::OperationKind::kIfPresent, key);
+      if (!source.end_time && !one.pop.destination) {
+        source.end_time = batch_.edits();
+        append(value::OperationKind::kEndTime, key);
+      }
+      append_pop(one.pop, key);
+      one.answer = batch_.edits() - 1;
+    }
+  }
+
+  std::vector<std::string> replies(Version version) const override {
+    constexpr size_t kFramingBytes = 32;
+    std::vector<std::string> each(pops_.size());
+    for (size_t i = 0; i < pops_.size(); ++i) {
+      const Answer& answer = answers_[pops_[i].answer];
+      const string_view key = options_.keys[pops_[i].source];
+      each[i].reserve(key.size() + value_in(answer).size() + kFramingBytes);
       Reply reply(each[i], version);
-      result.answers.assign(1, answers_[pops_[i].answer]);
-      pops_[i].pop.answer(result, reply);
+      write_popped(pops_[i].pop, key, answer, reply);
     }
     return each;
   }
@@ -264,19 +344,18 @@ class PipelinedPops final : public PopGroup {
     Batch batch;
     if (!has_popped() || has_lasting_effect()) return batch;
     size_t bytes = 0;
-    for (const Answer& answer : answers_) bytes += answer.value ? answer.value->size() : 0;
+    for (const Answer& answer : answers_) bytes += value_in(answer).size();
     const bool fits_twice = bytes <= size_t{8} << 20;
-    BatchResult result;
     for (auto one = pops_.rbegin(); one != pops_.rend(); ++one) {
-      result.answers.assign(1, answers_[one->answer]);
       const std::string& key = options_.keys[one->source];
-      const std::chrono::milliseconds end(answers_[sources_[one->source].end_time].number);
+      const std::chrono::milliseconds end(
+          answers_[sources_[one->source].end_time.value_or(0)].number);
       if (end.count() < 0 || !fits_twice) {
-        put_back(batch.step(), table_, one->pop, result);
+        undo(batch.step(), *one);
         continue;
       }
-      put_back(batch.step().if_present(table_, key), table_, one->pop, result);
-      put_back(batch.step().if_absent(table_, key), table_, one->pop, result);
+      undo(batch.step().if_present(table_, key), *one);
+      undo(batch.step().if_absent(table_, key), *one);
       batch.expire(table_, key, std::chrono::sys_time<std::chrono::milliseconds>(end));
     }
     return batch;
@@ -286,49 +365,74 @@ class PipelinedPops final : public PopGroup {
   struct Source {
     uint64_t left = 0;
     bool is_other_kind = false;
-    size_t end_time = 0;  // the number of that answer; 0: it was not asked for
+    size_t hash = 0;                                // of its key
+    size_t last_pop = 0;                            // in pops_
+    std::optional<size_t> end_time = std::nullopt;  // the number of that answer
   };
   struct Planned {
     Pop pop;
     size_t source;
-    size_t answer;
+    size_t skipped_end;  // in skipped_
+    size_t answer = 0;
   };
 
   size_t source_of(const Moment& moment, string_view key, Kind kind) {
     std::vector<std::string>& keys = options_.keys;
-    const auto index = static_cast<size_t>(std::ranges::find(keys, key) - keys.begin());
-    if (index < keys.size()) return index;
+    const size_t hash = std::hash<string_view>()(key);
+    const size_t index = keys.size();
+    for (size_t i = 0; i < index; ++i) {
+      if (sources_[i].hash == hash && keys[i] == key) return i;
+    }
     const View view = moment.peek(table_, key);
     keys.emplace_back(key);
     sources_.push_back({.left = view.kind() == kind ? view.size() : 0,
-                        .is_other_kind = view.exists() && view.kind() != kind});
+                        .is_other_kind = view.exists() && view.kind() != kind,
+                        .hash = hash});
     return index;
   }
 
-  // Pops the last of `keys`.
-  void add_pop(const Pop& pop, Words keys, size_t index) {
-    Detail::add(batch_, {.kind = value::OperationKind::kIfPresent,
-                         .step = pops_.empty() ? value::Step::kSame : value::Step::kPortion,
+  void append(value::OperationKind kind, string_view key, uint32_t flags = 0, int64_t count = 0) {
+    Detail::add(batch_, {.kind = kind,
+                         .step = std::exchange(next_step_, value::Step::kSame),
+                         .flags = flags,
                          .table = table_,
-                         .key = keys.back()});
-    for (const string_view key : keys.first(keys.size() - 1)) {
-      Detail::add(batch_, {.kind = value::OperationKind::kIfAbsent, .table = table_, .key = key});
+                         .key = key,
+                         .delta = count});
+  }
+
+  // A portion begins with an empty hand.
+  void append_pop(const Pop& pop, string_view key) {
+    if (pop.kind == Kind::kSortedSet) {
+      const uint32_t end = pop.score_end == ScoreEnd::kHighest ? value::kScorePopsHighest : 0;
+      return append(value::kSortedSetPop, key, end, pop.count);
     }
-    Source& source = sources_[index];
-    if (source.end_time == 0 && !pop.destination) {
-      source.end_time = batch_.edits();
-      batch_.end_time(table_, keys.back());
+    const auto at = [](ListEnd end) { return end == ListEnd::kBack ? value::kListAtTail : 0; };
+    if (pop.destination) {
+      append(value::kListPeek, key, at(pop.list_end));
+      append(value::kListPushHand, *pop.destination, at(pop.destination_end));
     }
-    pop.add_to(batch_, table_, keys.last(1));
-    pops_.push_back({pop, index, batch_.edits() - 1});
-    const uint64_t taken = std::min(source.left, static_cast<uint64_t>(pop.count));
-    source.left -= taken;
-    options_.count += taken;
+    const uint32_t form = answers_bare_element(pop) ? value::kListPopAnswersOne : 0;
+    append(value::kListPop, key, at(pop.list_end) | form, pop.count);
+  }
+
+  void undo(Batch& batch, const Planned& one) const {
+    PoppedMembers popped;
+    popped.key = options_.keys[one.source];
+    for_each_popped(one.pop, answers_[one.answer], [&](string_view element, double score) {
+      popped.members.emplace_back(element, score);
+    });
+    if (one.pop.kind == Kind::kSortedSet) return add_back_members(batch, table_, popped);
+    std::vector<string_view> elements(popped.members.size());
+    std::ranges::transform(popped.members, elements.rbegin(),
+                           [](const auto& member) { return member.first; });
+    batch.list(table_, popped.key).push(one.pop.list_end, elements);
   }
 
   const std::string table_;
   std::vector<Source> sources_;  // one for each key of the options
   std::vector<Planned> pops_;
+  std::vector<size_t> skipped_;  // the empty sources that each pop has named before its own
+  value::Step next_step_ = value::Step::kSame;
 };
 
 // Returns false if the request has to run alone.
@@ -350,11 +454,12 @@ bool pop_with_followers(ControlCall& call, const Request& first, Parse parse) {
     }
     Args args(words, error);
     const Request request = parse(words, args);
-    if (args.finish()) parse_timeout(request.timeout, args);
+    if (args.finish() && request.timeout != first.timeout) parse_timeout(request.timeout, args);
     return args.ok() && pops->add(now, request);
   };
   std::shared_ptr<RequestGroup> group = pipeline.look_ahead(std::move(requests), accept);
   if (group == nullptr) return false;
+  pops->encode();
   pop_together(call, std::move(group), pops);
   return true;
 }

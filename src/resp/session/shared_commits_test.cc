@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "ram/list.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
 
@@ -130,6 +131,7 @@ TEST_F(SharedCommits, HaveTheRepliesAndEventsOfRequestsThatAreSentOneByOne) {
                                            "LRANGE ? 0 -1,",
                                            "GET ?,",
                                            "BLPOP ? ? 1,BLPOP ? ? 1,",
+                                           "BLMPOP 1 1 a RIGHT,BLMPOP 1 2 ? a LEFT COUNT 2,",
                                            "BZMPOP 1 2 ? ? MAX,BZMPOP 1 1 ? MIN COUNT 2,",
                                            "BRPOPLPUSH ? ? 1,BRPOPLPUSH ? ? 1,"};
   const std::vector<std::string> rare = {
@@ -263,6 +265,31 @@ TEST_F(SharedCommits, PopsRunAloneIfAKeyHasChanged) {
             "*2 $1 q $1 2 *2 $1 q $1 3 ");
   EXPECT_THAT(run_behind(Batch().put("0", "p", "text"), "BLPOP q 1,BLPOP p q 1"),
               testing::StartsWith("*2 $1 q $1 4 -WRONGTYPE"));
+}
+
+TEST_F(SharedCommits, EachKindOfPopHasItsOwnReply) {
+  run("RPUSH q a b c d,ZADD z 1 a 2 b 3 c 4 d 5 e");
+  EXPECT_EQ(run("BLMPOP 1 1 q LEFT,BLMPOP 1 2 p q RIGHT COUNT 2"),
+            "*2 $1 q *1 $1 a *2 $1 q *2 $1 d $1 c ");
+  EXPECT_EQ(round_trips_, 1U);
+  EXPECT_EQ(run("BZPOPMAX z 1,BZPOPMAX z 1"), "*3 $1 z $1 e $1 5 *3 $1 z $1 d $1 4 ");
+  EXPECT_EQ(run("BZMPOP 1 1 z MIN,BZMPOP 1 1 z MIN COUNT 9"),
+            "*2 $1 z *1 *2 $1 a $1 1 *2 $1 z *2 *2 $1 b $1 2 *2 $1 c $1 3 ");
+  EXPECT_EQ(round_trips_, 1U);
+}
+
+TEST_F(SharedCommits, PopsRunAloneIfTheirKeyHasShrunk) {
+  run("RPUSH q 1 2 3");
+  Batch pop;
+  pop.list("0", "q").pop(ListEnd::kFront);
+  EXPECT_EQ(run_behind(pop, "BLPOP q 1,BLPOP q 1,BLPOP q 1"), "*2 $1 q $1 2 *2 $1 q $1 3 *-1 ");
+}
+
+TEST_F(SharedCommits, MovesRunAloneIfOneFindsNothingBeforeItsKeyIsRefilled) {
+  run("RPUSH p 1 2,RPUSH q 3");
+  EXPECT_EQ(
+      run_behind(Batch().erase("0", "p"), "BRPOPLPUSH p d 1,BRPOPLPUSH q p 1,BRPOPLPUSH p d 1"),
+      "*-1 $1 3 $1 3 ");
 }
 
 TEST_F(SharedCommits, AreAppliedAfterADisconnect) {
