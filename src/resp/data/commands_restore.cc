@@ -16,6 +16,7 @@
 #include "resp/rdb/payload_writer.h"
 #include "resp/rdb/rdb_format.h"
 #include "resp/rdb/view_export.h"
+#include "resp/rdb/word_list.h"
 #include "resp/registry/command_table.h"
 #include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
@@ -137,9 +138,10 @@ EditSize size_of_command(Words words) {
 // The commands that a payload stands for: one SET, or a DEL and what adds the elements.
 class RestoreCommands final : public rdb::CommandSink {
  public:
-  void command(Words words) override {
+  [[gnu::flatten]] void command(Words words) override {
     has_field_ttls |= words[0] == "HPEXPIREAT";
-    commands.emplace_back(words.begin(), words.end());
+    for (const std::string_view word : words) words_.add(word);
+    ends_.push_back(words_.words().size());
     size.add(size_of_command(words));
   }
   void left_out(std::string_view what) override {
@@ -147,7 +149,11 @@ class RestoreCommands final : public rdb::CommandSink {
     refuse("ERR ram cannot restore all of this payload: " + std::string(what));
   }
 
-  std::vector<std::vector<std::string>> commands;
+  size_t count() const { return ends_.size(); }
+  Words operator[](size_t index) const {
+    return words_.words().first(ends_[index]).subspan(index == 0 ? 0 : ends_[index - 1]);
+  }
+
   bool has_field_ttls = false;
   EditSize size;
   std::string refusal;  // empty: none
@@ -156,6 +162,9 @@ class RestoreCommands final : public rdb::CommandSink {
   void refuse(std::string_view why) {
     if (refusal.empty()) refusal = why;
   }
+
+  rdb::WordList words_;
+  std::vector<size_t> ends_;  // of each command in those
 };
 
 bool add_command(WriteCall inner) {
@@ -167,14 +176,14 @@ bool add_command(WriteCall inner) {
 
 // Adds the commands to the call's batch, with one keyspace event for all. Returns false if one of
 // them is refused.
-bool add_collection(const RestoreCommands& restored, WriteCall& call) {
-  for (size_t i = 0; i < restored.commands.size(); ++i) {
-    const std::vector<std::string_view> words(restored.commands[i].begin(),
-                                              restored.commands[i].end());
+bool add_collection(const RestoreCommands& restored, const RestoreOptions& options,
+                    WriteCall& call) {
+  // Without REPLACE the key is absent, and needs no DEL.
+  for (size_t i = options.replaces ? 0 : 1; i < restored.count(); ++i) {
     call_it(call, i == 1 ? "g restore" : value::kNoEvent);
-    if (!add_command(call.nested(words, call.batch))) return false;
+    if (!add_command(call.nested(restored[i], call.batch))) return false;
   }
-  return restored.commands.size() > 1;  // no collection is empty
+  return restored.count() > 1;  // no collection is empty
 }
 
 // The same, but if it returns false, the batch is unchanged.
@@ -183,11 +192,12 @@ bool add_or_leave_unchanged(const RestoreCommands& restored, const RestoreOption
   Batch spare;
   if (call.batch.edits() == 0 && call.batch.steps() <= 1) {
     spare = call.batch;
-  } else if (WriteCall trial = call.nested(call.words, spare); !add_collection(restored, trial)) {
+  } else if (WriteCall trial = call.nested(call.words, spare);
+             !add_collection(restored, options, trial)) {
     return false;  // a batch with other commands may be too long to copy
   }
   if (!options.replaces) call.batch.if_absent(call.table, call.words[1]);
-  if (add_collection(restored, call)) return true;
+  if (add_collection(restored, options, call)) return true;
   call.batch = std::move(spare);
   return false;
 }
@@ -196,10 +206,11 @@ bool add_or_leave_unchanged(const RestoreCommands& restored, const RestoreOption
 // a worker.
 bool stage_collection(const RestoreCommands& restored, WriteCall& call) {
   // The commands for a stream can fail, and that must be known before the reply.
-  const bool is_stream = restored.commands.back()[0].starts_with('X');
+  const bool is_stream = restored[restored.count() - 1][0].starts_with('X');
   StagedValue staged(*call.update, /*is_computed=*/is_stream || !call.update->is_last);
   EditSize size;
-  for (const std::vector<std::string>& command : restored.commands) {
+  for (size_t i = 0; i < restored.count(); ++i) {
+    const Words command = restored[i];
     if (size.fills_a_part()) {
       if (!staged.finish_part()) return false;
       size = {};
@@ -274,11 +285,11 @@ void restore_with(const RestoreOptions& options, WriteCall& call, Reply& error) 
         until(time, {.in_seconds = false, .is_wall = options.is_wall}, call.context.clock->wall());
     if (!end) return refuse_time(call.words, error);
   }
-  if (restored.commands.front()[0] == "SET") {
+  if (restored[0][0] == "SET") {
     if (!options.replaces) call.batch.if_absent(call.table, key);
     call.answer = answer_restored;
     call_it(call, "g restore");
-    return put_until(call, key, restored.commands.front()[2], end, /*keeps=*/false);
+    return put_until(call, key, restored[0][2], end, /*keeps=*/false);
   }
   if (call.update != nullptr && !restored.size.fits(&call.update->attempt)) {
     if (!options.replaces && call.update->attempt.find(call.table, key).exists()) {

@@ -110,30 +110,26 @@ void KeyCommands::stream_pending(const PendingEntry& pending) {
   sink_.command(words);
 }
 
-void KeyCommands::add(std::string_view command, std::initializer_list<std::string_view> arguments) {
-  size_t bytes = arguments_.size();
+[[gnu::flatten]] void KeyCommands::add(std::string_view command,
+                                       std::initializer_list<std::string_view> arguments) {
+  size_t bytes = 0;
   for (const std::string_view argument : arguments) bytes += argument.size();
-  if (bytes > kBytesMax || elements_ == kElementsMax) flush();
-  command_ = command;
-  for (const std::string_view argument : arguments) {
-    arguments_.append(argument);
-    argument_sizes_.push_back(argument.size());
+  if (argument_bytes_ + bytes > kBytesMax || elements_ == kElementsMax) flush();
+  if (elements_++ == 0) {
+    words_.add(command);
+    words_.add(key_);
   }
-  ++elements_;
+  for (const std::string_view argument : arguments) words_.add(argument);
+  argument_bytes_ += bytes;
 }
 
-void KeyCommands::flush() {
+[[gnu::noinline]] void KeyCommands::flush() {
   if (elements_ == 0) return;
-  std::vector<std::string_view> words = {command_, key_};
-  const char* next = arguments_.data();
-  for (const size_t size : argument_sizes_) {
-    words.emplace_back(next, size);
-    next += size;
-  }
-  sink_.command(words);
+  sink_.command(words_.words());
   elements_ = 0;
-  arguments_.clear();
-  argument_sizes_.clear();
+  argument_bytes_ = 0;
+  words_.clear();
+  std::vector<std::string_view> words;
   for (const auto& [deadline, fields] : fields_by_deadline_) {
     const std::string time = deadline_text(deadline);
     const std::string count = std::to_string(fields.size());

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "resp/rdb/element_sink.h"
+#include "resp/rdb/word_list.h"
 
 namespace ram::resp::rdb {
 
@@ -75,10 +76,9 @@ class KeyCommands final : public ElementSink {
   CommandSink& sink_;
   std::string key_;
   // The open command.
-  std::string_view command_;
   size_t elements_ = 0;
-  std::string arguments_;
-  std::vector<size_t> argument_sizes_;
+  size_t argument_bytes_ = 0;
+  WordList words_;
   std::map<int64_t, std::vector<std::string>> fields_by_deadline_;
   // The open stream.
   bool has_entries_ = false;

@@ -27,6 +27,26 @@ std::string restored(const std::string& payload) {
   return read.ok() ? commands.text() : read.message();
 }
 
+TEST(RdbPayload, ElementsOfEveryEncodingAreReadBack) {
+  std::vector<std::string> elements = {"-2147483648", "7", "", "-300"};
+  for (size_t size = 1; size < 700; ++size)
+    elements.emplace_back(size, static_cast<char>('a' + size % 26));
+  std::string bytes = "\x01";
+  std::string expected = "DEL k\nRPUSH k";
+  append_length(bytes, elements.size());
+  for (const std::string& element : elements) {
+    append_string(bytes, element);
+    expected += " " + element;
+  }
+  EXPECT_EQ(restored(sealed(bytes)), expected + "\n");
+}
+
+TEST(RdbPayload, TheLastElementDoesNotReachIntoTheVersion) {
+  EXPECT_EQ(restored(sealed("\x01\x01\x02xy")), "DEL k\nRPUSH k xy\n");
+  EXPECT_EQ(restored(sealed("\x01\x01\x03xy")), "Bad data format");
+  EXPECT_EQ(restored(sealed("\x01\x01\xc1x")), "Bad data format");
+}
+
 // What redis-server 7.0.15 says to DUMP.
 TEST(RdbPayload, AStringIsWrittenAndReadAsRedisDoes) {
   const std::pair<std::string, std::string> kDumps[] = {

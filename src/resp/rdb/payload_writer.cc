@@ -12,6 +12,7 @@ namespace ram::resp::rdb {
 namespace {
 
 constexpr size_t kPayloadPieceBytes = size_t{64} << 10;
+constexpr size_t kUsualPayloadBytes = 500;
 // Redis' defaults for a node of a stream.
 constexpr size_t kNodeEntriesMax = 100;
 constexpr size_t kNodeBytesMax = 4096;
@@ -111,6 +112,7 @@ void PayloadWriter::close_piece() {
 
 void PayloadWriter::add(uint8_t type, std::string_view element) {
   if (body_.size() >= kPayloadPieceBytes) close_piece();
+  if (count_ == 0) body_.reserve(kUsualPayloadBytes);
   type_ = type;
   ++count_;
   append_string(body_, element);

@@ -3,6 +3,7 @@
 #include <lzf.h>
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "resp/rdb/rdb_format.h"
@@ -58,6 +59,9 @@ uint8_t Input::byte() {
 }
 
 std::string_view Input::bytes(size_t count) {
+  if (ok() && is_in_memory() && count <= window_.size() - at_) {
+    return {window_.data() + std::exchange(at_, at_ + count), count};
+  }
   scratch_.clear();
   consume(count, &scratch_);
   scratch_.resize(count);
@@ -87,6 +91,29 @@ bool Input::string(std::string& out, size_t bytes_max) {
   const uint64_t size = length_after(first);
   consume(size, size <= bytes_max ? &out : nullptr);
   return ok() && size <= bytes_max;
+}
+
+bool Input::string(std::string_view& text, std::string& storage, size_t bytes_max) {
+  if (ok() && is_in_memory() && at_ < window_.size()) {
+    const auto first = static_cast<uint8_t>(window_[at_]);
+    if (first < kLength14 && first < window_.size() - at_) {
+      text = {window_.data() + at_ + 1, first};
+      at_ += 1 + text.size();
+      return text.size() <= bytes_max;
+    }
+    if (first >= kInt8 && first <= kInt32) {
+      constexpr size_t kDigitsMax = 11;
+      ++at_;
+      const int64_t number = signed_little_endian(bytes(size_t{1} << (first & 3U)));
+      if (storage.size() < kDigitsMax) storage.resize(kDigitsMax);
+      char* const digits = storage.data();
+      text = {digits, std::to_chars(digits, digits + kDigitsMax, number).ptr};
+      return ok() && text.size() <= bytes_max;
+    }
+  }
+  const bool fits = string(storage, bytes_max);
+  text = storage;
+  return fits;
 }
 
 bool Input::decompress(std::string& out, size_t bytes_max) {

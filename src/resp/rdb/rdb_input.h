@@ -52,6 +52,8 @@ class Input {
   // Returns false on a failure, or if the string is longer than `bytes_max`. In that case it is
   // skipped without being held in memory.
   bool string(std::string& out, size_t bytes_max);
+  // The same, but `text` may refer to an input in memory instead of to a copy in `storage`.
+  bool string(std::string_view& text, std::string& storage, size_t bytes_max);
   void skip_string();
   void skip_lengths(size_t count);
 

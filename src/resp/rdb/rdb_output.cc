@@ -3,6 +3,8 @@
 #include <lzf.h>
 
 #include <array>
+#include <bit>
+#include <cstring>
 #include <optional>
 #include <utility>
 
@@ -46,8 +48,8 @@ bool append_integer(std::string& out, std::string_view value) {
 }
 
 // Returns false, and appends nothing, if compression does not make the value shorter.
-bool append_compressed(std::string& out, std::string_view value) {
-  if (value.size() <= kPlainBytesMax || value.size() > kCompressedBytesMax) return false;
+[[gnu::noinline]] bool append_compressed(std::string& out, std::string_view value) {
+  if (value.size() > kCompressedBytesMax) return false;
   std::string shorter(value.size() - 4, '\0');
   const unsigned size = lzf_compress(value.data(), static_cast<unsigned>(value.size()),
                                      shorter.data(), static_cast<unsigned>(shorter.size()));
@@ -64,11 +66,14 @@ bool append_compressed(std::string& out, std::string_view value) {
 uint64_t crc64(uint64_t sum, std::string_view bytes) {
   const uint64_t* const table = kCrcTable.data();
   for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
-    const char* const eight = bytes.data();
+    static_assert(std::endian::native == std::endian::little);
+    uint64_t eight = 0;
+    std::memcpy(&eight, bytes.data(), sizeof eight);
+    sum ^= eight;
     uint64_t next = 0;
 #pragma GCC unroll 8
     for (size_t i = 0; i < 8; ++i) {
-      next ^= table[256 * (7 - i) + ((sum >> (8 * i) ^ static_cast<uint8_t>(eight[i])) & 255U)];
+      next ^= table[256 * (7 - i) + (sum >> (8 * i) & 255U)];
     }
     sum = next;
   }
@@ -96,8 +101,10 @@ void append_length(std::string& out, uint64_t length) {
   }
 }
 
-void append_string(std::string& out, std::string_view value) {
-  if (append_integer(out, value) || append_compressed(out, value)) return;
+[[gnu::flatten]] void append_string(std::string& out, std::string_view value) {
+  if (append_integer(out, value) ||
+      (value.size() > kPlainBytesMax && append_compressed(out, value)))
+    return;
   append_length(out, value.size());
   out.append(value);
 }

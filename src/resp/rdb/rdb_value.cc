@@ -79,7 +79,9 @@ class CollectionReader {
       const uint64_t later = input_.length();
       if (later != 0) deadline = static_cast<int64_t>(earliest_deadline_ + later - 1);
     }
-    bool fits = input_.string(first_, kValueBytesMax);
+    std::string_view first;
+    std::string_view second;
+    bool fits = input_.string(first, first_, kValueBytesMax);
     double score = 0;
     if (type == kSortedSet) {
       score = std::bit_cast<double>(little_endian(input_.bytes(8)));
@@ -87,13 +89,13 @@ class CollectionReader {
       score = read_text_score();
       type = kSortedSet;
     } else if (type != kList && type != kSet) {
-      fits = input_.string(second_, kValueBytesMax) && fits;
+      fits = input_.string(second, second_, kValueBytesMax) && fits;
     }
     if (type == kValkeyHashWithTtls) {
       if (const int64_t time = signed_little_endian(input_.bytes(8)); time >= 0) deadline = time;
     }
     if (fits) {
-      add(type, first_, second_, score, deadline);
+      add(type, first, second, score, deadline);
     } else if (input_.ok()) {
       commands_.left_out(kTooLarge);
     }
