@@ -87,13 +87,13 @@ uint64_t HashIndex::scan(uint64_t position, size_t count, Revision at,
     // acquire, here and below: as in find().
     const uint64_t state = state_.load(std::memory_order_acquire);
     const Range range = range_of(position, state);
-    look_ahead(range, state);
+    if (count > kSlots) look_ahead(range, state);  // a shorter scan would not get that far
     size_t size = 0;
     const auto hand_out = [&] {
       // What left the bucket while we looked was announced in the state first. Then look again, at
       // what the bucket is now, before anything is handed out.
       const uint64_t now = state_.load(std::memory_order_acquire);
-      moved = (now ^ state) >= kMerge || range_of(position, now) != range;
+      moved = now != state && ((now ^ state) >= kMerge || range_of(position, now) != range);
       if (moved) return;
       const auto end = gathered.begin() + give_versions(gathered.data(), size, position, range, at);
       std::for_each(gathered.begin(), end, [&](const Entry* entry) { each(*entry); });
