@@ -70,6 +70,23 @@ class Watches(unittest.TestCase):
         client.set("key", "after the read")
         self.assertEqual(soon(changes)[4], "after the read")
 
+    def test_each_pipelined_edit_of_a_large_string_is_delivered_whole(self):
+        cluster = self.nodes.cluster(3)
+        client = redis.Redis(port=cluster[0].client_port)
+        for key, size in (("contiguous", 12_000), ("paged", 20_000)):
+            values = ["." * size]
+            watches = [follow([node.client_port], key) for node in cluster[:2]]
+            self.assertEqual([soon(changes) for changes in watches], [None, None])
+            pipeline = client.pipeline(transaction=False)
+            pipeline.set(key, values[0])
+            for number in range(150):
+                at = number * 4093 % size if number % 5 else len(values[-1])
+                pipeline.setrange(key, at, f"{number:04}")
+                values.append(f"{values[-1][:at]}{number:04}{values[-1][at + 4:]}")
+            pipeline.execute()
+            for changes in watches:
+                self.assertTrue([soon(changes)[4] for _ in values] == values, key)
+
     def test_a_key_goes_with_its_owner_and_that_is_told(self):
         one, two, _ = self.nodes.cluster(3)
         changes = follow([two.client_port], "lock")
