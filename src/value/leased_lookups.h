@@ -10,13 +10,13 @@
 
 #include "base/function_ref.h"
 #include "ram/export.h"
-#include "ram/options.h"
 
 namespace ram {
 
 class Moment;
 class Node;
 class View;
+enum class Reads : uint8_t;
 
 struct LeasedLookups {
   const Moment& moment;  // taken after the check
