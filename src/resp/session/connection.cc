@@ -38,6 +38,7 @@ Connection::Connection(Front& front, Wire& wire, Client client)
 }
 
 Connection::~Connection() {
+  front_.calls().submit_writes();  // before its ephemeral keys are removed
   front_.remove(*this);
   front_.calls().forget(caller_);
   front_.output_budget().count(account_, 0);
@@ -146,6 +147,7 @@ void Connection::stop() {
 
 void Connection::kill() {
   if (gone_) return;
+  front_.calls().submit_writes();  // before CLIENT KILL replies
   gone_ = true;
   wire_.close();
 }

@@ -82,6 +82,7 @@ Execution::~Execution() {
 
 void Execution::commit(Batch batch, size_t bytes) {
   call_ = connection_.commit(batch, bytes);
+  front_.calls().stop_gathering();  // a delay would make conflicts more likely
 }
 
 Result<BatchResult>* Execution::commit_result() {

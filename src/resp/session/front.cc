@@ -87,6 +87,7 @@ void Front::for_each_connection(FunctionRef<void(Connection&)> each) {
 }
 
 void Front::recheck_rights() {
+  calls_.submit_writes();  // which the old rights have allowed
   for (const auto& [id, connection] : connections_) connection->recheck_rights();
 }
 
@@ -194,8 +195,8 @@ void Front::turn() {
   command_stats_.settle();
   output_budget_.end_turn();
 
-  if (run_queue_.has_ready() || (run_queue_.has_waiting_for_room() && calls_.has_room()) ||
-      output_budget_.is_exceeded()) {
+  if (run_queue_.has_ready() || calls_.has_writes() ||
+      (run_queue_.has_waiting_for_room() && calls_.has_room()) || output_budget_.is_exceeded()) {
     wake_();
   }
   in_turn_ = false;

@@ -26,6 +26,7 @@ size_t bytes_of(const Result<BatchResult>& result) {
 NodeCalls::NodeCalls(ServerState& server, const FrontOptions& options, RunQueue& run_queue,
                      std::function<void()> wake)
     : node_(server.node()),
+      clock_(server.clock()),
       options_(options),
       run_queue_(run_queue),
       completions_(Completions::create(std::move(wake))),
@@ -57,6 +58,10 @@ uint32_t NodeCalls::commit(Caller& caller, Batch& batch, size_t bytes) {
   const uint32_t index = new_call(caller);
   calls_[index].bytes = bytes;
   writing_bytes_ += bytes;
+  if (!has_writes()) gathered_.first_writer = &caller;
+  gathered_.has_several_writers |= gathered_.first_writer != &caller;
+  gathered_.has_grown = true;
+  gathered_.bytes += bytes;
   commits_.add(batch, index);
   return index;
 }
@@ -220,13 +225,27 @@ void NodeCalls::complete(Completed::Fence& ended) {
   drop_unused_fences();
 }
 
+bool NodeCalls::may_gather() {
+  if (!gathered_.has_several_writers || !std::exchange(gathered_.has_grown, false)) return false;
+  const bool is_full = commits_.size() >= options_.gathered_writes_max ||
+                       gathered_.bytes >= options_.gathered_bytes_max;
+  if (is_full || fence_wanted_) return false;
+  const Instant now = clock_.now();
+  gathered_.until = std::min(gathered_.until, now + options_.gather_time_max);
+  return now < gathered_.until;
+}
+
+void NodeCalls::submit_writes() {
+  if (!has_writes()) return;
+  gathered_ = {};
+  completions_->expect(commits_.size());
+  commits_.submit(options_.request_timeout);
+}
+
 void NodeCalls::hand_over() {
   all_waiting_.publish(waiting_);
   all_writing_.publish(writing_bytes_);
-  if (commits_.size() > 0) {
-    completions_->expect(commits_.size());
-    commits_.submit(options_.request_timeout);
-  }
+  if (!may_gather()) submit_writes();
   // After the commits, so that the reads do not wait for a pass of the node more than the writes.
   if (fence_wanted_) {
     fence_wanted_ = false;

@@ -2,7 +2,8 @@
 //
 // The requests of one turn are handed over together at its end: one commit for all writes, and one
 // read barrier (fence) for all reads. The barrier is requested after the reads were parsed, so each
-// of them is linearizable. Reads that are parsed later wait for a later barrier.
+// of them is linearizable. Reads that are parsed later wait for a later barrier. A busy front
+// may keep writes for the commit of its next turn, but never while it sleeps.
 //
 // Loop thread only.
 #pragma once
@@ -66,6 +67,10 @@ class NodeCalls {
   Batch& spare_batch() { return spare_batch_; }
   // Leaves `batch` empty.
   uint32_t commit(Caller& caller, Batch& batch, size_t bytes);
+  // The writes so far leave at the end of this turn.
+  void stop_gathering() { gathered_.until = Instant::min(); }
+  // They leave now, so that they precede the effects of whatever the caller does next.
+  void submit_writes();
   uint32_t begin_call(Caller& caller);
   Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
   bool is_done(uint32_t index) const { return calls_[index].done; }
@@ -102,7 +107,9 @@ class NodeCalls {
   }
   // Takes the writes, calls and barriers out of `completed`, and marks their connections.
   void collect(Completed& completed);
+  // If has_writes() afterwards, the next turn must follow at once.
   void hand_over();
+  bool has_writes() const { return commits_.size() > 0; }
 
  private:
   struct Decoded {
@@ -121,6 +128,14 @@ class NodeCalls {
     ShortReply reply;
     std::string answer_bytes;
   };
+  // About the writes that are not handed over yet.
+  struct Gathered {
+    const Caller* first_writer = nullptr;  // only compared
+    bool has_several_writers = false;
+    bool has_grown = false;  // in this turn
+    size_t bytes = 0;
+    Instant until = kNever;
+  };
   struct Fence {
     bool done = false;
     Status status;
@@ -136,8 +151,10 @@ class NodeCalls {
   void complete(Completed::Call& answered);
   void complete(Completed::Fence& ended);
   void drop_unused_fences();
+  bool may_gather();
 
   Node& node_;
+  const Clock& clock_;
   const FrontOptions& options_;
   RunQueue& run_queue_;
   const std::shared_ptr<Completions> completions_;
@@ -146,8 +163,9 @@ class NodeCalls {
   std::vector<uint32_t> free_calls_;
   Batch spare_batch_;
   Result<BatchResult> peeked_{BatchResult()};
-  CommitQueue commits_;  // of this turn
-  size_t waiting_ = 0;   // commands in the pipelines of this front
+  CommitQueue commits_;  // not handed over yet
+  Gathered gathered_;
+  size_t waiting_ = 0;  // commands in the pipelines of this front
   size_t writing_bytes_ = 0;
   SharedTotal::Part all_waiting_;
   SharedTotal::Part all_writing_;

@@ -75,6 +75,12 @@ struct FrontOptions {
   size_t keys_per_turn = 4'096;
   size_t turn_bytes_max = kClientTurnBytesMax;  // of replies; the one that reaches it is finished
 
+  // While several clients write and each turn adds writes, they are gathered for one commit,
+  // up to these limits. A commit costs as much as dozens of writes.
+  Duration gather_time_max = std::chrono::microseconds(500);
+  size_t gathered_writes_max = 256;
+  size_t gathered_bytes_max = size_t{64} << 10;
+
   // A stalled connection with so much unparsed is not read from.
   size_t unparsed_bytes_max = size_t{256} << 10;
 

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <functional>
-#include <span>
 #include <utility>
 #include <vector>
 
@@ -45,7 +44,6 @@ class RunQueue {
     for (std::vector<Entry*>* list : {&ready_, &for_room_, &next_turn_}) std::erase(*list, &entry);
   }
 
-  std::span<Entry* const> ready() const { return ready_; }
   bool has_ready() const { return !ready_.empty(); }
   bool has_waiting_for_room() const { return !for_room_.empty(); }
 
