@@ -126,7 +126,7 @@ class Sockets {
   void flush() {
     for (const int fd : written_) {
       std::string& out = connections_[fd].out;
-      (void)write(fd, out.data(), out.size());  // blocks; fails if the peer is gone
+      (void)!write(fd, out.data(), out.size());  // blocks; fails if the peer is gone
       out.clear();
     }
     written_.clear();

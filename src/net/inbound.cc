@@ -46,7 +46,7 @@ struct Inbound::Connection {
 
   std::unique_ptr<Stream> stream;
   Timer patience;  // until its hello has come
-  bool has_unanswered_frame = false;
+  bool may_answer = false;
   bool is_answering = false;
   FrameReader reader{kHelloBytesMax};
   bool preamble_seen = false;
@@ -172,7 +172,7 @@ bool Inbound::take(Connection& connection, Frame frame) {
       close(connection, "it sent a second hello");
       return false;
     }
-    connection.has_unanswered_frame = true;
+    connection.may_answer = true;
     const auto events = events_;
     events->on_frame(connection.info, std::move(frame.body));
     return !connection.gone;
@@ -252,8 +252,7 @@ bool Inbound::answer(NodeId source, Lane lane, std::span<const SharedBytes> piec
   const auto found = peers_.find({source, lane});
   if (found == peers_.end()) return false;
   Connection& connection = *found->second;
-  if (!connection.has_unanswered_frame || connection.stream->queued_bytes() > 0) return false;
-  connection.has_unanswered_frame = false;
+  if (!connection.may_answer || connection.stream->queued_bytes() > 0) return false;
   connection.is_answering = true;
   const auto head = frame_head(FrameKind::kMessage, pieces);
   connection.stream->write(std::string_view(head.data(), head.size()));
@@ -265,7 +264,7 @@ void Inbound::stop_answering(NodeId source, Lane lane) {
   const auto found = peers_.find({source, lane});
   if (found == peers_.end()) return;
   Connection& connection = *found->second;
-  connection.has_unanswered_frame = false;
+  connection.may_answer = false;
   if (std::exchange(connection.is_answering, false)) connection.stream->acknowledge_promptly();
 }
 

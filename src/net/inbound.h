@@ -101,7 +101,7 @@ class Inbound {
   // Null: there is no such link. Valid until the loop goes on.
   const PeerInfo* find(NodeId source, Lane lane) const;
   // Sends a frame back to a dialler that has LinkEvents::on_frame. False: nothing is sent, because
-  // no frame has come on that link since the last answer, or the dialler does not read. Requires:
+  // no frame has come on that link since stop_answering(), or the dialler does not read. Requires:
   // at most kHelloBytesMax.
   bool answer(NodeId source, Lane lane, std::span<const SharedBytes> pieces);
   // The link's frames so far get no answer(). TCP would otherwise hold its acknowledgement back for

@@ -234,7 +234,7 @@ TEST_F(LinkTest, SurvivesAnyAnswer) {
   EXPECT_EQ(downs.back(), "it sent data on a one-way link");
 }
 
-TEST_F(LinkTest, EachFrameMayGetOneAnswerOnItsOwnConnection) {
+TEST_F(LinkTest, FramesMayBeAnsweredOnTheirOwnConnection) {
   Bob bob(loop, log);
   Random jitter(1);
   std::vector<std::string> answers;
@@ -253,8 +253,8 @@ TEST_F(LinkTest, EachFrameMayGetOneAnswerOnItsOwnConnection) {
 
   ASSERT_TRUE(send(link, "x") && until([&] { return bob.frames == 1; }));
   EXPECT_TRUE(answer("first"));
+  EXPECT_FALSE(answer("the first is still queued"));
   ASSERT_TRUE(until([&] { return !answers.empty(); }));
-  EXPECT_FALSE(answer("twice"));
 
   ASSERT_TRUE(send(link, "y") && until([&] { return bob.frames == 2; }));
   bob.inbound->stop_answering(kAlice, Lane::kLog);

@@ -104,7 +104,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   std::optional<Peer> resumed;
   if (incarnations_.concerns(frame->heading)) {
     if (!incarnations_.admit(now, from.address, *frame)) return;
-    resumed = Peer{frame->heading.source, from.address};
+    resumed = Peer{frame->heading.source, from.address, from.on_own_link};
   }
   const Peer& member = resumed ? *resumed : from;
   recovery_.meet(now, member, *frame);  // also what is for somebody who lived here before

@@ -130,6 +130,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (!node_.accepts_from_member(from, heading) || !node_.leads()) return;
   const Duration longest = node_.timeouts().reservation;
   grants_.on_request(now, from.id, request.id, std::min(request.length, longest));
+  outbox_.expedite(from.id);  // no write will carry the stable index that it needs
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,

@@ -195,6 +195,8 @@ struct CoreOptions {
 struct Peer {
   NodeId id;            // its incarnation, for receive(); inside the core, its member id
   std::string address;  // where it says it can be reached
+  // False: the frame came back on our link (Network::answer), so its own links may be broken.
+  bool on_own_link = true;
 };
 
 // The reservation in which a write is made.

@@ -122,6 +122,19 @@ TEST_F(OutboxOfALeader, AFollowerAcknowledgesTheEntriesOfOnePassOnce) {
   EXPECT_EQ(results, 1U);
 }
 
+TEST_F(OutboxOfALeader, AnswersDoNotHideThatAFollowerNeedsARelay) {
+  nodes.step = 1ms;
+  nodes.broken_links = {follower, leader};
+  bool is_relayed = false;
+  nodes.passes = [&](size_t from, size_t, const PeerMessage& message) {
+    is_relayed |= from == leader && std::holds_alternative<Relay>(message);
+    return true;
+  };
+  EXPECT_TRUE(nodes.until([&] { return is_relayed; }));
+  EXPECT_TRUE(nodes.write_some(follower, 1));
+  EXPECT_EQ(nodes.leader(), leader);
+}
+
 // `follower` has had a client, and enough writes came in a row for the leader to expect more.
 class OutboxOfABusyLeader : public OutboxOfALeader {
  protected:

@@ -144,7 +144,8 @@ std::unique_ptr<net::Link> PeerLinks::dial(const std::string& address, Lane lane
   } else if (lane == Lane::kLog) {
     events.on_frame = [this](NodeId peer, SharedBytes frame) {
       if (const net::PeerInfo* from = inbound_.find(peer, Lane::kControl)) {
-        events_.on_frame({peer, from->address}, std::move(frame));
+        events_.on_frame({.id = peer, .address = from->address, .on_own_link = false},
+                         std::move(frame));
       }
     };
   }

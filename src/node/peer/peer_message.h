@@ -472,9 +472,8 @@ struct DiskReport {
 
 // 53 to 58: shard_messages.h.
 
-// 59 To the leader: clients of the sender wait for entries to become stable (outbox.h). From level
-// 3
-//    on. The body is empty.
+// 59 To the leader: clients of the sender wait for entries to become stable (outbox.h).
+//    From level 3 on. The body is empty.
 struct StableDemand {};
 
 using PeerMessage = std::variant<

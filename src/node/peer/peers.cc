@@ -53,7 +53,7 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
     return;
   }
   heard_[from.id] = now;
-  if (shows_an_open_way(message)) straight_[from.id] = now;
+  if (from.on_own_link && shows_an_open_way(message)) straight_[from.id] = now;
 }
 
 // Senders that are in no configuration here: candidates that a voter with an old configuration must

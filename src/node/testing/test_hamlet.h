@@ -173,6 +173,8 @@ class Hamlet {
   using Passes = std::function<bool(size_t from, size_t to, PeerMessage& message)>;
   Passes passes = [](size_t, size_t, PeerMessage&) { return true; };
   std::function<void(size_t at)> on_flush = [](size_t) {};
+  // The links that the first node dials to the second lose everything. Its answers still arrive.
+  std::optional<std::pair<size_t, size_t>> broken_links;
 
  private:
   struct Letter {
@@ -183,6 +185,9 @@ class Hamlet {
   struct House final : Network {
     void send(const std::string& to, Lane, Pieces frame) override {
       hamlet->post(at, to, std::move(frame));
+    }
+    void answer(const std::string& to, Pieces frame) override {
+      hamlet->post(at, to, std::move(frame), /*is_answer=*/true);
     }
     void flush() override { hamlet->on_flush(at); }
     void forget(const std::string&) override {}
@@ -218,14 +223,16 @@ class Hamlet {
                                             *house.watches, clock_, house, log_);
     house.core->start(now_);
   }
-  void post(size_t from, const std::string& address_to, Pieces frame) {
+  void post(size_t from, const std::string& address_to, Pieces frame, bool is_answer = false) {
     for (size_t to = 0; to < houses_.size(); ++to) {
       if (address(to) != address_to) continue;
+      const bool has_link = broken_links != std::pair(from, to);
+      if (!has_link && !is_answer) return;
       std::optional<Frame> sent = decode_frame(joined(frame));
       if (!sent || !passes(from, to, sent->message)) return;
-      letters_.emplace(
-          now_ + step,
-          Letter{{houses_[from]->id, address(from)}, to, frame_of(sent->heading, sent->message)});
+      letters_.emplace(now_ + step, Letter{{houses_[from]->id, address(from), has_link},
+                                           to,
+                                           frame_of(sent->heading, sent->message)});
     }
   }
   void deliver() {
