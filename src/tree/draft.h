@@ -54,7 +54,7 @@ struct Replaced {
   bool of_index;       // only a member index has it: it is no long member, and has none below it
 };
 
-// What the element at `position` had from `offset` on.
+// The old bytes that Draft::overwrite() replaced at `offset` in the element at `position`.
 struct Overwritten {
   uint64_t position;
   size_t offset;
@@ -120,8 +120,8 @@ class Draft {
   const Version& base() const { return base_; }
   // How many edits were made, undone ones too.
   uint64_t edits() const { return edits_; }
-  // What overwrite() has replaced, in order, in undone calls too.
-  std::span<const Overwritten> overwritten() const { return overwritten_; }
+  // What overwrite() has replaced, in order, in undone calls too. The caller may take the bytes.
+  std::span<Overwritten> overwritten() { return overwritten_; }
   bool is_committed() const { return is_committed_; }
   // Erases stale members from the index, from `position` in it on, and reduces `budget` by the work
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.

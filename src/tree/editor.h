@@ -1,7 +1,7 @@
 // Changes the shape of one tree of a draft: splits, joins and cuts. For this layer alone.
 //
-// A leaf has exactly the size of its elements, and an edit that changes it makes a new one. Any
-// node is changed in place if the draft may do that and its size stays.
+// A leaf has exactly the size of its elements, so an edit that changes that size makes a new leaf.
+// A node that keeps its size is changed in place if the draft allows it (draft.h).
 //
 // A node that overflows is split in the middle, or at the end of the tree if it grew there, so that
 // lists and ascending keys fill their leaves. A node below a quarter is joined with a neighbor if

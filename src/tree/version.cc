@@ -15,6 +15,11 @@ void check_node(const Node& node, Order order) {
   if (node.level == 0) {
     RAM_CHECK(node.leaf().used_bytes() <= node.block_bytes);
     RAM_CHECK(node.content() == node.leaf().sum_up(0, node.slots));
+    // sum_up() trusts the stored hashes, which Draft::overwrite() updates lazily.
+    for (size_t i = 0; order == Order::kPosition && i < node.slots; ++i) {
+      const Long* const apart = node.leaf().long_block(i);
+      RAM_CHECK(apart == nullptr || apart->hash == hash_of_strings(apart->key(), apart->value()));
+    }
     return;
   }
   const Inner& inner = node.inner();

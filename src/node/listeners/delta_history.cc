@@ -98,4 +98,8 @@ void DeltaHistory::note(Revision revision, std::string_view table, std::string_v
   history_.note(revision, table, key, std::make_unique<Value>(chain.last));
 }
 
+void DeltaHistory::forget() {
+  chains_.fill(Chain());
+}
+
 }  // namespace ram::node

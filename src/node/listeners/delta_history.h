@@ -26,6 +26,8 @@ class DeltaHistory {
   // Notes in the history that the key holds `value`. `key_hash` only selects the base.
   void note(Revision revision, std::string_view table, std::string_view key, uint64_t key_hash,
             const SharedBytes& value);
+  // Releases the chains. Call it when the history is emptied.
+  void forget();
 
  private:
   // The chains keep at most 3 MiB for which the history is not charged.

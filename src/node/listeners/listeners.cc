@@ -48,6 +48,7 @@ Cause cause_of(const value::Cell& cell) {
 void Listeners::enter(ClusterId cluster, Revision revision) {
   audience_.open();
   paged_.forget();
+  deltas_.forget();
   watches_.history().restart(
       cluster, revision,
       Status::unavailable("this node is part of another cluster than before; changes were missed"));
@@ -57,6 +58,7 @@ void Listeners::enter(ClusterId cluster, Revision revision) {
 void Listeners::on_state(ClusterId cluster, Revision revision) {
   waiters_.on_all_changed();
   paged_.forget();
+  deltas_.forget();
   const std::string why = "this node fell behind and installed a snapshot; ";
   if (!mistakes_.tells_no_gaps) {
     audience_.end_all(Status::unavailable(why + "messages were missed"));
@@ -85,6 +87,7 @@ void Listeners::follow_shard(const machine::Machine& machine) {
   if (!mistakes_.machine.shards.lostwaiter) waiters_.set_served(served);
   audience_.end_outside(owned, not_served());
   paged_.forget();
+  deltas_.forget();
   watches_.history().restart(
       machine.parameters().cluster, machine.revision(),
       Status::unavailable("the hash slots of this shard have changed; changes were missed"));
@@ -95,6 +98,7 @@ void Listeners::close() {
   const Status gone = Status::joining("this node is not part of a cluster now");
   audience_.close(gone);
   paged_.forget();
+  deltas_.forget();
   watches_.history().close(gone);
   watches_.ring();
 }

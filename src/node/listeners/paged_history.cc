@@ -46,7 +46,7 @@ class PagedHistory::UndoLog {
     newest_ = pages;
   }
   // Returns the number of the version that `edits` make. It is kept until release().
-  uint64_t add(std::span<const tree::Overwritten> edits, changes::History& history) {
+  uint64_t add(std::span<tree::Overwritten> edits, changes::History& history) {
     const std::lock_guard lock(mutex_);
     const size_t before = runs_.size();
     // The first version has no older one to restore.
@@ -103,12 +103,12 @@ class PagedHistory::UndoLog {
     bool is_needed = false;
   };
 
-  // Returns how many they are.
-  size_t add_old_bytes(std::span<const tree::Overwritten> edits) {
+  // Moves the bytes out of `edits`, and returns their total size.
+  size_t add_old_bytes(std::span<tree::Overwritten> edits) {
     size_t bytes = 0;
-    for (const auto& [page, offset, old] : edits) {
-      runs_.push_back({.offset = page * value::kPageBytes + offset, .bytes = old});
+    for (auto& [page, offset, old] : edits) {
       bytes += old.size();
+      runs_.push_back({.offset = page * value::kPageBytes + offset, .bytes = std::move(old)});
     }
     return bytes;
   }
@@ -139,10 +139,10 @@ class PagedHistory::Value final : public changes::DeferredValue {
 void PagedHistory::on_paged(Revision revision, std::string_view table, std::string_view key,
                             const value::Cell& cell) {
   if (!history_.keeps_any()) return;
-  const tree::Draft* const draft = cell.draft();
+  tree::Draft* const draft = cell.draft();
   if (series_ == nullptr)
     series_ = log_of(table, key, draft != nullptr ? draft->base() : cell.tree());
-  std::span<const tree::Overwritten> edits;
+  std::span<tree::Overwritten> edits;
   if (draft != nullptr && !forgets_old_bytes_) edits = draft->overwritten().subspan(logged_);
   logged_ += edits.size();
   const uint64_t number = series_->add(edits, history_);

@@ -47,6 +47,10 @@ class Replica : public machine::ChangeSink {
     paged_.begin_record();
     RAM_CHECK(state.apply(state.applied().next(), record.view(), nullptr, NodeId(), this));
     history.add(state.revision());
+    // Both replicas hash lazily, so equal digests do not rule out a stale hash of a page.
+    const store::Table* const table = data.find_table("t");
+    const store::Entry* const entry = table != nullptr ? data.find(*table, data.key("k")) : nullptr;
+    if (entry != nullptr && entry->is_tree()) entry->tree().check_invariants();
   }
 
   store::Store data{1};
