@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <optional>
 #include <string>
 #include <utility>
@@ -172,9 +173,7 @@ uint64_t Node::Inside::readable(Reads asked, std::string_view table,
     if (!is_leased || (overdue >> i & 1U) != 0) continue;
     LocalRead read = leased;
     read.touches(hashes[i]);
-    if (!read.ready()) continue;
-    gate.count_local();
-    open |= uint64_t{1} << i;
+    if (read.ready()) open |= uint64_t{1} << i;
   }
   // Keys are noted by the hashes of the store that is current then.
   return fixed || reading.is_current(runtime->slot()) ? open : 0;
@@ -338,12 +337,16 @@ uint64_t readable_keys(const Node& node, std::string_view table,
   const auto& inside = TableAccess::inside(node);
   const store::Reading reading(inside.runtime->slot());
   std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
-  return inside.readable(reads, table, keys, reading, hashes);
+  const uint64_t readable = inside.readable(reads, table, keys, reading, hashes);
+  if (readable != 0 && reads == Reads::kLocal) {
+    inside.runtime->gate().count_local(static_cast<uint64_t>(std::popcount(readable)));
+  }
+  return readable;
 }
 
 void look_up_leased(const Node& node, std::string_view table,
                     std::span<const std::string_view> keys, Reads reads, std::span<View> views,
-                    FunctionRef<void(const LeasedLookups&)> use) {
+                    FunctionRef<size_t(const LeasedLookups&)> use) {
   const auto& inside = TableAccess::inside(node);
   const store::Reading reading(inside.runtime->slot());
   std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
@@ -353,7 +356,9 @@ void look_up_leased(const Node& node, std::string_view table,
   if (readable != 0 && !peek_hashed(moment, table, {reading.store(), keys, hashes}, views)) {
     readable = 0;
   }
-  use({.moment = moment, .readable = readable, .counts_uses = reading.store().usage().is_on()});
+  const size_t answered =
+      use({.moment = moment, .readable = readable, .counts_uses = reading.store().usage().is_on()});
+  if (answered > 0 && reads == Reads::kLocal) inside.runtime->gate().count_local(answered);
 }
 
 Status Node::fence(ReadOptions options) {

@@ -4,6 +4,7 @@
 // Any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -25,9 +26,11 @@ struct LeasedLookups {
 };
 
 // Sets views[i] to Moment::peek() of keys[i] if that key is readable, and calls `use` once. The
-// views are valid during that call. Requires: at most kReadableKeysMax keys, and a view for each.
+// views are valid during that call. `use` returns how many reads it has answered, for the metrics.
+// Requires: at most kReadableKeysMax keys, and a view for each.
 RAM_EXPORT void look_up_leased(const Node& node, std::string_view table,
                                std::span<const std::string_view> keys, Reads reads,
-                               std::span<View> views, FunctionRef<void(const LeasedLookups&)> use);
+                               std::span<View> views,
+                               FunctionRef<size_t(const LeasedLookups&)> use);
 
 }  // namespace ram

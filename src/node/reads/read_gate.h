@@ -74,9 +74,9 @@ class ReadGate {
 
   // Counts reads that were answered here, for people. Each thread has a line of its own, as far as
   // they suffice.
-  void count_local() const {
+  void count_local(uint64_t reads = 1) const {
     std::atomic<uint64_t>& mine = counts_[stripe()].count;
-    mine.store(mine.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
+    mine.store(mine.load(std::memory_order_relaxed) + reads, std::memory_order_relaxed);
   }
   uint64_t counted_local() const;
 

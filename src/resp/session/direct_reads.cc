@@ -102,7 +102,9 @@ void DirectReads::answer_batch() {
   look_up_leased(front_.node(), client.table, std::span(keys_).first(count_), client.reads, views_,
                  [this](const LeasedLookups& lookups) {
                    if (count_ > 1) prefetch_collections(lookups.readable);
-                   for (Reader& reader : readers_) answer(reader, lookups);
+                   size_t answered = 0;
+                   for (Reader& reader : readers_) answered += answer(reader, lookups);
+                   return answered;
                  });
   count_ = word_count_ = 0;
   Reader last = readers_.back();
@@ -128,12 +130,12 @@ void DirectReads::prefetch_collections(uint64_t readable) const {
   prefetch.run();
 }
 
-void DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
+size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   Connection& connection = reader.connection;
   Client& client = connection.client();
   reader.has_answered_all = false;
   // Other connections have run since its reads were collected.
-  if (!connection.is_open() || front_.output_budget().is_exceeded()) return;
+  if (!connection.is_open() || front_.output_budget().is_exceeded()) return 0;
   const RequestContext& context = connection.pipeline().context(front_.key_events());
   const ReplyBuffer& output = connection.output();
   const size_t unread_max = front_.output_budget().connection_bytes_max();
@@ -153,7 +155,7 @@ void DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
       reader.words_left = 0;
     }
   }
-  if (next == reader.begin) return;
+  if (next == reader.begin) return 0;
   reader.has_answered_all = next == reader.end;
   reader.commands_left -= next - reader.begin;
   reader.bytes_left -= std::min(reader.bytes_left, output.size() - output_begin);
@@ -161,6 +163,7 @@ void DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   client.last_command = reads_[next - 1].command;
   if (!reader.has_slow) log_if_slow(reader);
   connection.skip_answered(input_bytes);
+  return next - reader.begin;
 }
 
 [[gnu::always_inline]] inline bool DirectReads::answer_read(Connection& connection,

@@ -66,7 +66,8 @@ class DirectReads {
   bool collect(Connection& connection);
   void answer_batch();
   void prefetch_collections(uint64_t readable) const;
-  void answer(Reader& reader, const LeasedLookups& lookups);
+  // Returns how many reads it has answered.
+  size_t answer(Reader& reader, const LeasedLookups& lookups);
   // False: it has written nothing, and the Pipeline must run the read.
   bool answer_read(Connection& connection, const RequestContext& context, size_t index,
                    const LeasedLookups& lookups);

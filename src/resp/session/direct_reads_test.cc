@@ -131,6 +131,39 @@ TEST_F(DirectReadsTest, EachReadNeedsItsRights) {
   EXPECT_TRUE(ask(client, get_).starts_with("-NOPERM"));
 }
 
+TEST_F(DirectReadsTest, AReadIsTracked) {
+  TestClient& writer = connect_and_say();
+  TestClient& client = connect_and_say("HELLO 3\r\nCLIENT TRACKING ON");
+  EXPECT_EQ(ask(client, get_), "_\r\n");
+  ask(writer, "SET a 1\r\n");
+  EXPECT_EQ(client.replies(), ">2\r\n$10\r\ninvalidate\r\n" + request({"a"}));
+}
+
+TEST_F(DirectReadsTest, AMonitorSeesARead) {
+  TestClient& client = connect_and_say();
+  TestClient& monitor = connect_and_say("MONITOR");
+  EXPECT_EQ(ask(client, get_), null_);
+  EXPECT_TRUE(monitor.replies().ends_with(" \"a\"\r\n"));
+}
+
+TEST_F(DirectReadsTest, AMissIsPublished) {
+  ASSERT_EQ(ask("CONFIG SET notify-keyspace-events Em"), "+OK\r\n");
+  TestClient& subscriber = connect_and_say("SUBSCRIBE __keyevent@0__:keymiss");
+  EXPECT_EQ(ask(connect_and_say(), get_), null_);
+  EXPECT_EQ(subscriber.replies(), request({"message", "__keyevent@0__:keymiss", "a"}));
+}
+
+TEST_F(DirectReadsTest, AReadHasNoReplyWhileRepliesAreOff) {
+  TestClient& client = connect_and_say("CLIENT REPLY OFF");
+  EXPECT_EQ(ask(client, get_), "");
+  EXPECT_EQ(ask(client, "CLIENT REPLY ON\r\n" + get_), "+OK\r\n" + null_);
+}
+
+TEST_F(DirectReadsTest, AReadIsRefusedInSubscribeMode) {
+  TestClient& client = connect_and_say("SUBSCRIBE news");
+  EXPECT_TRUE(ask(client, get_).starts_with("-ERR Can't execute 'get'"));
+}
+
 TEST_F(DirectReadsTest, ALongPipelineTakesSeveralTurnsEvenAfterItsInputEnds) {
   make_front({.commands_per_turn = 40});
   TestClient& client = connect_and_say();

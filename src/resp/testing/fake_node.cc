@@ -217,7 +217,7 @@ uint64_t readable_keys(const Node& node, std::string_view table,
 
 void look_up_leased(const Node& node, std::string_view table,
                     std::span<const std::string_view> keys, Reads reads, std::span<View> views,
-                    FunctionRef<void(const LeasedLookups&)> use) {
+                    FunctionRef<size_t(const LeasedLookups&)> use) {
   const uint64_t readable = readable_keys(node, table, keys, reads);
   const Moment moment = node.moment();
   for (size_t i = 0; i < keys.size(); ++i) views[i] = moment.peek(table, keys[i]);
