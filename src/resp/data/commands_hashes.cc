@@ -160,11 +160,7 @@ void hincrbyfloat(UpdateCall& call, Reply& reply) {
     set.flags = value::kKeepsFieldTtls;
   }
   Detail::add(batch, value::ArgumentWriter().add(field).add(sum).in(set));
-  BatchResult* result = nullptr;
-  const Status applied = Detail::apply_step(call.attempt, result);
-  if (applied.ok()) return reply.bulk(sum);
-  call.over_limit = error_line(applied);
-  reply.error(call.over_limit);
+  if (apply_step_within_limits(call, reply)) reply.bulk(sum);
 }
 
 constexpr uint32_t kGrows = kWrite | kDenyOom | kFast;

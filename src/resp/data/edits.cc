@@ -9,6 +9,14 @@
 #include "value/keys/key_events.h"
 
 namespace ram::resp {
+namespace {
+
+void refuse_over_limit(UpdateCall& call, const Status& why, Reply& reply) {
+  call.over_limit = error_line(why);
+  reply.error(call.over_limit);
+}
+
+}  // namespace
 
 std::string_view value_of(const UpdateCall& call, std::string_view key) {
   const std::optional<Found> found = call.attempt.get(call.table, key);
@@ -37,10 +45,15 @@ void set_value(UpdateCall& call, std::string_view key, std::string_view value,
 
 bool apply_within_limits(UpdateCall& call, Batch batch, Reply& reply) {
   const Result<BatchResult> done = call.attempt.apply(std::move(batch));
-  if (done.ok()) return true;
-  call.over_limit = error_line(done.status());
-  reply.error(call.over_limit);
-  return false;
+  if (!done.ok()) refuse_over_limit(call, done.status(), reply);
+  return done.ok();
+}
+
+bool apply_step_within_limits(UpdateCall& call, Reply& reply) {
+  BatchResult* result = nullptr;
+  const Status applied = Detail::apply_step(call.attempt, result);
+  if (!applied.ok()) refuse_over_limit(call, applied, reply);
+  return applied.ok();
 }
 
 bool fits(uint64_t size, Reply& reply) {

@@ -26,6 +26,8 @@ void set_value(UpdateCall& call, std::string_view key, std::string_view value,
 // Applies `batch` to the call's attempt. If that exceeds a limit, writes the error to `reply`, has
 // the whole transaction refused, and returns false.
 bool apply_within_limits(UpdateCall& call, Batch batch, Reply& reply);
+// The same for the batch of Detail::begin_step().
+bool apply_step_within_limits(UpdateCall& call, Reply& reply);
 
 // Returns whether `size` is within the value size limit. If not, writes the error to `reply`.
 bool fits(uint64_t size, Reply& reply);
