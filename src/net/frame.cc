@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/large_pages.h"
+#include "base/long_hash.h"
 #include "net/text.h"
 #include "ram/version.h"
 
@@ -35,6 +36,7 @@ std::string version_reason(uint8_t theirs) {
 }
 
 uint32_t checksum_of(std::string_view body, uint64_t seed) {
+  if (body.size() >= kLongHashBytesMin) return static_cast<uint32_t>(hash_long_bytes(body, seed));
   return static_cast<uint32_t>(XXH3_64bits_withSeed(body.data(), body.size(), seed));
 }
 
