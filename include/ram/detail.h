@@ -43,9 +43,10 @@ class RAM_EXPORT Detail {
   // Frees the copies of paged strings that were read from `moment`. Nothing may refer to them.
   static void drop_copies(Moment& moment);
 
-  // From now on, `watch` and its replay() do not copy the values of paged strings. Such a change
-  // has an empty value, and is_deferred(). read_deferred() makes the copy, during the call that
-  // delivers the change; nothing: the history no longer has that value.
+  // From now on, `watch` and its replay() do not copy the values of paged strings, nor of edited
+  // strings of 4 to 16 KiB that the history keeps as differences. Such a change has an empty value,
+  // and is_deferred(). read_deferred() makes the copy, during the call that delivers the change;
+  // nothing: the history no longer has that value.
   static void defer_values(Watch& watch);
   static bool is_deferred(const Change& change);
   static std::optional<std::string> read_deferred(const Change& change);

@@ -56,7 +56,8 @@ struct Element {
 
 enum class Direction : uint8_t { kForward, kBackward };
 
-// Costs are for a collection of n elements. Below 1 KiB, every call reads all of the collection.
+// Costs are for a collection of n elements. Any call may read all of a small collection: one of up
+// to 1 KiB, a sorted set of up to 4 KiB and 128 members, or a set of up to 512 integers.
 class RAM_EXPORT View {
  public:
   View() = default;  // of an absent key

@@ -60,7 +60,7 @@ class Editor {
   // ---- every kind but lists ----
 
   // As view().find(). If the next edit is of this key, it need not search again. Requires: `key`
-  // lives as long as this editor, and does not lie in the collection.
+  // stays alive and unchanged as long as this editor, and does not lie in the collection.
   std::optional<Element> find(std::string_view key);
 
   enum class Put : uint8_t { kAdded, kChanged, kUnchanged };
