@@ -21,9 +21,11 @@ namespace ram::resp {
 class CommitDelay {
  public:
   static constexpr Duration kDelayMax = std::chrono::milliseconds(2);
+  static constexpr int kDelayPerBusy = 3;
   // In groups.
   static constexpr size_t kTrial = 16;
   static constexpr size_t kPeriod = 256;
+  static constexpr size_t kPeriodMax = 16'384;
 
   // From the start of a group that has committed to the start of the next group.
   struct Cycle {
@@ -34,14 +36,20 @@ class CommitDelay {
   };
 
   // The longest delay after a group that took `busy`. Zero: none.
-  Duration limit(Duration busy) const { return is_on_ ? std::min(busy, kDelayMax) : Duration(); }
+  Duration limit(Duration busy) const {
+    return is_on_ ? std::min(kDelayPerBusy * busy, kDelayMax) : Duration();
+  }
 
   void on_cycle(const Cycle& cycle) {
     if (groups_ < 2 * kTrial) (is_on_ ? delayed_ : prompt_).add(cycle);
     ++groups_;
     if (groups_ == kTrial) is_on_ = true;
-    if (groups_ == 2 * kTrial) is_on_ = pays();
-    if (groups_ < kPeriod) return;
+    if (groups_ == 2 * kTrial) {
+      is_on_ = do_clients_return() && keeps_throughput();
+      // Trials add latency, so they become rare where they cannot help.
+      period_ = do_clients_return() ? kPeriod : std::min(2 * period_, kPeriodMax);
+    }
+    if (groups_ < period_) return;
     groups_ = 0;
     is_on_ = false;
     delayed_.halve();
@@ -65,18 +73,21 @@ class CommitDelay {
     void halve() { *this = {answered / 2, returned / 2, nanoseconds / 2}; }
   };
 
-  bool pays() const {
-    // A delay is at most half of a cycle, so it sees half of the jobs that arrive at a fixed rate.
-    constexpr double kReturnedMin = 0.65;
+  bool do_clients_return() const {
+    // A delay is at most 3/4 of a cycle, so it sees 3/4 of the jobs that arrive at a fixed rate.
+    constexpr double kReturnedMin = 0.82;
+    return delayed_.returned >= kReturnedMin * delayed_.answered;
+  }
+  bool keeps_throughput() const {
     // If the throughput is about the same, fewer commits are better.
     constexpr double kThroughputMin = 0.9;
-    return delayed_.returned >= kReturnedMin * delayed_.answered &&
-           delayed_.answered * prompt_.nanoseconds >=
-               kThroughputMin * prompt_.answered * delayed_.nanoseconds;
+    return delayed_.answered * prompt_.nanoseconds >=
+           kThroughputMin * prompt_.answered * delayed_.nanoseconds;
   }
 
   Sums delayed_;
   Sums prompt_;
+  size_t period_ = kPeriod;
   size_t groups_ = 0;  // of this period
   bool is_on_ = false;
 };

@@ -25,12 +25,14 @@ size_t delays_in_a_period(CommitDelay& delay, const CommitDelay::Cycle& if_delay
 }
 
 TEST(CommitDelay, IsUsedOnlyWhileRequestsFollowReplies) {
-  constexpr CommitDelay::Cycle kFixedRate{2 * kHalf, kHalf, kBusy, kBusy};
+  constexpr CommitDelay::Cycle kFixedRate{4 * kHalf, 3 * kHalf, kBusy, 3 * kBusy};
+  constexpr size_t kPeriods = CommitDelay::kPeriodMax / CommitDelay::kPeriod;
   CommitDelay delay;
-  EXPECT_EQ(delays_in_a_period(delay, kFixedRate), CommitDelay::kTrial);
-  EXPECT_EQ(delays_in_a_period(delay, kMerged), CommitDelay::kPeriod - CommitDelay::kTrial);
-  delays_in_a_period(delay, kFixedRate);
-  EXPECT_EQ(delays_in_a_period(delay, kFixedRate), CommitDelay::kTrial);
+  size_t delays = 0;
+  for (size_t i = 0; i < kPeriods; ++i) delays += delays_in_a_period(delay, kFixedRate);
+  EXPECT_EQ(delays, 6 * CommitDelay::kTrial);
+  for (size_t i = 0; i < 3 * kPeriods; ++i) delays = delays_in_a_period(delay, kMerged);
+  EXPECT_EQ(delays, CommitDelay::kPeriod - CommitDelay::kTrial);
 }
 
 TEST(CommitDelay, IsNotUsedIfItCostsThroughput) {
@@ -39,10 +41,10 @@ TEST(CommitDelay, IsNotUsedIfItCostsThroughput) {
             CommitDelay::kTrial);
 }
 
-TEST(CommitDelay, IsBoundedAndNoLongerThanTheLastGroup) {
+TEST(CommitDelay, IsBoundedAndFollowsTheTimeOfTheLastGroup) {
   CommitDelay delay;
   for (size_t i = 0; i < CommitDelay::kTrial; ++i) delay.on_cycle(kTakingTurns);
-  EXPECT_EQ(delay.limit(kBusy), kBusy);
+  EXPECT_EQ(delay.limit(kBusy), CommitDelay::kDelayPerBusy * kBusy);
   EXPECT_EQ(delay.limit(std::chrono::seconds(1)), CommitDelay::kDelayMax);
 }
 

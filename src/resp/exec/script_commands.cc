@@ -328,9 +328,11 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
     listed.emplace(sources_.running_functions(), words, began, stop_);
   script::Ending ending = interpreter_.run(run, reply);
   listed.reset();
+  Instant due = run.deadline;  // without what preemption has added
   if (const std::optional<Duration> compiling = interpreter_.compile_time()) {
     if (*compiling < kQuickCompile) known->compiles_quickly = true;
     if (known->compiles_quickly) began += *compiling;
+    due += std::min(*compiling, run.compile_allowance);
     slice_end_ += std::min(*compiling, run.compile_allowance);
   }
   // Also if it was done by then: somebody was told that nothing of it is applied.
@@ -340,7 +342,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   job.writes |= wrote_before;
   if (ending == script::Ending::kTime && has_slice(job)) {
     // It, and not what came before it.
-    if (slice_end_ - began > tries_->slice / 2) late_ = known;
+    if (due - began > tries_->slice / 2) late_ = known;
     return End::kLate;
   }
   if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {

@@ -216,7 +216,7 @@ void ScriptRunner::add_threads(Pool& pool) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); },
-        readers_of(pool), thread_off_cpu_time));
+        readers_of(pool), pool.id.kind == ScriptPool::kSlow ? nullptr : thread_off_cpu_time));
     threads_.emplace_back(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
       const CLocale locale;
       work(pool, worker);
@@ -243,8 +243,9 @@ void ScriptRunner::await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock) {
 void ScriptRunner::await_group(Pool& pool, std::unique_lock<std::mutex>& lock,
                                ScriptWorker::Commit commit, Instant began) {
   const size_t older = pool.jobs.size() - pool.jobs.count_asked_since(commit.at);
-  // A lone client has nobody to share a commit with.
-  if (older + commit.jobs == 1) return await_jobs(pool, lock);
+  // A lone client has nobody to share a commit with, and a large group has little to gain.
+  constexpr size_t kManyCommands = 128;
+  if (older + commit.jobs == 1 || commit.commands >= kManyCommands) return await_jobs(pool, lock);
   const Duration busy = commit.at - began;
   if (const Duration left = commit.at + pool.delay.limit(busy) - clock_.now(); left > Duration()) {
     pool.awaited = std::min(older + commit.jobs, pool.at_once);
@@ -276,8 +277,9 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
     std::vector<ScriptJob> later =
         worker.work(std::move(jobs), pool.slice, pool.id.kind, take_more);
     lock.lock();
+    const bool may_delay = pool.id.kind == ScriptPool::kWriting && later.empty();
     pool.jobs.put_back(std::move(later));
-    if (pool.id.kind == ScriptPool::kWriting && worker.last_commit().jobs > 0) {
+    if (may_delay && worker.last_commit().jobs > 0) {
       await_group(pool, lock, worker.last_commit(), began);
     } else {
       await_jobs(pool, lock);

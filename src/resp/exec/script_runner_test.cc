@@ -134,6 +134,31 @@ TEST_F(ScriptRunning, ManyThreadsAddToOneKey) {
   EXPECT_EQ(run("return redis.call('GET', 'n')").get(), "$3\r\n200\r\n");
 }
 
+TEST(ScriptQueue, CountsTheJobsThatArrivedSinceATime) {
+  const auto at = [](int time) { return Instant(Duration(time)); };
+  ScriptQueue queue;
+  for (const int time : {1, 2, 3, 4})
+    queue.push({.said = std::make_shared<Transaction>(), .asked = at(time)});
+  EXPECT_EQ(queue.count_asked_since(at(3)), 2U);
+  queue.take(1);
+  EXPECT_EQ(queue.count_asked_since(at(0)), 3U);
+}
+
+// Each second script arrives during the commit of the first, whose client then sends nothing.
+TEST_F(ScriptRunning, ADelayEndsThoughNoClientReturns) {
+  static constexpr const char* kAdd = "return redis.call('INCR', 'n')";
+  std::future<std::string> second;
+  fake_node().write_status = [&, is_first = false]() mutable {
+    is_first = !is_first;
+    if (is_first) second = run(kAdd);
+    return Status();
+  };
+  for (size_t i = 1; i <= 3 * CommitDelay::kTrial; ++i) {
+    run(kAdd).wait();
+    ASSERT_EQ(second.get(), ":" + std::to_string(2 * i) + "\r\n");
+  }
+}
+
 TEST_F(ScriptRunning, NobodyWaitsForOneThatTakesLong) {
   std::future<std::string> slow = run(kForEver);
   for (int i = 0; i < 100; ++i) {

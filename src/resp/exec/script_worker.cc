@@ -321,7 +321,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
     last_progress_ = clock_.now();  // for the queued jobs, even if these have no patient run left
-    last_commit_ = {.jobs = jobs.size(), .at = last_progress_};
+    last_commit_ = {.jobs = jobs.size(), .commands = count_commands(jobs), .at = last_progress_};
     for (ScriptJob& job : jobs) job.revision = done->revision;
     if (jobs.size() == 1 && jobs[0].context.needs_own_revision) note_own_write(jobs[0], node_);
     policy_.on_applied(round_trip);

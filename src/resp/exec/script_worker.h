@@ -59,6 +59,7 @@ class ScriptWorker {
   // How many jobs the last work() has committed together, and when. That was before any reply.
   struct Commit {
     size_t jobs = 0;
+    size_t commands = 0;
     Instant at = {};
   };
   Commit last_commit() const { return last_commit_; }
