@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/copy_bytes.h"
+
 namespace ram::changes {
 namespace {
 
@@ -41,22 +43,27 @@ void History::note(Revision revision, std::string_view table, std::string_view k
                    std::unique_ptr<DeferredValue> value) {
   if (!keeps_any()) return;
   note(revision, table, key, std::nullopt, Cause::kPut);
-  noted_.back().value = deferred_.emplace_back(std::move(value))->as_view();
+  noted_.back().value_at = add_apart(deferred_.emplace_back(std::move(value))->as_view().data());
 }
 
-std::string_view History::keep_apart(std::string_view text, const SharedBytes* whole) {
+uint32_t History::add_apart(const char* text) {
+  apart_.push_back(text);
+  return Block::kApart + static_cast<uint32_t>(apart_.size() - 1);
+}
+
+uint32_t History::keep_apart(std::string_view text, const SharedBytes* whole) {
   copied_ += text.size();
   if (whole != nullptr) {
     values_.push_back(*whole);
-    return text;
+    return add_apart(text.data());
   }
   if (copies_ == nullptr) {
     copies_ =
         std::make_unique<std::pmr::monotonic_buffer_resource>(std::max(text.size(), kCopiesBytes));
   }
   auto* const copy = static_cast<char*>(copies_->allocate(text.size(), 1));
-  text.copy(copy, text.size());
-  return {copy, text.size()};
+  copy_bytes(copy, text);
+  return add_apart(copy);
 }
 
 void History::add(Revision revision) {
@@ -69,24 +76,20 @@ void History::add(Revision revision) {
     revision_ = revision.value;
     return;
   }
-  Place later;
-  for (auto change = noted_.rbegin(); change != noted_.rend(); ++change) {
-    Place& place = change->place;
-    place.left = place.revision == later.revision ? later.left + 1 : 0;
-    place.cluster = cluster_;
-    later = place;
-  }
   Slot slot;
-  slot.revision = noted_.back().place.revision;
+  slot.revision = first_revision_ + noted_.back().revision;
+  // A row and its pointers in apart_ take less than a Change.
   slot.bytes = kBlockBytes + noted_.size() * sizeof(Change) + std::exchange(copied_, 0) +
                std::exchange(unclaimed_, 0);
-  slot.block = std::make_shared<const Block>(Block{{noted_.begin(), noted_.end()},
-                                                   std::exchange(record_, {}),
-                                                   std::move(copies_),
-                                                   std::exchange(values_, {}),
-                                                   std::exchange(deferred_, {})});
-  if (noted_.size() > kNotedKept) noted_ = decltype(noted_)();
+  slot.block = std::make_shared<const Block>(
+      Block{noted_, first_revision_, cluster_, std::exchange(record_, {}), apart_,
+            std::move(copies_), std::exchange(values_, {}), std::exchange(deferred_, {})});
+  if (noted_.size() > kNotedKept) {
+    noted_ = decltype(noted_)();
+    apart_ = decltype(apart_)();
+  }
   noted_.clear();
+  apart_.clear();
   {
     const std::lock_guard lock(mutex_);
     bytes_ += slot.bytes;
@@ -194,6 +197,11 @@ Result<Place> History::replay(const Place& after, FunctionRef<bool(const Change&
   const Result<Start> start = find(after);
   if (!start.ok()) return start.status();
   Place reached = start->after;
+  const auto accept = [&](const Change& change) {
+    if (!each(change)) return false;
+    reached = change.place;
+    return true;
+  };
   for (uint64_t number = start->block;;) {
     const Piece piece = read(number, UINT64_MAX);
     if (!piece.lost.ok()) {
@@ -202,11 +210,7 @@ Result<Place> History::replay(const Place& after, FunctionRef<bool(const Change&
     }
     if (piece.blocks.empty()) return piece.up_to;
     for (const auto& block : piece.blocks) {
-      auto change = std::ranges::upper_bound(block->changes, reached, is_before, &Change::place);
-      for (; change != block->changes.end(); ++change) {
-        if (!each(*change)) return reached;
-        reached = change->place;
-      }
+      if (!block->for_each(start->after, accept)) return reached;
     }
     number += piece.blocks.size();
   }

@@ -14,7 +14,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <memory_resource>
 #include <mutex>
@@ -26,6 +25,7 @@
 #include "base/bytes.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
+#include "changes/block.h"
 #include "ram/change.h"
 #include "ram/status.h"
 
@@ -35,33 +35,6 @@ namespace ram::changes {
 constexpr bool is_before(const Place& a, const Place& b) {
   return a.revision != b.revision ? a.revision < b.revision : a.left > b.left;
 }
-
-// The value of a change, if it is too large to keep a copy of. Thread-safe.
-class DeferredValue {
- public:
-  virtual ~DeferredValue() = default;
-  // Nothing: it is lost.
-  virtual std::optional<std::string> read() const = 0;
-
-  // In a block, a change with such a value has an empty view that points to it. Other empty views
-  // there are null.
-  // NOLINTNEXTLINE(bugprone-string-constructor): the view is meant to be empty
-  std::string_view as_view() const { return {reinterpret_cast<const char*>(this), 0}; }
-  static const DeferredValue* of(const Change& change) {
-    if (!change.value || !change.value->empty()) return nullptr;
-    return static_cast<const DeferredValue*>(static_cast<const void*>(change.value->data()));
-  }
-};
-
-// What one record changed. Immutable.
-struct Block {
-  std::vector<Change> changes;  // some
-  // What their views look into: the record, and what it does not have, such as sums.
-  SharedBytes record;
-  std::unique_ptr<std::pmr::monotonic_buffer_resource> copies;
-  std::vector<SharedBytes> values;
-  std::vector<std::unique_ptr<DeferredValue>> deferred;
-};
 
 class History {
  public:
@@ -75,17 +48,21 @@ class History {
   void begin(SharedBytes record);
   // One of its transactions has this effect; these follow the order of the log. No value: the key
   // is gone. The views need not outlive the call; `whole` has the value, too, if it is not null,
-  // and spares a copy.
+  // and spares a copy. Requires: `table` is no system table.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::optional<std::string_view> value, Cause cause,
             const SharedBytes* whole = nullptr) {
     if (!keeps_any()) return;
-    Change& change = noted_.emplace_back();
-    change.table = keep(table);
-    change.key = keep(key);
-    if (value) change.value.emplace(keep(*value, whole));
-    change.cause = cause;
-    change.place.revision = revision.value;
+    if (noted_.empty()) first_revision_ = revision.value;
+    Block::Row& row = noted_.emplace_back();
+    row.table_at = keep(table);
+    row.key_at = keep(key);
+    row.value_at = value ? keep(*value, whole) : Block::kNoValue;
+    row.value_bytes = value ? static_cast<uint32_t>(value->size()) : 0;
+    row.revision = static_cast<uint32_t>(revision.value - first_revision_);
+    row.key_bytes = static_cast<uint16_t>(key.size());
+    row.table_bytes = static_cast<uint8_t>(table.size());
+    row.cause = cause;
   }
   // The same for a put whose value is read on demand.
   void note(Revision revision, std::string_view table, std::string_view key,
@@ -145,16 +122,15 @@ class History {
     size_t bytes = 0;
   };
 
-  // A view of `text` that lives as long as the block.
-  std::string_view keep(std::string_view text, const SharedBytes* whole = nullptr) {
-    if (text.empty()) return {};
-    const std::string_view record = record_.view();
-    const std::less_equal<> is_at_most;
-    const bool is_within = is_at_most(record.data(), text.data()) &&
-                           is_at_most(text.data() + text.size(), record.data() + record.size());
-    return is_within ? text : keep_apart(text, whole);
+  // Where the block will find `text`. A view that begins in the record lies in it.
+  uint32_t keep(std::string_view text, const SharedBytes* whole = nullptr) {
+    if (text.empty()) return Block::kEmpty;
+    const uintptr_t offset = reinterpret_cast<uintptr_t>(text.data()) -
+                             reinterpret_cast<uintptr_t>(record_.view().data());
+    return offset < record_.size() ? static_cast<uint32_t>(offset) : keep_apart(text, whole);
   }
-  std::string_view keep_apart(std::string_view text, const SharedBytes* whole);
+  uint32_t keep_apart(std::string_view text, const SharedBytes* whole);
+  uint32_t add_apart(const char* text);
   Place end() const { return {.revision = revision_, .left = 0, .cluster = cluster_}; }
   uint64_t next_number() const { return first_ + slots_.size(); }
   void forget(const Status& why);
@@ -163,7 +139,9 @@ class History {
 
   // The node's thread: of the record at hand.
   SharedBytes record_;
-  std::vector<Change> noted_;
+  std::vector<Block::Row> noted_;
+  uint64_t first_revision_ = 0;
+  std::vector<const char*> apart_;
   std::unique_ptr<std::pmr::monotonic_buffer_resource> copies_;
   std::vector<SharedBytes> values_;
   std::vector<std::unique_ptr<DeferredValue>> deferred_;

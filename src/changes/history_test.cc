@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -17,6 +18,15 @@ using testing::Writer;
 
 constexpr uint64_t kAll = UINT64_MAX;
 
+std::vector<Change> changes_of(const Block& block, const Place& after = {}) {
+  std::vector<Change> changes;
+  block.for_each(after, [&](const Change& change) {
+    changes.push_back(change);
+    return true;
+  });
+  return changes;
+}
+
 // What came after `after`, as far as it is there.
 std::string all_after(const History& history, const std::optional<Place>& after) {
   const Result<History::Start> start = history.find(after);
@@ -25,9 +35,7 @@ std::string all_after(const History& history, const std::optional<Place>& after)
   for (uint64_t next = start->block; next < history.next();) {
     const History::Piece piece = history.read(next, kAll);
     for (const auto& block : piece.blocks) {
-      for (const Change& change : block->changes) {
-        if (is_before(start->after, change.place)) text += text_of(change) + " ";
-      }
+      for (const Change& change : changes_of(*block, start->after)) text += text_of(change) + " ";
     }
     next = piece.first + piece.blocks.size();
   }
@@ -58,12 +66,35 @@ TEST_F(HistoryTest, APlaceSaysHowManyOfItsRevisionAreLeft) {
   writer.write_all({"t/a=1", "t/b=2", "t/c=3"});
   const History::Piece piece = history.read(history.next() - 1, kAll);
   ASSERT_EQ(piece.blocks.size(), 1U);
-  const std::vector<Change>& changes = piece.blocks[0]->changes;
+  const std::vector<Change> changes = changes_of(*piece.blocks[0]);
   EXPECT_EQ(changes[0].place.left, 2U);
   EXPECT_EQ(changes[2].place.left, 0U);
   EXPECT_EQ(all_after(history, changes[0].place), "t/b=2 t/c=3 ");
   EXPECT_EQ(all_after(history, changes[1].place), "t/c=3 ");
   EXPECT_EQ(all_after(history, changes[2].place), "");
+}
+
+TEST_F(HistoryTest, KeepsTheLongestNamesAndTellsAnEmptyValueFromNone) {
+  const SharedBytes record(std::string(kKeyBytesMax, 'k'));
+  const std::string table(kTableNameBytesMax, 't');
+  const Revision first(uint64_t{1} << 40);
+  history.begin(record);
+  history.note(first, table, record.view(), "", Cause::kPut);
+  history.note(first + 2, "", "", std::nullopt, Cause::kErased);
+  history.note(first + 2, "t", "k", record.view().substr(kKeyBytesMax - 1), Cause::kPut);
+  history.add(first + 2);
+  const History::Piece piece = history.read(history.next() - 1, kAll);
+  const std::vector<Change> changes = changes_of(*piece.blocks.at(0));
+  ASSERT_EQ(changes.size(), 3U);
+  EXPECT_EQ(changes[0].table, table);
+  EXPECT_EQ(changes[0].key, record.view());
+  EXPECT_EQ(changes[0].value, "");
+  EXPECT_EQ(DeferredValue::of(changes[0]), nullptr);
+  EXPECT_EQ(changes[1].value, std::nullopt);
+  EXPECT_EQ(changes[1].place, (Place{first.value + 2, 1, history.now().cluster}));
+  EXPECT_EQ(changes[2].value, "k");
+  EXPECT_EQ(changes_of(*piece.blocks[0], {first.value + 1, 5}).size(), 2U);
+  EXPECT_EQ(changes_of(*piece.blocks[0], {first.value + 2, 5}).size(), 2U);
 }
 
 TEST_F(HistoryTest, WhatIsNotInTheRecordOutlivesItsSource) {
@@ -82,8 +113,8 @@ TEST_F(HistoryTest, WhatOthersHoldIsNotCopied) {
   value.reset();
   const History::Piece piece = history.read(history.next() - 1, kAll);
   ASSERT_EQ(piece.blocks.size(), 1U);
-  EXPECT_EQ(piece.blocks[0]->changes[0].value, std::string(10'000, 'x'));
-  EXPECT_EQ(piece.blocks[0]->changes[0].value->data(), where);
+  EXPECT_EQ(changes_of(*piece.blocks[0])[0].value, std::string(10'000, 'x'));
+  EXPECT_EQ(changes_of(*piece.blocks[0])[0].value->data(), where);
 }
 
 TEST_F(HistoryTest, APlaceThatItDoesNotReachIsRefused) {

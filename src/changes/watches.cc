@@ -302,12 +302,13 @@ bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
   const History::Piece piece = history_.read(next, until);
   if (!piece.lost.ok()) end_those_before(piece.first, piece.lost, index);
   for (const auto& block : piece.blocks) {
-    for (const Change& change : block->changes) {
+    block->for_each({}, [&](const Change& change) {
       WholeChange whole(change);
       index.for_each(change, [&](Ear& ear) {
         if (is_before(ear.start.after, change.place)) ear.deliver(change, whole);
       });
-    }
+      return true;
+    });
   }
   next = piece.first + piece.blocks.size();
   if (&index == &index_) {
