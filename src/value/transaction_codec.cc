@@ -82,7 +82,7 @@ void put_value(std::string& section, RawWriter& writer, std::string_view value) 
   }
 }
 
-Status bad(const char* what) {
+[[gnu::noinline, gnu::cold]] Status bad(const char* what) {
   return Status::invalid(what);
 }
 
@@ -206,7 +206,7 @@ bool has_valid_arguments(const Operation& operation) {
   return in.finished() && (rules.is_valid == nullptr || rules.is_valid(operation));
 }
 
-Status check_transaction(std::string_view bytes, Level highest) {
+[[gnu::flatten]] Status check_transaction(std::string_view bytes, Level highest) {
   if (bytes.size() > kTransactionBytesMax) return bad("transaction: larger than its limit");
   TransactionReader reader(bytes);
   if (!reader.ok()) return bad("transaction: bad number of parts");

@@ -56,42 +56,66 @@ class TransactionReader {
   uint32_t operations() const { return operations_; }
 
   // False: there is no further one, or the bytes are bad.
-  bool next(Condition& condition) { return conditions_left_ > 0 && ok() && read(condition); }
+  bool next(Condition& condition) { return conditions_left_ > 0 && read(condition); }
   // Skips the conditions that were not read.
   bool next(Operation& operation) {
     if (conditions_left_ > 0) [[unlikely]]
       skip_conditions();
-    return operations_left_ > 0 && ok() && read(operation);
+    return operations_left_ > 0 && read(operation);
   }
-  void skip_conditions();
+  // Works on a copy, so that this reader's address is not taken.
+  void skip_conditions() { *this = after_conditions(*this); }
+  // Of the operation that was read last.
+  const OperationRow& row() const { return *row_; }
 
   // No error so far.
   bool ok() const { return !has_failed_; }
   // All was read, and without an error.
   bool finished() const {
-    return conditions_left_ == 0 && operations_left_ == 0 && rest_.empty() && ok();
+    return conditions_left_ == 0 && operations_left_ == 0 && in_.at == in_.end && ok();
   }
 
  private:
-  // These read from a local Reader, which stays in registers as long as it is neither copied as a
-  // whole nor passed to a function that is not inlined. A copy would load two words at once that
-  // were just stored one by one, and so wait until all earlier stores have reached the cache.
+  // The encodings of base/codec.h. A caller stops at the first error, which takes fewer
+  // instructions than a Reader needs to latch it. It is passed by value to what is not inlined.
+  struct Cursor {
+    const char* at;
+    const char* end;
+
+    size_t left() const { return static_cast<size_t>(end - at); }
+    bool byte(uint8_t& value);
+    bool varint(uint64_t& value);
+    bool signed_varint(int64_t& value);
+    bool string(std::string_view& value, size_t bytes_max = SIZE_MAX);
+  };
+  struct LongVarint {
+    uint64_t value;
+    const char* end;  // null: it is malformed
+  };
+  [[gnu::pure]] static LongVarint long_varint(Cursor in);
+  static TransactionReader after_conditions(TransactionReader reader);
+
+  // These return false if the bytes are malformed.
+  bool read_head();
   bool read(Condition& condition);
   bool read(Operation& operation);
-  // Reads the operands from `from` on, out of rest_.
-  bool read_operands(const OperationRow& row, const Operand* from, Operation& operation);
-  // The table of the part that begins with `head`. False: it is malformed.
-  bool read_table(Reader& in, uint8_t head, bool is_first, std::string_view& first_table,
+  // The table of the part that begins with `head`.
+  bool read_table(Cursor& in, uint8_t head, bool is_first, std::string_view& first_table,
                   std::string_view& table) const;
-  static std::string_view read_string(Reader& in, size_t bytes_max);
-  static void read_arguments(Reader& in, Operation& operation);
-  bool advance(const Reader& in);
+  static bool read_arguments(Cursor& in, Operation& operation);
+  static bool read_operands(Cursor& in, const OperationRow& row, Operation& operation);
+  static bool read_operand(Cursor& in, Operand operand, Operation& operation);
+  // Reads the operands from number `first` on, and returns their end. Null: they are malformed.
+  static const char* read_rare_operands(Cursor in, const OperationRow& row, size_t first,
+                                        Operation& operation);
   bool fail() {
     has_failed_ = true;
+    conditions_left_ = operations_left_ = 0;
     return false;
   }
 
-  std::string_view rest_;
+  Cursor in_;
+  const OperationRow* row_ = nullptr;
   bool has_failed_ = false;
   Level level_{};
   uint32_t conditions_ = 0;
@@ -102,41 +126,72 @@ class TransactionReader {
   std::string_view operation_table_;
 };
 
-inline TransactionReader::TransactionReader(std::string_view bytes) {
-  Reader in(bytes);
-  if (encoding::has_level(bytes)) {
-    in.raw(encoding::kLevelMark.size());
-    level_ = Level{in.u8()};
-    if (level_ == kLevelZero || level_ > kLevelOfThis) in.fail();
-  }
-  const uint64_t conditions = in.varint();
-  const uint64_t operations = in.varint();
-  // Each is checked alone first: the sum must not wrap.
-  if (bytes.size() > kTransactionBytesMax || conditions > kTransactionParts ||
-      operations > kTransactionParts || conditions + operations > kTransactionParts) {
-    in.fail();
-  }
-  if (!advance(in)) return;
-  conditions_ = conditions_left_ = static_cast<uint32_t>(conditions);
-  operations_ = operations_left_ = static_cast<uint32_t>(operations);
-}
-
-[[gnu::always_inline]] inline bool TransactionReader::advance(const Reader& in) {
-  if (!in.ok()) [[unlikely]]
-    return fail();
-  rest_ = in.rest();
+[[gnu::always_inline]] inline bool TransactionReader::Cursor::byte(uint8_t& value) {
+  if (at == end) [[unlikely]]
+    return false;
+  value = static_cast<uint8_t>(*at++);
   return true;
 }
 
-[[gnu::always_inline]] inline std::string_view TransactionReader::read_string(Reader& in,
-                                                                              size_t bytes_max) {
-  const std::string_view string = in.bytes();
-  if (string.size() > bytes_max) [[unlikely]]
-    in.fail();
-  return string;
+[[gnu::always_inline]] inline bool TransactionReader::Cursor::varint(uint64_t& value) {
+  if (at == end) [[unlikely]]
+    return false;
+  value = static_cast<uint8_t>(*at);
+  if (value < 0x80) [[likely]] {
+    ++at;
+    return true;
+  }
+  const LongVarint found = long_varint(*this);
+  if (found.end == nullptr) return false;
+  value = found.value;
+  at = found.end;
+  return true;
 }
 
-[[gnu::always_inline]] inline bool TransactionReader::read_table(Reader& in, uint8_t head,
+[[gnu::always_inline]] inline bool TransactionReader::Cursor::signed_varint(int64_t& value) {
+  uint64_t encoded = 0;
+  if (!varint(encoded)) return false;
+  value = unzigzag(encoded);
+  return true;
+}
+
+[[gnu::always_inline]] inline bool TransactionReader::Cursor::string(std::string_view& value,
+                                                                     size_t bytes_max) {
+  uint64_t size = 0;
+  if (!varint(size) || size > bytes_max || size > left()) [[unlikely]]
+    return false;
+  value = {at, size};
+  at += size;
+  return true;
+}
+
+inline TransactionReader::TransactionReader(std::string_view bytes)
+    : in_{bytes.data(), bytes.data() + bytes.size()} {
+  has_failed_ = !read_head();
+}
+
+[[gnu::always_inline]] inline bool TransactionReader::read_head() {
+  const size_t size = in_.left();
+  if (encoding::has_level({in_.at, size})) {
+    in_.at += encoding::kLevelMark.size();
+    level_ = Level{static_cast<uint8_t>(*in_.at++)};
+    if (level_ == kLevelZero || level_ > kLevelOfThis) [[unlikely]]
+      return false;
+  }
+  uint64_t conditions = 0;
+  uint64_t operations = 0;
+  // Each is checked alone first: the sum must not wrap.
+  if (size > kTransactionBytesMax || !in_.varint(conditions) || conditions > kTransactionParts ||
+      !in_.varint(operations) || operations > kTransactionParts ||
+      conditions + operations > kTransactionParts) [[unlikely]] {
+    return false;
+  }
+  conditions_ = conditions_left_ = static_cast<uint32_t>(conditions);
+  operations_ = operations_left_ = static_cast<uint32_t>(operations);
+  return true;
+}
+
+[[gnu::always_inline]] inline bool TransactionReader::read_table(Cursor& in, uint8_t head,
                                                                  bool is_first,
                                                                  std::string_view& first_table,
                                                                  std::string_view& table) const {
@@ -144,35 +199,61 @@ inline TransactionReader::TransactionReader(std::string_view bytes) {
     table = first_table;
     return !is_first;
   }
-  const std::string_view named = in.bytes();
-  if (!in.ok() || !is_table_name(named) || level_of_table(named) > level_) return false;
+  std::string_view named;
+  if (!in.string(named)) return false;
+  if (named.size() > kTableNameBytesMax) [[unlikely]] {
+    if (!is_table_name(named) || level_of_table(named) > level_) return false;
+  }
   if (is_first) first_table = named;
   table = named;
   return true;
 }
 
-[[gnu::always_inline]] inline void TransactionReader::read_arguments(Reader& in,
+[[gnu::always_inline]] inline bool TransactionReader::read_arguments(Cursor& in,
                                                                      Operation& operation) {
-  const uint64_t flags = in.varint();
-  operation.delta = unzigzag(in.varint());
-  operation.second = unzigzag(in.varint());
-  const uint64_t count = in.varint();
-  const std::string_view strings = in.bytes();
-  if (flags > UINT32_MAX || count > strings.size()) in.fail();
-  operation.value = strings;
+  uint64_t flags = 0;
+  if (!in.varint(flags) || flags > UINT32_MAX) return false;
   operation.flags = static_cast<uint32_t>(flags);
+  uint64_t count = 0;
+  if (!in.signed_varint(operation.delta) || !in.signed_varint(operation.second) ||
+      !in.varint(count) || !in.string(operation.value)) {
+    return false;
+  }
   operation.count = static_cast<uint32_t>(count);
+  return count <= operation.value.size();
+}
+
+// Most operations have a key, and then a value, arguments or a number.
+[[gnu::always_inline]] inline bool TransactionReader::read_operands(Cursor& in,
+                                                                    const OperationRow& row,
+                                                                    Operation& operation) {
+  size_t done = 0;
+  if (row.operands[0] == Operand::kKey) [[likely]] {
+    if (!in.string(operation.key, kKeyBytesMax)) return false;
+    done = 1;
+    if (row.operands[2] == Operand::kNone) [[likely]] {
+      const Operand last = row.operands[1];
+      if (last == Operand::kValue) return in.string(operation.value, kValueBytesMax);
+      if (last == Operand::kArguments) return read_arguments(in, operation);
+      if (last == Operand::kDelta) return in.signed_varint(operation.delta);
+      if (last == Operand::kNone) return true;
+    }
+  }
+  in.at = read_rare_operands(in, row, done, operation);
+  return in.at != nullptr;
 }
 
 inline bool TransactionReader::read(Operation& operation) {
-  Reader in(rest_);
+  Cursor in{in_.at, in_.end};
   const bool is_first = operations_left_-- == operations_;
-  const uint8_t head = in.u8();
-  if (!in.ok() || !read_table(in, head, is_first, operation_table_, operation.table)) return fail();
+  uint8_t head = 0;
+  if (!in.byte(head) || !read_table(in, head, is_first, operation_table_, operation.table))
+      [[unlikely]]
+    return fail();
   uint64_t number = head & encoding::kKindMask;
   if (number == kLongHead) {
-    number = in.varint();
-    if (!in.ok() || number <= kLongHead || number > UINT8_MAX) return fail();
+    if (!in.varint(number) || number <= kLongHead || number > UINT8_MAX) [[unlikely]]
+      return fail();
   }
   const auto kind = static_cast<OperationKind>(number);
   const auto step = static_cast<Step>(head >> encoding::kStepShift);
@@ -196,19 +277,11 @@ inline bool TransactionReader::read(Operation& operation) {
   if (row.names != Names::kOneKey && row.names != Names::kTable && !operation.table.empty()) {
     return fail();
   }
-  // Most operations have a key, and then a value or arguments.
-  const Operand* operand = row.operands.data();
-  if (*operand == Operand::kKey) [[likely]] {
-    operation.key = read_string(in, kKeyBytesMax);
-    if (*++operand == Operand::kValue) {
-      operation.value = read_string(in, kValueBytesMax);
-      ++operand;
-    } else if (*operand == Operand::kArguments) {
-      read_arguments(in, operation);
-      ++operand;
-    }
-  }
-  return advance(in) && (*operand == Operand::kNone || read_operands(row, operand, operation));
+  if (!read_operands(in, row, operation)) [[unlikely]]
+    return fail();
+  in_.at = in.at;
+  row_ = &row;
+  return true;
 }
 
 }  // namespace ram::value
