@@ -1,7 +1,9 @@
+# machine.cc, tables.cc and staging*.cc must share the first unity batch, for inlining (tests/cost).
 ram_layer(NAME machine
-  SOURCES attempt.cc digest.cc machine.cc parameters.cc record.cc reply_chunk.cc sessions.cc
-          snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc staging.cc tables.cc
-          staging_series.cc key_order.cc tables_ordered.cc read_ahead.cc staging_apply.cc dry_run.cc
+  SOURCES digest.cc machine.cc parameters.cc read_ahead.cc record.cc reply_chunk.cc sessions.cc
+          staging.cc staging_apply.cc staging_pair.cc staging_series.cc tables.cc
+          key_order.cc tables_ordered.cc snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc
+          attempt.cc dry_run.cc
           import_mode.cc shard_table.cc attempt_ranges.cc
   DEPENDS value store base
   THIRD_PARTY boost

@@ -15,7 +15,7 @@ namespace ram::machine {
 
 Machine::Machine(store::Store& store, const Parameters& parameters, Faults faults)
     : tables_(store), parts_(tables_), portions_(tables_), staging_(tables_), faults_(faults) {
-  staging_.inject(faults.imports);
+  staging_.inject(faults.imports, faults.keeps_failed_edit);
   set_parameters(parameters);
 }
 
@@ -125,26 +125,9 @@ void Machine::apply_transactions(LogIndex index, const RecordReader& record, Rep
 
   staging_.note_deeds(changes != nullptr && changes->hears_deeds());
   staging_.keep_captures(sink != nullptr);
-  const value::Now now = now_of(header);
-  size_t work_left = kRecordWorkBytesMax;
   const Sequence first_new = session.last().next();
-  value::Reply of_repeat;
   parts_.start(record);
-  for (Sequence sequence = header.first; sequence <= header.last(); ++sequence) {
-    parts_.next_transaction();
-    const bool repeat = session.judge(sequence) == Session::Verdict::kRepeat;
-    if (repeat && !faults_.apply_repeats) continue;
-    value::Reply& reply = repeat ? (of_repeat = {}) : session.next_reply();
-    apply_transaction(now, header.origin, work_left, reply, changes);
-    if (staging_.work().has_captures() && !repeat && reply.answers > 0) {
-      value::Reply& own = with_captures_.emplace_back(sequence, reply).second;
-      if (own.first_value != nullptr) own.answer_bytes = own.encoded();
-      own.first_value.reset();
-      own.answer_bytes = staging_.work().with_captures(own.answer_bytes);
-    }
-    staging_.finish();
-    if (!repeat) session.add();
-  }
+  apply_each(header, session, changes);
 
   publish(index);
   if (sink != nullptr) {
@@ -154,6 +137,33 @@ void Machine::apply_transactions(LogIndex index, const RecordReader& record, Rep
     send_replies(session, first_new, *sink);
   }
   session.trim();
+}
+
+[[gnu::noinline, gnu::flatten]] void Machine::apply_each(const RecordHeader& header,
+                                                         Session& session, ChangeSink* changes) {
+  const value::Now now = now_of(header);
+  size_t work_left = kRecordWorkBytesMax;
+  value::Reply of_repeat;
+  const Sequence last = header.last();
+  for (Sequence sequence = header.first; sequence <= last; ++sequence) {
+    parts_.next_transaction();
+    const bool repeat = session.judge(sequence) == Session::Verdict::kRepeat;
+    if (repeat && !faults_.apply_repeats) continue;
+    value::Reply& reply = repeat ? (of_repeat = {}) : session.next_reply();
+    apply_transaction(now, header.origin, work_left, reply, changes);
+    if (staging_.work().has_captures() && !repeat && reply.answers > 0) {
+      keep_with_captures(sequence, reply);
+    }
+    staging_.finish();
+    if (!repeat) session.add();
+  }
+}
+
+[[gnu::noinline]] void Machine::keep_with_captures(Sequence sequence, const value::Reply& reply) {
+  value::Reply& own = with_captures_.emplace_back(sequence, reply).second;
+  if (own.first_value != nullptr) own.answer_bytes = own.encoded();
+  own.first_value.reset();
+  own.answer_bytes = staging_.work().with_captures(own.answer_bytes);
 }
 
 void Machine::send_replies(const Session& session, Sequence first, ReplySink& sink) {

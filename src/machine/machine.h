@@ -45,6 +45,7 @@ struct Faults {
   bool expire_by_highest =
       false;               // its end is compared with the highest stamp, not the record's own
   bool own_order = false;  // each node has its keys in another order
+  bool keeps_failed_edit = false;  // a series is not rolled back
   ImportFaults imports = {};
   ShardFaults shards = {};
 };
@@ -151,6 +152,8 @@ class Machine {
   void rise_to(Level level);
   void apply_transactions(LogIndex index, const RecordReader& record, ReplySink* sink,
                           ChangeSink* changes);
+  void apply_each(const RecordHeader& header, Session& session, ChangeSink* changes);
+  void keep_with_captures(Sequence sequence, const value::Reply& reply);
   // These apply the current transaction of parts_.
   void apply_transaction(const value::Now& now, NodeId origin, size_t& work_left,
                          value::Reply& reply, ChangeSink* changes);

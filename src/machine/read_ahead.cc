@@ -1,10 +1,7 @@
 #include "machine/read_ahead.h"
 
-#include <algorithm>
-#include <bit>
-#include <new>
-
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/collections/views.h"
 #include "value/keys/generic.h"
@@ -15,15 +12,6 @@
 namespace ram::machine {
 namespace {
 
-constexpr size_t kRecordBytesAhead = 1024;
-
-View view_of(const store::Entry* entry) {
-  if (entry == nullptr) return {};
-  const Kind kind = value::kind_of(entry->type());
-  return entry->is_tree() ? value::Views::of(kind, entry->tree())
-                          : value::Views::of(kind, entry->value());
-}
-
 // Lower families use a value as a whole, and higher ones are for tables, strings and new keys.
 bool may_use_elements(value::OperationKind kind) {
   return kind > value::kPlace && kind < value::kCreateOrdered;
@@ -33,8 +21,8 @@ bool may_use_elements(value::OperationKind kind) {
 
 void ReadAhead::start(const RecordReader& record) {
   record_ = record;
-  undecoded_ = taken_ = prefetched_ = decoded_ = collections_prefetched_ = 0;
-  conditions_left_ = operations_left_ = overflowing_ = 0;
+  undecoded_ = taken_ = decoded_ = 0;
+  conditions_left_ = operations_left_ = 0;
   stops_at_portions_ = false;
   fill();
 }
@@ -45,12 +33,12 @@ void ReadAhead::start(const RecordReader& record) {
 
 void ReadAhead::start_portions(std::string_view transaction) {
   record_.reset();
-  taken_ = prefetched_ = decoded_ = collections_prefetched_ = 0;
+  taken_ = decoded_ = 0;
   value::TransactionReader& reader = reader_.emplace(transaction);
   reader.skip_conditions();
   head_ = {.bytes = transaction, .operations = reader.operations()};
   undecoded_ = operations_left_ = reader.operations();
-  conditions_left_ = overflowing_ = 0;
+  conditions_left_ = 0;
   stops_at_portions_ = true;
   portion_at_.reset();
   fill();
@@ -66,85 +54,73 @@ bool ReadAhead::next_portion() {
 }
 
 [[gnu::noinline, gnu::flatten]] void ReadAhead::fill() {
-  for (; decoded_ - taken_ < kParts - 1; ++decoded_) {
+  const size_t end = taken_ + kParts - kReach;
+  probed_ = 0;
+  any_on_elements_ = false;
+  if (undecoded_ > 0) decode_rest(end);
+  for (std::string_view bytes; decoded_ < end && record_ && record_->next(bytes);) {
+    // The record has left the cache since it entered the log.
+    __builtin_prefetch(bytes.data() + kRecordBytesAhead);
+    __builtin_prefetch(bytes.data() + kRecordBytesAhead + store::Blocks::kLineBytes);
     Part& part = at(decoded_);
-    part.table = nullptr;
-    part.is_of_family = false;
-    if (undecoded_ == 0) {
-      std::string_view bytes;
-      if (!record_ || !record_->next(bytes)) break;
-      part.head.bytes = bytes;
-      // The record has left the cache since it entered the log.
-      __builtin_prefetch(bytes.data() + kRecordBytesAhead);
-      __builtin_prefetch(bytes.data() + kRecordBytesAhead + store::Blocks::kLineBytes);
-      const value::TransactionReader& reader = reader_.emplace(bytes);
-      part.head.conditions = reader.conditions();
-      part.head.operations = reader.operations();
+    value::TransactionReader reader(bytes);
+    part.head = {bytes, reader.conditions(), reader.operations()};
+    if (reader.conditions() == 0 && reader.operations() <= 1) [[likely]] {
+      if (reader.operations() == 1) decode_operation(reader, part);
+      ++decoded_;
+    } else {
       undecoded_ = reader.conditions() + reader.operations();
+      reader_.emplace(bytes);
+      decode_rest(end);
     }
-    if (undecoded_ > 0) decode(part);
   }
-  prefetch_entries(std::min(decoded_, taken_ + kEntriesAhead));
-  if (operations_left_ >= kDecodedAtOnce && collections_prefetched_ < taken_ + kDecodedAtOnce &&
-      (at(taken_).is_of_family || at(taken_ + 1).is_of_family)) {
-    prefetch_collections();  // for the rest of a long transaction
-  }
+  if (probed_ < 2) return;  // one key has no others to wait for memory with
+  store::HashIndex::prefetch_newest({probes_.data(), probed_});
+  if (any_on_elements_) prefetch_collections();
 }
 
-// A table that was dropped meanwhile is not freed before the store publishes.
-void ReadAhead::prefetch_entries(size_t end) {
-  for (; overflowing_ != 0; overflowing_ &= overflowing_ - 1) {
-    const Part& part = at(static_cast<size_t>(std::countr_zero(overflowing_)));
-    if (part.table != nullptr) tables_.store().prefetch_entry(*part.table, part.key_hash, 2);
-  }
-  for (; prefetched_ < end; ++prefetched_) {
-    const Part& part = at(prefetched_);
-    if (part.table != nullptr && !tables_.store().prefetch_entry(*part.table, part.key_hash, 1)) {
-      overflowing_ |= 1U << (prefetched_ % kParts);
+[[gnu::noinline, gnu::flatten]] void ReadAhead::decode_rest(size_t end) {
+  for (; undecoded_ > 0 && decoded_ < end; --undecoded_) {
+    Part& part = at(decoded_++);
+    if (!reader_->next(part.condition)) {
+      decode_operation(*reader_, part);
+    } else if (value::row_of(part.condition.kind).operands[0] == value::Operand::kKey) {
+      add_probe(part, part.condition.table, part.condition.key, nullptr);
     }
   }
 }
 
-void ReadAhead::decode(Part& part) {
-  --undecoded_;
-  if (reader_->next(part.condition)) {
-    if (value::row_of(part.condition.kind).operands[0] != value::Operand::kKey) return;
-    return prefetch_bucket(part, part.condition.table, part.condition.key);
-  }
-  RAM_CHECK(reader_->next(part.operation));
-  if (!value::names_key(part.operation.kind)) return;
-  part.is_of_family = may_use_elements(part.operation.kind);
-  prefetch_bucket(part, part.operation.table, part.operation.key);
+void ReadAhead::decode_operation(value::TransactionReader& reader, Part& part) {
+  const value::Operation& operation = part.operation;
+  RAM_CHECK(reader.next(part.operation));
+  if (reader.row().names != value::Names::kOneKey) return;
+  add_probe(part, operation.table, operation.key,
+            may_use_elements(operation.kind) ? &operation : nullptr);
 }
 
-void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_view key) {
-  const store::Key hashed = tables_.key(key);
-  part.key_hash = hashed.hash;
+void ReadAhead::add_probe(Part& part, std::string_view table, std::string_view key,
+                          const value::Operation* on_elements) {
+  part.key_hash = tables_.key(key).hash;
   const Tables::Table* const found = tables_.find(table);
   if (found == nullptr) return;
-  part.table = found->stored;
-  tables_.store().prefetch(*part.table, hashed);
+  any_on_elements_ |= on_elements != nullptr;
+  on_elements_[probed_] = on_elements;
+  tables_.store().start_probe(*found->stored, part.key_hash, probes_[probed_++]);
 }
 
 [[gnu::noinline]] void ReadAhead::prefetch_collections() {
-  const size_t first = std::max(taken_, std::exchange(collections_prefetched_, decoded_));
-  if (decoded_ - taken_ == 1) return;  // it has no others to wait for memory with
-  prefetch_entries(decoded_);
   value::CollectionPrefetch prefetch;
-  const Part* last = nullptr;
-  View view;
-  for (size_t number = first; number < decoded_; ++number) {
-    const Part& part = at(number);
-    if (!part.is_of_family || part.table == nullptr) continue;
-    if (last == nullptr || last->table != part.table || last->key_hash != part.key_hash) {
-      // In place: to copy a view that was just written would wait for the cache.
-      new (&view)
-          View(view_of(tables_.store().find(*part.table, {part.operation.key, part.key_hash})));
-    } else if (view.kind() == Kind::kList || view.kind() == Kind::kStream) {
-      continue;  // only their ends are prefetched
+  const store::Entry* done = nullptr;
+  for (size_t i = 0; i < probed_; ++i) {
+    const store::Entry* const entry = probes_[i].entry;
+    if (on_elements_[i] == nullptr || entry == nullptr || entry == done) continue;
+    if (!entry->is_tree()) {
+      if (entry->is_collection()) prefetch_for_read(entry->value());
+      continue;
     }
-    last = &part;
-    prefetch.add_write(view, part.operation);
+    const Kind kind = value::kind_of(entry->type());
+    if (kind == Kind::kList || kind == Kind::kStream) done = entry;  // only its ends are prefetched
+    prefetch.add_write(value::Views::of(kind, entry->tree()), *on_elements_[i]);
   }
   prefetch.run();
 }

@@ -2,9 +2,9 @@
 // before it is applied.
 //
 // A lookup waits for memory up to three times: for the bucket, for its overflow line, and for the
-// entry. Parts are decoded four at a time, and each group takes one of these steps while another is
-// applied. The blocks of collections are prefetched for all decoded parts at once, and no block
-// is remembered, because a transaction frees blocks.
+// entry. Parts are decoded in groups, and all of a group take each step together. A prefetch that
+// misses the TLB stalls the processor, and only prefetches that follow each other closely share
+// that wait. No address is remembered, because a transaction frees blocks.
 //
 //   parts.start(record);
 //   parts.next_transaction();   // for each transaction of the record
@@ -30,6 +30,9 @@ namespace ram::machine {
 
 class ReadAhead {
  public:
+  // So many parts ahead are decoded, and so many of those taken last are still valid.
+  static constexpr size_t kReach = 4;
+
   explicit ReadAhead(Tables& tables) : tables_(tables) {}
 
   // The store must not publish until the last part of `record` has been taken.
@@ -38,9 +41,7 @@ class ReadAhead {
   void next_transaction() {
     if (conditions_left_ + operations_left_ > 0) skip_parts();
     RAM_CHECK(taken_ < decoded_);
-    const Part& first = at(taken_);
-    if (first.is_of_family && collections_prefetched_ <= taken_) prefetch_collections();
-    head_ = first.head;
+    head_ = at(taken_).head;
     conditions_left_ = head_.conditions;
     operations_left_ = head_.operations;
     if (conditions_left_ + operations_left_ == 0) take();
@@ -54,6 +55,7 @@ class ReadAhead {
   // Of the current transaction.
   std::string_view transaction() const { return head_.bytes; }
   uint32_t operations() const { return head_.operations; }
+  uint32_t operations_left() const { return operations_left_; }
 
   // Null: there is no further one. Valid until the next part is taken.
   const value::Condition* next_condition() {
@@ -77,28 +79,33 @@ class ReadAhead {
   const value::Operation* only_operation() const {
     return operations_left_ == 1 ? &parts_[taken_ % kParts].operation : nullptr;
   }
-  // Takes that operation without a copy. Valid until the next part is taken.
+  // Requires: that part is an operation, and `ahead` is below kReach.
+  const value::Operation& peek(size_t ahead) const {
+    return parts_[(taken_ + ahead) % kParts].operation;
+  }
+  // Takes the next operation without a copy.
   value::Operation& take_operation() {
     --operations_left_;
     return take().operation;
   }
   // The same again.
   const value::Operation& last_operation() const { return parts_[(taken_ - 1) % kParts].operation; }
-  // Null unless the next transaction is one operation without conditions. If that names a key, the
-  // key has this hash. Requires: all parts of the current transaction were taken.
-  const value::Operation* next_single_on(uint64_t hash) const {
+  // The number of operations of the next transaction. 0: there is none, it has conditions, or it
+  // begins with a key of another hash. Requires: all parts of the current transaction were taken.
+  uint32_t next_operations_on(uint64_t hash) const {
     const Part& next = parts_[taken_ % kParts];
-    const bool is_it = next.key_hash == hash && taken_ < decoded_ && next.head.conditions == 0 &&
-                       next.head.operations == 1;
-    return is_it ? &next.operation : nullptr;
+    const bool is_it = next.key_hash == hash && taken_ < decoded_ && next.head.conditions == 0;
+    return is_it ? next.head.operations : 0;
+  }
+  // Null unless that number is 1.
+  const value::Operation* next_single_on(uint64_t hash) const {
+    return next_operations_on(hash) == 1 ? &peek(0) : nullptr;
   }
   // The store's hash of the key of the part that was taken last. Requires: it names one key.
   uint64_t key_hash() const { return parts_[(taken_ - 1) % kParts].key_hash; }
 
  private:
-  static constexpr size_t kParts = 16;
-  static constexpr size_t kDecodedAtOnce = 4;
-  static constexpr size_t kEntriesAhead = kParts - 1 - kDecodedAtOnce;
+  static constexpr size_t kParts = 32;
 
   struct Head {
     std::string_view bytes;
@@ -108,37 +115,39 @@ class ReadAhead {
   // A condition or an operation. A transaction without any takes one of these, too.
   struct Part {
     value::Operation operation;
-    const store::Table* table = nullptr;  // null: there is nothing to prefetch
     uint64_t key_hash = 0;
-    bool is_of_family = false;  // an operation, probably on a collection
-    Head head;                  // if it is the first of its transaction
+    Head head;  // if it is the first of its transaction
     value::Condition condition;
   };
 
   Part& at(size_t number) { return parts_[number % kParts]; }
   Part& take() {
     Part& part = at(taken_++);
-    if (taken_ % kDecodedAtOnce == 0) fill();
+    if (decoded_ - taken_ == kReach) fill();
     return part;
   }
   void skip_parts();
   void fill();
-  void decode(Part& part);
-  void prefetch_entries(size_t end);
+  void decode_rest(size_t end);
+  void decode_operation(value::TransactionReader& reader, Part& part);
+  void add_probe(Part& part, std::string_view table, std::string_view key,
+                 const value::Operation* on_elements);
   void prefetch_collections();
-  void prefetch_bucket(Part& part, std::string_view table, std::string_view key);
 
   Tables& tables_;
   std::optional<RecordReader> record_;
   std::optional<value::TransactionReader> reader_;  // of the transaction that is being decoded
   size_t undecoded_ = 0;                            // parts of that
 
-  // Counts of parts. The ring has those from taken_ - 1 up to decoded_.
+  // Counts of parts. The ring has those from taken_ - kReach up to decoded_.
   size_t taken_ = 0;
-  size_t prefetched_ = 0;  // their entries
   size_t decoded_ = 0;
-  uint32_t overflowing_ = 0;  // a bit for each slot of the ring whose entry needs another step
-  size_t collections_prefetched_ = 0;
+
+  // The keys of the group that is being decoded.
+  size_t probed_ = 0;
+  std::array<store::HashIndex::Probe, kParts> probes_{};
+  std::array<const value::Operation*, kParts> on_elements_{};  // null: it uses none
+  bool any_on_elements_ = false;
 
   Head head_;
   uint32_t conditions_left_ = 0;

@@ -80,6 +80,9 @@ inline constexpr size_t kRecordPerTransactionBytesMax = 5;
 static_assert(kRecordHeaderBytesMax + kRecordPerTransactionBytesMax + kTransactionBytesMax <=
               kRecordBytesMax);
 
+// A walk from length to length prefetches so far ahead.
+inline constexpr size_t kRecordBytesAhead = 2048;
+
 // Puts a record together from transactions that are encoded already: around the first, which is not
 // copied if it has room in front.
 class RecordWriter {
@@ -161,9 +164,10 @@ bool for_each_change(std::string_view record, F&& touched) {
   RecordReader reader(record);
   value::Operation operation;
   for (std::string_view bytes; reader.next(bytes);) {
+    __builtin_prefetch(bytes.data() + kRecordBytesAhead);
     value::TransactionReader transaction(bytes);
     while (transaction.next(operation)) {
-      if (value::may_change(operation.kind))
+      if (transaction.row().effect != value::Effect::kReads)
         touched(static_cast<const value::Operation&>(operation));
     }
     const bool fits = transaction.level() <= reader.header().level;

@@ -3,27 +3,22 @@
 #include <string>
 #include <utility>
 
-#include "base/limits.h"
+#include "base/prefetch.h"
 
 namespace ram::machine {
 namespace {
 
-// Enough for the replies that one pass drops under load. They hold at most 400 KiB.
-constexpr size_t kSpareChunksMax = 32;
-constexpr size_t kSpareAnswerBytesMax = 128;
+// Enough for the replies that one pass drops under load. They hold at most 800 KiB.
+constexpr size_t kSpareChunksMax = 64;
 
+// Leaves short replies alone: they are not in the cache.
 void make_empty(ReplyChunk& chunk) {
-  for (value::Reply& reply : chunk.replies) {
-    reply.revision = Revision();
-    reply.outcome = value::Outcome::kApplied;
-    reply.answers = 0;
-    if (reply.answer_bytes.capacity() > kSpareAnswerBytesMax) {
+  if (std::exchange(chunk.has_long, false)) {
+    for (value::Reply& reply : chunk.replies) {
+      if (!ReplyChunk::is_long(reply)) continue;
       std::string().swap(reply.answer_bytes);
+      reply.first_value.reset();
     }
-    reply.answer_bytes.clear();
-  }
-  if (chunk.bytes >= kLargeValueBytes) {
-    for (value::Reply& reply : chunk.replies) reply.first_value.reset();
   }
   chunk.size = 0;
   chunk.bytes = 0;
@@ -40,6 +35,7 @@ boost::intrusive_ptr<ReplyChunk> ReplyLimbo::make_chunk(Sequence first) {
   if (spare_.empty()) return new ReplyChunk(*this, first);
   ReplyChunk* const chunk = spare_.back().release();
   spare_.pop_back();
+  prefetch_for_write(chunk, sizeof *chunk);
   chunk->first = first;
   return chunk;
 }

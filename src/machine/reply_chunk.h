@@ -30,6 +30,13 @@ struct ReplyChunk {
   // No reply is added to one with answers of so many bytes.
   static constexpr size_t kAnswerBytes = size_t{64} << 10;
 
+  static constexpr size_t kSpareAnswerBytesMax = 128;
+
+  // Whether `reply` holds more memory than a spare chunk may keep.
+  static bool is_long(const value::Reply& reply) {
+    return reply.answer_bytes.capacity() > kSpareAnswerBytesMax || reply.first_value != nullptr;
+  }
+
   ReplyChunk(ReplyLimbo& where_it_ends, Sequence begin) : limbo(where_it_ends), first(begin) {}
 
   // Requires: it holds `sequence`.
@@ -40,8 +47,9 @@ struct ReplyChunk {
   Sequence first;
   size_t size = 0;
   size_t bytes = 0;  // of answers
-  std::array<value::Reply, kReplies> replies;
+  bool has_long = false;
   boost::intrusive_ptr<ReplyChunk> next;
+  std::array<value::Reply, kReplies> replies;  // those from `size` on are left over
 };
 
 // Chunks that nobody holds, and how much is in those that are held. Outlives all of them.

@@ -51,6 +51,14 @@ class MachineSeries : public ::testing::Test {
     record_.push_back(Transaction().operation(operation).bytes());
   }
   void pop() { add({.kind = value::kListPop, .table = "t", .key = "k", .delta = 1}); }
+  void move_to(const std::string& key) {
+    record_.push_back(
+        Transaction()
+            .operation({.kind = value::kListPeek, .table = "t", .key = "k"})
+            .operation({.kind = value::kListPushHand, .table = "t", .key = key})
+            .operation({.kind = value::kListPop, .table = "t", .key = "k", .delta = 1})
+            .bytes());
+  }
   void fail_after_an_edit() {
     std::string runs;
     for (const uint64_t number : {3U, 100U, 0U, 0U}) Writer(runs).varint(number);
@@ -66,6 +74,10 @@ class MachineSeries : public ::testing::Test {
   void apply_random_record() {
     for (uint64_t left = random_.between(1, 40); left > 0; --left) {
       random_.one_in(2) ? pop() : push(random_.one_in(16) ? 3 : 1);
+      if (random_.one_in(8)) {
+        push();
+        move_to(std::to_string(random_.below(100)));
+      }
       if (random_.one_in(16)) fail_after_an_edit();
     }
     apply();
@@ -108,6 +120,17 @@ TEST_F(MachineSeries, StoresOneVersionAndCountsEveryWriteForEviction) {
     check(before);
     check(after);
   }
+}
+
+TEST_F(MachineSeries, StoresOneVersionOfTheSourceOfMoves) {
+  const store::Reading before(slot_);
+  for (int i = 0; i < 40; ++i) move_to(std::to_string(i));
+  apply();
+  const store::Reading after(slot_);
+  EXPECT_EQ(after.revision(), before.revision() + 40);
+  EXPECT_EQ(entry_in(after).version_at(after.revision().previous()), &entry_in(before));
+  check(before);
+  check(after);
 }
 
 TEST_F(MachineSeries, LeavesASnapshotAloneAndFreesWhatItReplaces) {

@@ -20,9 +20,9 @@ constexpr size_t kGivenBackPerChunk = 2;
 [[gnu::noinline]] void Session::begin_chunk() {
   limbo_.give_back(kGivenBackPerChunk);
   boost::intrusive_ptr<ReplyChunk> chunk = limbo_.make_chunk(last_.next());
-  ReplyChunk* const at = chunk.get();
+  newest_ = chunk.get();
   (places_.empty() ? first_ : places_.back().chunk->next) = std::move(chunk);
-  places_.push_back({at->first, added_bytes_, at});
+  places_.push_back({newest_->first, added_bytes_, newest_});
 }
 
 void Session::add(value::Reply reply) {

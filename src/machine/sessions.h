@@ -52,12 +52,18 @@ class Session {
   // The same without a copy: fill in next_reply(), which is empty at first, and then call add().
   value::Reply& next_reply() {
     if (places_.empty() || newest_is_full()) begin_chunk();
-    ReplyChunk& chunk = *places_.back().chunk;
-    return chunk.replies[chunk.size];
+    value::Reply& reply = newest_->replies[newest_->size];
+    reply.revision = Revision();
+    reply.outcome = value::Outcome::kApplied;
+    reply.answers = 0;
+    reply.answer_bytes.clear();
+    return reply;
   }
   void add() {
-    ReplyChunk& chunk = *places_.back().chunk;
-    const size_t bytes = chunk.replies[chunk.size++].encoded_size();
+    ReplyChunk& chunk = *newest_;
+    const value::Reply& reply = chunk.replies[chunk.size++];
+    const size_t bytes = reply.encoded_size();
+    if (ReplyChunk::is_long(reply)) chunk.has_long = true;
     added_bytes_ += bytes;
     chunk.bytes += bytes;
     limbo_.on_answer(bytes);
@@ -94,8 +100,7 @@ class Session {
   };
 
   bool newest_is_full() const {
-    return places_.back().chunk->size == ReplyChunk::kReplies ||
-           added_bytes_ - places_.back().bytes_before >= ReplyChunk::kAnswerBytes;
+    return newest_->size == ReplyChunk::kReplies || newest_->bytes >= ReplyChunk::kAnswerBytes;
   }
   void begin_chunk();
   // Requires: floor() <= to <= last().
@@ -106,6 +111,7 @@ class Session {
   Sequence floor_;
   std::deque<Place> places_;
   boost::intrusive_ptr<ReplyChunk> first_;  // of the first place
+  ReplyChunk* newest_ = nullptr;            // of the last place, if there is one
   uint64_t added_bytes_ = 0;                // answers of all replies that were ever added,
   uint64_t dropped_bytes_ = 0;              // and of those of them that were dropped
 };

@@ -1,4 +1,4 @@
-// Staging has short paths for a transaction of one operation, for a series of those, and for
+// Staging has short paths for a transaction of one operation, for a pair, for a series, and for
 // portions. They must do exactly what the general path does. A node that reports keyspace events
 // takes none, unless nothing changes, so it serves as the reference.
 #include <cstdint>
@@ -15,6 +15,7 @@
 #include "machine/testing/testing.h"
 #include "value/collections/field_ttl.h"
 #include "value/collections/list.h"
+#include "value/collections/set.h"
 #include "value/keys/generic.h"
 #include "value/strings/paged_string.h"
 #include "value/tables/ordered_tables.h"
@@ -121,6 +122,12 @@ Transaction random_transaction(Generator& generator, uint64_t revision) {
   if (generator.below(2) == 0) {
     if (generator.below(4) == 0) transaction.step(static_cast<Step>(generator.below(4)));
     add_operation(generator, transaction, on_strings, revision);
+    return transaction;
+  }
+  if (generator.below(3) == 0) {  // often a pair
+    for (uint64_t left = 2 + generator.below(2); left > 0; --left) {
+      add_operation(generator, transaction, on_strings, revision);
+    }
     return transaction;
   }
   for (uint64_t portions = 2 + generator.below(3); portions > 0; --portions) {
@@ -255,6 +262,64 @@ TEST_F(MachineShortPaths, AgreeOnManyWritesToOneCollection) {
     tested.store.check_invariants();
   }
   EXPECT_GT(tested.machine.revision().value, 10'000U);
+}
+
+// Up to five operations that moves consist of, in any order. Most begin at the key of `source`.
+Transaction random_move(Generator& generator, const value::Operation& source) {
+  const bool is_list = source.key == "l";
+  const std::string other =
+      generator.below(8) == 0 ? "s" : "d" + std::to_string(generator.below(6));
+  Transaction transaction;
+  for (uint64_t i = 0, count = 2 + generator.below(4); i < count; ++i) {
+    value::Operation operation{.table = source.table, .key = source.key};
+    const bool is_on_other = generator.below(i == 0 ? 20 : 2) == 0;
+    if (is_on_other) operation.key = other;
+    value::ArgumentWriter arguments;
+    if (generator.below(16) < (is_on_other ? 10U : 1U)) {
+      operation.kind = is_list ? value::kListPushHand : value::kSetMoveIn;
+    } else if (is_list) {
+      operation.kind = generator.below(2) == 0 ? value::kListPeek : value::kListPop;
+      operation.delta = generator.below(50) == 0 ? 1'000 : 1;
+      if (operation.kind == value::kListPop && generator.below(4) == 0)
+        operation.flags = value::kListPopOfMany;
+    } else {
+      operation.kind = value::kSetMoveOut;
+      arguments.add(generator.word());
+    }
+    transaction.operation(arguments.in(operation));
+  }
+  return transaction;
+}
+
+TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
+  Generator generator;
+  generator.words = 500;
+  apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
+  for (int64_t elapsed = 1; elapsed <= 1'500; ++elapsed) {
+    if (elapsed == 500) apply(encode_raise(kOrigin, kLevelThree, 0));
+    const value::Operation source{.table = generator.below(2) == 0 ? "o" : "t",
+                                  .key = elapsed / 10 % 2 == 0 ? "l" : "s"};
+    const auto operations = operations_of(source.key[0], tested.machine.level());
+    std::vector<std::string> transactions;
+    for (uint64_t left = 1 + generator.below(30); left > 0; --left) {
+      Transaction transaction;
+      if (generator.below(4) > 0) {
+        transaction = random_move(generator, source);
+      } else if (generator.below(4) == 0) {
+        generator.append(transaction, operations[0], source, 150);
+      } else if (generator.below(4) == 0) {
+        const std::string key = "d" + std::to_string(generator.below(6));
+        transaction.operation({.kind = OperationKind::kErase, .table = source.table, .key = key});
+      } else {
+        add_operation_on(generator, transaction, source, operations);
+      }
+      transactions.push_back(transaction.bytes());
+    }
+    ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
+    tested.store.tick(64);
+    tested.store.check_invariants();
+  }
+  EXPECT_GT(tested.machine.revision().value, 5'000U);
 }
 
 TEST_F(MachineShortPaths, AgreeOnASeriesThatUsesUpTheWorkOfItsRecord) {

@@ -84,13 +84,11 @@ void Staging::load(Item& item, const store::Entry* entry) {
   needs_reset_ = false;
 }
 
-// Flattened, like apply_single(), for tests/cost, "apply a SET". What is rare is marked noinline.
-[[gnu::noinline, gnu::flatten]] void Staging::run(ReadAhead& parts, const value::Now& now,
-                                                  NodeId origin, size_t& work_left,
-                                                  value::Reply& reply) {
+// Machine::apply_each() is flattened for tests/cost. What is rare is marked noinline.
+void Staging::run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t& work_left,
+                  value::Reply& reply) {
   changes_ = false;
-  reply.answers = 0;
-  reply.answer_bytes.clear();
+  pair_.is_current = false;
   if (!series_.empty()) [[unlikely]]
     return run_in_series(parts, work_left, reply);
   if (needs_reset_) reset();
@@ -144,11 +142,15 @@ Tables::Table* Staging::table_if_single(const value::Operation* only) const {
   return tables_.find(only->table);
 }
 
+void Staging::look_up(Item& item, std::string_view key) {
+  item.key = {key, parts_->key_hash()};
+  load(item, tables_.find(*single_.table, item.key));
+}
+
 value::Outcome Staging::run_single(value::Operation& operation, value::AnswerWriter& answers) {
   Item& item = single_.item;
   single_.table_name = operation.table;
-  item.key = {operation.key, parts_->key_hash()};
-  load(item, tables_.find(*single_.table, item.key));
+  look_up(item, operation.key);
   operation.revision = meant_by(operation.revision);
   const value::Outcome outcome =
       value::run_operation(value::row_of(operation.kind), item.cell, operation, answers, work_);
@@ -166,6 +168,11 @@ value::Outcome Staging::conclude_single(value::Outcome outcome,
 
 [[gnu::noinline, gnu::flatten]] value::Outcome Staging::run_items(ReadAhead& parts,
                                                                   value::AnswerWriter& answers) {
+  if (const PairShape shape = shape_of_pair(parts.operations_left()); shape.table != nullptr) {
+    single_.table = shape.table;
+    pair_.is_move = shape.is_move;
+    return run_pair(parts, answers);
+  }
   needs_reset_ = true;
   const value::Outcome outcome = run_steps(parts, answers, *this);
   return outcome == value::Outcome::kApplied ? survey() : outcome;

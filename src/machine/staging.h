@@ -11,7 +11,7 @@
 //
 // Most transactions are one operation on one key. They need none of this bookkeeping: the same
 // operation runs on a single cell. A series of them on one large collection keeps that cell, and
-// writes it once (staging_series.cc).
+// writes it once (staging_series.cc). A move or a rename runs on two cells (staging_pair.cc).
 //
 // Reused from transaction to transaction: a small one allocates nothing. Loop thread only.
 #pragma once
@@ -65,11 +65,14 @@ class Staging {
   // Works out the current transaction or portion of `parts`. Sets the outcome and the answers of
   // `reply`, not its revision. `now`, `origin`: of its record. `work_left`: bytes of answers and
   // appended values that the record may still make; is reduced. The transaction's bytes live until
-  // the record is applied.
+  // the record is applied. Requires: `reply` has no answers.
   void run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t& work_left,
            value::Reply& reply);
 
-  void inject(ImportFaults faults) { import_faults_ = faults; }
+  void inject(ImportFaults faults, bool keeps_failed_edit) {
+    import_faults_ = faults;
+    keeps_failed_edit_ = keeps_failed_edit;
+  }
 
   // Whether deeds() are to have what is done to keys.
   void note_deeds(bool notes) { notes_deeds_ = notes; }
@@ -87,6 +90,7 @@ class Staging {
   // changes(), once.
   void apply(Revision revision, ChangeSink* sink = nullptr) {
     RAM_CHECK(std::exchange(changes_, false));
+    if (pair_.is_current) return apply_pair(revision, sink);
     single_.table != nullptr ? apply_single(revision, sink) : apply_items(revision, sink);
   }
   // Discards the edits of trees that apply() has not written. Call it after each transaction,
@@ -172,17 +176,44 @@ class Staging {
     Item item{0, {}, 0};
   };
 
+  // What a pair has beside its first key, which is in single_.
+  struct Pair {
+    bool is_current = false;  // otherwise the rest is left over
+    bool is_move = false;     // not set within a series
+    bool has_second = false;
+    Item second{0, {}, 0};
+    std::vector<const value::Operation*> first_edits;  // those that have changed the first key
+
+    bool has_second_tree() const {
+      return is_current && has_second &&
+             (second.cell.is_tree() || (second.base != nullptr && second.base->is_tree()));
+    }
+  };
+  struct PairShape {
+    Tables::Table* table = nullptr;  // null: it is no pair
+    bool is_move = false;
+  };
+
   void reset();
   void reset_indexes();
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
   bool range_holds(const value::Condition& guard);
   void load(Item& item, const store::Entry* entry);
+  // Loads the key of the part that was taken last, from the table of single_.
+  void look_up(Item& item, std::string_view key);
   Tables::Table* table_if_single(const value::Operation* only) const;
   value::Outcome run_single(value::Operation& operation, value::AnswerWriter& answers);
   value::Outcome conclude_single(value::Outcome outcome, const value::AnswerWriter& answers);
   void conclude(size_t& work_left, value::Reply& reply);
   void apply_single(Revision revision, ChangeSink* sink);
+
+  // Of the transaction whose operations are the next parts.
+  PairShape shape_of_pair(uint32_t operations) const;
+  value::Outcome run_pair(ReadAhead& parts, value::AnswerWriter& answers);
+  void apply_pair(Revision revision, ChangeSink* sink);
+  bool add_move_to_series(Revision revision, ChangeSink* sink);
+  bool move_continues_series() const;
 
   // Whether the next transaction can share the cell of single_.
   bool series_continues() const;
@@ -250,9 +281,11 @@ class Staging {
   std::optional<Revision> last_kept_;
   NodeId origin_;
   ImportFaults import_faults_;
+  bool keeps_failed_edit_ = false;  // an injected bug
   ServedSlots served_;
   const ReadAhead* parts_ = nullptr;  // from run() to finish()
 
+  Pair pair_;
   Single single_;
   std::vector<value::Operation> series_;  // have changed its cell, but not yet the store
   Revision series_revision_;              // of the last of them

@@ -64,7 +64,7 @@ void Staging::count_skipped_write(const Tables::Table& table, const Item& item) 
   if (usage.is_on()) usage.on_write(table.name, item.key.hash, /*is_new_key=*/false);
 }
 
-[[gnu::noinline, gnu::flatten]] void Staging::apply_single(Revision revision, ChangeSink* sink) {
+void Staging::apply_single(Revision revision, ChangeSink* sink) {
   if (single_.item.cell.is_tree() && add_to_series(revision, sink)) return;
   Tables::Table& table = *single_.table;
   write(table, single_.table_name, single_.item, revision, sink);

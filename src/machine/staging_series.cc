@@ -6,6 +6,9 @@
 // Edits of a paged string form a series, too, and copy and hash each page once. A ChangeSink may
 // read the string, but must not keep its pages before on_series_stored().
 //
+// A move can be in the series of its source (staging_pair.cc). A destination that is a tree ends
+// the series, because the blocks that its draft replaces are only freed then.
+//
 // The draft has no saved points. If an operation fails after an edit, the draft is discarded, and
 // the operations before it run again. That ends the series, so none runs more than twice.
 //
@@ -37,10 +40,11 @@ bool can_be_in_series(value::OperationKind kind, const value::Cell& cell) {
 }  // namespace
 
 bool Staging::series_continues() const {
+  if (pair_.has_second_tree() || series_.size() >= kSeriesOperationsMax) return false;
   const value::Operation* const next = parts_->next_single_on(single_.item.key.hash);
-  return next != nullptr && store::same_bytes(next->key, single_.item.key.bytes) &&
-         can_be_in_series(next->kind, single_.item.cell) &&
-         table_if_single(next) == single_.table && series_.size() < kSeriesOperationsMax;
+  if (next == nullptr) return move_continues_series();
+  return store::same_bytes(next->key, single_.item.key.bytes) &&
+         can_be_in_series(next->kind, single_.item.cell) && table_if_single(next) == single_.table;
 }
 
 [[gnu::noinline]] bool Staging::add_to_series(Revision revision, ChangeSink* sink) {
@@ -72,11 +76,18 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
                                                             value::Reply& reply) {
   value::AnswerWriter answers(reply.answer_bytes);
   work_left_ = work_left;
-  reply.outcome = conclude_single(operate_in_series(parts.take_operation(), answers), answers);
+  if (parts.operations_left() == 1) {
+    reply.outcome = conclude_single(operate_in_series(parts.take_operation(), answers), answers);
+  } else {
+    work_.set_spent(0, 0);
+    work_.hand().clear();
+    reply.outcome = run_pair(parts, answers);
+    while (parts.operations_left() > 0) parts.take_operation();  // those after a failure
+  }
   conclude(work_left, reply);
   const value::Cell& cell = single_.item.cell;
   if (reply.outcome != value::Outcome::kApplied) {
-    if (cell.is_touched()) roll_back_series();
+    if (cell.is_touched() && !keeps_failed_edit_) roll_back_series();
   } else if (!cell.is_tree()) {
     // apply() erases or replaces the key.
     count_skipped_write(*single_.table, single_.item);

@@ -93,9 +93,13 @@ Tables::Tables(store::Store& store)
 }
 
 [[gnu::noinline]] Tables::Table* Tables::find_other(std::string_view name) {
+  if (before_last_ != nullptr && store::same_bytes(name, before_last_->name)) {
+    std::swap(last_, before_last_);
+    return last_;
+  }
   const auto found = by_name_.find(name);
   if (found == by_name_.end()) return nullptr;
-  last_ = found->second;
+  before_last_ = std::exchange(last_, found->second);
   return last_;
 }
 
@@ -163,16 +167,17 @@ void Tables::restore(Table& table, const store::Key& key, tree::Draft& draft, Re
   write(table, key, nullptr, draft, revision, type, end);
 }
 
-[[gnu::noinline]] void Tables::erase(Table& table, const store::Key& key, const store::Entry& old,
-                                     Revision revision) {
-  const uint64_t gone = share_of(digest_of(key.bytes, table.name_hash), old);
+[[gnu::noinline, gnu::flatten]] void Tables::erase(Table& table, const store::Key& key,
+                                                   const store::Entry& old, Revision revision) {
+  const uint64_t key_digest = mark_hash(table.name_hash, key.bytes);  // they are the same
+  const uint64_t gone = share_of(key_digest, old);
   table.sum -= gone;
   entries_sum_ -= gone;
   table.bytes -= bytes_of(old);
   bytes_ -= bytes_of(old);
   --entries_;
   mark(table.name_hash, revision);
-  mark(mark_hash(table.name_hash, key.bytes), revision);
+  mark_once(key_digest, revision);
   if (table.is_ordered) erase_from_order(table, key.bytes);
   const bool erased = store_.erase(*table.stored, key, revision);
   RAM_CHECK(erased);
@@ -202,6 +207,14 @@ void Tables::mark(uint64_t hash, Revision revision) {
   const store::ChangeStamps& marks = store_.marks();
   marks_sum_ += mark_digest(open_mark_, marks.own(open_mark_)) - mark_digest(mark, marks.own(mark));
   open_mark_ = mark;
+}
+
+void Tables::mark_once(uint64_t hash, Revision revision) {
+  const size_t mark = hash % store::ChangeStamps::kCount;
+  if (mark != open_mark_) {
+    marks_sum_ += mark_digest(mark, revision) - mark_digest(mark, store_.marks().own(mark));
+  }
+  store_.marks().set(mark, revision);
 }
 
 void Tables::restore_mark(size_t mark, Revision revision) {
@@ -236,11 +249,11 @@ Revision Tables::changed(std::string_view table) const {
 
 // ---- tables that go ----
 
-void Tables::drop(Table& table) {
+[[gnu::noinline]] void Tables::drop(Table& table) {
   RAM_CHECK(size(table) == 0 && !empty_stay_);
   names_sum_ -= table.name_hash;
   by_name_.erase(table.name);
-  last_ = nullptr;
+  last_ = before_last_ = nullptr;
   if (&table == orders_) orders_ = nullptr;
   std::erase(owned_, &table);
   if (&table == imports_) imports_ = nullptr;

@@ -46,8 +46,11 @@ class Tables {
 
   // Null: there is none.
   Table* find(std::string_view name) {
-    if (last_ != nullptr && store::same_bytes(name, last_->name)) return last_;
-    return find_other(name);
+    if (last_ == nullptr || name.size() != last_->name.size()) return find_other(name);
+    // The number of a Redis database is mostly one digit.
+    const bool is_last =
+        name.size() == 1 ? name[0] == last_->name[0] : store::same_bytes(name, last_->name);
+    return is_last ? last_ : find_other(name);
   }
   // Requires: there is none, and fewer than kTablesMax.
   Table& make(std::string_view name);
@@ -154,6 +157,8 @@ class Tables {
              Revision revision, uint8_t type, const std::optional<End>& end);
   void mark(uint64_t hash, Revision revision);
   void open_mark(size_t mark);
+  // As mark(), but the open mark stays open.
+  void mark_once(uint64_t hash, Revision revision);
 
   tree::Draft& order_draft(Table& table);
   void add_to_order(Table& table, std::string_view key);
@@ -165,7 +170,8 @@ class Tables {
   store::Store& store_;
   std::vector<std::unique_ptr<Table>> tables_;
   boost::unordered_flat_map<std::string_view, Table*, NameHash> by_name_;
-  Table* last_ = nullptr;    // found: most calls ask for the same again
+  Table* last_ = nullptr;  // found: most calls ask for the same again
+  Table* before_last_ = nullptr;
   Table* orders_ = nullptr;  // value::kKeyOrdersTable; null: no table is ordered
   std::vector<Table*> owned_;
   Table* imports_ = nullptr;  // value::kImportsTable

@@ -51,7 +51,7 @@ tree::Draft& Tables::order_draft(Table& table) {
   RAM_CHECK(is_new);
 }
 
-void Tables::erase_from_order(Table& table, std::string_view key) {
+[[gnu::noinline]] void Tables::erase_from_order(Table& table, std::string_view key) {
   const bool was_there = order_draft(table).erase(key);
   RAM_CHECK(was_there);
 }

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <memory>
 
+#include "base/copy_bytes.h"
 #include "base/large_pages.h"
 #include "store/trees.h"
 
@@ -22,7 +23,7 @@ SharedBytes copy_of(std::string_view value) {
 
 }  // namespace
 
-LargeValue::LargeValue(std::string_view value) : bytes(copy_of(value)) {}
+[[gnu::noinline]] LargeValue::LargeValue(std::string_view value) : bytes(copy_of(value)) {}
 
 size_t LargeValue::cost(size_t bytes) {
   return Blocks::cost(sizeof(LargeValue)) + Blocks::cost(bytes + kCountsBytes);
@@ -43,7 +44,7 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
   entry->tag_ = tag;
   entry->pins_ = 0;
   auto* at = reinterpret_cast<char*>(entry + 1);
-  at += parts.key.copy(at, parts.key.size());
+  at = copy_bytes(at, parts.key);
   if (parts.tree != nullptr) {
     entry->set_tree(*parts.tree);
   } else if (is_large) {
@@ -57,7 +58,7 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
     const Apart apart{large->bytes.view(), large};
     std::memcpy(at, &apart, sizeof apart);
   } else {
-    parts.value.copy(at, value_bytes);
+    copy_bytes(at, parts.value);
   }
   if (parts.end) std::memcpy(at + place, &*parts.end, sizeof *parts.end);
   return entry;
@@ -101,9 +102,13 @@ void Entry::free(Blocks& blocks, Entry* entry) {
     if (tree.newest == entry) tree.newest = nullptr;  // its table was cleared
     Trees::let_go(tree);
   }
+  free_block(blocks, entry, block_bytes);
+}
+
+void Entry::free_block(Blocks& blocks, Entry* entry, size_t bytes) {
   // volatile: the compiler drops stores before a free.
   *static_cast<volatile uint8_t*>(&entry->tag_) = kFreed;
-  blocks.release(entry, block_bytes);
+  blocks.release(entry, bytes);
 }
 
 }  // namespace ram::store

@@ -89,6 +89,14 @@ class Entry {
   };
   static Entry* make(Blocks& blocks, const Parts& parts, const Entry* older);
   static void free(Blocks& blocks, Entry* entry);
+  // The same for an entry that owns nothing but its block.
+  static void free_block(Blocks& blocks, Entry* entry, size_t bytes);
+  // Its cost(), if all of it is one block of a slab; otherwise 0.
+  size_t slab_bytes() const {
+    static_assert(Slabs::kBlockBytesMax < kLargeValueBytes);
+    const size_t bytes = bytes_with(value_bytes_);
+    return bytes <= Slabs::kBlockBytesMax ? Slabs::cost(bytes) : 0;
+  }
 
   // Of all its parts.
   size_t bytes() const {
@@ -96,7 +104,8 @@ class Entry {
   }
   // The same, as Blocks counts it.
   size_t cost() const {
-    if (value_bytes_ < kLargeValueBytes) return Blocks::block_cost(bytes_with(value_bytes_));
+    if (const size_t bytes = slab_bytes(); bytes != 0) [[likely]]
+      return bytes;
     return Blocks::block_cost(block_bytes()) + tree_cost() +
            (is_large() ? LargeValue::cost(value().size()) : 0);
   }

@@ -89,7 +89,7 @@ bool FrozenView::next(size_t count, FunctionRef<void(const Table&, const Entry&)
   return kept_.past < places() || !kept_.saved.empty();
 }
 
-void FrozenView::keep(const Table& table, Entry* entry, uint64_t hash) {
+[[gnu::noinline]] void FrozenView::keep(const Table& table, Entry* entry, uint64_t hash) {
   // A version that old is in the root that we hold: no later one had it.
   if (entry->revision() > revision_) return;
   const size_t place = place_of(table);

@@ -51,23 +51,36 @@ uint32_t HashIndex::own_matches(const Bucket& bucket, uint64_t tag) {
   return entry->is_tombstone() ? nullptr : entry;
 }
 
-[[gnu::flatten]] bool HashIndex::prefetch_newest(uint64_t hash, size_t lines) const {
-  const Bucket* line = bucket(number_of(hash, state_.load(std::memory_order_relaxed)));
-  for (; lines > 0; --lines) {
-    if (const uint32_t hits = own_matches(*line, tag_of(hash)); hits != 0) {
-      Entry::prefetch(entry_of(own(line->slot[static_cast<size_t>(std::countr_zero(hits))])));
-      return true;
-    }
-    line = next_of(line);
-    if (line == nullptr) return true;
+// The prefetches have short loops of their own, so that their TLB misses overlap.
+[[gnu::flatten]] void HashIndex::prefetch_newest(std::span<Probe> probes) {
+  const auto look = [](Probe& probe) {
+    const auto* const line = static_cast<const Bucket*>(probe.line);
+    const uint32_t hits = own_matches(*line, probe.tag);
+    probe.entry = hits == 0
+                      ? nullptr
+                      : entry_of(own(line->slot[static_cast<size_t>(std::countr_zero(hits))]));
+    probe.line = hits == 0 ? next_of(line) : nullptr;
+  };
+  for (const Probe& probe : probes) __builtin_prefetch(probe.line);
+  for (Probe& probe : probes) look(probe);
+  // No null pointer is prefetched: that would walk the page tables each time.
+  for (const Probe& probe : probes) {
+    const void* const next = probe.entry != nullptr ? probe.entry : probe.line;
+    __builtin_prefetch(next != nullptr ? next : &probe);
   }
-  __builtin_prefetch(line);
-  return false;
+  for (Probe& probe : probes) {
+    if (probe.line != nullptr) look(probe);
+    if (probe.entry != nullptr) Entry::prefetch(probe.entry);
+  }
+}
+
+std::atomic<HashIndex::Word>* HashIndex::find_slot_again(const Key& key) const {
+  return found_ != nullptr && holds(own(*found_), key) ? found_ : find_slot(key);
 }
 
 HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {
   const Key key{parts.key, hash};
-  std::atomic<Word>* slot = found_ != nullptr && holds(own(*found_), key) ? found_ : find_slot(key);
+  std::atomic<Word>* slot = find_slot_again(key);
   Entry* old = slot == nullptr ? nullptr : entry_of(own(*slot));
   Entry* entry = Entry::make(blocks_, parts, old);
   grew(entry->cost());
@@ -90,7 +103,7 @@ HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {
 }
 
 Entry* HashIndex::erase(Key key, Revision revision) {
-  std::atomic<Word>* slot = find_slot(key);
+  std::atomic<Word>* slot = find_slot_again(key);
   if (slot == nullptr) return nullptr;
   Entry* old = entry_of(own(*slot));
   if (old->is_tombstone()) return nullptr;
@@ -104,7 +117,7 @@ Entry* HashIndex::erase(Key key, Revision revision) {
   return old;
 }
 
-[[gnu::noinline]] void HashIndex::forget(Entry* tombstone) {
+[[gnu::noinline, gnu::flatten]] void HashIndex::forget(Entry* tombstone) {
   const Key key{tombstone->key(), rehash(*tombstone)};
   std::atomic<Word>* slot = find_slot(key);
   if (slot != nullptr && entry_of(own(*slot)) == tombstone) {
@@ -114,7 +127,8 @@ Entry* HashIndex::erase(Key key, Revision revision) {
     if (2 * used_ < kShrinkAtHalves * buckets() && buckets() > kFirstBuckets) merge();
   }
   // Readers may be looking at it now.
-  limbo_.retire(Retired(Retired::Kind::kEntry, tombstone), tombstone->cost());
+  limbo_.retire(Retired(Retired::Kind::kEntry, tombstone, tombstone->slab_bytes()),
+                tombstone->cost());
 }
 
 uint64_t HashIndex::walk(uint64_t position, FunctionRef<void(const Entry&)> each) const {
@@ -208,10 +222,18 @@ void HashIndex::prepare_ordered_put(uint64_t hash, uint64_t size_max) {
   Bucket* from = bucket(number - (uint64_t{1} << level));
   Bucket* to = bucket(number);
   const auto goes = [&](Word word) {
-    // Bits 16 to 31 are at hand; below, the table is small and in cache.
+    // Bits 16 to 31 are at hand.
     const uint64_t bits = level >= 16 && level < 32 ? word >> (48 - 16) : rehash(*entry_of(word));
     return ((bits >> level) & 1) != 0;
   };
+
+  if (level < 16) {  // for the next split
+    const Bucket* const next = bucket(number + 1 - std::bit_floor(number + 1));
+    for (const auto& slot : next->slot) {
+      __builtin_prefetch(own(slot) != 0 ? static_cast<const void*>(entry_of(own(slot))) : next);
+    }
+    if (next_of(next) != nullptr) __builtin_prefetch(next_of(next));
+  }
 
   // `to` may hold what a merge left behind, its overflow list retired. release: readers still there
   // must not miss the merge, which came before.
@@ -270,7 +292,7 @@ void HashIndex::prepare_ordered_put(uint64_t hash, uint64_t size_max) {
 }
 
 // The reverse. The last bucket keeps its content for readers that were sent there before.
-void HashIndex::merge() {
+[[gnu::noinline]] void HashIndex::merge() {
   found_ = nullptr;
   const uint64_t state = state_.load(std::memory_order_relaxed);
   const uint64_t number = count_of(state) - 1;

@@ -27,6 +27,7 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -66,9 +67,18 @@ class HashIndex {
 
   // The newest version of `key`, published or not; or null.
   const Entry* find_newest(const Key& key) const;
-  // Prefetches the entry, if it is in one of the first `lines` of its bucket, which this waits for.
-  // False: it has prefetched the next line instead.
-  bool prefetch_newest(uint64_t hash, size_t lines) const;
+  // A key that will soon be looked up. Valid until the next write.
+  struct Probe {
+    const void* line;  // of its bucket
+    uint64_t tag;
+    const Entry* entry;  // probably its newest version; may be null, a tombstone, or another key
+  };
+  void start_probe(uint64_t hash, Probe& probe) const {
+    probe.line = bucket(number_of(hash, buckets()));
+    probe.tag = tag_of(hash);
+  }
+  // Sets and prefetches the entries of all `probes`, which may be of several indexes.
+  static void prefetch_newest(std::span<Probe> probes);
 
   struct Written {
     Entry* entry;
@@ -208,6 +218,7 @@ class HashIndex {
   }
 
   std::atomic<Word>* find_slot(const Key& key) const;
+  std::atomic<Word>* find_slot_again(const Key& key) const;
   static bool holds(Word word, const Key& key);
   void add(Bucket* to, Word word);
   Bucket* new_overflow();

@@ -1,5 +1,7 @@
 #include "store/limbo.h"
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
@@ -8,8 +10,6 @@
 namespace ram::store {
 namespace {
 
-// What waited here has left the cache, and is written to when it is freed.
-constexpr size_t kPrefetchedAhead = 8;
 // Three cache lines: an entry of the usual size, whose block is soon reused.
 constexpr size_t kPrefetchedBytes = 2 * Blocks::kLineBytes + 1;
 
@@ -33,34 +33,38 @@ void Limbo::seal() {
   unsealed_bytes_ = 0;
 }
 
-bool Limbo::ready(bool poll) {
-  if (batches_.empty()) return false;
-  if (poll && batches_.back().epoch > passed_) passed_ = epochs.passed();
-  return batches_.front().epoch <= passed_;
+[[gnu::noinline]] bool Limbo::take_some(bool poll) {
+  Batch& batch = batches_.front();
+  // Whoever has just freed something asks, too: its poll may have found ready_ in use.
+  if (batch.epoch > passed_ && (poll || taken_ > 0)) passed_ = epochs.passed();
+  next_ = taken_ = 0;
+  if (batch.epoch > passed_) return false;
+  taken_ = std::min(batch.count, ready_.size());
+  // What waited here has left the cache and the TLB, and is written to when it is freed.
+  for (size_t i = 0; i < taken_; ++i) {
+    ready_[i] = queue_.front();
+    queue_.pop_front();
+    prefetch_for_write(ready_[i].as<void>(), kPrefetchedBytes);
+  }
+  batch.count -= taken_;
+  if (batch.count == 0) batches_.pop_front();
+  return true;
 }
 
 Retired Limbo::next() {
-  RAM_CHECK(!batches_.empty() && batches_.front().epoch <= passed_);
-  if (queue_.size() > kPrefetchedAhead) {
-    prefetch_for_write(queue_[kPrefetchedAhead].as<void>(), kPrefetchedBytes);
-  }
-  const Retired first = take_first();
-  if (--batches_.front().count == 0) batches_.pop_front();
-  return first;
+  RAM_CHECK(next_ < taken_);
+  blocks_.uncount(sizeof(Retired));
+  return ready_[next_++];
 }
 
 Retired Limbo::next_at_last() {
+  if (next_ < taken_) return next();
   if (queue_.empty()) return {};
-  const Retired first = take_first();
-  batches_.clear();
-  unsealed_ = queue_.size();
-  return first;
-}
-
-Retired Limbo::take_first() {
   const Retired first = queue_.front();
   queue_.pop_front();
   blocks_.uncount(sizeof(Retired));
+  batches_.clear();
+  unsealed_ = queue_.size();
   return first;
 }
 

@@ -9,6 +9,7 @@
 // Loop thread only.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -42,7 +43,7 @@ struct Retired {
   T* as() const {
     return reinterpret_cast<T*>(tagged_ >> 8);
   }
-  // Size of an array, index of a tombstone, number of a drop.
+  // Size of an array, index of a tombstone, number of a drop, Entry::slab_bytes().
   uint64_t more() const { return more_; }
 
  private:
@@ -60,29 +61,33 @@ class Limbo {
 
   bool wants_seal() const;
   bool anything_unsealed() const { return unsealed_ > 0; }
-  bool anything_sealed() const { return !batches_.empty(); }
+  bool anything_sealed() const { return !batches_.empty() || next_ < taken_; }
   // Requires: all that was written is published. A barrier of all cores.
   void seal();
 
   // Whether next() has something. Asks the readers, if `poll`.
-  bool ready(bool poll);
+  bool ready(bool poll) { return next_ < taken_ || (!batches_.empty() && take_some(poll)); }
   // The next that no reader can hold. Requires: ready().
   Retired next();
   // The next whatever readers hold; kNone at the end. Requires: no readers.
   Retired next_at_last();
 
-  size_t size() const { return queue_.size(); }
+  size_t size() const { return queue_.size() + taken_ - next_; }
 
  private:
   struct Batch {
     uint64_t epoch;
     size_t count;  // of the queue's first
   };
-  Retired take_first();
+  bool take_some(bool poll);
 
   Blocks& blocks_;
   std::deque<Retired> queue_;
   std::deque<Batch> batches_;
+  // Taken from the queue and prefetched together. No reader holds them.
+  std::array<Retired, 16> ready_;
+  size_t next_ = 0;
+  size_t taken_ = 0;
   size_t unsealed_ = 0;
   size_t unsealed_bytes_ = 0;
   uint64_t passed_ = 0;  // the last that is known of epochs.passed()

@@ -1,6 +1,7 @@
 #include "store/slabs.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <new>
@@ -22,6 +23,7 @@ constexpr size_t kSmallRegions = 2;
 constexpr size_t kEmptySlabsKept = kSlabsInRegion;
 // Of the next block. The processor prefetches the rest of a longer one by itself.
 constexpr size_t kPrefetchedBytesMax = 512;
+constexpr size_t kSizesInGroup = Slabs::kBlockBytesMax / Slabs::kStepBytes / 64;
 
 }  // namespace
 
@@ -70,11 +72,34 @@ void Slabs::List::remove(Slab& slab) {
 }
 
 Slabs::~Slabs() {
+  return_recent();
   while (empty_.first() != nullptr) make_bare(*empty_.first());
   RAM_CHECK(regions_ == 0);
 }
 
 void* Slabs::allocate(size_t bytes) {
+  void* const recent = std::exchange(recent_[(bytes - 1) / kStepBytes], nullptr);
+  return recent != nullptr ? recent : take_from_slab(bytes);
+}
+
+void Slabs::release(void* block, size_t bytes) {
+  const size_t size = (bytes - 1) / kStepBytes;
+  recent_groups_ |= uint64_t{1} << (size / kSizesInGroup);
+  if (void* const older = std::exchange(recent_[size], block)) return_to_slab(older, bytes);
+}
+
+void Slabs::return_recent() {
+  for (; recent_groups_ != 0; recent_groups_ &= recent_groups_ - 1) {
+    const size_t first = static_cast<size_t>(std::countr_zero(recent_groups_)) * kSizesInGroup;
+    for (size_t size = first; size < first + kSizesInGroup; ++size) {
+      if (void* const block = std::exchange(recent_[size], nullptr)) {
+        return_to_slab(block, (size + 1) * kStepBytes);
+      }
+    }
+  }
+}
+
+[[gnu::noinline]] void* Slabs::take_from_slab(size_t bytes) {
   List& with_room = with_room_for(bytes);
   if (with_room.first() == nullptr) {
     Slab& slab = take_empty();
@@ -98,7 +123,7 @@ void* Slabs::allocate(size_t bytes) {
   return block;
 }
 
-void Slabs::release(void* block, size_t bytes) {
+[[gnu::noinline]] void Slabs::return_to_slab(void* block, size_t bytes) {
   Slab& slab = Region::of(block).slab_of(block);
   RAM_CHECK(slab.taken > 0);
   std::memcpy(block, &slab.released, sizeof slab.released);
@@ -110,6 +135,7 @@ void Slabs::release(void* block, size_t bytes) {
 }
 
 bool Slabs::give_back(size_t& budget) {
+  return_recent();
   for (; budget > 0 && empty_.size() > kEmptySlabsKept; --budget) make_bare(*empty_.first());
   return empty_.size() > kEmptySlabsKept;
 }
@@ -119,6 +145,7 @@ size_t Slabs::held_bytes() const {
 }
 
 [[gnu::noinline]] Slabs::Slab& Slabs::take_empty() {
+  if (empty_.first() == nullptr) return_recent();
   if (Slab* const slab = empty_.first()) {
     empty_.remove(*slab);
     return *slab;

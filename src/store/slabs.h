@@ -7,6 +7,9 @@
 // A slab is full, or in one of the lists: of those of its size that have room, of the empty ones,
 // or of the bare ones, whose pages the system has. A region that is all bare is unmapped.
 //
+// The block of each size that was released last is probably in the cache. It is handed out next,
+// and returns to its slab only when another takes its place, or with give_back().
+//
 // Source: Bonwick, "The Slab Allocator" (1994).
 //
 // Not thread-safe.
@@ -14,6 +17,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 
 namespace ram::store {
 
@@ -60,11 +64,17 @@ class Slabs {
   };
 
   List& with_room_for(size_t bytes) { return with_room_[(bytes - 1) / kStepBytes]; }
+  void* take_from_slab(size_t bytes);
+  void return_to_slab(void* block, size_t bytes);
+  void return_recent();
   Slab& take_empty();
   void map_region();
   void make_bare(Slab& slab);
 
   std::array<List, kBlockBytesMax / kStepBytes> with_room_;
+  std::array<void*, kBlockBytesMax / kStepBytes> recent_{};
+  // A bit for each group of sizes that may have a recent block.
+  uint64_t recent_groups_ = 0;
   List empty_;
   List bare_;
   size_t regions_ = 0;

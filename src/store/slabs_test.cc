@@ -68,6 +68,21 @@ TEST(Slabs, BlocksKeepWhatIsWrittenToThem) {
   while (!blocks.empty()) release_one();
 }
 
+TEST(Slabs, HandsOutTheBlockThatWasReleasedLastButKeepsNoSlabForIt) {
+  Slabs slabs;
+  const std::vector<void*> blocks = fill(slabs, 136, kMiB);
+  for (const size_t i : {0U, 1'000U, 1U}) slabs.release(blocks[i], 136);
+  for (const size_t i : {1U, 1'000U, 0U}) EXPECT_EQ(slabs.allocate(130), blocks[i]);
+  for (void* const block : blocks) slabs.release(block, 136);
+
+  std::vector<void*> one_of_each;
+  for (size_t bytes = 8; bytes <= Slabs::kBlockBytesMax; bytes += 8)
+    one_of_each.push_back(slabs.allocate(bytes));
+  for (size_t i = 0; i < one_of_each.size(); ++i) slabs.release(one_of_each[i], 8 * (i + 1));
+  give_all_back(slabs);
+  EXPECT_LE(slabs.held_bytes(), 2 * kMiB);
+}
+
 TEST(Slabs, LinesAreAligned) {
   Slabs slabs;
   for (void* const line : fill(slabs, 64, 3 * kMiB)) {

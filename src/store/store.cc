@@ -32,7 +32,7 @@ Store::~Store() {
                                          const std::optional<End>& end) {
   RAM_CHECK(value.size() <= std::numeric_limits<uint32_t>::max());
   const Entry& entry = add(table, key.hash, {key.bytes, value, revision, type, end});
-  wrote(table, revision);
+  wrote(table, revision, limbo_bytes() < kPacedLimboBytes ? 1 : kWriteBudget);
   return entry;
 }
 
@@ -82,11 +82,10 @@ const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts,
   RAM_CHECK(parts.tag <= Entry::kTypeMax || field_deadline);
   check_write(parts.revision);
   HashIndex& index = table.root().index;
-  entries_ -= index.size();
   const auto [entry, old] = index.put(hash, parts);
   if (usage_.is_on()) [[unlikely]]
     usage_.on_write(table.name(), hash, old == nullptr);
-  entries_ += index.size();
+  if (old == nullptr) ++entries_;
   if (entry->is_collection()) {
     ++table.root().collections;
     ++collections_;
@@ -103,7 +102,7 @@ const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts,
   return *entry;
 }
 
-bool Store::erase(Table& table, Key key, Revision revision) {
+[[gnu::flatten]] bool Store::erase(Table& table, Key key, Revision revision) {
   check_write(revision);
   Entry* old = table.root().index.erase(key, revision);
   if (old == nullptr) return false;
@@ -140,12 +139,11 @@ void Store::check_write(Revision revision) const {
   RAM_CHECK(revision.value > published_.load(std::memory_order_relaxed));  // relaxed: we wrote it
 }
 
-void Store::wrote(Table& table, Revision revision) {
+void Store::wrote(Table& table, Revision revision, size_t budget) {
   table.count(revision);
   newest_ = std::max(newest_, revision);
   writing_ = true;
-  size_t budget = kWriteBudget;
-  let_go_of_views(budget);
+  if (!leaving_.empty()) let_go_of_views(budget);
   reclaim_some(budget, /*poll=*/++writes_ % kPollEach == 0);
 }
 
@@ -187,6 +185,9 @@ void Store::displaced(Table& table, Entry* old, uint64_t hash) {
 }
 
 void Store::retire(Entry* entry) {
+  if (const size_t bytes = entry->slab_bytes(); bytes != 0) [[likely]] {
+    return limbo_.retire(Retired(Retired::Kind::kEntry, entry, bytes), bytes);
+  }
   // What others hold does not wait for this one.
   const LargeValue* const large = entry->large();
   const bool shares = large != nullptr && large->holders > 1;
@@ -219,6 +220,12 @@ bool Store::reclaim_some(size_t& budget, bool poll) {
 }
 
 size_t Store::reclaim(Retired retired) {
+  if (retired.kind() != Retired::Kind::kEntry || retired.more() == 0) return reclaim_other(retired);
+  Entry::free_block(blocks_, retired.as<Entry>(), retired.more());
+  return 1;
+}
+
+[[gnu::noinline]] size_t Store::reclaim_other(Retired retired) {
   switch (retired.kind()) {
     case Retired::Kind::kEntry:
       Entry::free(blocks_, retired.as<Entry>());
@@ -250,7 +257,7 @@ size_t Store::reclaim(Retired retired) {
   return 0;
 }
 
-bool Store::let_go_of_views(size_t& budget) {
+[[gnu::noinline]] bool Store::let_go_of_views(size_t& budget) {
   for (; budget > 0 && !leaving_.empty(); --budget) {
     FrozenView::Kept& kept = leaving_.front();
     if (!kept.saved.empty()) {

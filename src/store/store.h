@@ -72,9 +72,9 @@ class Store {
     return table.root().index.find_newest(key);
   }
   void prefetch(const Table& table, Key key) const { table.root().index.prefetch(key.hash); }
-  // As HashIndex::prefetch_newest().
-  bool prefetch_entry(const Table& table, uint64_t hash, size_t lines) const {
-    return table.root().index.prefetch_newest(hash, lines);
+  // For HashIndex::prefetch_newest().
+  void start_probe(const Table& table, uint64_t hash, HashIndex::Probe& probe) const {
+    table.root().index.start_probe(hash, probe);
   }
 
   // As HashIndex::prepare_ordered_put().
@@ -211,6 +211,8 @@ class Store {
   static constexpr size_t kSavedBytes = sizeof(FrozenView::Saved);
   static constexpr size_t kWriteBudget = 4;  // blocks freed with each write
   static constexpr size_t kPollEach = 16;    // writes between two looks at the readers
+  // While less than this waits, a put frees only one block. The next put finds that in the cache.
+  static constexpr size_t kPacedLimboBytes = size_t{256} << 10;
   // Freed with each new table: as much as one that was dropped leaves.
   static constexpr size_t kTableBudget = 32;
 
@@ -226,7 +228,7 @@ class Store {
   const Entry& add(Table& table, uint64_t hash, const Entry::Parts& parts,
                    std::optional<ElapsedMs> field_deadline = std::nullopt);
   void check_write(Revision revision) const;
-  void wrote(Table& table, Revision revision);
+  void wrote(Table& table, Revision revision, size_t budget = kWriteBudget);
   Root* make_root(Revision since, const Root* older);
   void displaced(Table& table, Entry* old, uint64_t hash);
   void displaced_tree(const Entry& old);
@@ -240,6 +242,7 @@ class Store {
   void close(FrozenView& view);
   // Returns the work that it was.
   size_t reclaim(Retired retired);
+  size_t reclaim_other(Retired retired);
   // Frees what no reader holds; true: there is more.
   bool reclaim_some(size_t& budget, bool poll);
   bool let_go_of_views(size_t& budget);

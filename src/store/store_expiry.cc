@@ -9,7 +9,7 @@
 #include "store/store.h"
 
 namespace ram::store {
-void Store::order(Table& table, Entry* entry, const Entry* old) {
+[[gnu::noinline, gnu::flatten]] void Store::order(Table& table, Entry* entry, const Entry* old) {
   Root& root = table.root();
   ExpiryHeap<Entry>& ends = root.ends;
   const bool is_placed = old != nullptr && old->ends();

@@ -35,6 +35,7 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
   std::array<uint64_t, kTouchedAtOnce> hashes{};
   size_t count = 0;
   const auto touch_keys = [&] {
+    for (size_t i = 0; i < count; ++i) gate_.prefetch(hashes[i]);
     for (size_t i = 0; i < count; ++i) gate_.touch(hashes[i], index);
     count = 0;
   };
@@ -42,8 +43,7 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
       machine::for_each_change(entry.payload.view(), [&](const value::Operation& operation) {
         if (value::names_key(operation.kind)) {
           if (count == hashes.size()) touch_keys();
-          hashes[count] = store.key(operation.key).hash;
-          gate_.prefetch(hashes[count++]);
+          hashes[count++] = store.key(operation.key).hash;
           if (last_table && store::same_bytes(operation.table, *last_table)) return;
           last_table = operation.table;
           if (!faults_.notable) gate_.touch_table(operation.table, index);

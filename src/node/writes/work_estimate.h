@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "node/memory/growth.h"
 #include "store/store.h"
 #include "value/operation.h"
 
@@ -55,7 +56,9 @@ class WorkEstimator {
 
   // Call it for each write, in order.
   WriteSurvey survey(const store::Store& store, std::string_view transaction) {
-    if (is_short_and_plain(transaction)) return {.work = kPlainWork};
+    if (is_short_and_plain(transaction)) {
+      return {.work = kPlainWork, .growth_overhead = kKeyOverheadBytes};
+    }
     return survey_operations(store, transaction);
   }
 
