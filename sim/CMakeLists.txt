@@ -14,7 +14,7 @@ ram_layer(NAME sim
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/patches.cc
-          workloads/ranges.cc
+          workloads/ranges.cc workloads/series.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
           shards/cluster_clients.cc shards/deployment.cc shards/shard_disasters.cc
           shards/shard_operator.cc shards/shard_run.cc shards/slot_history.cc

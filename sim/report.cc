@@ -112,6 +112,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"paged-no-undo", &mistakes.forgets_old_bytes, true},                   // needs --collections
       {"import-expires", &mistakes.machine.imports.removes_keys, true},       // needs --collections
       {"import-writable", &mistakes.machine.imports.takes_all_writes, true},  // likewise
+      {"series-not-undone", &mistakes.machine.keeps_failed_edit, true},       // likewise
       {"change-gap", &mistakes.changes_no_gaps, true},
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},

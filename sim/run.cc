@@ -142,6 +142,7 @@ class Run {
     dedicated_.push_back(make_ranges(scene_));
     dedicated_.push_back(make_field_ttls(scene_));
     dedicated_.push_back(make_imports(scene_));
+    dedicated_.push_back(make_series(scene_));
   }
 
   Duration draw(Duration low, Duration high) {
