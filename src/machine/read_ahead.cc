@@ -25,6 +25,7 @@ void ReadAhead::start(const RecordReader& record) {
   conditions_left_ = operations_left_ = 0;
   stops_at_portions_ = false;
   fill();
+  for (size_t i = 0; i < kReach; ++i) prefetch_next_entry();
 }
 
 [[gnu::noinline]] void ReadAhead::skip_parts() {
@@ -55,7 +56,7 @@ bool ReadAhead::next_portion() {
 
 [[gnu::noinline, gnu::flatten]] void ReadAhead::fill() {
   const size_t end = taken_ + kParts - kReach;
-  probed_ = 0;
+  probed_ = prefetched_ = 0;
   any_on_elements_ = false;
   if (undecoded_ > 0) decode_rest(end);
   for (std::string_view bytes; decoded_ < end && record_ && record_->next(bytes);) {
@@ -74,7 +75,10 @@ bool ReadAhead::next_portion() {
       decode_rest(end);
     }
   }
-  if (probed_ < 2) return;  // one key has no others to wait for memory with
+  if (probed_ < 2) {  // one key has no others to wait for memory with
+    probed_ = 0;
+    return;
+  }
   store::HashIndex::prefetch_newest({probes_.data(), probed_});
   if (any_on_elements_) prefetch_collections();
 }

@@ -4,7 +4,8 @@
 // A lookup waits for memory up to three times: for the bucket, for its overflow line, and for the
 // entry. Parts are decoded in groups, and all of a group take each step together. A prefetch that
 // misses the TLB stalls the processor, and only prefetches that follow each other closely share
-// that wait. No address is remembered, because a transaction frees blocks.
+// that wait. The rest of each entry is prefetched a few parts before its turn, which overlaps with
+// other work. By then the entry may be freed, so it is not read.
 //
 //   parts.start(record);
 //   parts.next_transaction();   // for each transaction of the record
@@ -124,7 +125,13 @@ class ReadAhead {
   Part& take() {
     Part& part = at(taken_++);
     if (decoded_ - taken_ == kReach) fill();
+    prefetch_next_entry();
     return part;
+  }
+  void prefetch_next_entry() {
+    if (prefetched_ >= probed_) return;
+    if (const store::Entry* const entry = probes_[prefetched_++].entry)
+      store::Entry::prefetch(entry);
   }
   void skip_parts();
   void fill();
@@ -148,6 +155,7 @@ class ReadAhead {
   std::array<store::HashIndex::Probe, kParts> probes_{};
   std::array<const value::Operation*, kParts> on_elements_{};  // null: it uses none
   bool any_on_elements_ = false;
+  uint32_t prefetched_ = 0;  // their whole entries
 
   Head head_;
   uint32_t conditions_left_ = 0;

@@ -70,7 +70,6 @@ uint32_t HashIndex::own_matches(const Bucket& bucket, uint64_t tag) {
   }
   for (Probe& probe : probes) {
     if (probe.line != nullptr) look(probe);
-    if (probe.entry != nullptr) Entry::prefetch(probe.entry);
   }
 }
 

@@ -77,7 +77,8 @@ class HashIndex {
     probe.line = bucket(number_of(hash, buckets()));
     probe.tag = tag_of(hash);
   }
-  // Sets and prefetches the entries of all `probes`, which may be of several indexes.
+  // Sets the entries of `probes`, which may be of several indexes, and prefetches their first
+  // lines.
   static void prefetch_newest(std::span<Probe> probes);
 
   struct Written {
