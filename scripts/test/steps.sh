@@ -91,7 +91,7 @@ catch_injected_bugs() {
   expect_caught blocking-speculates 100 --seconds 10 --collections
   expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
-  for bug in range-phantom range-ungated import-expires import-writable; do
+  for bug in range-phantom range-ungated import-expires import-writable series-not-undone; do
     expect_caught "$bug" 50 --seconds 10 --collections
   done
   # Pub/sub and watches (src/node/node_core.h).

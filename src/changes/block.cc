@@ -10,9 +10,9 @@ bool Block::for_each(const Place& after, FunctionRef<bool(const Change&)> each) 
     return {at < kApart ? record.view().data() + at : apart[at - kApart], bytes};
   };
   const auto revision_of = [this](const Row& row) { return first_revision + row.revision; };
-  const auto same = std::ranges::equal_range(rows, after.revision, {}, revision_of);
-  auto end_of_revision = same.end();
-  auto row = end_of_revision - std::min<ptrdiff_t>(after.left, std::ssize(same));
+  const auto first = std::ranges::lower_bound(rows, after.revision, {}, revision_of);
+  auto end_of_revision = std::ranges::upper_bound(rows, after.revision, {}, revision_of);
+  auto row = end_of_revision - std::min<ptrdiff_t>(after.left, end_of_revision - first);
   for (; row != rows.end(); ++row) {
     while (end_of_revision != rows.end() && end_of_revision->revision == row->revision) {
       ++end_of_revision;

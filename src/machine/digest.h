@@ -29,7 +29,7 @@ inline constexpr uint64_t kValueSeed = 0x7261'6d76'616c'7565;
 uint64_t digest_of(std::string_view bytes, uint64_t seed);
 
 // Which mark a table has, and a key of it that is not there (store/change_stamps.h): `table_hash`
-// itself, and this.
+// itself, and this. It must equal the `key_digest` below: an erase computes it once for both.
 inline uint64_t mark_hash(uint64_t table_hash, std::string_view key) {
   return digest_of(key, table_hash);
 }

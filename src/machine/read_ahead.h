@@ -31,7 +31,7 @@ namespace ram::machine {
 
 class ReadAhead {
  public:
-  // So many parts ahead are decoded, and so many of those taken last are still valid.
+  // The next kReach parts are always decoded, and the last kReach that were taken stay valid.
   static constexpr size_t kReach = 4;
 
   explicit ReadAhead(Tables& tables) : tables_(tables) {}

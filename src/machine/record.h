@@ -80,7 +80,7 @@ inline constexpr size_t kRecordPerTransactionBytesMax = 5;
 static_assert(kRecordHeaderBytesMax + kRecordPerTransactionBytesMax + kTransactionBytesMax <=
               kRecordBytesMax);
 
-// A walk from length to length prefetches so far ahead.
+// A loop over the transactions of a record prefetches this many bytes ahead.
 inline constexpr size_t kRecordBytesAhead = 2048;
 
 // Puts a record together from transactions that are encoded already: around the first, which is not

@@ -16,6 +16,7 @@
 #include "value/collections/field_ttl.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
+#include "value/collections/sorted_set.h"
 #include "value/keys/generic.h"
 #include "value/strings/paged_string.h"
 #include "value/tables/ordered_tables.h"
@@ -270,6 +271,14 @@ Transaction random_move(Generator& generator, const value::Operation& source) {
   const std::string other =
       generator.below(8) == 0 ? "s" : "d" + std::to_string(generator.below(6));
   Transaction transaction;
+  if (generator.below(20) == 0) {  // a rename, in either direction
+    const bool is_back = generator.below(2) == 0;
+    transaction.operation(
+        {.kind = value::kLift, .table = source.table, .key = is_back ? other : source.key});
+    transaction.operation(
+        {.kind = value::kPlace, .table = source.table, .key = is_back ? source.key : other});
+    return transaction;
+  }
   for (uint64_t i = 0, count = 2 + generator.below(4); i < count; ++i) {
     value::Operation operation{.table = source.table, .key = source.key};
     const bool is_on_other = generator.below(i == 0 ? 20 : 2) == 0;
@@ -277,6 +286,10 @@ Transaction random_move(Generator& generator, const value::Operation& source) {
     value::ArgumentWriter arguments;
     if (generator.below(16) < (is_on_other ? 10U : 1U)) {
       operation.kind = is_list ? value::kListPushHand : value::kSetMoveIn;
+    } else if (source.key == "z") {
+      operation.kind = value::kSortedSetPop;
+      operation.delta = 1;
+      if (generator.below(2) == 0) operation.flags = value::kScorePopsFirstKey;
     } else if (is_list) {
       operation.kind = generator.below(2) == 0 ? value::kListPeek : value::kListPop;
       operation.delta = generator.below(50) == 0 ? 1'000 : 1;
@@ -297,8 +310,9 @@ TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
   apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
   for (int64_t elapsed = 1; elapsed <= 1'500; ++elapsed) {
     if (elapsed == 500) apply(encode_raise(kOrigin, kLevelThree, 0));
-    const value::Operation source{.table = generator.below(2) == 0 ? "o" : "t",
-                                  .key = elapsed / 10 % 2 == 0 ? "l" : "s"};
+    const value::Operation source{
+        .table = generator.below(2) == 0 ? "o" : "t",
+        .key = std::string_view("lsz").substr(static_cast<size_t>(elapsed / 10 % 3), 1)};
     const auto operations = operations_of(source.key[0], tested.machine.level());
     std::vector<std::string> transactions;
     for (uint64_t left = 1 + generator.below(30); left > 0; --left) {
@@ -320,6 +334,30 @@ TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
     tested.store.check_invariants();
   }
   EXPECT_GT(tested.machine.revision().value, 5'000U);
+}
+
+TEST_F(MachineShortPaths, RefuseAMoveToAKeyOfAnotherShard) {
+  const ClusterId id = testing::Node::parameters().cluster;
+  // It serves "bar", and not "foo".
+  const ShardSelf self{{8, 9}, "a", {0, 8'192}, "", id, id, false, ShardState::kServing, {}};
+  apply(encode_set_shard(kOrigin, {Revision(), self, {}, {}}));
+  Transaction push;
+  push.operation(value::ArgumentWriter()
+                     .add(std::string(200, 'e'))
+                     .in({.kind = value::kListPush, .table = "t", .key = "bar"}));
+  apply(std::vector(50, push.bytes()), 1);
+  const auto move_to = [](std::string_view key) {
+    return Transaction()
+        .operation({.kind = value::kListPeek, .table = "t", .key = "bar"})
+        .operation({.kind = value::kListPushHand, .table = "t", .key = key})
+        .operation({.kind = value::kListPop, .table = "t", .key = "bar", .delta = 1})
+        .bytes();
+  };
+  ASSERT_NO_FATAL_FAILURE(
+      apply({move_to("foo"), move_to("{bar}1"), move_to("{bar}2"), move_to("foo")}, 2));
+  EXPECT_EQ(tested.replies[0].outcome, value::Outcome::kNotServed);
+  EXPECT_EQ(tested.replies[2].outcome, value::Outcome::kApplied);
+  EXPECT_EQ(tested.replies[3].outcome, value::Outcome::kNotServed);
 }
 
 TEST_F(MachineShortPaths, AgreeOnASeriesThatUsesUpTheWorkOfItsRecord) {

@@ -10,8 +10,9 @@
 // put back. What a failing step took of its record's room stays taken.
 //
 // Most transactions are one operation on one key. They need none of this bookkeeping: the same
-// operation runs on a single cell. A series of them on one large collection keeps that cell, and
-// writes it once (staging_series.cc). A move or a rename runs on two cells (staging_pair.cc).
+// operation runs on a single cell. A series of them on one large collection or paged string keeps
+// that cell, and writes it once (staging_series.cc). A move or a rename runs on two cells
+// (staging_pair.cc).
 //
 // Reused from transaction to transaction: a small one allocates nothing. Loop thread only.
 #pragma once
@@ -219,6 +220,7 @@ class Staging {
   bool series_continues() const;
   // False: the transaction has to be written by itself.
   bool add_to_series(Revision revision, ChangeSink* sink);
+  void report_in_series(Revision revision, ChangeSink* sink);
   void run_in_series(ReadAhead& parts, size_t& work_left, value::Reply& reply);
   value::Outcome operate_in_series(const value::Operation& operation, value::AnswerWriter& answers);
   void roll_back_series();

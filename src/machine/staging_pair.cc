@@ -3,6 +3,7 @@
 //
 // A *move* is a pair that only takes elements from its first key. Those edits can run again without
 // the second key, so the first key can be in a series (staging_series.cc).
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 
@@ -17,6 +18,9 @@
 
 namespace ram::machine {
 namespace {
+
+// Each destination takes a text of Work, which is reused only after the series.
+constexpr size_t kSeriesMovesMax = 64;
 
 // If one of these changes its key, it makes the same change with an empty hand.
 bool takes_elements(value::OperationKind kind) {
@@ -87,8 +91,10 @@ bool adds_from_hand(value::OperationKind kind) {
 }
 
 [[gnu::noinline]] bool Staging::move_continues_series() const {
+  // No other change may come between the edits of a paged string (change_sink.h).
+  if (!single_.item.cell.is_collection() || series_.size() >= kSeriesMovesMax) return false;
   const PairShape next = shape_of_pair(parts_->next_operations_on(single_.item.key.hash));
-  return next.is_move && next.table == single_.table && single_.item.cell.is_collection() &&
+  return next.is_move && next.table == single_.table &&
          store::same_bytes(parts_->peek(0).key, single_.item.key.bytes);
 }
 
@@ -101,9 +107,7 @@ bool Staging::add_move_to_series(Revision revision, ChangeSink* sink) {
     return false;
   }
   for (const value::Operation* const edit : pair_.first_edits) series_.push_back(*edit);
-  series_revision_ = revision;
-  if (sink != nullptr) sink->on_changed(revision, single_.table_name, item.key.bytes, item.cell);
-  item.cell.settle();
+  report_in_series(revision, sink);
   return true;
 }
 

@@ -1,13 +1,14 @@
-// A *series* is a run of transactions in one record, each of one operation, on the same collection
-// in a tree. They share one draft, so the inner nodes are copied once, and only the last version
-// gets an entry. Nobody can miss the others: readers and snapshots see whole records, and a
+// A *series* is a run of transactions in one record, each one operation or a move, on the same
+// collection in a tree. They share one draft, so the inner nodes are copied once, and only the last
+// version gets an entry. Nobody can miss the others: readers and snapshots see whole records, and a
 // ChangeSink does not read elements. Each transaction still has its own revision and reply.
 //
-// Edits of a paged string form a series, too, and copy and hash each page once. A ChangeSink may
-// read the string, but must not keep its pages before on_series_stored().
+// Edits of a paged string form a series, too, and copy and hash each page once; only APPEND copies
+// the last page each time. A ChangeSink may read the string, but must not keep its pages before
+// on_series_stored().
 //
 // A move can be in the series of its source (staging_pair.cc). A destination that is a tree ends
-// the series, because the blocks that its draft replaces are only freed then.
+// the series, because the blocks that its draft replaces are freed only when the series ends.
 //
 // The draft has no saved points. If an operation fails after an edit, the draft is discarded, and
 // the operations before it run again. That ends the series, so none runs more than twice.
@@ -57,11 +58,16 @@ bool Staging::series_continues() const {
     return false;
   }
   series_.push_back(operation);
+  report_in_series(revision, sink);
+  return true;
+}
+
+void Staging::report_in_series(Revision revision, ChangeSink* sink) {
+  Item& item = single_.item;
   series_revision_ = revision;
   series_sink_ = sink;
   if (sink != nullptr) sink->on_changed(revision, single_.table_name, item.key.bytes, item.cell);
   item.cell.settle();
-  return true;
 }
 
 value::Outcome Staging::operate_in_series(const value::Operation& operation,

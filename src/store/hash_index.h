@@ -67,7 +67,7 @@ class HashIndex {
 
   // The newest version of `key`, published or not; or null.
   const Entry* find_newest(const Key& key) const;
-  // A key that will soon be looked up. Valid until the next write.
+  // A key that will soon be looked up. After the next write, `entry` may only be prefetched.
   struct Probe {
     const void* line;  // of its bucket
     uint64_t tag;

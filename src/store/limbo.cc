@@ -35,7 +35,7 @@ void Limbo::seal() {
 
 [[gnu::noinline]] bool Limbo::take_some(bool poll) {
   Batch& batch = batches_.front();
-  // Whoever has just freed something asks, too: its poll may have found ready_ in use.
+  // ready() does not poll while ready_ has blocks, so poll once when they have run out.
   if (batch.epoch > passed_ && (poll || taken_ > 0)) passed_ = epochs.passed();
   next_ = taken_ = 0;
   if (batch.epoch > passed_) return false;

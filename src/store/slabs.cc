@@ -24,6 +24,7 @@ constexpr size_t kEmptySlabsKept = kSlabsInRegion;
 // Of the next block. The processor prefetches the rest of a longer one by itself.
 constexpr size_t kPrefetchedBytesMax = 512;
 constexpr size_t kSizesInGroup = Slabs::kBlockBytesMax / Slabs::kStepBytes / 64;
+static_assert(Slabs::kBlockBytesMax / Slabs::kStepBytes % 64 == 0);
 
 }  // namespace
 
