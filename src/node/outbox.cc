@@ -107,12 +107,10 @@ void Outbox::send_messages(const Context& context, const News& news) {
   messages_.clear();
 }
 
-Instant Outbox::stable_due(const Context& context, const Told& told, const News& news) const {
-  const Instant now = context.now;
+Instant Outbox::stable_due(Instant now, const Told& told, const News& news) const {
   if (told.is_waiting) return now;
   if (news.has_level_three && now >= told.demand_ends) {
-    return told.advanced +
-           std::min(kIdleStableInterval * news.delay_scale, context.timeouts.heartbeat / 2);
+    return told.advanced + kIdleStableInterval * news.delay_scale;
   }
   const bool expects_write = credits_ >= kCreditsMin && stable_moved_ != kNever;
   return expects_write ? stable_moved_ + kStableDelayMax * news.delay_scale : now;
@@ -128,7 +126,7 @@ void Outbox::tell_members(const Context& context, const News& news) {
     const bool idle = now - context.timeouts.heartbeat >= told.asked;
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
-      if (const Instant due = stable_due(context, told, news); now < due) {
+      if (const Instant due = stable_due(now, told, news); now < due) {
         delayed_until_ = std::min(delayed_until_, due);
         continue;
       }

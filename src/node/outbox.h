@@ -88,7 +88,7 @@ class Outbox {
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
   // When `told` must get a new stable index, if no write carries it there first.
-  Instant stable_due(const Context& context, const Told& told, const News& news) const;
+  Instant stable_due(Instant now, const Told& told, const News& news) const;
   void note_stable(Instant now, LogIndex stable);
   void note_write(Instant now, const News& news);
   void send_messages(const Context& context, const News& news);

@@ -115,10 +115,12 @@ TEST_F(OutboxOfALeader, AFollowerAcknowledgesTheEntriesOfOnePassOnce) {
     return true;
   };
   ASSERT_TRUE(nodes.write_some(leader, 1));
-  results = 0;
-  const auto other = nodes.write(nodes.followers().back(), "a", "x");
-  ASSERT_TRUE(nodes.write_and_wait(follower, "b", "x"));
-  EXPECT_TRUE(other->has_value());
+  for (int round = 0; round < 2; ++round) {  // the first also has a heartbeat
+    results = 0;
+    const auto other = nodes.write(nodes.followers().back(), "a", "x");
+    ASSERT_TRUE(nodes.write_and_wait(follower, "b", "x"));
+    EXPECT_TRUE(other->has_value());
+  }
   EXPECT_EQ(results, 1U);
 }
 

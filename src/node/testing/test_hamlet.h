@@ -200,7 +200,7 @@ class Hamlet {
     store::StoreSlot slot{std::make_unique<store::Store>(1)};
     ReadGate gate;
     std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
-    std::shared_ptr<changes::Watches> watches = std::make_shared<changes::Watches>(0);
+    std::shared_ptr<changes::Watches> watches = std::make_shared<changes::Watches>(1 << 20);
     std::unique_ptr<NodeCore> core;
   };
 
