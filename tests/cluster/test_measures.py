@@ -54,12 +54,12 @@ class Measures(unittest.TestCase):
         for title, figures in {"ram": (9, 1, 2, 3), "a": (1, 5, 5, 1), "b": (9, 4, 4, 4)}.items():
             systems.append(types.SimpleNamespace(title=title))
             for number, cpu_us in enumerate(figures):
-                runs.add(number, (row.load.title, title), cpu_us=cpu_us)
+                runs.add(number, (row.load.title, title), cpu_us=cpu_us, kernel_share=0.6)
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
         self.assertEqual(table.splitlines()[2],
                          "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) | 0.5, met |")
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[2:], systems[1])
-        self.assertTrue(table.endswith("| 0.5, met | 1.25 |\n"), table)
+        self.assertTrue(table.endswith("| 0.5, met | 1.25 | 0.30 |\n"), table)
 
     def test_distance_delays_writes_by_their_round_trips_and_draws_every_figure(self):
         distance = script("distance")
