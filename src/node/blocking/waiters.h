@@ -165,8 +165,9 @@ class Waiters {
     template <class Left, class Right>
     bool operator()(const Left& left, const Right& right) const {
       if (left.hash != right.hash) return left.hash < right.hash;
-      return std::tie(left.table, left.key, left.only_reads, left.group) <
-             std::tie(right.table, right.key, right.only_reads, right.group);
+      using Fields = std::tuple<std::string_view, std::string_view, bool, std::string_view>;
+      return Fields(left.table, left.key, left.only_reads, left.group) <
+             Fields(right.table, right.key, right.only_reads, right.group);
     }
   };
   using Queues = std::map<Name<std::string>, Queue, ByName>;
