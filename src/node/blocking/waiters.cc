@@ -90,7 +90,8 @@ void Waiters::mark(Queues::iterator queue) {
 [[gnu::flatten]] void Waiters::for_each_queue(std::string_view table, std::string_view key,
                                               VisitQueue visit) {
   const uint64_t hash = queue_hash(table, key);
-  for (auto queue = queues_.lower_bound(Name<std::string_view>{hash, table, key});
+  // Not {}: GCC 12 takes the comparison with a null view for a null argument of memcmp().
+  for (auto queue = queues_.lower_bound(Name<std::string_view>{hash, table, key, false, ""});
        queue != queues_.end() && queue->first.hash == hash &&
        store::same_bytes(key, queue->first.key) && store::same_bytes(table, queue->first.table);
        ++queue) {
@@ -100,7 +101,7 @@ void Waiters::mark(Queues::iterator queue) {
 
 void Waiters::for_each_queue(std::string_view table, VisitQueue visit) {
   const uint64_t lowest = lowest_queue_hash(table);
-  for (auto queue = queues_.lower_bound(Name<std::string_view>{lowest, {}, {}});
+  for (auto queue = queues_.lower_bound(Name<std::string_view>{lowest, "", "", false, ""});
        queue != queues_.end() && queue->first.hash <= (lowest | kKeyHalfOfHash); ++queue) {
     if (queue->first.table == table) visit(queue);
   }
