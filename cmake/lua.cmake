@@ -48,6 +48,16 @@ int luaH_getn (Table *t) {]])
 # Keys tend to have one length, so their hashes are compared first.
 ram_patch_lua(lstring.c "if (ts->tsv.len == l &&" "if (ts->tsv.hash == h && ts->tsv.len == l &&")
 
+# The sweep would wait for memory at each object. Older objects tend to lie just below newer ones
+# (src/script/block_arena.h).
+ram_patch_lua(lgc.c "if (curr->gch.tt == LUA_TTHREAD)" [[
+    __builtin_prefetch(reinterpret_cast<void *>(reinterpret_cast<size_t>(curr) - 384));
+    if (curr->gch.tt == LUA_TTHREAD)]])
+ram_patch_lua(lgc.c "sweepwholelist(L, &g->strt.hash[g->sweepstrgc++]);" [[
+      if (GCObject *ahead = g->strt.hash[lmod(g->sweepstrgc + 16, g->strt.size)])
+        __builtin_prefetch(ahead);
+      sweepwholelist(L, &g->strt.hash[g->sweepstrgc++]);]])
+
 # The other changes call functions of src/script/lua_hooks.h, which says why.
 ram_patch_lua(ldo.c "#include \"lzio.h\"" [[
 #include "lzio.h"
@@ -93,6 +103,8 @@ list(TRANSFORM ram_lua_renames REPLACE ".+" "#define \\0 ram_\\0\n")
 # <stdio.h> first: Lua has a macro named getline.
 string(JOIN "" ram_lua_includes "#include <stdio.h>\n#include <new>\n" ${ram_lua_renames}
        "#include \"script/lua_hooks.h\"\n" ${ram_lua_includes})
+# A build would not notice that a new copy hides a file, unless this one changes too.
+string(APPEND ram_lua_includes "// Patched: ${ram_lua_patched}\n")
 file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.cc" CONTENT "${ram_lua_includes}")
 
 add_library(ram_lua STATIC "${ram_lua_generated}/lua.cc")

@@ -53,7 +53,7 @@ void* Budget::allocate(void* block, size_t size, size_t wanted) {
   if (wanted < size) give_back(size - wanted);
   if (size > kLongBytes) long_blocks_.erase({size, block});
   if (wanted == 0) {
-    blocks_.release(block, size);
+    blocks_.release(block);
     return nullptr;
   }
   void* const moved = blocks_.resize(block, wanted);

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "script/block_cache.h"
+#include "script/block_arena.h"
 
 namespace ram::script {
 
@@ -98,7 +98,7 @@ class Budget {
   size_t collect_above_ = 0;
   // The long blocks that may be strings, by size: a list grows, a string never does.
   std::set<std::pair<size_t, const void*>> long_blocks_;
-  BlockCache blocks_;
+  BlockArena blocks_;
 };
 
 }  // namespace ram::script
