@@ -10,8 +10,8 @@
 #include "resp/registry/request_slots.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
+#include "resp/session/ordinary_client.h"
 #include "resp/session/read_prefetch.h"
-#include "resp/session/redirect.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/collections/views.h"
 
@@ -59,15 +59,13 @@ void DirectReads::finish() {
   while (count_ > 0) answer_batch();
 }
 
-// The checks of Pipeline::dispatch() that do not depend on the request.
+// Only the Pipeline can wait for a read barrier, drop a reply, or publish a key miss.
 [[gnu::flatten]] bool DirectReads::may_take(Connection& connection) const {
   const Client& client = connection.client();
   return connection.pipeline().is_at_request() && connection.takes_requests() &&
-         (client.reads == Reads::kLocal || client.reads == Reads::kStale) && !client.in_multi() &&
-         client.tracked == nullptr && !client.only_listens() && !client.replies_off &&
-         !client.skip_next_reply && connection.login().is_settled() &&
-         !front_.monitors().are_on() && !front_.key_events().have_misses() &&
-         front_.server().serves() && !front_.server().redirect()->has_begun();
+         is_ordinary_client(client, front_) && connection.login().is_settled() &&
+         (client.reads == Reads::kLocal || client.reads == Reads::kStale) && !client.replies_off &&
+         !client.skip_next_reply && !front_.key_events().have_misses();
 }
 
 bool DirectReads::collect(Connection& connection) {

@@ -13,6 +13,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
+#include "resp/session/ordinary_client.h"
 #include "resp/session/pipeline.h"
 #include "resp/session/redirect.h"
 
@@ -138,32 +139,36 @@ bool Pipeline::dispatch() {
     if (admission == Login::Admission::kRefused) on_rejected();
     return admission == Login::Admission::kRefused;
   }
-  if (client_.only_listens() && !command->has(kListening)) {
-    return reject("ERR Can't execute '" + std::string(command->name) +
-                  "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
-                  "this context");
-  }
-  // No key is longer than its request.
-  if (parser_.size() > kKeyBytesMax && a_key_is_too_long(*command, words)) {
-    return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
-  }
-  if (!command->has(kLoading) && !front_.server().serves()) {
-    return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
-  }
-  if (is_shard_) {
-    const Routed routed = route(*command, words);
-    if (routed != Routed::kHere) return routed == Routed::kRefused;
-  }
-  if (const Redirect& redirect = *front_.server().redirect(); redirect.has_begun()) [[unlikely]] {
-    const std::string moved = redirect.error_for(*command, words);
-    // A client of the other port, with or without TLS, could not use the address.
-    if (!moved.empty() && client_.unadvertised_address.empty()) return reject(moved);
-  }
-  if (client_.in_multi()) {
-    if (!command->has(kUnqueued)) return defer(*command, words);
-    if (unacknowledged_ > 0 && !command->is<Exec>()) return false;
-    if (command->has(kWrite) || command->has(kAdmin)) {
-      return reject("ERR Command not allowed inside a transaction");
+  const bool is_ordinary = is_ordinary_client(client_, front_);
+  const bool may_have_long_key = parser_.size() > kKeyBytesMax;
+  if (!is_ordinary || may_have_long_key || is_shard_) {
+    if (client_.only_listens() && !command->has(kListening)) {
+      return reject(
+          "ERR Can't execute '" + std::string(command->name) +
+          "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
+          "this context");
+    }
+    if (may_have_long_key && a_key_is_too_long(*command, words)) {
+      return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
+    }
+    if (!command->has(kLoading) && !front_.server().serves()) {
+      return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
+    }
+    if (is_shard_) {
+      const Routed routed = route(*command, words);
+      if (routed != Routed::kHere) return routed == Routed::kRefused;
+    }
+    if (const Redirect& redirect = *front_.server().redirect(); redirect.has_begun()) [[unlikely]] {
+      const std::string moved = redirect.error_for(*command, words);
+      // A client of the other port, with or without TLS, could not use the address.
+      if (!moved.empty() && client_.unadvertised_address.empty()) return reject(moved);
+    }
+    if (client_.in_multi()) {
+      if (!command->has(kUnqueued)) return defer(*command, words);
+      if (unacknowledged_ > 0 && !command->is<Exec>()) return false;
+      if (command->has(kWrite) || command->has(kAdmin)) {
+        return reject("ERR Command not allowed inside a transaction");
+      }
     }
   }
 
@@ -187,14 +192,15 @@ bool Pipeline::dispatch() {
   } else if (!std::visit(Run{*this, *command, words}, command->handler)) {
     return false;
   }
-  if (client_.tracked != nullptr && !client_.in_multi() && !command->has(kKeepsCaching)) {
-    client_.tracked->caching.reset();
-  }
   if (number_ == last_queued) {
     front_.command_stats().answered(*command, client_.active_at,
                                     front_.stats().errors_replied != errors_before);
   }
   ++front_.stats().commands_processed;
+  if (is_ordinary) return true;
+  if (client_.tracked != nullptr && !client_.in_multi() && !command->has(kKeepsCaching)) {
+    client_.tracked->caching.reset();
+  }
   if (front_.monitors().are_on()) [[unlikely]] {
     front_.monitors().note(client_, client_.table, *command, words_at(parsed_, parser_.words()));
   }
