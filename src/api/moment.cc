@@ -22,6 +22,7 @@
 #include "value/cell.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
+#include "value/random_key.h"
 #include "value/shard_access.h"
 #include "value/stored_values.h"
 
@@ -293,6 +294,17 @@ std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view 
   const store::Reading& reading = *MomentAccess::inside(moment).reading;
   const store::Table* const stored = reading.table(table);
   return stored == nullptr ? 0 : reading.size(*stored);
+}
+
+std::optional<std::string_view> sample_key(const Moment& moment, std::string_view table,
+                                           uint64_t chance) {
+  const auto& inside = MomentAccess::inside(moment);
+  if (inside.attempt != nullptr) return std::nullopt;
+  const store::Table* const stored = inside.reading->table(table);
+  const store::Entry* const entry =
+      stored == nullptr ? nullptr : inside.reading->sample(*stored, chance);
+  if (entry == nullptr || !served_slots(moment).range.has_key(entry->key())) return std::nullopt;
+  return entry->key();
 }
 
 size_t work_of_edits(const Attempt& attempt) {

@@ -29,6 +29,8 @@ class ChangeStamps {
     return Revision(std::max(own, all_.load(std::memory_order_relaxed)));
   }
 
+  void prefetch(uint64_t hash) const { __builtin_prefetch(&marks_[hash % kCount]); }
+
   // By number. relaxed: the loop wrote them.
   Revision own(size_t mark) const { return Revision(marks_[mark].load(std::memory_order_relaxed)); }
   Revision all() const { return Revision(all_.load(std::memory_order_relaxed)); }

@@ -158,6 +158,13 @@ std::atomic<HashIndex::Word>* HashIndex::find_slot(const Key& key) const {
   return nullptr;
 }
 
+[[gnu::always_inline]] inline void HashIndex::prefetch_all_of(const Bucket* line) {
+  for (const auto& slot : line->slot) {
+    __builtin_prefetch(own(slot) != 0 ? static_cast<const void*>(entry_of(own(slot))) : line);
+  }
+  if (next_of(line) != nullptr) __builtin_prefetch(next_of(line));
+}
+
 bool HashIndex::holds(Word word, const Key& key) {
   return word != 0 && same_bytes(key.bytes, entry_of(word)->key());
 }
@@ -226,13 +233,8 @@ void HashIndex::prepare_ordered_put(uint64_t hash, uint64_t size_max) {
     return ((bits >> level) & 1) != 0;
   };
 
-  if (level < 16) {  // for the next split
-    const Bucket* const next = bucket(number + 1 - std::bit_floor(number + 1));
-    for (const auto& slot : next->slot) {
-      __builtin_prefetch(own(slot) != 0 ? static_cast<const void*>(entry_of(own(slot))) : next);
-    }
-    if (next_of(next) != nullptr) __builtin_prefetch(next_of(next));
-  }
+  // For the next split.
+  if (level < 16) prefetch_all_of(bucket(number + 1 - std::bit_floor(number + 1)));
 
   // `to` may hold what a merge left behind, its overflow list retired. release: readers still there
   // must not miss the merge, which came before.
@@ -350,10 +352,12 @@ void HashIndex::abandon() {
 }
 
 bool HashIndex::dismantle(size_t& budget) {
+  constexpr uint64_t kBucketsAhead = 4;
   uint64_t left = buckets();
   while (left > 0 && budget > 0) {
     --left;
     --budget;
+    if (left >= kBucketsAhead) prefetch_all_of(bucket(left - kBucketsAhead));
     for (Bucket* line = bucket(left); line != nullptr;) {
       for (const auto& slot : line->slot) {
         if (own(slot) == 0) continue;

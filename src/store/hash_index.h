@@ -18,8 +18,8 @@
 // Sources: Litwin, "Linear hashing" (1980); Larson, "Dynamic hash tables" (1988); bit-reversed
 // cursors as in Redis' SCAN.
 //
-// Loop thread only, but for find, the prefetches and scan, which are for any thread within an epoch
-// (epoch.h).
+// Loop thread only, but for find, the prefetches, scan and sample, which are for any thread within
+// an epoch (epoch.h).
 #pragma once
 
 #include <array>
@@ -62,6 +62,9 @@ class HashIndex {
   // sequence of scans at that revision (a bucket of more than kGather entries may repeat some).
   uint64_t scan(uint64_t position, size_t count, Revision at,
                 FunctionRef<void(const Entry&)> each) const;
+  // The version at `at` of a key that the random number `chance` picks. All keys are about equally
+  // likely. Null: a few tries have found none.
+  const Entry* sample(uint64_t chance, Revision at) const;
 
   // ---- loop thread ----
 
@@ -102,6 +105,7 @@ class HashIndex {
   Entry* erase(Key key, Revision revision);
   // A tombstone came out of limbo: no reader's revision is below its. Clears its slot, retires it.
   void forget(Entry* tombstone);
+  void prefetch_bucket_of(const Entry& entry) const { prefetch(rehash(entry)); }
 
   // Hands out the newest versions of the rest of one bucket, from `position` on, tombstones too;
   // returns the position after it, 0 at the end.
@@ -220,6 +224,7 @@ class HashIndex {
 
   std::atomic<Word>* find_slot(const Key& key) const;
   std::atomic<Word>* find_slot_again(const Key& key) const;
+  static void prefetch_all_of(const Bucket* line);  // its entries, and its overflow line
   static bool holds(Word word, const Key& key);
   void add(Bucket* to, Word word);
   Bucket* new_overflow();

@@ -1,6 +1,7 @@
 // HashIndex for its readers; hash_index.h says why they miss nothing.
 #include <algorithm>
 
+#include "base/random.h"
 #include "store/hash.h"
 #include "store/hash_index.h"
 #include "store/same_bytes.h"
@@ -122,6 +123,31 @@ uint64_t HashIndex::scan(uint64_t position, size_t count, Revision at,
     if (!moved) position = range.end();
   } while (moved || (position != 0 && given < count && lines < 8 * count + 8));
   return position;
+}
+
+// A try picks a bucket and one of at least kSlots places, so a key gains nothing from a sparse
+// bucket. As in find(), an entry that is found needs no second look at the state.
+const Entry* HashIndex::sample(uint64_t chance, Revision at) const {
+  constexpr uint64_t kTries = 24;
+  std::array<Word, kGather> words;
+  for (uint64_t i = 0; i < kTries; ++i) {
+    const uint64_t draw = mix64(chance + i);
+    // acquire, here and below: as in find().
+    const Bucket* line = bucket(draw % count_of(state_.load(std::memory_order_acquire)));
+    size_t size = 0;
+    while (line != nullptr && size + kSlots <= kGather) {
+      const Bucket* const next = line->next.load(std::memory_order_acquire);
+      for (const auto& slot : line->slot) {
+        words[size] = slot.load(std::memory_order_acquire);
+        size += static_cast<size_t>(words[size] != 0);
+      }
+      line = next;
+    }
+    const size_t place = (draw >> 32U) * std::max(size, kSlots) >> 32U;
+    if (place >= size) continue;
+    if (const Entry* const entry = entry_of(words[place])->version_at(at)) return entry;
+  }
+  return nullptr;
 }
 
 // Replaces the entries by their versions at `at`, each once; returns how many there are.

@@ -1,11 +1,13 @@
 #include "store/limbo.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/prefetch.h"
 #include "store/epoch.h"
+#include "store/hash_index.h"
 
 namespace ram::store {
 namespace {
@@ -40,11 +42,17 @@ void Limbo::seal() {
   next_ = taken_ = 0;
   if (batch.epoch > passed_) return false;
   taken_ = std::min(batch.count, ready_.size());
+  uint32_t tombstones = 0;  // a bit for each of ready_
   // What waited here has left the cache and the TLB, and is written to when it is freed.
   for (size_t i = 0; i < taken_; ++i) {
     ready_[i] = queue_.front();
     queue_.pop_front();
     prefetch_for_write(ready_[i].as<void>(), kPrefetchedBytes);
+    if (ready_[i].kind() == Retired::Kind::kTombstone) tombstones |= 1U << i;
+  }
+  for (; tombstones != 0; tombstones &= tombstones - 1) {
+    const Retired one = ready_[static_cast<size_t>(std::countr_zero(tombstones))];
+    reinterpret_cast<const HashIndex*>(one.more())->prefetch_bucket_of(*one.as<Entry>());
   }
   batch.count -= taken_;
   if (batch.count == 0) batches_.pop_front();

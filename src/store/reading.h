@@ -89,6 +89,11 @@ class Reading {
     return reversed(table.index_at(revision_).scan(reversed(cursor), count, revision_, each));
   }
 
+  // As HashIndex::sample().
+  const Entry* sample(const Table& table, uint64_t chance) const {
+    return table.index_at(revision_).sample(chance, revision_);
+  }
+
  private:
   EpochDomain::Slot& epoch_;
   const Store& store_;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <map>
 #include <string>
 #include <thread>
 
@@ -191,6 +192,35 @@ TEST(StoreReaders, SeeAllTheMoneyInEveryScan) {
     }
     RAM_CHECK(sum == kMoney * static_cast<long>(kAccounts * kTables));
   });
+}
+
+TEST(StoreReaders, SampleOnlyVersionsOfTheirRevision) {
+  Bank bank;
+  std::array<uint64_t, kReaders> draws{};
+  beside(bank, kRecords, [&](size_t reader) {
+    const Reading reading(bank.slot());
+    const Table& table = *reading.table(table_name(0));
+    for (int i = 0; i < 20; ++i) {
+      const Entry* const entry = reading.sample(table, mix64(++draws[reader]));
+      RAM_CHECK(entry == nullptr ||
+                entry == reading.find(table, reading.store().key(entry->key())));
+    }
+  });
+}
+
+TEST(StoreReaders, SampleEachKeyAboutEquallyOften) {
+  Subject subject;
+  for (size_t i = 0; i < 300; ++i) subject.put(filler(i), "v");
+  const Reading reading(subject.slot);
+  subject.erase(filler(0));
+  subject.put("later", "v");
+  std::map<std::string_view, int> draws;
+  for (uint64_t i = 0; i < 30'000; ++i) {
+    if (const Entry* const entry = reading.sample(*subject.table, mix64(i))) ++draws[entry->key()];
+  }
+  EXPECT_EQ(draws.size(), 300U);
+  EXPECT_FALSE(draws.contains("later"));
+  for (const auto& [key, count] : draws) EXPECT_NEAR(count, 100, 65) << key;
 }
 
 TEST(StoreReaders, AlwaysFindWhatStays) {

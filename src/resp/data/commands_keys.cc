@@ -15,6 +15,7 @@
 #include "resp/data/scan_args.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
+#include "value/random_key.h"
 #include "value/stored_values.h"
 
 namespace ram::resp {
@@ -152,8 +153,7 @@ void scan(ReadCall& call, Reply& reply) {
 }
 
 // Picks one of the few keys that follow a random cursor, and wraps around at the table's end.
-void randomkey(ReadCall& call, Reply& reply) {
-  thread_local Random random(std::random_device{}());  // tidy: chance: any key will do
+void scan_for_random_key(ReadCall& call, Random& random, Reply& reply) {
   constexpr uint64_t kEnough = 5;
   std::array<std::string_view, kEnough> first;
   std::string_view chosen;
@@ -172,6 +172,12 @@ void randomkey(ReadCall& call, Reply& reply) {
     seen_before_wrap = seen;
   }
   seen == 0 ? reply.null() : reply.bulk(chosen);
+}
+
+void randomkey(ReadCall& call, Reply& reply) {
+  thread_local Random random(std::random_device{}());  // tidy: chance: any key will do
+  const std::optional<std::string_view> key = sample_key(*call.moment, call.table, random.next());
+  key ? reply.bulk(*key) : scan_for_random_key(call, random, reply);
 }
 
 const Command kRows[] = {
