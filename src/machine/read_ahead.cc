@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "store/same_bytes.h"
 #include "value/collections/collection_prefetch.h"
 #include "value/collections/views.h"
 #include "value/keys/generic.h"
@@ -67,7 +68,7 @@ bool ReadAhead::next_portion() {
     value::TransactionReader reader(bytes);
     part.head = {bytes, reader.conditions(), reader.operations()};
     if (reader.conditions() == 0 && reader.operations() <= 1) [[likely]] {
-      if (reader.operations() == 1) decode_operation(reader, part);
+      if (reader.operations() == 1) decode_operation(reader, part, nullptr);
       ++decoded_;
     } else {
       undecoded_ = reader.conditions() + reader.operations();
@@ -84,27 +85,39 @@ bool ReadAhead::next_portion() {
 }
 
 [[gnu::noinline, gnu::flatten]] void ReadAhead::decode_rest(size_t end) {
+  const Part* previous = nullptr;
   for (; undecoded_ > 0 && decoded_ < end; --undecoded_) {
     Part& part = at(decoded_++);
     if (!reader_->next(part.condition)) {
-      decode_operation(*reader_, part);
+      decode_operation(*reader_, part, previous);
+      previous = reader_->row().names == value::Names::kOneKey ? &part : nullptr;
     } else if (value::row_of(part.condition.kind).operands[0] == value::Operand::kKey) {
-      add_probe(part, part.condition.table, part.condition.key, nullptr);
+      part.key_hash = tables_.key(part.condition.key).hash;
+      add_probe(part, part.condition.table, nullptr);
     }
   }
 }
 
-void ReadAhead::decode_operation(value::TransactionReader& reader, Part& part) {
+void ReadAhead::decode_operation(value::TransactionReader& reader, Part& part,
+                                 const Part* previous) {
   const value::Operation& operation = part.operation;
   RAM_CHECK(reader.next(part.operation));
   if (reader.row().names != value::Names::kOneKey) return;
-  add_probe(part, operation.table, operation.key,
-            may_use_elements(operation.kind) ? &operation : nullptr);
+  const value::Operation* const on_elements =
+      may_use_elements(operation.kind) ? &operation : nullptr;
+  if (previous == nullptr || !store::same_bytes(operation.key, previous->operation.key)) {
+    part.key_hash = tables_.key(operation.key).hash;
+    return add_probe(part, operation.table, on_elements);
+  }
+  // A guard and its edit share one hash, and one probe unless the edit has elements to prefetch.
+  part.key_hash = previous->key_hash;
+  if (on_elements != nullptr || !store::same_bytes(operation.table, previous->operation.table)) {
+    add_probe(part, operation.table, on_elements);
+  }
 }
 
-void ReadAhead::add_probe(Part& part, std::string_view table, std::string_view key,
+void ReadAhead::add_probe(const Part& part, std::string_view table,
                           const value::Operation* on_elements) {
-  part.key_hash = tables_.key(key).hash;
   const Tables::Table* const found = tables_.find(table);
   if (found == nullptr) return;
   any_on_elements_ |= on_elements != nullptr;

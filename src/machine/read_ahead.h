@@ -136,9 +136,9 @@ class ReadAhead {
   void skip_parts();
   void fill();
   void decode_rest(size_t end);
-  void decode_operation(value::TransactionReader& reader, Part& part);
-  void add_probe(Part& part, std::string_view table, std::string_view key,
-                 const value::Operation* on_elements);
+  // `previous`: null, or the part before, if it is an operation of this group that names one key.
+  void decode_operation(value::TransactionReader& reader, Part& part, const Part* previous);
+  void add_probe(const Part& part, std::string_view table, const value::Operation* on_elements);
   void prefetch_collections();
 
   Tables& tables_;

@@ -11,6 +11,7 @@
 #include "machine/key_order.h"
 #include "machine/shard_table.h"
 #include "machine/steps.h"
+#include "store/same_bytes.h"
 #include "tree/version.h"
 #include "value/collections/field_ttl.h"
 #include "value/keys/key_events.h"
@@ -24,6 +25,7 @@ namespace {
 
 // Up to so many tables, and keys, are looked through one by one.
 constexpr size_t kFew = 8;
+constexpr size_t kFewKeys = 64;
 // What a large transaction needed beyond this is given back.
 constexpr size_t kItemsKept = 4096;
 
@@ -64,6 +66,7 @@ void Staging::load(Item& item, const store::Entry* entry) {
 [[gnu::noinline]] void Staging::reset() {
   if (!item_of_name_.empty() || !use_of_name_.empty()) reset_indexes();
   items_.clear();
+  named_.reset();
   uses_.clear();
   if (visits_.size() > kItemsKept) {
     visits_ = decltype(visits_)();
@@ -142,15 +145,15 @@ Tables::Table* Staging::table_if_single(const value::Operation* only) const {
   return tables_.find(only->table);
 }
 
-void Staging::look_up(Item& item, std::string_view key) {
-  item.key = {key, parts_->key_hash()};
-  load(item, tables_.find(*single_.table, item.key));
+void Staging::look_up(Single& key, const value::Operation& operation) {
+  key.table_name = operation.table;
+  key.item.key = {operation.key, parts_->key_hash()};
+  load(key.item, tables_.find(*key.table, key.item.key));
 }
 
 value::Outcome Staging::run_single(value::Operation& operation, value::AnswerWriter& answers) {
   Item& item = single_.item;
-  single_.table_name = operation.table;
-  look_up(item, operation.key);
+  look_up(single_, operation);
   operation.revision = meant_by(operation.revision);
   const value::Outcome outcome =
       value::run_operation(value::row_of(operation.kind), item.cell, operation, answers, work_);
@@ -196,7 +199,9 @@ bool Staging::range_holds(const value::Condition& guard) {
 
 Revision Staging::found(const value::Condition& condition, value::About about) {
   if (about == value::About::kWholeTable) return tables_.changed(condition.table);
-  if (about == value::About::kHistory) return tables_.changed(condition.table, condition.key);
+  if (about == value::About::kHistory) {
+    return tables_.changed(condition.table, {condition.key, parts_->key_hash()});
+  }
   const Tables::Table* table = tables_.find(condition.table);
   const store::Entry* entry =
       table == nullptr ? nullptr : tables_.find(*table, {condition.key, parts_->key_hash()});
@@ -427,11 +432,13 @@ uint32_t Staging::use_of(std::string_view table) {
   }
 }
 
-[[gnu::noinline]] Staging::Item* Staging::find_item(uint32_t use, std::string_view key,
-                                                    uint64_t hash) {
+Staging::Item* Staging::find_item(uint32_t use, std::string_view key, uint64_t hash) {
   if (item_of_name_.empty()) {
-    for (Item& item : items_) {
-      if (item.key.hash == hash && item.use == use && item.key.bytes == key) return &item;
+    // From the end, because the operations on one key mostly follow each other.
+    for (auto item = items_.rbegin(); item != items_.rend(); ++item) {
+      if (item->key.hash == hash && item->use == use && store::same_bytes(item->key.bytes, key)) {
+        return &*item;
+      }
     }
     return nullptr;
   }
@@ -474,14 +481,15 @@ uint32_t Staging::use_of(std::string_view table) {
 Staging::Item& Staging::item_of(const value::Operation& operation) {
   const uint32_t use = use_of(operation.table);
   const uint64_t hash = parts_->key_hash();
-  Item* item = items_.empty() ? nullptr : find_item(use, operation.key, hash);
+  Item* item = named_[hash % named_.size()] ? find_item(use, operation.key, hash) : nullptr;
   const bool is_new = item == nullptr;
   if (is_new) {
     item = &items_.emplace_back(use, operation.key, hash);
+    named_[hash % named_.size()] = true;
     item->portion = portion_;
     item->visit = static_cast<uint32_t>(visits_.size());
     visits_.push_back({static_cast<uint32_t>(items_.size() - 1)});
-    if (items_.size() > kFew) index_last_item();
+    if (items_.size() > kFewKeys) index_last_item();
   } else if (item->portion != portion_ || item->is_revisited) {
     revisit(*item, operation);
   }

@@ -17,6 +17,7 @@
 // Reused from transaction to transaction: a small one allocates nothing. Loop thread only.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -170,7 +171,7 @@ class Staging {
     uint32_t number;        // in items_
     uint32_t copy = kLast;  // in superseded_
   };
-  // The key of a transaction that has one operation.
+  // The key of a transaction that has one operation, or a key of a pair.
   struct Single {
     Tables::Table* table = nullptr;  // null: the transaction is in items_
     std::string_view table_name;
@@ -182,12 +183,13 @@ class Staging {
     bool is_current = false;  // otherwise the rest is left over
     bool is_move = false;     // not set within a series
     bool has_second = false;
-    Item second{0, {}, 0};
+    Single second;
     std::vector<const value::Operation*> first_edits;  // those that have changed the first key
 
     bool has_second_tree() const {
       return is_current && has_second &&
-             (second.cell.is_tree() || (second.base != nullptr && second.base->is_tree()));
+             (second.item.cell.is_tree() ||
+              (second.item.base != nullptr && second.item.base->is_tree()));
     }
   };
   struct PairShape {
@@ -201,8 +203,8 @@ class Staging {
   Revision found(const value::Condition& condition, value::About about);
   bool range_holds(const value::Condition& guard);
   void load(Item& item, const store::Entry* entry);
-  // Loads the key of the part that was taken last, from the table of single_.
-  void look_up(Item& item, std::string_view key);
+  // Loads the key of `operation`, which was taken last. Requires: `key` has its table.
+  void look_up(Single& key, const value::Operation& operation);
   Tables::Table* table_if_single(const value::Operation* only) const;
   value::Outcome run_single(value::Operation& operation, value::AnswerWriter& answers);
   value::Outcome conclude_single(value::Outcome outcome, const value::AnswerWriter& answers);
@@ -297,6 +299,7 @@ class Staging {
   std::vector<Item> items_;
   std::vector<Visit> visits_;     // in the order in which they began
   std::vector<Item> superseded_;  // as they were when a later portion came
+  std::bitset<256> named_;        // by the hashes of items_: most new keys need no search
   value::Work work_;
   // Filled once there are more than a few, which are quicker to look through.
   boost::unordered_flat_map<std::string_view, uint32_t, NameHash> use_of_name_;

@@ -1,8 +1,8 @@
-// A *pair* is a transaction of a few operations on at most two keys of one table, without steps,
-// such as a move or a rename. It needs two cells, and none of the bookkeeping of staging.cc.
+// A *pair* is a transaction of a few operations on at most two keys, without steps, such as a
+// move or a rename. It needs two cells, and none of the bookkeeping of staging.cc.
 //
-// A *move* is a pair that only takes elements from its first key. Those edits can run again without
-// the second key, so the first key can be in a series (staging_series.cc).
+// A *move* is a pair in one table that only takes elements from its first key. Those edits can run
+// again without the second key, so the first key can be in a series (staging_series.cc).
 #include <cstddef>
 #include <cstdint>
 #include <utility>
@@ -32,6 +32,15 @@ bool adds_from_hand(value::OperationKind kind) {
   return kind == value::kListPushHand || kind == value::kSetMoveIn;
 }
 
+// The codec hands out the very same view for the table of the first operation.
+bool have_same_table(const value::Operation& one, const value::Operation& other) {
+  return one.table.data() == other.table.data() || store::same_bytes(one.table, other.table);
+}
+
+bool have_same_key(const value::Operation& one, const value::Operation& other) {
+  return store::same_bytes(one.key, other.key) && have_same_table(one, other);
+}
+
 }  // namespace
 
 [[gnu::noinline, gnu::flatten]] Staging::PairShape Staging::shape_of_pair(
@@ -42,18 +51,20 @@ bool adds_from_hand(value::OperationKind kind) {
   bool is_move = true;
   for (uint32_t i = 0; i < operations; ++i) {
     const value::Operation& operation = parts_->peek(i);
-    // The codec hands out the very same view for the same table.
-    if (operation.step != value::Step::kSame || operation.table.data() != first.table.data() ||
-        operation.kind == value::OperationKind::kOwn || operation.kind == value::kImport ||
-        value::row_of(operation.kind).run == nullptr ||
+    if (operation.step != value::Step::kSame || operation.kind == value::OperationKind::kOwn ||
+        operation.kind == value::kImport || value::row_of(operation.kind).run == nullptr ||
         (served_.is_shard() && !is_served(served_, operation))) {
       return {};
     }
-    const bool is_on_first = i == 0 || store::same_bytes(operation.key, first.key);
+    const bool is_on_first = i == 0 || have_same_key(operation, first);
     is_move &= takes_elements(operation.kind) || (!is_on_first && adds_from_hand(operation.kind));
     if (is_on_first) continue;
-    if (second != nullptr && !store::same_bytes(operation.key, second->key)) return {};
+    if (second != nullptr && !have_same_key(operation, *second)) return {};
     second = &operation;
+  }
+  if (second != nullptr && !have_same_table(*second, first)) {
+    if (table_if_single(second) == nullptr) return {};
+    is_move = false;
   }
   return {table_if_single(&first), is_move};
 }
@@ -64,29 +75,28 @@ bool adds_from_hand(value::OperationKind kind) {
   pair_.is_current = true;
   pair_.has_second = false;
   pair_.first_edits.clear();
-  for (bool is_loaded = !series_.empty(); parts.operations_left() > 0; is_loaded = true) {
+  const value::Operation& leading = parts.peek(0);
+  while (parts.operations_left() > 0) {
     value::Operation& operation = parts.take_operation();
-    if (!is_loaded) {
-      single_.table_name = operation.table;
-      look_up(first, operation.key);
-    }
-    const bool is_on_first =
-        parts.key_hash() == first.key.hash && store::same_bytes(operation.key, first.key.bytes);
+    if (&operation == &leading && series_.empty()) look_up(single_, operation);
+    const bool is_on_first = &operation == &leading || (parts.key_hash() == first.key.hash &&
+                                                        have_same_key(operation, leading));
     if (!is_on_first && !std::exchange(pair_.has_second, true)) {
-      look_up(pair_.second, operation.key);
+      pair_.second.table = tables_.find(operation.table);
+      look_up(pair_.second, operation);
     }
     operation.revision = meant_by(operation.revision);
     const uint32_t touches = first.cell.touches();
-    const value::Outcome outcome =
-        value::run_operation(value::row_of(operation.kind),
-                             (is_on_first ? first : pair_.second).cell, operation, answers, work_);
+    const value::Outcome outcome = value::run_operation(
+        value::row_of(operation.kind), (is_on_first ? first : pair_.second.item).cell, operation,
+        answers, work_);
     if (const value::Outcome left = room(answers.mark().bytes); left != value::Outcome::kApplied) {
       return left;
     }
     if (outcome != value::Outcome::kApplied) return outcome;
     if (first.cell.touches() != touches) pair_.first_edits.push_back(&operation);
   }
-  changes_ = is_changed(first) || (pair_.has_second && is_changed(pair_.second));
+  changes_ = is_changed(first) || (pair_.has_second && is_changed(pair_.second.item));
   return value::Outcome::kApplied;
 }
 
@@ -122,11 +132,15 @@ bool Staging::add_move_to_series(Revision revision, ChangeSink* sink) {
     put(table, single_.item, series_revision_);
     series_.clear();
   }
-  if (pair_.has_second && is_changed(pair_.second)) {
-    write(table, single_.table_name, pair_.second, revision, sink);
+  const Single& second = pair_.second;
+  if (pair_.has_second && is_changed(second.item)) {
+    write(*second.table, second.table_name, second.item, revision, sink);
   }
   tables_.commit_orders(revision);
-  if (!tables_.empty_stay() && tables_.size(table) == 0) tables_.drop(table);
+  if (tables_.empty_stay()) return;
+  const bool has_other_table = pair_.has_second && second.table != &table;
+  if (tables_.size(table) == 0) tables_.drop(table);
+  if (has_other_table && tables_.size(*second.table) == 0) tables_.drop(*second.table);
 }
 
 }  // namespace ram::machine

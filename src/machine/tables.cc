@@ -170,6 +170,7 @@ void Tables::restore(Table& table, const store::Key& key, tree::Draft& draft, Re
 [[gnu::noinline, gnu::flatten]] void Tables::erase(Table& table, const store::Key& key,
                                                    const store::Entry& old, Revision revision) {
   const uint64_t key_digest = mark_hash(table.name_hash, key.bytes);  // they are the same
+  store_.marks().prefetch(key_digest);
   const uint64_t gone = share_of(key_digest, old);
   table.sum -= gone;
   entries_sum_ -= gone;
@@ -177,10 +178,10 @@ void Tables::restore(Table& table, const store::Key& key, tree::Draft& draft, Re
   bytes_ -= bytes_of(old);
   --entries_;
   mark(table.name_hash, revision);
-  mark_once(key_digest, revision);
   if (table.is_ordered) erase_from_order(table, key.bytes);
   const bool erased = store_.erase(*table.stored, key, revision);
   RAM_CHECK(erased);
+  mark_once(key_digest, revision);
 }
 
 void Tables::clear(Table& table, Revision revision) {
@@ -236,11 +237,12 @@ void Tables::mark_absent(std::string_view table, std::string_view key, Revision 
   mark(mark_hash(digest_of(table, kTableSeed), key), revision);
 }
 
-Revision Tables::changed(std::string_view table, std::string_view key) {
+Revision Tables::changed(std::string_view table, const store::Key& key) {
   const Table* const found = find(table);
-  const store::Entry* const entry = found == nullptr ? nullptr : find(*found, this->key(key));
+  const store::Entry* const entry = found == nullptr ? nullptr : find(*found, key);
   if (entry != nullptr) return entry->revision();
-  return store_.marks().at(mark_hash(digest_of(table, kTableSeed), key));
+  const uint64_t name_hash = found != nullptr ? found->name_hash : digest_of(table, kTableSeed);
+  return store_.marks().at(mark_hash(name_hash, key.bytes));
 }
 
 Revision Tables::changed(std::string_view table) const {

@@ -109,7 +109,7 @@ class Tables {
   void drop_empty();
 
   // The last revision that changed `key`; if there is none, perhaps that of another that is gone.
-  Revision changed(std::string_view table, std::string_view key);
+  Revision changed(std::string_view table, const store::Key& key);
   // The last one that changed anything in `table`; perhaps that of another.
   Revision changed(std::string_view table) const;
   // One of store::Marks::kCount, or, as the number after the last, what stands for all.

@@ -80,6 +80,15 @@ uint64_t fixed_work(const value::Operation& operation) {
          value::argument_parts(operation) * kPart;
 }
 
+// These add nothing to their key, and their work does not depend on its value.
+bool has_only_fixed_work(const value::Operation& operation) {
+  const OperationKind kind = operation.kind;
+  // A comparison reads no more bytes than its argument has.
+  if (kind == value::kIfValue) return (operation.flags & value::kIfValueByDigest) == 0;
+  return kind == OperationKind::kErase || kind == OperationKind::kEndTime ||
+         kind == OperationKind::kIfAbsent || kind == OperationKind::kIfPresent;
+}
+
 // The rest of the work of one operation, which depends on the value of its key. It looks the key up
 // only if it has to.
 class KeyWork {
@@ -366,6 +375,7 @@ WriteSurvey WorkEstimator::survey_operations(const store::Store& store,
     if (operation.kind == value::OperationKind::kClearAll) {
       found.work += store.table_count() * estimate::kClearedTable;
     }
+    if (estimate::has_only_fixed_work(operation)) continue;
     const store::Key key = store.key(operation.key);
     Slot& slot = slot_of(key.hash);
     estimate::KeyWork on_key(store, operation, key, slot.all, hand);

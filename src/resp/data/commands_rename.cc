@@ -173,9 +173,9 @@ void move(WriteCall& call, Reply& error) {
   if (!check_tables(call.table, table, error) ||
       !prepare_move(call, table, key, /*if_absent=*/true))
     return;
-  call.batch.if_absent(table, key);
   call_it(call, "g move_from");
   add(call, value::kLift, call.table, key);
+  add(call, value::OperationKind::kIfAbsent, table, key);
   call_it(call, "g move_to");
   add(call, value::kPlace, table, key);
   call.answer = answer_moved;
