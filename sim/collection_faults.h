@@ -7,6 +7,7 @@ namespace ram::sim {
 struct CollectionFaults {
   bool skips_read_gate = false;  // a read under a lease ignores the pending writes of its keys
   bool pops_twice = false;       // a pop of a list takes effect twice, and is answered once
+  bool skips_pop_guard = false;  // a guarded pop runs like a plain one
   bool undoes_partly = false;    // a step that fails keeps the effect of its first command
   bool skips_pending = false;    // a group read does not note its entries as pending
   // Of blocking calls:

@@ -260,6 +260,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
 constexpr std::pair<const char*, bool CollectionFaults::*> kCollectionMistakes[] = {
     {"collection-ungated", &CollectionFaults::skips_read_gate},
     {"collection-pop-twice", &CollectionFaults::pops_twice},
+    {"pop-unguarded", &CollectionFaults::skips_pop_guard},
     {"collection-undo-partly", &CollectionFaults::undoes_partly},
     {"group-entry-lost", &CollectionFaults::skips_pending},
     {"blocking-doubled", &CollectionFaults::serves_what_it_saw},

@@ -84,7 +84,7 @@ catch_injected_bugs() {
   expect_caught writes-replies-swapped 200 --seconds 10
   # Collections and blocking calls (sim/collection_faults.h).
   for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
-    blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do
+    blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes pop-unguarded; do
     expect_caught "$bug" 100 --seconds 10
   done
   expect_caught blocking-taken-back 100 --seconds 10 --collections

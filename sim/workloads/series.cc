@@ -3,6 +3,8 @@
 //
 // The check: as long as the revisions of a pipeline are consecutive, nobody else has written, and
 // the list behaves as a stack that the failed transactions have not touched.
+//
+// From level 3 on, a guarded pop follows. It must fail if its list is absent or has a TTL.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -13,6 +15,7 @@
 
 #include "sim/workloads/workload.h"
 #include "value/arguments.h"
+#include "value/collections/guarded_pop.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
 
@@ -66,6 +69,7 @@ class Series final : public Workload {
       scene_.calls.write_group(place, std::move(writes),
                                [this, known = std::make_shared<Known>()](
                                    const StoreOperation& operation) { check(operation, *known); });
+      if (place.slot().current().level() >= kLevelThree) send_guarded_pop(place, random);
     }
     next();
   }
@@ -77,6 +81,24 @@ class Series final : public Workload {
     std::optional<int64_t> length;
     std::vector<std::string> tail;  // as encoded arguments
   };
+
+  void send_guarded_pop(Place& place, Random& random) {
+    const KeyName key{kTable, kDestination};
+    std::vector<Edit> edits = {{.kind = value::OperationKind::kEndTime, .key = key}, pop()};
+    edits.back().key = key;
+    edits.back().second = scene_.faults.skips_pop_guard ? 0 : value::kPopIsGuarded;
+    const bool sets_ttl = random.one_in(4);
+    if (sets_ttl)
+      edits.front() = {.kind = value::OperationKind::kSetEnd, .key = key, .delta = 9'000};
+    scene_.calls.write(place, {.transaction = {.edits = std::move(edits)}}, {},
+                       [this, sets_ttl](const StoreOperation& operation) {
+                         constexpr int64_t kHasNoTtl = -1;
+                         if (operation.answers.empty()) return;
+                         if (sets_ttl || operation.answers.front().number != kHasNoTtl) {
+                           fail("a guarded pop was applied to a list that was absent or had a TTL");
+                         }
+                       });
+  }
 
   std::vector<Edit> draw_edits(Random& random) {
     switch (random.below(8)) {

@@ -8,6 +8,7 @@
 #include "api/node_inside.h"
 #include "api/table_access.h"
 #include "node/blocking/waiters.h"
+#include "value/single_try.h"
 
 namespace ram {
 
@@ -100,7 +101,8 @@ Waiting wait_for_keys(const Table& table, std::shared_ptr<Consumer> consumer, Ke
       .group = std::move(options.group),
       .deadline = deadline,
       .barrier_deadline = std::max(deadline, node.deadline({})),
-      .barrier_needs_quorum = options.reads == Reads::kQuorum || node.reads == Reads::kQuorum};
+      .barrier_needs_quorum = options.reads == Reads::kQuorum || node.reads == Reads::kQuorum,
+      .tries_once = dynamic_cast<const SingleTry*>(consumer.get()) != nullptr};
   auto waiter = std::make_shared<Waiting::Inside>(table, std::move(request), std::move(consumer),
                                                   std::move(callback));
   node.runtime->add_waiter([waiter](const Status& status, node::Waiters* waiters, Instant now) {

@@ -15,5 +15,5 @@ ram_test(NAME machine
           portions_test.cc record_test.cc sessions_test.cc snapshot_codec_test.cc
           snapshot_trees_test.cc paged_strings_test.cc collections_test.cc streams_test.cc
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc
-          work_limits_test.cc shard_table_test.cc series_test.cc
+          work_limits_test.cc shard_table_test.cc series_test.cc guarded_pops_test.cc
   DEPENDS machine)

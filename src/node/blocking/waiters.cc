@@ -45,6 +45,8 @@ void Waiters::add(Instant now, Pointer waiter) {
                                            std::to_string(kWaitedKeysMax) +
                                            " keys, which is the limit; use another node"));
   }
+  waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
+  if (needs_no_place(*waiter)) return pop(waiter, now, /*all_keys=*/true);
   waiter->links_.reserve(request.keys.size());
   for (const std::string& key : request.keys) {
     Name<std::string> name{queue_hash(request.table, key), request.table, key, request.count == 0,
@@ -56,11 +58,24 @@ void Waiters::add(Instant now, Pointer waiter) {
     if (request.count > 0) mark(queue);
   }
   waited_keys_ += waiter->links_.size();
-  waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
   waiter->writes_before_ = port_.last_arrival();
   waiter->arrived_at_ = now;
   waiter->is_early_ = request.count > 0;
   waiter->is_early_ ? early_.push_back(std::move(waiter)) : arrived_.push_back(std::move(waiter));
+}
+
+bool Waiters::needs_no_place(const Waiter& waiter) {
+  const Waiter::Request& request = waiter.request_;
+  if (!request.tries_once || !repairs_.empty() || port_.is_leaving() ||
+      port_.has_unsent_writes(port_.last_arrival())) {
+    return false;
+  }
+  bool is_behind = false;
+  for (const std::string& key : request.keys) {
+    for_each_queue(request.table, key,
+                   [&](Queues::iterator queue) { is_behind |= !queue->second.places.empty(); });
+  }
+  return !is_behind;
 }
 
 void Waiters::stop(const Pointer& waiter) {
@@ -89,6 +104,7 @@ void Waiters::mark(Queues::iterator queue) {
 
 [[gnu::flatten]] void Waiters::for_each_queue(std::string_view table, std::string_view key,
                                               VisitQueue visit) {
+  if (queues_.empty()) return;
   const uint64_t hash = queue_hash(table, key);
   // Not {}: GCC 12 takes the comparison with a null view for a null argument of memcmp().
   for (auto queue = queues_.lower_bound(Name<std::string_view>{hash, table, key, false, ""});
@@ -139,7 +155,9 @@ void Waiters::turn(Instant now, bool is_idle_leader) {
     waiter->is_postponed_ = false;
     unsettled_.push_back(std::move(waiter));
   }
-  if (queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) return;
+  if (empty() && queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) {
+    return;
+  }
   turned_at_ = now;
   start_hold_timer(now);
   const std::vector<Pointer> settled = std::exchange(unsettled_, {});
@@ -183,7 +201,7 @@ Instant Waiters::next_deadline() const {
 void Waiters::settle(const Pointer& waiter, Instant now) {
   if (!waiter->is_queued() || waiter->popped_in_) return;
   if (waiter->result_) return end(waiter, *waiter->result_);
-  if (waiter->is_stopped_) return end(waiter, false);
+  if (waiter->is_stopped_ || waiter->links_.empty()) return end(waiter, false);
   if (!is_in_served_slots(*waiter)) return end(waiter, not_served());
   if (!waiter->is_started_ && waiter->is_current_) {
     waiter->is_started_ = true;
@@ -279,6 +297,7 @@ bool Waiters::is_next(const Link& link) const {
 }
 
 std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool all_keys) const {
+  if (waiter.links_.empty()) return {waiter.request_.keys.begin(), waiter.request_.keys.end()};
   std::vector<std::string_view> keys;
   keys.reserve(waiter.links_.size());
   for (const Link& link : waiter.links_) {
@@ -363,7 +382,7 @@ void Waiters::end(Pointer waiter, const Result<bool>& result) {
   }
   // Readers, and waiters that arrived after the held write, could extend the hold forever.
   if (waiter->request_.count > 0 && !waiter->is_early_) hold_until_.reset();
-  by_deadline_.erase(waiter->by_deadline_);
+  if (const auto at = std::exchange(waiter->by_deadline_, std::nullopt)) by_deadline_.erase(*at);
   waiter->done(result);
 }
 

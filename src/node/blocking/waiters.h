@@ -182,6 +182,8 @@ class Waiters {
   void for_each_queue(std::string_view table, std::string_view key, VisitQueue visit);
   void for_each_queue(std::string_view table, VisitQueue visit);
   void mark(Queues::iterator queue);
+  // Whether it can send its only pop at once, because nothing has to precede that.
+  bool needs_no_place(const Waiter& waiter);
   void admit_early();
   void settle(const Pointer& waiter, Instant now);
   void expire(Instant now);
@@ -247,6 +249,7 @@ class Waiter {
     Instant deadline = kNever;
     Instant barrier_deadline = kNever;  // for the read barrier that it may need first
     bool barrier_needs_quorum = false;
+    bool tries_once = false;  // it may end unserved after one pop; requires: no key twice
   };
 
   explicit Waiter(Request request) : request_(std::move(request)) {}
@@ -267,13 +270,13 @@ class Waiter {
 
  private:
   friend class Waiters;
-  bool is_queued() const { return !links_.empty(); }
+  bool is_queued() const { return by_deadline_.has_value(); }
   bool has_any() const;
 
   const Request request_;
-  std::vector<Waiters::Link> links_;
-  Waiters::Deadlines::iterator by_deadline_;
-  uint64_t writes_before_ = 0;  // Port::last_arrival() when it arrived
+  std::vector<Waiters::Link> links_;                         // none if it needs no place
+  std::optional<Waiters::Deadlines::iterator> by_deadline_;  // until it ends
+  uint64_t writes_before_ = 0;                               // Port::last_arrival() when it arrived
   Instant arrived_at_{};
   uint64_t last_pop_ = 0;               // its number
   std::optional<uint64_t> popped_in_;   // the series of its pop in flight

@@ -76,6 +76,7 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
 
   std::shared_ptr<Popper> arrive(std::string_view keys, Instant deadline = kNever) {
     Waiter::Request request{.table = "t", .keys = {}, .group = group, .deadline = deadline};
+    request.tries_once = tries_once;
     for (const char key : keys) request.keys.emplace_back(1, key);
     auto waiter = std::make_shared<Popper>(std::move(request), *this);
     waiters.add(now, waiter);
@@ -139,6 +140,7 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   Instant now{1s};
   Status refused;
   bool leaves = false;
+  bool tries_once = false;
   bool is_idle_leader = false;
   std::string group;
   std::map<char, std::string> lists;
@@ -155,6 +157,55 @@ TEST_F(WaiterQueues, SendsOnePopForEachElementInOrderOfArrival) {
   EXPECT_EQ(log.size(), 2U);
   settle();
   EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axay");
+}
+
+TEST_F(WaiterQueues, ASingleTryEndsAfterOnePop) {
+  tries_once = true;
+  set('b', "x");
+  const auto first = arrive("ab"), second = arrive("ab");
+  EXPECT_EQ(log.size(), 2U);
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome, "bxnil");
+  EXPECT_TRUE(waiters.empty());
+}
+
+TEST_F(WaiterQueues, ASingleTryOvertakesNoWaiterAndNoWrite) {
+  const auto blocked = block("a");
+  tries_once = true;
+  arrive("ba");
+  EXPECT_TRUE(log.empty());
+  set('c', "x");
+  ++arrivals;
+  const auto behind_write = arrive("c");
+  EXPECT_TRUE(log.empty());
+  ++sent;
+  set('a', "y");
+  settle();
+  EXPECT_EQ(blocked->outcome + behind_write->outcome, "aycx");
+}
+
+TEST_F(WaiterQueues, ASingleTryIsRepairedAfterACancelOrALostQuorum) {
+  tries_once = true;
+  set('a', "xy");
+  const auto cancelled = arrive("a");
+  settle();
+  const auto in_doubt = arrive("a");
+  waiters.cancel(cancelled);
+  refused = Status::unavailable("no quorum");
+  waiters.turn(now);
+  EXPECT_EQ(in_doubt->outcome, code_name(Code::kUnknownOutcome));
+  refused = {};
+  settle();
+  EXPECT_EQ(lists['a'], "xy");
+}
+
+TEST_F(WaiterQueues, ASingleTryEndsWithoutAQuorum) {
+  tries_once = true;
+  const auto waiter = arrive("a");
+  refused = Status::unavailable("no quorum");
+  waiters.turn(now);
+  EXPECT_EQ(waiter->outcome, code_name(Code::kUnknownOutcome));
+  settle();
 }
 
 TEST_F(WaiterQueues, ThoseOfSlotsThatLeaveEndAfterTheirPops) {

@@ -62,6 +62,7 @@ uint64_t Waiters::Additions::exposed_to(const value::Operation& operation) const
 
 template <class Each>
 void Waiters::for_each_edited(std::string_view transaction, bool only_additions, Each each) {
+  if (queues_.empty()) return;
   value::TransactionReader reader(transaction);
   value::Operation previous;
   for (value::Operation operation; reader.next(operation);) {

@@ -20,6 +20,7 @@
 #include "resp/session/pop_group.h"
 #include "value/answer.h"
 #include "value/arguments.h"
+#include "value/collections/guarded_pop.h"
 #include "value/collections/list.h"
 #include "value/collections/sorted_set.h"
 
@@ -270,7 +271,13 @@ void write_popped(const Pop& pop, string_view key, const Answer& answer, Reply& 
 // it did in this node's snapshot.
 class PipelinedPops final : public PopGroup {
  public:
-  PipelinedPops(string_view table, Kind kind) : table_(table) { options_.group = kind_name(kind); }
+  PipelinedPops(string_view table, Kind kind) : table_(table) {
+    constexpr size_t kUsualPops = 16;
+    options_.group = kind_name(kind);
+    options_.keys.reserve(kUsualPops);
+    sources_.reserve(kUsualPops);
+    pops_.reserve(kUsualPops);
+  }
 
   // Returns false, with nothing changed, unless the earlier pops leave it an element.
   bool add(const Moment& moment, const Request& request) {
@@ -315,12 +322,14 @@ class PipelinedPops final : public PopGroup {
       for (; skipped < one.skipped_end; ++skipped) {
         append(value::OperationKind::kIfAbsent, options_.keys[skipped_[skipped]]);
       }
-      if (guards_all || source.last_pop == i) append(value::OperationKind::kIfPresent, key);
-      if (!source.end_time && !one.pop.destination) {
+      if (!source.has_guarded_pops && (guards_all || source.last_pop == i)) {
+        append(value::OperationKind::kIfPresent, key);
+      }
+      if (!source.has_guarded_pops && !source.end_time && !one.pop.destination) {
         source.end_time = batch_.edits();
         append(value::OperationKind::kEndTime, key);
       }
-      append_pop(one.pop, key);
+      append_pop(one.pop, key, source.has_guarded_pops ? value::kPopIsGuarded : 0);
       one.answer = batch_.edits() - 1;
     }
   }
@@ -348,8 +357,8 @@ class PipelinedPops final : public PopGroup {
     const bool fits_twice = bytes <= size_t{8} << 20;
     for (auto one = pops_.rbegin(); one != pops_.rend(); ++one) {
       const std::string& key = options_.keys[one->source];
-      const std::chrono::milliseconds end(
-          answers_[sources_[one->source].end_time.value_or(0)].number);
+      const std::optional<size_t> asked = sources_[one->source].end_time;
+      const std::chrono::milliseconds end(asked ? answers_[*asked].number : kKeyHasNoTtl);
       if (end.count() < 0 || !fits_twice) {
         undo(batch.step(), *one);
         continue;
@@ -365,6 +374,7 @@ class PipelinedPops final : public PopGroup {
   struct Source {
     uint64_t left = 0;
     bool is_other_kind = false;
+    bool has_guarded_pops = false;                  // they need no other operations
     size_t hash = 0;                                // of its key
     size_t last_pop = 0;                            // in pops_
     std::optional<size_t> end_time = std::nullopt;  // the number of that answer
@@ -385,26 +395,30 @@ class PipelinedPops final : public PopGroup {
     }
     const View view = moment.peek(table_, key);
     keys.emplace_back(key);
-    sources_.push_back({.left = view.kind() == kind ? view.size() : 0,
-                        .is_other_kind = view.exists() && view.kind() != kind,
-                        .hash = hash});
+    sources_.push_back(
+        {.left = view.kind() == kind ? view.size() : 0,
+         .is_other_kind = view.exists() && view.kind() != kind,
+         .has_guarded_pops = !view.has_ttl() && Level{Detail::level(moment)} >= kLevelThree,
+         .hash = hash});
     return index;
   }
 
-  void append(value::OperationKind kind, string_view key, uint32_t flags = 0, int64_t count = 0) {
+  void append(value::OperationKind kind, string_view key, uint32_t flags = 0, int64_t count = 0,
+              int64_t guard = 0) {
     Detail::add(batch_, {.kind = kind,
                          .step = std::exchange(next_step_, value::Step::kSame),
                          .flags = flags,
                          .table = table_,
                          .key = key,
-                         .delta = count});
+                         .delta = count,
+                         .second = guard});
   }
 
   // A portion begins with an empty hand.
-  void append_pop(const Pop& pop, string_view key) {
+  void append_pop(const Pop& pop, string_view key, int64_t guard) {
     if (pop.kind == Kind::kSortedSet) {
       const uint32_t end = pop.score_end == ScoreEnd::kHighest ? value::kScorePopsHighest : 0;
-      return append(value::kSortedSetPop, key, end, pop.count);
+      return append(value::kSortedSetPop, key, end, pop.count, guard);
     }
     const auto at = [](ListEnd end) { return end == ListEnd::kBack ? value::kListAtTail : 0; };
     if (pop.destination) {
@@ -412,7 +426,7 @@ class PipelinedPops final : public PopGroup {
       append(value::kListPushHand, *pop.destination, at(pop.destination_end));
     }
     const uint32_t form = answers_bare_element(pop) ? value::kListPopAnswersOne : 0;
-    append(value::kListPop, key, at(pop.list_end) | form, pop.count);
+    append(value::kListPop, key, at(pop.list_end) | form, pop.count, guard);
   }
 
   void undo(Batch& batch, const Planned& one) const {

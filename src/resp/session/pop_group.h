@@ -1,8 +1,8 @@
 // Pipelined blocking pops whose keys have data. They share one transaction, in which all of them
 // pop or none does, so that no pop overtakes one that has to wait (request_group.h).
 //
-// The group is one call in the node's queues. So it cannot overtake other clients either, and its
-// elements are pushed back after a disconnect. It never waits for an element.
+// The group is one of the node's blocking calls. So it cannot overtake other clients either, and
+// its elements are pushed back after a disconnect. It never waits for an element.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,11 @@
 #include "ram/blocking.h"
 #include "resp/registry/calls.h"
 #include "resp/session/request_group.h"
+#include "value/single_try.h"
 
 namespace ram::resp {
 
-class PopGroup : public Consumer {
+class PopGroup : public Consumer, public SingleTry {
  public:
   // On the connection's thread, once has_popped(). As in BlockingCommand.
   virtual std::vector<std::string> replies(Version version) const = 0;

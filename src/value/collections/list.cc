@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "value/arguments.h"
 #include "value/collections/editor.h"
+#include "value/collections/guarded_pop.h"
 #include "value/collections/view_walk.h"
 #include "value/operation_table.h"
 
@@ -85,6 +86,7 @@ Outcome push_hand(Editor& list, const Operation& operation, AnswerWriter& answer
 // These two decide by the hand before they look at their key, which may be of another kind.
 
 Outcome pop_unless_done(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (fails_pop_guard(cell, operation, work)) return Outcome::kConditionFailed;
   if (!has(operation, kListPopOfMany) || work.hand().is_empty()) {
     return edit<Kind::kList, pop>(cell, operation, answers, work);
   }

@@ -10,6 +10,7 @@
 #include "value/arguments.h"
 #include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
+#include "value/collections/guarded_pop.h"
 #include "value/collections/views.h"
 #include "value/operation_table.h"
 
@@ -117,6 +118,7 @@ Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answe
 
 // The keys after the first one with a member may hold any kind.
 Outcome pop(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (fails_pop_guard(cell, operation, work)) return Outcome::kConditionFailed;
   if (has(operation, kScorePopsFirstKey) && !work.hand().is_empty()) {
     answers.nothing();
     return Outcome::kApplied;
