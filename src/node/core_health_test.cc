@@ -189,6 +189,21 @@ TEST(CoreHealth, SurvivorsWithoutAQuorumReportEachDeathOnceAndNeverEachOther) {
   }
 }
 
+TEST(CoreHealth, OnlyTheTimeInWhichANodeRunsCountsTowardsALostQuorum) {
+  // The second node is so starved that every gap between its passes is a pause.
+  for (const Duration gap : {1ms, 200ms}) {
+    ObservedCluster cluster(3);
+    NodeCore& follower = cluster.village.core((cluster.settle() + 1) % 3);
+    Instant now = cluster.village.now() + 10s;
+    const auto has_lost_quorum = [&] { return follower.status(now).state == NodeState::kNoQuorum; };
+    EXPECT_FALSE(has_lost_quorum());
+    follower.turn(now);
+    EXPECT_FALSE(has_lost_quorum());
+    for (int pass = 0; pass < 400; ++pass) follower.turn(now += gap);
+    EXPECT_TRUE(has_lost_quorum());
+  }
+}
+
 TEST(CoreHealth, AnUnreachableStandbyIsReportedButDegradesNothing) {
   ObservedCluster cluster(6);
   cluster.settle();

@@ -256,8 +256,6 @@ class NodeCore::Inside final : public consensus::Transport,
 
   LocalNode node_;
   ReadGate& gate_;
-  const channels::Subscriptions& audience_;
-  const changes::Watches& watches_;
   Remains remains_;
   std::unique_ptr<Persistence> persistence_;  // null: memory-only
   DiskReports disk_reports_{node_};

@@ -100,8 +100,7 @@ void NodeCore::Inside::turn(Instant now) {
     node_.wake();
   }
   if (persistence_) persistence_->start_jobs(now);
-  waiters_.turn(now, /*is_idle_leader=*/!waiters_.empty() && node_.has_replica() && node_.leads() &&
-                         node_.applied() == node_.replica().last());
+  waiters_.turn(now, !waiters_.empty() && node_.is_idle_leader());
   give_back();
 }
 
@@ -119,7 +118,7 @@ void NodeCore::Inside::give_back() {
 }
 
 void NodeCore::Inside::follow_leadership(Instant now) {
-  node_.leader_watch().listen(now, node_.replica());
+  node_.leader_watch().listen(now, node_.replica(), node_.timeouts().own_pause);
   const bool lost = node_.is_member() && node_.no_quorum(now);
   if (node_.leader_watch().on_quorum(lost)) {
     reporter_.look_at_members(now);
@@ -226,11 +225,10 @@ void NodeCore::Inside::send_own_records(Instant now) {
       // Their pops then leave in the same message as these writes. They and their read barriers
       // ask for another pass, which only a pop that stays unsent needs.
       const bool was_woken = node_.is_woken();
-      waiters_.turn(now, /*is_idle_leader=*/!has_writes && node_.leads() &&
-                             node_.applied() == node_.replica().last());
-      node_.begin_pass();
+      waiters_.turn(now, !has_writes && node_.is_idle_leader());
+      node_.set_woken(was_woken);
       own_.pack(now, window, carry, &gate, &waiters_);
-      node_.wake_if(was_woken || own_.waiting() > 0);
+      node_.wake_if(own_.waiting() > 0);
     }
     if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());
@@ -294,8 +292,7 @@ void NodeCore::Inside::turn_leases(Instant now) {
 }
 
 bool NodeCore::Inside::has_waiting_clients() const {
-  return reads_.waits_for_entries() || !waiters_.empty() || !audience_.is_empty() ||
-         !watches_.is_empty();
+  return reads_.waits_for_entries() || !listeners_.is_empty();
 }
 
 void NodeCore::Inside::send_messages(Instant now) {

@@ -63,6 +63,7 @@ class LocalNode {
   void wake() { again_ = true; }
   void wake_if(bool condition) { again_ |= condition; }
   bool is_woken() const { return again_; }
+  void set_woken(bool is_woken) { again_ = is_woken; }
   void begin_pass() { again_ = false; }
 
   // ---- valid at any time ----
@@ -78,12 +79,17 @@ class LocalNode {
     return is_short ? timeouts_.short_pace : timeouts_.long_pace;
   }
   bool leads() const { return replica_ && replica_->is_leader(); }
+  // It leads, and has applied its whole log.
+  bool is_idle_leader() const { return leads() && applied_ == replica_->last(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // The committed configuration has this node.
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
   // It copies the shard of --split-from, or asks to.
   bool is_copy() const;
-  bool no_quorum(Instant now) const { return replica_ && silence(now) >= timeouts_.no_quorum; }
+  bool no_quorum(Instant now) const {
+    return replica_ && leader_watch_.observed_silence(now, *replica_, timeouts_.own_pause) >=
+                           timeouts_.no_quorum;
+  }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
   // The message is of this node's cluster, and addressed to this member.
   bool accepts(const Heading& heading) const {

@@ -24,8 +24,6 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
                          const Clock& clock, Network& network, Log& log)
     : node_(std::move(options), slot, clock, network, log),
       gate_(gate),
-      audience_(audience),
-      watches_(watches),
       memory_(node_.incarnation(), node_.options().memory_bytes_max, node_.options().when_full,
               node_.options().mistakes.memory),
       touched_(gate, node_.options().mistakes.lease,

@@ -40,6 +40,8 @@ class Listeners final : public machine::ChangeSink {
         paged_(watches.history(), mistakes.forgets_old_bytes),
         deltas_(watches.history()) {}
 
+  bool is_empty() const { return waiters_.empty() && audience_.is_empty() && watches_.is_empty(); }
+
   // ---- a state ----
 
   // This node is a member of `cluster` from now on, with a state as of `revision`.

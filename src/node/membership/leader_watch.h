@@ -19,14 +19,16 @@ class LeaderWatch {
   void restart(Instant now) {
     const bool lost = lost_;
     *this = {};
-    contact_ = now;
+    contact_ = listened_ = now;
     lost_ = lost;
   }
 
   // ---- contact ----
 
   // Takes note of when `replica` heard a leader.
-  void listen(Instant now, const consensus::Replica& replica) {
+  void listen(Instant now, const consensus::Replica& replica, Duration own_pause) {
+    observed_silence_ = observed_silence(now, replica, own_pause);
+    listened_ = now;
     contact_ = replica.is_leader() ? now : std::max(contact_, replica.leader_heard());
   }
   Instant contact() const { return contact_; }
@@ -34,6 +36,13 @@ class LeaderWatch {
   Duration silence(Instant now, const consensus::Replica& replica) const {
     if (replica.is_leader()) return Duration::zero();
     return now - std::max(contact_, replica.leader_heard());
+  }
+  // The part of that time in which this node ran: a gap between two passes counts as `own_pause` at
+  // most. The leader's messages may still wait in a socket.
+  Duration observed_silence(Instant now, const consensus::Replica& replica,
+                            Duration own_pause) const {
+    return std::min(silence(now, replica),
+                    observed_silence_ + std::min(now - listened_, own_pause));
   }
   // Any member can send a snapshot, so its arrival does not show that the leader is alive.
   void on_snapshot(Instant now) { installed_ = now; }
@@ -76,6 +85,8 @@ class LeaderWatch {
 
  private:
   Instant contact_{};
+  Instant listened_{};
+  Duration observed_silence_{};  // as of listened_
   Instant installed_ = Instant::min();
   bool lost_ = false;
   Term term_;
