@@ -115,6 +115,9 @@ class Case:
     replies_vary: bool
     replies_zero: bool
 
+    def label(self) -> str:
+        return self.command.replace("{", "").replace("}", "")
+
     def undoes_itself(self) -> bool:
         return self.undo.split()[:1] == self.command.split()[:1]
 

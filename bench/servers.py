@@ -43,6 +43,21 @@ def processor_seconds(processes: Iterable[Process]) -> float:
     return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
+def _is_running(process: Process) -> bool:
+    for thread in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+        with contextlib.suppress(OSError):  # the thread may have ended
+            if b") R " in (thread / "stat").read_bytes():
+                return True
+    return False
+
+
+def processor_seconds_when_idle(processes: Sequence[Process]) -> float:
+    """Waits until all their threads sleep."""
+    while any(map(_is_running, processes)):
+        time.sleep(0.001)
+    return processor_seconds(processes)
+
+
 def sampled_seconds(processes: Sequence[Process]) -> tuple[float, float]:
     """All CPU time, and the part in user space, as the kernel samples them with each tick."""
     total, user = (sum(time.clock_gettime(~process.pid << 3 | clock) for process in processes)
@@ -89,8 +104,10 @@ def ask(ports: Iterable[int], *arguments: str) -> dict[str, Any]:
 def awake_cores() -> Iterator[None]:
     """Keeps each core out of its sleep states, with a process that runs when nobody else wants to:
     so that waking one is not what is measured."""
+    # Without the yield, Linux sometimes keeps a server waiting behind it until the next tick.
+    spin = "import os\nwhile True: os.sched_yield()"
     idlers = [subprocess.Popen([*ENDS_WITH_US, "chrt", "--idle", "0", "taskset", "-c", str(core),
-                                sys.executable, "-c", "while True: pass"])
+                                sys.executable, "-c", spin])
               for core in sorted(os.sched_getaffinity(0))]
     try:
         yield

@@ -1,0 +1,40 @@
+"""Runs empty jobs through the BullMQ and Sidekiq applications of tests/queues."""
+
+import contextlib
+import dataclasses
+import sys
+from typing import Any, Iterator, Sequence
+
+import servers
+
+sys.path.insert(0, str(servers.ROOT / "tests" / "queues"))
+import libraries  # type: ignore[import]  # noqa: E402
+from fleet import Fleet  # type: ignore[import]  # noqa: E402
+
+LIBRARIES = (libraries.BULLMQ, libraries.SIDEKIQ)
+
+
+@dataclasses.dataclass(frozen=True)
+class Application:
+    fleet: Any
+
+    def processes(self) -> list[servers.Process]:
+        return [each.process for each in self.fleet.producers + self.fleet.workers]
+
+    def run(self, count: int) -> None:
+        earlier = len(self.fleet.done)
+        # These numbers are neither delayed nor retried.
+        self.fleet.enqueue(range(10 * earlier + 1, 10 * (earlier + count), 10))
+        self.fleet.wait_until(lambda: len(self.fleet.done) == earlier + count,
+                              "all jobs are done", 600)
+
+
+@contextlib.contextmanager
+def application(library: Any, ports: Sequence[int], warm_up_jobs: int) -> Iterator[Application]:
+    """Three producers and three workers, spread over `ports`."""
+    with Fleet(library, own_sessions=False) as fleet:
+        each = [[ports[number % len(ports)]] for number in range(3)]
+        fleet.start(each, each)
+        started = Application(fleet)
+        started.run(warm_up_jobs)
+        yield started
