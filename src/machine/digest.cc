@@ -13,8 +13,7 @@
 namespace ram::machine {
 
 [[gnu::noinline]] uint64_t digest_of(std::string_view bytes, uint64_t seed) {
-  if (bytes.size() >= kLongHashBytesMin) return hash_long_bytes(bytes, seed);
-  return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+  return hash_bytes<XXH3_64bits_withSeed>(bytes, seed);
 }
 
 uint64_t entry_digest(uint64_t key_digest, Revision revision, uint8_t type, std::string_view value,

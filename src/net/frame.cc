@@ -36,8 +36,7 @@ std::string version_reason(uint8_t theirs) {
 }
 
 uint32_t checksum_of(std::string_view body, uint64_t seed) {
-  if (body.size() >= kLongHashBytesMin) return static_cast<uint32_t>(hash_long_bytes(body, seed));
-  return static_cast<uint32_t>(XXH3_64bits_withSeed(body.data(), body.size(), seed));
+  return static_cast<uint32_t>(hash_bytes<XXH3_64bits_withSeed>(body, seed));
 }
 
 // The same for a body in pieces.

@@ -32,15 +32,15 @@ constexpr auto kPowers = [] {
   return powers;
 }();
 
-[[gnu::flatten]] uint64_t hash_of_nothing(uint64_t seed) {
-  return XXH3_64bits_withSeed("", 0, seed);
+[[gnu::noinline]] uint64_t hash_out_of_line(std::string_view bytes, uint64_t seed) {
+  return hash_bytes<XXH3_64bits_withSeed>(bytes, seed);
 }
 
-// Most elements lack either a key or a value, which then takes no call.
+// Most keys and values are short or absent. In a flattened caller, those take no call.
 [[gnu::always_inline]] inline uint64_t hash_with_seed(std::string_view bytes, uint64_t seed) {
-  if (bytes.size() >= kLongHashBytesMin) return hash_long_bytes(bytes, seed);
-  return bytes.empty() ? hash_of_nothing(seed)
-                       : XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
+  constexpr size_t kShortBytesMax = 16;
+  return bytes.size() <= kShortBytesMax ? hash_bytes<XXH3_64bits_withSeed>(bytes, seed)
+                                        : hash_out_of_line(bytes, seed);
 }
 
 // The first eight bytes, padded with zeros. The loads of a shorter string overlap.
@@ -302,8 +302,8 @@ size_t child_at(const Inner& node, uint64_t& position) {
 
 }  // namespace
 
-uint32_t hash_prefix(std::string_view key) {
-  return static_cast<uint32_t>(XXH3_64bits_withSeed(key.data(), key.size(), kPrefixSeed) >> 32);
+[[gnu::flatten]] uint32_t hash_prefix(std::string_view key) {
+  return static_cast<uint32_t>(hash_with_seed(key, kPrefixSeed) >> 32);
 }
 
 uint64_t hash_of_strings(std::string_view key, std::string_view value) {
@@ -315,7 +315,7 @@ uint64_t list_weight(uint64_t position) {
          kPowers[2][(position >> 16) & 0xff] * kPowers[3][(position >> 24) & 0xff];
 }
 
-Summary summary_of(const Element& element, const Long* apart) {
+[[gnu::flatten]] Summary summary_of(const Element& element, const Long* apart) {
   const uint64_t hash =
       apart == nullptr ? hash_of_strings(element.key, element.value) : apart->hash;
   // A borrowed block has a score that is no part of the element.
@@ -350,7 +350,7 @@ Element Leaf::element(size_t i) const {
   return Reader(*this)[i];
 }
 
-Summary Leaf::sum_up(size_t first, size_t last) const {
+[[gnu::flatten]] Summary Leaf::sum_up(size_t first, size_t last) const {
   const Reader elements(*this);
   Summary sum;
   for (size_t i = first; i < last; ++i) {
