@@ -29,7 +29,8 @@ class ChangeSink {
   // `key` is in `table` what the cell says from `revision` on; or the table has no key then, and no
   // other change of it came before in the same revision. All nodes hear the same, in this order.
   // What is named lives as long as the call. The elements of a collection must not be read: the
-  // cell may have those of a later revision, and the store those of an earlier one.
+  // cell may have those of a later revision, and the store those of an earlier one. The store may
+  // also have an earlier version of a large string.
   virtual void on_changed(Revision revision, std::string_view table, std::string_view key,
                           const value::Cell& cell) = 0;
   // The draft of a paged string, which was not committed when on_changed() last saw it, has reached

@@ -18,7 +18,9 @@
 #include "value/collections/set.h"
 #include "value/collections/sorted_set.h"
 #include "value/keys/generic.h"
+#include "value/strings/hyperloglog.h"
 #include "value/strings/paged_string.h"
+#include "value/strings/patch.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
@@ -336,6 +338,39 @@ TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
   EXPECT_GT(tested.machine.revision().value, 5'000U);
 }
 
+// The tables have at most two keys, and so come and go.
+TEST_F(MachineShortPaths, AgreeOnMovesBetweenTables) {
+  Generator generator;
+  generator.words = 500;
+  apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
+  const auto anywhere = [&](OperationKind kind) {
+    return value::Operation{.kind = kind,
+                            .table = std::string_view("otu").substr(generator.below(3), 1),
+                            .key = std::string_view("kl").substr(generator.below(2), 1)};
+  };
+  const testing::ReleasedOperation push = operations_of('l', kLevelTwo).front();
+  for (int64_t elapsed = 1; elapsed <= 500; ++elapsed) {
+    std::vector<std::string> transactions(8);
+    for (std::string& bytes : transactions) {
+      Transaction transaction;
+      value::Operation to = anywhere(OperationKind::kIfAbsent);
+      if (generator.below(3) == 0) {
+        generator.append(transaction, push, to, generator.below(2) == 0 ? 1 : 150);
+      } else {
+        transaction.operation(anywhere(value::kLift));
+        if (generator.below(2) == 0) transaction.operation(to);
+        to.kind = generator.below(4) == 0 ? OperationKind::kErase : value::kPlace;
+        transaction.operation(to);
+      }
+      bytes = transaction.bytes();
+    }
+    ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
+    tested.store.tick(64);
+    tested.store.check_invariants();
+  }
+  EXPECT_GT(tested.machine.revision().value, 1'500U);
+}
+
 TEST_F(MachineShortPaths, RefuseAMoveToAKeyOfAnotherShard) {
   const ClusterId id = testing::Node::parameters().cluster;
   // It serves "bar", and not "foo".
@@ -375,6 +410,68 @@ TEST_F(MachineShortPaths, AgreeOnASeriesThatUsesUpTheWorkOfItsRecord) {
   ASSERT_NO_FATAL_FAILURE(apply(transactions, 1));
   EXPECT_EQ(tested.replies[4'000].outcome, value::Outcome::kApplied);
   EXPECT_EQ(tested.replies[4'198].outcome, value::Outcome::kOverloaded);
+}
+
+std::string raise_register(uint64_t index, uint64_t to) {
+  std::string update;
+  value::hll::append_update({static_cast<uint16_t>(index), static_cast<uint8_t>(to)}, update);
+  return Transaction()
+      .operation(value::ArgumentWriter().add(update).in(
+          {.kind = value::kRaiseRegisters, .table = "t", .key = "k"}))
+      .bytes();
+}
+
+// Some of these destroy a HyperLogLog, or make its string paged.
+std::string random_string_edit(Generator& generator) {
+  if (generator.below(4) > 0) return raise_register(generator.below(10), generator.below(50));
+  Transaction edit;
+  value::Operation operation{.kind = value::kPatch, .table = "t", .key = "k"};
+  if (generator.below(4) == 0) {
+    return edit.append("k", std::string(3'000 * generator.below(2), 'a')).bytes();
+  }
+  if (generator.below(8) == 0) {
+    operation.kind = generator.below(2) == 0 ? OperationKind::kSetEnd : OperationKind::kOwn;
+    operation.until.ms = 100;
+    operation.owner = 1;
+    return edit.operation(operation).bytes();
+  }
+  operation.delta = generator.within({0, 17'000});
+  return edit.operation(value::ArgumentWriter().add(generator.word()).in(operation)).bytes();
+}
+
+TEST_F(MachineShortPaths, AgreeOnManyEditsOfALargeContiguousString) {
+  Generator generator;
+  const std::string dense = value::hll::encode({}, /*dense=*/true);
+  // Valid, but so wasteful that the first change makes it short.
+  const std::string sparse =
+      value::hll::encode({}, /*dense=*/false).substr(0, 16) + std::string(8'192, '\1');
+  for (int64_t elapsed = 1; elapsed <= 300; ++elapsed) {
+    if (elapsed == 100) apply(encode_raise(kOrigin, kLevelThree, 0));
+    std::vector<std::string> transactions(1 + generator.below(20));
+    for (std::string& bytes : transactions) bytes = random_string_edit(generator);
+    if (elapsed % 2 == 1) {
+      transactions[0] = Transaction().put("k", elapsed % 3 == 0 ? sparse : dense).bytes();
+      transactions.insert(transactions.begin() + 1, Transaction().append("k", "").bytes());
+    }
+    ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
+  }
+  tested.store.check_invariants();
+}
+
+TEST_F(MachineShortPaths, StoreAHyperLogLogOnceAndAgreeOnTheWorkOfItsEdits) {
+  constexpr size_t kBytes = 64 << 10;
+  apply(encode_raise(kOrigin, kLevelThree, 0));
+  const std::string dense = value::hll::encode({}, /*dense=*/true);
+  apply({Transaction().put("k", dense).put("long", std::string(kBytes, ' ')).bytes()}, 1);
+  // The reads leave room for some of the edits.
+  std::vector<std::string> transactions(kRecordWorkBytesMax / kBytes - 2,
+                                        Transaction().with(OperationKind::kGet, "long").bytes());
+  const size_t reads = transactions.size();
+  for (uint64_t index = 0; index < 200; ++index) transactions.push_back(raise_register(index, 1));
+  ASSERT_NO_FATAL_FAILURE(apply(transactions, 2));
+  EXPECT_EQ(tested.replies[reads + 20].outcome, value::Outcome::kApplied);
+  EXPECT_EQ(tested.replies.back().outcome, value::Outcome::kOverloaded);
+  EXPECT_LT(tested.store.limbo_bytes(), 2 * dense.size());
 }
 
 }  // namespace short_paths_test

@@ -294,6 +294,7 @@ class Staging {
   std::vector<value::Operation> series_;  // have changed its cell, but not yet the store
   Revision series_revision_;              // of the last of them
   ChangeSink* series_sink_ = nullptr;     // that has heard of them
+  std::string series_text_;               // the newest value, if it is a contiguous string
   bool needs_reset_ = false;              // the last transaction was not single
   std::vector<TableUse> uses_;
   std::vector<Item> items_;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/table_name.h"
 #include "machine/staging.h"
 #include "tree/draft.h"
@@ -65,11 +66,13 @@ void Staging::count_skipped_write(const Tables::Table& table, const Item& item) 
 }
 
 void Staging::apply_single(Revision revision, ChangeSink* sink) {
-  if (single_.item.cell.is_tree() && add_to_series(revision, sink)) return;
+  const value::Cell& cell = single_.item.cell;
+  const bool is_large = cell.is_tree() || cell.value_bytes() >= kLargeValueBytes;
+  if (is_large && add_to_series(revision, sink)) return;
   Tables::Table& table = *single_.table;
   write(table, single_.table_name, single_.item, revision, sink);
   tables_.commit_orders(revision);
-  if (!single_.item.cell.exists() && !tables_.empty_stay() && tables_.size(table) == 0) {
+  if (!cell.exists() && !tables_.empty_stay() && tables_.size(table) == 0) {
     tables_.drop(table);
   }
 }

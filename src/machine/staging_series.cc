@@ -7,6 +7,9 @@
 // the last page each time. A ChangeSink may read the string, but must not keep its pages before
 // on_series_stored().
 //
+// So do edits of a large string that is not paged, such as a dense HyperLogLog. Only its last
+// version is hashed, and copied to new memory.
+//
 // A move can be in the series of its source (staging_pair.cc). A destination that is a tree ends
 // the series, because the blocks that its draft replaces are freed only when the series ends.
 //
@@ -19,10 +22,12 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "machine/staging.h"
 #include "store/same_bytes.h"
 #include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
+#include "value/strings/hyperloglog.h"
 #include "value/strings/patch.h"
 
 namespace ram::machine {
@@ -30,10 +35,25 @@ namespace {
 
 constexpr size_t kSeriesOperationsMax = 1'024;
 
+bool can_have_series(const value::Cell& cell) {
+  return cell.is_tree() || (!cell.is_collection() && cell.value_bytes() >= kLargeValueBytes &&
+                            cell.value_bytes() <= value::kContiguousBytesMax);
+}
+
+// Moves the edited string of `cell` from `work` to `text`. The next operation then counts the same
+// work as for a stored value, which it must, because work can decide a reply.
+[[gnu::noinline]] void move_out_of_work(value::Cell& cell, value::Work& work, std::string& text) {
+  cell.change(text.assign(cell.value()));
+  work.reset(work.now());
+}
+
 // These neither capture their key, nor need its revision. The removal of due fields needs that to
 // keep the key's owner.
 bool can_be_in_series(value::OperationKind kind, const value::Cell& cell) {
-  if (!cell.is_collection()) return value::is_patch(kind) || kind == value::OperationKind::kAppend;
+  if (!cell.is_collection()) {
+    return value::is_patch(kind) || kind == value::OperationKind::kAppend ||
+           (kind == value::kRaiseRegisters && !cell.is_tree());
+  }
   if (!value::is_of_family(kind)) return kind == value::OperationKind::kSetEnd;
   return value::may_change(kind) && kind != value::kExpireFields;
 }
@@ -54,7 +74,7 @@ bool Staging::series_continues() const {
   if (!series_.empty()) {
     count_skipped_write(*single_.table, item);
   } else if (!series_continues() || !can_be_in_series(operation.kind, item.cell) ||
-             item.base == nullptr) {
+             !can_have_series(item.cell) || item.base == nullptr) {
     return false;
   }
   series_.push_back(operation);
@@ -67,6 +87,7 @@ void Staging::report_in_series(Revision revision, ChangeSink* sink) {
   series_revision_ = revision;
   series_sink_ = sink;
   if (sink != nullptr) sink->on_changed(revision, single_.table_name, item.key.bytes, item.cell);
+  if (item.cell.has_text()) move_out_of_work(item.cell, work_, series_text_);
   item.cell.settle();
 }
 
@@ -94,7 +115,7 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
   const value::Cell& cell = single_.item.cell;
   if (reply.outcome != value::Outcome::kApplied) {
     if (cell.is_touched() && !keeps_failed_edit_) roll_back_series();
-  } else if (!cell.is_tree()) {
+  } else if (!can_have_series(cell)) {
     // apply() erases or replaces the key.
     count_skipped_write(*single_.table, single_.item);
     series_.clear();
@@ -110,6 +131,7 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
     value::AnswerWriter answers(unused);
     const value::Outcome outcome = operate_in_series(operation, answers);
     RAM_CHECK(outcome == value::Outcome::kApplied);
+    work_.forget_saved();
   }
   work_.field_ttls_set = field_ttls_set;
   write_series();
@@ -121,8 +143,9 @@ value::Outcome Staging::operate_in_series(const value::Operation& operation,
 
 [[gnu::noinline]] void Staging::write_series() {
   put(*single_.table, single_.item, series_revision_);
-  if (series_sink_ != nullptr && !single_.item.cell.is_collection()) {
-    series_sink_->on_series_stored(single_.item.cell);
+  const value::Cell& cell = single_.item.cell;
+  if (series_sink_ != nullptr && cell.is_tree() && !cell.is_collection()) {
+    series_sink_->on_series_stored(cell);
   }
   series_.clear();
   work_.finish();

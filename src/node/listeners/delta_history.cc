@@ -48,16 +48,20 @@ std::optional<std::string> runs_between(std::string_view old, std::string_view n
   return runs;
 }
 
+void apply_runs(std::string_view runs, std::string& bytes) {
+  for (Reader reader(runs); !reader.rest().empty();) {
+    const uint64_t offset = reader.varint();
+    const std::string_view run = reader.bytes();
+    bytes.replace(offset, run.size(), run);
+  }
+}
+
 }  // namespace delta_history
 
 struct DeltaHistory::Delta {
   std::string replay() const {
     std::string bytes = previous != nullptr ? previous->replay() : std::string(base.view());
-    for (Reader reader(runs); !reader.rest().empty();) {
-      const uint64_t offset = reader.varint();
-      const std::string_view run = reader.bytes();
-      bytes.replace(offset, run.size(), run);
-    }
+    delta_history::apply_runs(runs, bytes);
     return bytes;
   }
 
@@ -77,24 +81,31 @@ class DeltaHistory::Value final : public changes::DeferredValue {
 };
 
 void DeltaHistory::note(Revision revision, std::string_view table, std::string_view key,
-                        uint64_t key_hash, const SharedBytes& value) {
+                        uint64_t key_hash, std::string_view value, const SharedBytes* whole) {
   if (!history_.keeps_any() || value.size() > value::kContiguousBytesMax) {
-    return history_.note(revision, table, key, value.view(), Cause::kPut, &value);
+    return history_.note(revision, table, key, value, Cause::kPut, whole);
   }
   Chain& chain = chains_[key_hash % kChains];
   std::optional<std::string> runs;
   if (chain.key_hash == key_hash && chain.deltas < kDeltasPerChainMax) {
-    runs = delta_history::runs_between(chain.newest.view(), value.view(), kDeltaBytesMax);
+    const std::string_view old = chain.deltas == 0 ? chain.base.view() : chain.newest;
+    runs = delta_history::runs_between(old, value, kDeltaBytesMax);
   }
   if (!runs) {
-    chain = {.key_hash = key_hash, .newest = value, .last = nullptr};
-    return history_.note(revision, table, key, value.view(), Cause::kPut, &value);
+    chain = {.key_hash = key_hash,
+             .base = whole != nullptr ? *whole : SharedBytes(std::string(value)),
+             .newest = {},
+             .last = nullptr};
+    return history_.note(revision, table, key, chain.base.view(), Cause::kPut, &chain.base);
   }
   history_.charge(delta_history::kOverheadBytes + runs->size());
-  SharedBytes base = std::exchange(chain.newest, value);
-  if (chain.deltas++ > 0) base = {};
+  if (chain.deltas++ == 0) {
+    chain.newest = value;
+  } else {
+    delta_history::apply_runs(*runs, chain.newest);
+  }
   chain.last = std::make_shared<const Delta>(
-      Delta{std::move(chain.last), std::move(base), *std::move(runs)});
+      Delta{std::move(chain.last), std::exchange(chain.base, {}), *std::move(runs)});
   history_.note(revision, table, key, std::make_unique<Value>(chain.last));
 }
 

@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -23,9 +24,10 @@ class DeltaHistory {
  public:
   explicit DeltaHistory(changes::History& history) : history_(history) {}
 
-  // Notes in the history that the key holds `value`. `key_hash` only selects the base.
+  // Notes in the history that the key holds `value`. `key_hash` only selects the base. `whole`
+  // owns those bytes, or is null if they must be copied.
   void note(Revision revision, std::string_view table, std::string_view key, uint64_t key_hash,
-            const SharedBytes& value);
+            std::string_view value, const SharedBytes* whole);
   // Releases the chains. Call it when the history is emptied.
   void forget();
 
@@ -39,7 +41,8 @@ class DeltaHistory {
   class Value;
   struct Chain {
     uint64_t key_hash = 0;
-    SharedBytes newest;
+    SharedBytes base;                   // until the first delta takes it
+    std::string newest;                 // from then on
     std::shared_ptr<const Delta> last;  // shared with the history, and with the next delta
     size_t deltas = 0;
   };

@@ -32,13 +32,16 @@ Cause cause_of(const value::Cell& cell) {
   return Cause::kErased;
 }
 
-// Requires: the key has just been put, with at least kLargeValueBytes.
-[[gnu::noinline]] void note_stored_value(DeltaHistory& history, const store::Store& store,
-                                         Revision revision, std::string_view table,
-                                         std::string_view key) {
+// Requires: the key has just got `value`, with at least kLargeValueBytes.
+[[gnu::noinline]] void note_large_value(DeltaHistory& history, const store::Store& store,
+                                        Revision revision, std::string_view table,
+                                        std::string_view key, std::string_view value) {
   const store::Key hashed = store.key(key);
-  const SharedBytes& value = store.find(*store.find_table(table), hashed)->large()->bytes;
-  history.note(revision, table, key, hashed.hash, value);
+  const store::Entry& entry = *store.find(*store.find_table(table), hashed);
+  if (entry.revision() != revision) {  // it is in a series
+    return history.note(revision, table, key, hashed.hash, value, nullptr);
+  }
+  history.note(revision, table, key, hashed.hash, entry.value(), &entry.large()->bytes);
 }
 
 }  // namespace
@@ -165,7 +168,7 @@ void Listeners::on_done(const value::KeyEffect& deed) {
     paged_.on_paged(revision, table, key, cell);
   } else if (cell.value_bytes() >= kLargeValueBytes && cell.has_text() && !cell.is_collection()) {
     paged_.on_replaced(table, key);
-    note_stored_value(deltas_, machine_->tables().store(), revision, table, key);
+    note_large_value(deltas_, machine_->tables().store(), revision, table, key, cell.value());
   } else {
     paged_.on_replaced(table, key);
     const std::optional<std::string_view> value =

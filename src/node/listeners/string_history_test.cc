@@ -166,7 +166,9 @@ TEST(StringHistory, KeepsSmallEditsOfContiguousStringsInLittleMemory) {
     for (uint64_t left = random.below(4); left > 0; --left) text[random.below(text.size())] = byte;
     all.push_back(text);
     history.begin({});
-    deltas.note(Revision(all.size()), "t", std::to_string(key), key, SharedBytes(text));
+    const SharedBytes stored(text);
+    deltas.note(Revision(all.size()), "t", std::to_string(key), key, stored.view(),
+                random.one_in(2) ? &stored : nullptr);
     history.add(Revision(all.size()));
   }
   EXPECT_TRUE(values_after(history, start) == all);
