@@ -224,6 +224,17 @@ TEST_F(Trees, ElementsOfSixteenBytesStayWithinTheirMemory) {
   EXPECT_LE(hash.version().memory_bytes(), 45 * kCount);
 }
 
+TEST_F(Trees, TheEndOfALongQueueTakesBlocksOfFewSizes) {
+  Draft& draft = drafts_.open(filled(Order::kPosition, 10'000));
+  std::set<uint64_t> sizes;
+  for (uint64_t i = 0; i < 50; ++i) {
+    draft.insert(0, name_of(i));
+    sizes.insert(draft.version().memory_bytes());
+  }
+  EXPECT_LE(sizes.size(), 6U);
+  commit(draft).check_invariants();
+}
+
 TEST_F(Trees, ErasingMostElementsGivesTheirMemoryBack) {
   Draft& draft = drafts_.open(filled(Order::kHashed, 20'000));
   for (uint64_t i = 400; i < 20'000; ++i) draft.erase(name_of(i));

@@ -1,6 +1,7 @@
 #include "tree/editor.h"
 
 #include <algorithm>
+#include <bit>
 #include <new>
 #include <string>
 #include <utility>
@@ -161,17 +162,19 @@ const Long* Editor::block_for(const Element& element) {
   return head + (has_both ? 1 : 0) + element.key.size() + element.value.size();
 }
 
-// The caller sets its summary. That of the added elements is joined to `of_added`.
+// The caller sets its summary. That of the added elements is joined to `of_added`. Its size
+// is rounded up to `step`, a power of two.
 [[gnu::always_inline]] inline Leaf* Editor::make_leaf(const Run& before,
                                                       std::span<const Element> added,
-                                                      const Run& after, Summary& of_added) {
+                                                      const Run& after, Summary& of_added,
+                                                      size_t step) {
   size_t bytes = sizeof(Node);
   if (before.first < before.last) bytes += before.leaf->bytes_of(before.first, before.last);
   for (const Element& element : added) bytes += bytes_in_leaf(element);
   if (after.first < after.last) bytes += after.leaf->bytes_of(after.first, after.last);
   RAM_CHECK(bytes <= Leaf::kOffsetMask);
   const size_t slots = before.last - before.first + added.size() + after.last - after.first;
-  Leaf* const leaf = make_node<Leaf>(bytes, 0, slots);
+  Leaf* const leaf = make_node<Leaf>((bytes + step - 1) & ~(step - 1), 0, slots);
   LeafWriter writer(*leaf);
   writer.copy(before);
   for (const Element& element : added) {
@@ -368,6 +371,16 @@ void Editor::append(std::span<const Element> elements) {
   }
 }
 
+// A leaf that a draft edits again at one of its ends is probably the end of a queue. With exact
+// sizes, each edit would take a block that is not in the cache. With four sizes, two blocks
+// alternate. Only a large tree can spare the unused bytes.
+[[gnu::always_inline]] inline size_t Editor::size_step_for(const Path& path, size_t removed) const {
+  const Node& leaf = *path.node[0];
+  const bool is_queue = leaf.birth == draft_.birth_ && path.top >= 2 &&
+                        (path.index[0] == 0 || path.index[0] + removed == leaf.slots);
+  return is_queue ? std::bit_floor(shape_.leaf_bytes / 4) : 1;
+}
+
 // Requires: removed <= 1.
 void Editor::splice(const Path& path, size_t removed, std::span<const Element> added,
                     Change change) {
@@ -376,7 +389,8 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
   Parts parts{};
   if (old.slots + added.size() > removed) {
     Summary of_added;
-    Leaf* const leaf = make_leaf({&old, 0, i}, added, {&old, i + removed, old.slots}, of_added);
+    Leaf* const leaf = make_leaf({&old, 0, i}, added, {&old, i + removed, old.slots}, of_added,
+                                 size_step_for(path, removed));
     const Summary of_removed =
         removed == 0 ? Summary() : summary_of(Leaf::Reader(old)[i], old.long_block(i));
     Summary content = old.content();
@@ -403,7 +417,8 @@ Editor::Parts Editor::split(const Leaf& leaf, Change change) {
   const size_t last = leaf.slots - size_t{1};
   size_t at = change == Change::kGrewAtBack ? last : 1;
   if (change != Change::kGrewAtFront) {
-    while (at < last && leaf.bytes_of(0, at) < leaf.bytes_of(at, leaf.slots)) ++at;
+    const size_t all = leaf.bytes_of(0, leaf.slots);
+    while (at < last && 2 * leaf.bytes_of(0, at) < all) ++at;
   }
   Leaf* const left = make_leaf({&leaf, 0, at}, {});
   Leaf* const right = make_leaf({&leaf, at, leaf.slots}, {});

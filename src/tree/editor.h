@@ -1,6 +1,6 @@
 // Changes the shape of one tree of a draft: splits, joins and cuts. For this layer alone.
 //
-// A leaf has exactly the size of its elements, so an edit that changes that size makes a new leaf.
+// A leaf has no room to grow in, so an edit that changes the size of its elements makes a new leaf.
 // A node that keeps its size is changed in place if the draft allows it (draft.h).
 //
 // A node that overflows is split in the middle, or at the end of the tree if it grew there, so that
@@ -98,7 +98,8 @@ class Editor {
   const Long* block_for(const Element& element);
   size_t bytes_in_leaf(const Element& element) const;
   Leaf* make_leaf(const Run& before, std::span<const Element> added, const Run& after,
-                  Summary& of_added);
+                  Summary& of_added, size_t step = 1);
+  size_t size_step_for(const Path& path, size_t removed) const;
   Leaf* make_leaf(const Run& before, const Run& after);
   const Inner* make_inner(std::span<const Child> children);
   Separator between(const Leaf& left, const Leaf& right);
