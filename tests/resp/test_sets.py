@@ -101,6 +101,15 @@ class Sets(unittest.TestCase):
                     self.assertEqual(sorted(reply), sorted(members(numbers)))
                 self.assertEqual(replies[3:], [5000, 4999, [member for _, member in sums]])
 
+    def test_a_union_of_large_sets_is_stored_with_each_member_once(self):
+        sets = {"a": range(3000), "b": range(2000, 9000), "c": range(0, 12000, 7), "small": [-1, 5]}
+        for key, numbers in sets.items():
+            self.call("SADD", key, *members(numbers))
+        for keys in ("a", "a a", "c absent b a", "a small", "absent", "b c", "result a"):
+            sets["result"] = {number for key in keys.split() for number in sets.get(key, ())}
+            self.assertEqual(self.call("SUNIONSTORE", "result", *keys.split()), len(sets["result"]))
+            self.assertCountEqual(self.call("SMEMBERS", "result"), members(sets["result"]))
+
     def test_a_result_beyond_one_transaction_is_stored(self):
         for key in range(5):
             self.call("SADD", key, bytes([key]) * (7 << 20))

@@ -2,6 +2,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/limits.h"
 #include "ram/attempt.h"
@@ -10,6 +11,8 @@
 #include "resp/protocol/scores.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
+#include "value/collections/merged_sets.h"
+#include "value/collections/views.h"
 #include "value/staged_values.h"
 
 namespace ram::resp {
@@ -161,14 +164,29 @@ void combine_sorted_sets(ReadCall& call, Reply& reply) {
 
 // ---- storing ----
 
+// Empty unless it is a union of sets, and all that exist are trees.
+std::vector<tree::Version> trees_to_merge(const Plan& plan) {
+  if (plan.of != Of::kUnion || plan.has_scores) return {};
+  std::vector<tree::Version> trees;
+  for (const Combination::Source& source : plan.sources) {
+    if (source.view.size() == 0) continue;
+    if (!value::Views::is_tree(source.view)) return {};
+    trees.push_back(value::Views::tree_of(source.view));
+  }
+  return trees;
+}
+
 void store(UpdateCall& call, Reply& reply, Plan plan, std::string_view event) {
   if (call.moves_to_worker(Combination::lookups_of(plan))) return;
   Replacement result(call, call.table, call.words[1],
                      plan.has_scores ? Kind::kSortedSet : Kind::kSet);
-  // This pauses only if the result has become too large to store.
-  (void)Combination(std::move(plan), kStagedBytesMax).advance(SIZE_MAX, [&](const Element& member) {
-    return result.add(member);
-  });
+  // These stop early only if the result has become too large to store.
+  const auto add = [&](const Element& member) { return result.add(member); };
+  if (const std::vector<tree::Version> trees = trees_to_merge(plan); !trees.empty()) {
+    value::for_each_merged(trees, [&](std::string_view member) { return add({.key = member}); });
+  } else {
+    (void)Combination(std::move(plan), kStagedBytesMax).advance(SIZE_MAX, add);
+  }
   if (result.store(event, reply)) reply.integer(result.size());
 }
 
