@@ -6,6 +6,7 @@
 // from the last one back the rows say which of several such texts Redis would find.
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -104,6 +105,18 @@ std::vector<Run> runs_of(string_view a, string_view b) {
   return runs;
 }
 
+// The length needs only the last row. Requires: `b` has at most kWordBits characters.
+uint64_t length_with_short(string_view a, string_view b) {
+  std::array<uint64_t, 256> places{};
+  for (size_t at = 0; at < b.size(); ++at) places[static_cast<uint8_t>(b[at])] |= uint64_t{1} << at;
+  uint64_t row = ~uint64_t{0};
+  for (const char c : a) {
+    const uint64_t met = row & places[static_cast<uint8_t>(c)];
+    row = (row + met) | (row - met);
+  }
+  return static_cast<uint64_t>(std::popcount(~row));
+}
+
 struct Wanted {
   bool length = false;
   bool places = false;
@@ -163,6 +176,9 @@ void lcs(ReadCall& call, Reply& reply) {
   if (are_too_long(a, b)) {
     return reply.error(
         "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
+  }
+  if (wanted.length && std::min(a.size(), b.size()) <= kWordBits) {
+    return reply.integer(a.size() < b.size() ? length_with_short(b, a) : length_with_short(a, b));
   }
   const std::vector<Run> runs = runs_of(a, b);
   uint64_t length = 0;
