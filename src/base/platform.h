@@ -53,6 +53,9 @@ void barrier_all_threads();
 void discard_pages(void* at, size_t bytes);
 // A hint, which the system may ignore.
 void advise_large_pages(void* at, size_t bytes, bool wanted);
+// A hint that all of a long block is about to be written. If its memory is new, one call maps it
+// faster than a fault for each page does.
+void populate_pages(void* at, size_t bytes);
 
 // ---- descriptors: all are non-blocking, and closed on exec ----
 

@@ -4,6 +4,7 @@
 #include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -49,6 +50,25 @@ void discard_pages(void* at, size_t bytes) {
 
 void advise_large_pages(void* at, size_t bytes, bool wanted) {
   (void)::madvise(at, bytes, wanted ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+}
+
+void populate_pages(void* at, size_t bytes) {
+  constexpr int kPopulateWrite = 23;  // older headers lack it, and Linux before 5.14 refuses it
+  const auto page = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  if (bytes < 2 * page) return;
+  char* const first = static_cast<char*>(at) + (page - reinterpret_cast<uintptr_t>(at) % page);
+  const size_t pages = bytes / page - 1;
+  // For pages that are mapped already, the call would take as long as writing them. mincore() could
+  // tell, but systemd's usual filter of system calls forbids it.
+  const auto faults = [] {
+    rusage usage{};
+    (void)::getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_minflt;
+  };
+  const auto before = faults();
+  volatile char* const middle = static_cast<char*>(at) + bytes / 2;
+  *middle = *middle;
+  if (faults() != before) (void)::madvise(first, pages * page, kPopulateWrite);
 }
 
 Wakeup open_wakeup() {

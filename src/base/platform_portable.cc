@@ -56,6 +56,8 @@ void discard_pages(void* at, size_t bytes) {
 
 void advise_large_pages(void* /*at*/, size_t /*bytes*/, bool /*wanted*/) {}
 
+void populate_pages(void* /*at*/, size_t /*bytes*/) {}
+
 Wakeup open_wakeup() {
   std::array<int, 2> ends{};
   if (::pipe(ends.data()) != 0) return {};

@@ -6,6 +6,7 @@
 
 #include "base/copy_bytes.h"
 #include "base/large_pages.h"
+#include "base/platform.h"
 #include "store/trees.h"
 
 namespace ram::store {
@@ -13,10 +14,13 @@ namespace {
 
 // What shared_ptr adds to an array.
 constexpr size_t kCountsBytes = 32;
+// From here on, a system call is cheap beside the copy.
+constexpr size_t kPopulatedBytesMin = 256 << 10;
 
 SharedBytes copy_of(std::string_view value) {
   const std::shared_ptr<char[]> block = std::make_shared_for_overwrite<char[]>(value.size());
   if (value.size() >= kLargePageBytes) prefer_large_pages(block.get(), value.size());
+  if (value.size() >= kPopulatedBytesMin) platform::populate_pages(block.get(), value.size());
   value.copy(block.get(), value.size());
   return {block, {block.get(), value.size()}};
 }
