@@ -66,8 +66,7 @@ void populate_pages(void* at, size_t bytes) {
     return usage.ru_minflt;
   };
   const auto before = faults();
-  volatile char* const middle = static_cast<char*>(at) + bytes / 2;
-  *middle = *middle;
+  static_cast<volatile char*>(at)[bytes / 2] = 0;  // the caller overwrites it
   if (faults() != before) (void)::madvise(first, pages * page, kPopulateWrite);
 }
 

@@ -371,14 +371,19 @@ void Editor::append(std::span<const Element> elements) {
   }
 }
 
-// A leaf that a draft edits again at one of its ends is probably the end of a queue. With exact
+// A tree that a draft edits again at one of its ends is probably a queue. With exact
 // sizes, each edit would take a block that is not in the cache. With four sizes, two blocks
 // alternate. Only a large tree can spare the unused bytes.
 [[gnu::always_inline]] inline size_t Editor::size_step_for(const Path& path, size_t removed) const {
   const Node& leaf = *path.node[0];
-  const bool is_queue = leaf.birth == draft_.birth_ && path.top >= 2 &&
-                        (path.index[0] == 0 || path.index[0] + removed == leaf.slots);
-  return is_queue ? std::bit_floor(shape_.leaf_bytes / 4) : 1;
+  if (leaf.birth != draft_.birth_ || path.top < 2) return 1;
+  bool is_first = path.index[0] == 0;
+  bool is_last = path.index[0] + removed == leaf.slots;
+  for (size_t level = 1; level <= path.top; ++level) {
+    is_first &= path.index[level] == 0;
+    is_last &= path.index[level] + 1U == path.node[level]->slots;
+  }
+  return is_first || is_last ? std::bit_floor(shape_.leaf_bytes / 4) : 1;
 }
 
 // Requires: removed <= 1.

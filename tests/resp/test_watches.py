@@ -73,7 +73,8 @@ class Watches(unittest.TestCase):
     def test_each_pipelined_edit_of_a_large_string_is_delivered_whole(self):
         cluster = self.nodes.cluster(3)
         client = redis.Redis(port=cluster[0].client_port)
-        for key, size in (("contiguous", 12_000), ("paged", 20_000)):
+        for key, size in (("becomes large", 4_090), ("contiguous", 12_000),
+                          ("becomes paged", 16_380), ("paged", 20_000)):
             values = ["." * size]
             watches = [follow([node.client_port], key) for node in cluster[:2]]
             self.assertEqual([soon(changes) for changes in watches], [None, None])

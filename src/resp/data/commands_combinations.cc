@@ -180,7 +180,7 @@ void store(UpdateCall& call, Reply& reply, Plan plan, std::string_view event) {
   if (call.moves_to_worker(Combination::lookups_of(plan))) return;
   Replacement result(call, call.table, call.words[1],
                      plan.has_scores ? Kind::kSortedSet : Kind::kSet);
-  // These stop early only if the result has become too large to store.
+  // These stop early only if the result has become too large to store, or needs a worker.
   const auto add = [&](const Element& member) { return result.add(member); };
   if (const std::vector<tree::Version> trees = trees_to_merge(plan); !trees.empty()) {
     value::for_each_merged(trees, [&](std::string_view member) { return add({.key = member}); });
