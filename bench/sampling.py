@@ -35,8 +35,8 @@ def _c_libraries() -> dict[str, str]:
     libraries = {}
     for name in ("lua", "raft"):
         for archive in pathlib.Path(servers.RAM).parent.rglob(f"lib*{name}*.a"):
-            symbols = subprocess.check_output(["nm", archive], text=True)
-            libraries.update(dict.fromkeys(re.findall(r" [Tt] (\S+)", symbols), name))
+            symbols = subprocess.check_output(["nm", "--demangle", archive], text=True)
+            libraries.update(dict.fromkeys(re.findall(r" [Tt] ([\w.]+)[(\n]", symbols), name))
     return libraries
 
 

@@ -23,8 +23,9 @@
 namespace ram::machine {
 namespace {
 
-// Up to so many tables, and keys, are looked through one by one.
+// Up to so many tables are looked through one by one.
 constexpr size_t kFew = 8;
+// The same for keys.
 constexpr size_t kFewKeys = 64;
 // What a large transaction needed beyond this is given back.
 constexpr size_t kItemsKept = 4096;

@@ -17,17 +17,16 @@
 #include <cstdlib>
 #include <memory>
 
+#include "base/sanitizer.h"
+
 namespace ram::script {
 
 class BlockArena {
  public:
   static constexpr size_t kPageBytes = 2'048;
   static constexpr size_t kPagesMax = 1'024;
-#if defined(__SANITIZE_ADDRESS__)
-  static constexpr size_t kUsualPages = 0;  // so that the sanitizer sees each use after a free
-#else
-  static constexpr size_t kUsualPages = kPagesMax;
-#endif
+  // The sanitizer sees a use after a free only in the blocks of malloc.
+  static constexpr size_t kUsualPages = kAddressSanitizer ? 0 : kPagesMax;
 
   explicit BlockArena(size_t pages = kUsualPages);
 
@@ -46,9 +45,7 @@ class BlockArena {
     if (page.free == kBlockStarts[page.units]) make_empty(number);
   }
 
-  bool contains(const void* block) const {
-    return offset_of(block) < bytes_;
-  }
+  bool contains(const void* block) const { return offset_of(block) < bytes_; }
 
  private:
   static constexpr size_t kUnitsInPage = 64;

@@ -7,19 +7,13 @@
 #include "base/aligned_allocation.h"
 #include "base/check.h"
 #include "base/large_pages.h"
+#include "base/sanitizer.h"
 #include "store/upkeep.h"
 
 namespace ram::store {
 namespace {
 
 // The address sanitizer knows malloc's blocks, and keeps those that were freed apart for a while.
-#if defined(__SANITIZE_ADDRESS__)
-constexpr bool kAddressSanitizer = true;
-#elif defined(__has_feature)
-constexpr bool kAddressSanitizer = __has_feature(address_sanitizer);
-#else
-constexpr bool kAddressSanitizer = false;
-#endif
 constexpr size_t kFromSlabsMax = kAddressSanitizer ? 0 : Slabs::kBlockBytesMax;
 
 void* checked(void* block) {

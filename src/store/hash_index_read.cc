@@ -125,10 +125,11 @@ uint64_t HashIndex::scan(uint64_t position, size_t count, Revision at,
   return position;
 }
 
-// A try picks a bucket and one of at least kSlots places, so a key gains nothing from a sparse
+// A try picks a bucket and one of at least kPlaces places, so a key gains nothing from a sparse
 // bucket. As in find(), an entry that is found needs no second look at the state.
 const Entry* HashIndex::sample(uint64_t chance, Revision at) const {
-  constexpr uint64_t kTries = 24;
+  constexpr uint64_t kTries = 48;
+  constexpr size_t kPlaces = 2 * kSlots;  // hardly any bucket has more entries
   std::array<Word, kGather> words;
   for (uint64_t i = 0; i < kTries; ++i) {
     const uint64_t draw = mix64(chance + i);
@@ -143,7 +144,7 @@ const Entry* HashIndex::sample(uint64_t chance, Revision at) const {
       }
       line = next;
     }
-    const size_t place = (draw >> 32U) * std::max(size, kSlots) >> 32U;
+    const size_t place = (draw >> 32U) * std::max(size, kPlaces) >> 32U;
     if (place >= size) continue;
     if (const Entry* const entry = entry_of(words[place])->version_at(at)) return entry;
   }

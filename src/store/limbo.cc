@@ -43,6 +43,7 @@ void Limbo::seal() {
   if (batch.epoch > passed_) return false;
   taken_ = std::min(batch.count, ready_.size());
   uint32_t tombstones = 0;  // a bit for each of ready_
+  static_assert(std::tuple_size_v<decltype(ready_)> <= 32);
   // What waited here has left the cache and the TLB, and is written to when it is freed.
   for (size_t i = 0; i < taken_; ++i) {
     ready_[i] = queue_.front();

@@ -215,12 +215,12 @@ TEST(StoreReaders, SampleEachKeyAboutEquallyOften) {
   subject.erase(filler(0));
   subject.put("later", "v");
   std::map<std::string_view, int> draws;
-  for (uint64_t i = 0; i < 30'000; ++i) {
+  for (uint64_t i = 0; i < 300'000; ++i) {
     if (const Entry* const entry = reading.sample(*subject.table, mix64(i))) ++draws[entry->key()];
   }
   EXPECT_EQ(draws.size(), 300U);
   EXPECT_FALSE(draws.contains("later"));
-  for (const auto& [key, count] : draws) EXPECT_NEAR(count, 100, 65) << key;
+  for (const auto& [key, count] : draws) EXPECT_NEAR(count, 1'000, 200) << key;
 }
 
 TEST(StoreReaders, AlwaysFindWhatStays) {

@@ -14,7 +14,7 @@ namespace ram {
 class Moment;
 
 // A key of `table`, chosen by the random number `chance`. It is valid as long as `moment`.
-// Nothing: a few tries have found none, or `moment` is an Attempt. The table may still have keys.
+// Returns nullopt if a few tries find no key of this shard, or `moment` is an Attempt.
 RAM_EXPORT std::optional<std::string_view> sample_key(const Moment& moment, std::string_view table,
                                                       uint64_t chance);
 

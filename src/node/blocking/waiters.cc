@@ -46,7 +46,7 @@ void Waiters::add(Instant now, Pointer waiter) {
                                            " keys, which is the limit; use another node"));
   }
   waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
-  if (needs_no_place(*waiter)) return pop(waiter, now, /*all_keys=*/true);
+  if (can_skip_queues(*waiter)) return pop(waiter, now, /*all_keys=*/true);
   waiter->links_.reserve(request.keys.size());
   for (const std::string& key : request.keys) {
     Name<std::string> name{queue_hash(request.table, key), request.table, key, request.count == 0,
@@ -64,7 +64,7 @@ void Waiters::add(Instant now, Pointer waiter) {
   waiter->is_early_ ? early_.push_back(std::move(waiter)) : arrived_.push_back(std::move(waiter));
 }
 
-bool Waiters::needs_no_place(const Waiter& waiter) {
+bool Waiters::can_skip_queues(const Waiter& waiter) {
   const Waiter::Request& request = waiter.request_;
   if (!request.tries_once || !repairs_.empty() || port_.is_leaving() ||
       port_.has_unsent_writes(port_.last_arrival())) {
@@ -84,14 +84,14 @@ void Waiters::stop(const Pointer& waiter) {
 }
 
 void Waiters::cancel(const Pointer& waiter) {
-  if (waiter->is_queued()) end(waiter, false);
+  if (waiter->is_active()) end(waiter, false);
   repair(*waiter);
 }
 
 void Waiters::close() {
   // The result of a pop that the node has just failed says whether it was sent.
   for (const Pointer& waiter : std::exchange(unsettled_, {})) {
-    if (waiter->is_queued() && waiter->result_) end(waiter, *waiter->result_);
+    if (waiter->is_active() && waiter->result_) end(waiter, *waiter->result_);
   }
   end_all(Status::unavailable(std::string(kWaitEndedByLeaving)), /*awaits_pops=*/false);
 }
@@ -176,7 +176,7 @@ void Waiters::turn(Instant now, bool is_idle_leader) {
   for (const auto queue : std::exchange(changed_, {})) look(queue, now);
   for (const Pointer& waiter : std::exchange(arrived_, {})) greet(waiter, now, is_idle_leader);
   for (const Pointer& waiter : settled) {
-    const bool is_idle = waiter->is_queued() && !waiter->popped_in_ && !waiter->result_;
+    const bool is_idle = waiter->is_active() && !waiter->popped_in_ && !waiter->result_;
     if (is_idle && waiter->is_started_) waiter->on_blocked();
   }
 }
@@ -184,7 +184,7 @@ void Waiters::turn(Instant now, bool is_idle_leader) {
 void Waiters::admit_early() {
   for (; !early_.empty(); early_.pop_front()) {
     const Pointer& waiter = early_.front();
-    if (waiter->is_queued() && port_.has_unsent_writes(waiter->writes_before_)) return;
+    if (waiter->is_active() && port_.has_unsent_writes(waiter->writes_before_)) return;
     waiter->is_early_ = false;
     for (const Link& link : waiter->links_) mark(link.queue);
     arrived_.push_back(waiter);
@@ -199,7 +199,7 @@ Instant Waiters::next_deadline() const {
 }
 
 void Waiters::settle(const Pointer& waiter, Instant now) {
-  if (!waiter->is_queued() || waiter->popped_in_) return;
+  if (!waiter->is_active() || waiter->popped_in_) return;
   if (waiter->result_) return end(waiter, *waiter->result_);
   if (waiter->is_stopped_ || waiter->links_.empty()) return end(waiter, false);
   if (!is_in_served_slots(*waiter)) return end(waiter, not_served());
@@ -261,7 +261,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
 // in the same round trip that serves it. A read barrier costs less than a pop that will find
 // nothing.
 void Waiters::greet(const Pointer& waiter, Instant now, bool is_idle_leader) {
-  if (!waiter->is_queued() || waiter->popped_in_ || waiter->result_) return;
+  if (!waiter->is_active() || waiter->popped_in_ || waiter->result_) return;
   const auto is_first = [](const Link& link) {
     return link.place == link.queue->second.places.begin();
   };
@@ -365,7 +365,7 @@ void Waiters::on_popped(const Pointer& waiter, const Status& status, const value
   Result<bool> served = waiter->accept(*reply);
   waiter->holds_elements_ = served.ok() && *served;
   if (!served.ok() || *served) waiter->result_ = std::move(served);
-  if (!waiter->is_queued()) return repair(*waiter);
+  if (!waiter->is_active()) return repair(*waiter);
   // It has had to wait, even if a later push is applied before the next turn.
   if (named_all_keys && !waiter->is_started_ && !waiter->result_) waiter->on_blocked();
 }

@@ -183,7 +183,7 @@ class Waiters {
   void for_each_queue(std::string_view table, VisitQueue visit);
   void mark(Queues::iterator queue);
   // Whether it can send its only pop at once, because nothing has to precede that.
-  bool needs_no_place(const Waiter& waiter);
+  bool can_skip_queues(const Waiter& waiter);
   void admit_early();
   void settle(const Pointer& waiter, Instant now);
   void expire(Instant now);
@@ -270,11 +270,11 @@ class Waiter {
 
  private:
   friend class Waiters;
-  bool is_queued() const { return by_deadline_.has_value(); }
+  bool is_active() const { return by_deadline_.has_value(); }
   bool has_any() const;
 
   const Request request_;
-  std::vector<Waiters::Link> links_;                         // none if it needs no place
+  std::vector<Waiters::Link> links_;                         // none if it skips the queues
   std::optional<Waiters::Deadlines::iterator> by_deadline_;  // until it ends
   uint64_t writes_before_ = 0;                               // Port::last_arrival() when it arrived
   Instant arrived_at_{};

@@ -1,7 +1,7 @@
 // Whether any mode of a client or of its server changes how requests are handled.
 //
-// Pipeline::dispatch() looks at those modes only for a client that is not ordinary, and DirectReads
-// serves only ordinary clients. So a new mode that is missing here has no effect on either path.
+// Pipeline::dispatch() may skip those modes for an ordinary client, and DirectReads serves only
+// ordinary clients. Add every new mode here.
 //
 // Loop thread only.
 #pragma once
