@@ -67,6 +67,11 @@ void pfadd(WriteCall& call, Reply&) {
   call.answer = answer_pfadd;
 }
 
+hll::CountCache& count_cache() {
+  thread_local hll::CountCache cache;
+  return cache;
+}
+
 // A dense value in the store keeps its count, which saves hashing 12 KiB. Sparse values and those
 // of a transaction have no place for it, so they use the CountCache.
 void count_one(ReadCall& call, Reply& reply) {
@@ -79,8 +84,7 @@ void count_one(ReadCall& call, Reply& reply) {
   // relaxed: all readers compute the same number from immutable bytes.
   const uint64_t known = large ? large->cardinality.load(std::memory_order_relaxed) : 0;
   if (known != 0) return reply.integer(known);
-  thread_local hll::CountCache cache;
-  const hll::CountCache::Count count = cache.count_of(found->value);
+  const hll::CountCache::Count count = count_cache().count_of(found->value);
   if (!check_damage(count.damage, reply)) return;
   if (large) large->cardinality.store(count.elements, std::memory_order_relaxed);  // as above
   reply.integer(count.elements);
@@ -102,7 +106,7 @@ void pfcount(ReadCall& call, Reply& reply) {
     if (!merge(registers, call.get(keys[progress.position]), reply) || call.has_wrong_kind) return;
   }
   call.is_paused = end < keys.size();
-  if (!call.is_paused) reply.integer(hll::count(registers));
+  if (!call.is_paused) reply.integer(count_cache().count_of_union(registers).elements);
 }
 
 void pfmerge(UpdateCall& call, Reply& reply) {

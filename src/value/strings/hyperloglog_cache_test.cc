@@ -21,6 +21,25 @@ TEST(HyperLogLogCache, CountsAgainOnlyAfterAChange) {
   }
 }
 
+TEST(HyperLogLogCache, CountsAUnionAgainOnlyAfterAChange) {
+  CountCache cache(1);
+  Registers merged{};
+  for (size_t elements = 1; elements <= 10; ++elements) {
+    merged[kRegisters - elements] = 1;
+    for (const bool is_repeated : {false, true}) {
+      const CountCache::Count counted = cache.count_of_union(merged);
+      EXPECT_EQ(counted.elements, elements);
+      EXPECT_EQ(counted.was_cached, is_repeated);
+    }
+  }
+}
+
+TEST(HyperLogLogCache, RefusesAValueWithTheBytesOfAKnownUnion) {
+  CountCache cache;
+  EXPECT_EQ(cache.count_of_union({}).elements, 0U);
+  EXPECT_EQ(cache.count_of(std::string(kRegisters, '\0')).damage, Damage::kHeader);
+}
+
 TEST(HyperLogLogCache, ReportsDamageEveryTime) {
   CountCache cache;
   for (int round = 0; round < 2; ++round) {
