@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 #include <new>
 #include <string>
 #include <utility>
@@ -108,9 +109,12 @@ class Editor::LeafWriter {
 template <class T>
 T* Editor::make(void* memory, size_t level) const {
   T* const block = new (memory) T;
-  static_cast<Block&>(*block) = {.birth = draft_.birth_ & ((uint64_t{1} << 56) - 1),
-                                 .level = level & 0xf,
-                                 .order = static_cast<uint64_t>(order_) & 0xf};
+  const Block header{.birth = draft_.birth_ & ((uint64_t{1} << 56) - 1),
+                     .level = level & 0xf,
+                     .order = static_cast<uint64_t>(order_) & 0xf};
+  // GCC assigns bit fields by reading their word first, which makes a new page fault twice.
+  const auto word = std::bit_cast<uint64_t>(header);
+  std::memcpy(static_cast<Block*>(block), &word, sizeof word);
   return block;
 }
 
