@@ -15,6 +15,7 @@ struct CollectionFaults {
   bool skips_repair = false;        // a cancelled call does not push its elements back
   bool times_out_locally = false;   // it trusts its node's store without a read barrier
   bool ignores_queue = false;       // it does not wait for earlier calls
+  bool tries_out_of_turn = false;   // a single try skips queues that have waiters
 };
 
 }  // namespace ram::sim

@@ -17,11 +17,11 @@ namespace {
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--no-trace | --frames]
+               [--single-tries] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--jobs J] [--budget SECONDS] [--stop-at-first]
+               [--single-tries] [--jobs J] [--budget SECONDS] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -29,6 +29,7 @@ constexpr const char* kHelp =
   --nodes N       nodes that found the cluster; 0 or absent: the seed says
   --seconds T     virtual seconds until the network is healed; 30 when absent
   --collections   adds clients that use collections, ranges and blocking calls
+  --single-tries  the same, and some blocking calls try only once, as pipelined pops do
   --delay-stable  lets the stable index wait 100 times as long for the next write;
                   simulated writes are otherwise too far apart for it to wait
   --disks         gives nodes data directories, and adds power losses of all nodes
@@ -95,8 +96,9 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.trace_frames = true;
       continue;
     }
-    if (flag == "--collections") {
+    if (flag == "--collections" || flag == "--single-tries") {
       options.collections = true;
+      options.single_tries |= flag == "--single-tries";
       continue;
     }
     if (flag == "--delay-stable") {

@@ -19,6 +19,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   const auto length = std::chrono::duration_cast<std::chrono::seconds>(options.length).count();
   if (length != 30) line += " --seconds " + std::to_string(length);
   if (options.collections) line += " --collections";
+  if (options.single_tries) line += " --single-tries";
   if (options.delay_stable) line += " --delay-stable";
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
@@ -267,6 +268,7 @@ constexpr std::pair<const char*, bool CollectionFaults::*> kCollectionMistakes[]
     {"blocking-no-repair", &CollectionFaults::skips_repair},
     {"blocking-stale-nil", &CollectionFaults::times_out_locally},
     {"blocking-overtakes", &CollectionFaults::ignores_queue},
+    {"single-try-overtakes", &CollectionFaults::tries_out_of_turn},  // needs --single-tries
 };
 
 // These are in the data directory, and imply --disks.

@@ -78,7 +78,7 @@ class Run {
       for (const auto& place : places_) place->overlook_owners_for(milliseconds(1'500));
     }
     make_workloads();
-    if (options.collections) make_collection_workloads();
+    if (options.collections) make_collection_workloads(options.single_tries);
   }
 
   // Calls end before what they point to.
@@ -135,9 +135,9 @@ class Run {
     reservations_ = make_reservations(scene_);
   }
 
-  void make_collection_workloads() {
+  void make_collection_workloads(bool single_tries) {
     dedicated_.push_back(make_collections(scene_));
-    dedicated_.push_back(make_queues(scene_));
+    dedicated_.push_back(make_queues(scene_, single_tries));
     dedicated_.push_back(make_patches(scene_));
     dedicated_.push_back(make_ranges(scene_));
     dedicated_.push_back(make_field_ttls(scene_));

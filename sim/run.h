@@ -24,6 +24,7 @@ struct RunOptions {
   size_t nodes = 0;  // that found; 0: the seed says
   Duration length = std::chrono::seconds(30);
   bool collections = false;   // adds clients of collections, ranges, blocking calls, paged strings
+  bool single_tries = false;  // some blocking calls try only once, as pipelined pops do
   bool delay_stable = false;  // scales the durations of node/outbox.h to the simulated network
   bool disks = false;         // nodes have data directories, and all of them may crash at once
   node::Mistakes mistakes;

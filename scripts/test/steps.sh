@@ -46,6 +46,7 @@ step_seeds() {
     # Short ones, for all that goes on while leases and leaders change.
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
+    run_seeds build/release --from 70001 --count "$((seeds / 4))" --seconds 10 --single-tries
     run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
     run_seeds build/release --from 40001 --count "$seeds" --seconds 10 --disks
     run_seeds build/release --from 60001 --count "$((seeds / 4))" --seconds 10 --disks \
@@ -89,6 +90,7 @@ catch_injected_bugs() {
   done
   expect_caught blocking-taken-back 100 --seconds 10 --collections
   expect_caught blocking-speculates 100 --seconds 10 --collections
+  expect_caught single-try-overtakes 100 --seconds 10 --single-tries
   expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
   for bug in range-phantom range-ungated import-expires import-writable series-not-undone; do

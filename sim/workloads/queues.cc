@@ -71,7 +71,8 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
         life_(place.life()),
         begun_(begun),
         command_(std::move(command)),
-        keys_(request.keys) {
+        keys_(request.keys),
+        tries_once_(request.tries_once) {
     delivery.keeps_copy = command_.verb == Verb::kListMove || command_.verb == Verb::kGroupRead;
   }
 
@@ -262,7 +263,8 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
 
   void on_nil() {
     delivery.was_nil = true;
-    if (is_stopped_) return;
+    // A single try that has skipped the queues says nothing about its keys: its client asks again.
+    if (is_stopped_ || (tries_once_ && !is_blocked_)) return;
     if (finds_any()) scene_.world.fail("a call timed out though its keys have elements");
     record_read();
   }
@@ -274,6 +276,7 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
   const Tick begun_;
   const CollectionCommand command_;
   const std::vector<std::string> keys_;
+  const bool tries_once_;
   value::StreamId last_id_;                // what `$` stands for
   std::vector<const BlockedCall*> ahead_;  // when its pop was sent
   std::optional<CommandResult> seen_;      // for an injected bug
@@ -286,10 +289,11 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
 
 class Queues final : public Workload {
  public:
-  explicit Queues(const Scene& scene)
+  Queues(const Scene& scene, bool single_tries)
       : Workload(scene),
         shared_{scene, scene.world.stream("queues")},
-        pushes_percent_(shared_.random.between(15, 45)) {}
+        pushes_percent_(shared_.random.between(15, 45)),
+        has_single_tries_(single_tries) {}
 
   std::vector<KeyName> keys() const override {
     return {{kQueues, "list0"}, {kQueues, "list1"}, {kQueues, kScores}, {kQueues, kStream}};
@@ -413,6 +417,14 @@ class Queues final : public Workload {
     return pop;
   }
 
+  void make_single_try(node::Waiter::Request& request) const {
+    const std::vector<std::string>& keys = request.keys;
+    if (keys.front() == kStream || std::ranges::adjacent_find(keys) != keys.end()) return;
+    request.tries_once = true;
+    // The node uses this name only to find the queues.
+    if (scene_.faults.tries_out_of_turn) request.table = "without.waiters";
+  }
+
   void block(Place& place, const CollectionCommand& pop, Random& random) {
     const Tick begun = scene_.world.tick();
     node::Waiter::Request request{
@@ -425,8 +437,9 @@ class Queues final : public Workload {
       request.group = pop.verb == Verb::kScorePop ? node::kSortedSetWaiters : node::kListWaiters;
     }
     if (scene_.faults.ignores_queue) request.group = std::to_string(begun);
+    if (has_single_tries_ && random.one_in(2)) make_single_try(request);
     const Instant now = place.clock().now();
-    const bool is_brief = random.one_in(4);
+    const bool is_brief = request.tries_once || random.one_in(4);
     if (is_brief || !random.one_in(3)) {
       request.deadline = now + shared_.up_to(std::chrono::milliseconds(is_brief ? 2 : 2'000));
     }
@@ -479,14 +492,15 @@ class Queues final : public Workload {
 
   Shared shared_;
   const uint64_t pushes_percent_;
+  const bool has_single_tries_;
   BlockedCalls calls_;
 };
 
 }  // namespace queue_clients
 }  // namespace
 
-std::unique_ptr<Workload> make_queues(const Scene& scene) {
-  return std::make_unique<queue_clients::Queues>(scene);
+std::unique_ptr<Workload> make_queues(const Scene& scene, bool single_tries) {
+  return std::make_unique<queue_clients::Queues>(scene, single_tries);
 }
 
 }  // namespace ram::sim

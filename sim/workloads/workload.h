@@ -78,7 +78,7 @@ std::unique_ptr<Workload> make_patches(const Scene& scene);
 std::unique_ptr<Workload> make_bursts(const Scene& scene);
 std::unique_ptr<Workload> make_ranges(const Scene& scene);
 std::unique_ptr<Workload> make_collections(const Scene& scene);
-std::unique_ptr<Workload> make_queues(const Scene& scene);
+std::unique_ptr<Workload> make_queues(const Scene& scene, bool single_tries);
 std::unique_ptr<Workload> make_series(const Scene& scene);
 
 // The number that a value begins with; nothing: absent, or none.
