@@ -11,7 +11,7 @@ long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bu
   seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
   shard-clients
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
-  stability-busy stability-distant seeds-delayed tsan-replies
+  stability-busy stability-distant seeds-delayed seeds-single-tries tsan-replies
   "${long_cluster_tests[@]}")
 
 long_usage() {
@@ -23,6 +23,8 @@ long_usage() {
   seeds-disks  up to 20,000 seeds with data directories and power losses
   seeds-delayed
                up to 20,000 seeds in which the leader delays the stable index
+  seeds-single-tries
+               up to 20,000 seeds in which some blocking calls try only once
   seeds-shards, seeds-shards-disks
                up to 20,000 seeds in which a cluster splits twice, without and with disks
   shard-bugs   all injected bugs of shards
@@ -113,6 +115,7 @@ long_step() {
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     seeds-disks) many_seeds --from 40001 --seconds 10 --disks ;;
     seeds-delayed) many_seeds --from 30001 --seconds 10 --delay-stable ;;
+    seeds-single-tries) many_seeds --from 70001 --seconds 10 --single-tries ;;
     seeds-shards) many_seeds --from 1 --shards ;;
     seeds-shards-disks) many_seeds --from 20001 --shards --disks ;;
     shard-bugs) build_preset release ram-sim && catch_shard_bugs ;;

@@ -263,8 +263,8 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
 
   void on_nil() {
     delivery.was_nil = true;
-    // A single try that has skipped the queues says nothing about its keys: its client asks again.
-    if (is_stopped_ || (tries_once_ && !is_blocked_)) return;
+    // A single try may end after one pop, whatever its keys hold by then. Its client asks again.
+    if (is_stopped_ || (tries_once_ && !is_blocked_ && !delivery.pops.empty())) return;
     if (finds_any()) scene_.world.fail("a call timed out though its keys have elements");
     record_read();
   }
@@ -439,7 +439,9 @@ class Queues final : public Workload {
     if (scene_.faults.ignores_queue) request.group = std::to_string(begun);
     if (has_single_tries_ && random.one_in(2)) make_single_try(request);
     const Instant now = place.clock().now();
-    const bool is_brief = request.tries_once || random.one_in(4);
+    // No change wakes a call that tries out of turn, so it has to time out.
+    const bool is_brief =
+        random.one_in(4) || (request.tries_once && scene_.faults.tries_out_of_turn);
     if (is_brief || !random.one_in(3)) {
       request.deadline = now + shared_.up_to(std::chrono::milliseconds(is_brief ? 2 : 2'000));
     }
