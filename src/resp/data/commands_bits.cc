@@ -264,7 +264,9 @@ const Command kRows[] = {
         .capturing(Capture::kSmallValue),
     row("setbit", "key offset value", 4, kGrows, one_key(use::kModify),
         "O(1), plus the bytes that the value grows by",
-        "Sets one bit of a value, which grows if needed.", "integer: the old bit", setbit, "0.2.0")
+        "Sets one bit of a value, which grows if needed. A value has at most 16 MiB, so the "
+        "highest offset is 134,217,727.",
+        "integer: the old bit", setbit, "0.2.0")
         .updating_before_level_two(setbit_of_whole_value),
 };
 

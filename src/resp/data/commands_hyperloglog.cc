@@ -133,8 +133,8 @@ const Command kRows[] = {
     row("pfcount", "key [key ...]", -2, kReadonly, all_keys(use::kRW | use::kAccess),
         "O(n), n: keys",
         "Estimates the number of distinct elements in the union of HyperLogLogs, with a standard "
-        "error of 0.81 %. Unlike in Redis, it never writes: it does not cache the count in the "
-        "value.",
+        "error of 0.81 %. Unlike in Redis, it never writes: each node caches the count outside "
+        "the value.",
         "integer", pfcount, "0.3.0"),
     row("pfmerge", "destkey [key [key ...]]", -2, kWrite | kDenyOom,
         {key_at(1, use::kExtend | use::kAccess), key_range(2, -1, use::kRead)}, "O(n), n: keys",
