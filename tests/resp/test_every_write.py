@@ -85,6 +85,7 @@ CASES = {
 LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 # The limit of docs/reference/limits.md that a pop of a whole key meets.
 STATED_LIMIT = b"-ERR the transaction returns or copies more than"
+STATED_LIMIT_BYTES = 32 << 20
 STEP_MS_MAX = 100
 
 
@@ -166,7 +167,9 @@ class EveryWrite(unittest.TestCase):
                 requests += [encode(*(b"".join(values.get(piece, piece) for piece in word)
                                       for word in command)) for command in commands]
             errors = errors_of(raw, requests)
-        if case.endswith("{n}"):
+        is_too_large = (case == "ZPOPMIN k 1000"
+                        and min(1000, shape.elements) * shape.width > STATED_LIMIT_BYTES)
+        if case.endswith("{n}") or is_too_large:
             errors = {error: n for error, n in errors.items() if not error.startswith(STATED_LIMIT)}
         self.assertEqual(errors, {})
 
@@ -219,6 +222,17 @@ class Short(EveryWrite):
 
     def test_long_elements(self):
         self.run_all(Shape(elements=8, width=20_000, depth=10, scans=5, copies=2))
+
+    def test_replies_that_share_a_value_count_once_towards_the_output_limit(self):
+        node, value, depth = self.all[0], b"v" * (4 << 20), 200  # 1.6 GiB of replies
+        node.ask("MSET", "a", value, "b", value, "done", 0)
+        with Raw(node.client_port) as raw:
+            pair = encode("GETEX", "a", "EX", 1000) + encode("GETEX", "b", "EX", 1000)
+            raw.send(pair * depth + encode("SET", "done", 1))
+            nodes.wait_until(lambda: node.ask("GET", "done") == b"1", "all writes are applied")
+            expected = b"$%d\r\n%s\r\n" % (len(value), value)
+            self.assertTrue(all(raw.reply() == expected for _ in range(2 * depth)))
+            self.assertEqual(raw.reply(), b"+OK\r\n")
 
     def test_full_memory(self):
         self.push_and_pop_at_the_memory_limit(pairs=50)

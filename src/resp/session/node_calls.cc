@@ -21,6 +21,17 @@ size_t bytes_of(const Result<BatchResult>& result) {
   return bytes;
 }
 
+void count_shared_value(NodeCalls::Caller& caller, std::string_view value) {
+  if (!value.empty() && ++caller.shared_values[value.data()] == 1)
+    caller.result_bytes += value.size();
+}
+
+[[gnu::noinline]] void uncount_shared_value(NodeCalls::Caller& caller, std::string_view value) {
+  if (value.empty() || --caller.shared_values[value.data()] > 0) return;
+  caller.shared_values.erase(value.data());
+  caller.result_bytes -= value.size();
+}
+
 }  // namespace
 
 NodeCalls::NodeCalls(ServerState& server, const FrontOptions& options, RunQueue& run_queue,
@@ -77,7 +88,11 @@ uint32_t NodeCalls::begin_call(Caller& caller) {
     call.decoded = std::make_unique<Decoded>();
     CommitQueue::decode(call.reply, call.answer_bytes, *call.decoded->result);
   } else if (!call.decoded->first_value.empty()) {
-    call.decoded->result->answers.at(0).value = std::exchange(call.decoded->first_value, {}).view();
+    const SharedBytes shared = std::exchange(call.decoded->first_value, {});
+    call.decoded->result->answers.at(0).value = shared.view();
+    uncount_shared_value(*call.caller, shared.view());
+    call.bytes += shared.size();
+    call.caller->result_bytes += shared.size();
   }
   return call.decoded->result;
 }
@@ -96,7 +111,10 @@ void NodeCalls::release(uint32_t index) {
   if (caller != nullptr) caller->result_bytes -= call.bytes;
   call.bytes = 0;
   call.done = false;
-  call.decoded.reset();
+  if (call.decoded != nullptr) {
+    if (caller != nullptr) uncount_shared_value(*caller, call.decoded->first_value.view());
+    call.decoded.reset();
+  }
   if (!call.answer_bytes.empty()) std::exchange(call.answer_bytes, {});  // frees its memory
   free_calls_.push_back(index);
 }
@@ -199,9 +217,10 @@ NodeCalls::Call* NodeCalls::complete_write(uint32_t index, uint64_t revision, si
 
 void NodeCalls::complete(Completed::Write& write) {
   Result<BatchResult>& result = *write.result;
-  Call* const call = complete_write(write.call, result.ok() ? result->revision : 0,
-                                    bytes_of(result) + write.first_value.size());
+  Call* const call =
+      complete_write(write.call, result.ok() ? result->revision : 0, bytes_of(result));
   if (call == nullptr) return;
+  count_shared_value(*call->caller, write.first_value.view());
   call->decoded =
       std::make_unique<Decoded>(Decoded{std::move(result), nullptr, std::move(write.first_value)});
 }

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -37,6 +38,8 @@ class NodeCalls {
     const SubscriberState& client;
     uint64_t fence_joined = 0;
     size_t result_bytes = 0;  // of writes that are done and have no reply yet
+    // How many of those results share each long value, by its address. Its bytes count once.
+    std::map<const char*, size_t> shared_values = {};
   };
 
   // The references outlive this. `wake` is called from any thread when there is something to take
