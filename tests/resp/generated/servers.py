@@ -127,6 +127,9 @@ class Servers:
                 commands.append(Command(command.before, lambda *_: True))
             commands.append(command)
         ours = self.ours.run(batch, [command.words for command in commands])
+        # Valkey 9.1 can leave the rest of a long pipeline unparsed after a command has blocked.
+        if self.peer == differences.VALKEY_9 and batch.mode == "pipeline":
+            batch = dataclasses.replace(batch, mode="alone")
         theirs = self.theirs.run(batch, [
             command.instead(reply) if command.instead and not reply.is_error() else command.words
             for command, reply in zip(commands, ours, strict=True)])
@@ -134,7 +137,9 @@ class Servers:
             mine, redis = (comparable(self.peer, batch.mode, command.words, reply)
                            for reply in (mine, redis))
             compare = equal if mine.is_error() or redis.is_error() else command.compare
-            if compare(mine, redis, ours[at - 1] if command.before else None):
+            before = (comparable(self.peer, batch.mode, command.before, ours[at - 1])
+                      if command.before else None)
+            if compare(mine, redis, before):
                 continue
             listed = differences.find(self.peer, command.words, mine.head(), redis.head())
             if listed and listed.diverges:
