@@ -233,6 +233,10 @@ class Short(EveryWrite):
             expected = b"$%d\r\n%s\r\n" % (len(value), value)
             self.assertTrue(all(raw.reply() == expected for _ in range(2 * depth)))
             self.assertEqual(raw.reply(), b"+OK\r\n")
+            block = [encode("MULTI"), encode("GETEX", "a", "EX", 1000), encode("EXEC")]
+            self.assertEqual(errors_of(raw, block), {})
+            nodes.wait_until(lambda: b"ram_unread_bytes:0\r" in node.ask("INFO", "all"),
+                             "no reply counts as unread")
 
     def test_full_memory(self):
         self.push_and_pop_at_the_memory_limit(pairs=50)

@@ -38,7 +38,7 @@ class NodeCalls {
     const SubscriberState& client;
     uint64_t fence_joined = 0;
     size_t result_bytes = 0;  // of writes that are done and have no reply yet
-    // How many of those results share each long value, by its address. Its bytes count once.
+    // Reference counts of shared values, by address. Each value counts once in `result_bytes`.
     std::map<const char*, size_t> shared_values = {};
   };
 
@@ -125,7 +125,7 @@ class NodeCalls {
   struct Call {
     Caller* caller = nullptr;  // null: abandoned
     bool done = false;
-    size_t bytes = 0;  // of the request; when done, of the result
+    size_t bytes = 0;  // of the request; when done, of the result without a shared value
     // When done, it has `decoded` or the two others.
     std::unique_ptr<Decoded> decoded;
     ShortReply reply;
