@@ -46,7 +46,7 @@ class RedisPy:
             try:
                 self.client = self.client or redis_py(*self.ports)
                 return [call(self.client)]
-            except (redis.RedisError, redis.exceptions.RedisClusterException):
+            except (redis.RedisError, redis.exceptions.RedisClusterException, IndexError):
                 if not self.may_fail:
                     raise
                 self.client = None  # redis-py 4 does not recover by itself

@@ -23,6 +23,7 @@ async function nodeRedis() {
   const client = require('@redis/client').createCluster({
     rootNodes: [{ socket: seed }],
     useReplicas: true,
+    minimizeConnections: true,  // or a topology refresh can wait forever for a dead node
     topologyRefreshOnReconnectionAttemptStrategy: 500,
     defaults: { socket: { reconnectStrategy: 200 } },
   }).on('error', log);
