@@ -22,10 +22,11 @@ if(RAM_TESTS)
 endif()
 
 # A race or an overflow ends the test, whatever the test makes of it.
+set(ram_tsan_suppressions "${PROJECT_SOURCE_DIR}/cmake/tsan_suppressions.txt")
 set(ram_sanitizer_environment
     "ASAN_OPTIONS=abort_on_error=1:detect_stack_use_after_return=1"
     "UBSAN_OPTIONS=print_stacktrace=1"
-    "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1")
+    "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${ram_tsan_suppressions}")
 
 # Sets `out` to the time limit of a test that asks for `seconds`, which may be empty.
 function(ram_test_timeout out seconds)
