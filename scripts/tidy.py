@@ -9,6 +9,8 @@ Where a rule must give way, say so on the line itself or the one above, with the
 
     std::this_thread::sleep_for(pause);  // tidy: sleep: backs off, tests nothing
 
+scripts/tidy_tests.py has the rules for the options that tests use.
+
 Layers and who may include whom are in LAYERS below; CMake (cmake/ram.cmake) has the same table for
 linking.
 """
@@ -18,6 +20,8 @@ import os
 import re
 import subprocess
 import sys
+
+import tidy_tests
 
 COLUMNS = 100
 
@@ -160,6 +164,7 @@ BANNED = [
 ]
 
 CXX = (".h", ".cc")
+BEAM = (".erl", ".exs")
 CODE_ROOTS = ("src/", "include/", "sim/", "tests/", "fuzz/", "bench/", "examples/", "cmake/")
 
 
@@ -225,7 +230,7 @@ def excused(lines, number, rule):
     if mark.search(lines[number - 1]):
         return True
     above = number - 2
-    while above >= 0 and lines[above].lstrip().startswith("//"):
+    while above >= 0 and lines[above].lstrip().startswith(("//", "#", "%")):
         if mark.search(lines[above]):
             return True
         above -= 1
@@ -312,6 +317,13 @@ def check_banned(path, text):
             match = re.search(pattern, line)
             if match and not excused(raw, number, name):
                 yield Finding(path, number, f"'{match.group(0).strip()}' ({name})", remedy)
+
+
+def check_defaults(path, text):
+    lines = text.split("\n")
+    for number, found, rule in tidy_tests.findings(path, text):
+        if not excused(lines, number, rule.name):
+            yield Finding(path, number, f"'{found}' changes a default", rule.remedy)
 
 
 def check_text(path, text):
@@ -420,9 +432,12 @@ def check_tree(files):
     """All findings of a tree, given as text by path."""
     for path, text in sorted(files.items()):
         code = path.endswith(CXX)
-        if path != "scripts/tidy.py":
+        if path != "scripts/tidy.py" and not path.endswith(BEAM):
             yield from check_pages(path, text, files)
         if path.endswith(".md"):
+            continue
+        yield from check_defaults(path, text)
+        if path.endswith(BEAM):
             continue
         yield from check_text(path, text)
         if code and path.startswith(CODE_ROOTS):
@@ -448,7 +463,7 @@ def read_tree(root):
         if not name or not os.path.isfile(path):
             continue
         kind = name.rsplit("/", 1)[-1]
-        wanted = kind.endswith(CXX + (".py", ".cmake", ".sh", ".md")) or kind == "CMakeLists.txt"
+        wanted = kind.endswith(CXX + BEAM + (".py", ".cmake", ".sh", ".md", "CMakeLists.txt"))
         try:
             with open(path, "rb") as file:
                 if not wanted and file.read(2) != b"#!":
@@ -524,6 +539,20 @@ CASES = [
     ("src/store/many_test.cc", "int x;\n", None),
     ("src/store/new.h", HEADER, "nobody includes"),
     ("tests/cluster/test_kill.py", "pass\n", "nobody runs"),
+    ("tests/a.py", 'flags = ("--failover-after", "2s")\n', "tidy: timing"),
+    ("tests/a.py", 'flags = ("--max-lag", "1m")  # tidy: timing: a reason\n', None),
+    ("tests/a.py", '# tidy: timing: a reason\nflags = ("--owner-timeout=2s",)\n', None),
+    ("tests/a.py", 'flags = ("--evict-after", "1s")  # tidy: timing:\n', "tidy: timing"),
+    ("tests/a.py", 'flags = ("--max-memory", "2MiB")\n', None),
+    ("tests/a.py", 'env = {"RAM_REQUEST_TIMEOUT": "9s"}\n', "tidy: timing"),
+    ("tests/a.sh", "ram serve --leave-timeout 0\n", "tidy: timing"),
+    ("tests/a.cc", "options.failover_after = 1s;\n", "tidy: timing"),
+    ("beam/test/a.erl", "start([{failover_after, 300}]).\n", "tidy: timing"),
+    ("beam/test/a.erl", "%% tidy: timing: a reason\nstart(#{evict_after => 1}).\n", None),
+    ("tests/a.py", 'words = ["--repl-diskless-sync-delay", "0"]\n', "tidy: peer"),
+    ("tests/a.py", 'redis.ask("CONFIG", "SET", "repl-backlog-size", 1)\n', "tidy: peer"),
+    ("tests/a.py", 'RedisServer(folder, options=("--new-option", "1"))\n', "tidy: peer"),
+    ("tests/a.py", 'words = ["--save", ""]  # tidy: timing: a reason\n', "tidy: peer"),
     ("src/store/a.cc", "// docs/none.md has the rules.\n", "not in the tree"),
     ("src/store/a.cc", "// docs/formats/record.md, docs/formats\n", None),
     ("docs/formats/record.md", "In `frame.md`.\n", "not in the tree"),

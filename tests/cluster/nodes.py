@@ -2,8 +2,10 @@
 (netns.py). Every process started here ends with the test."""
 
 import ctypes
+import functools
 import os
 import pathlib
+import re
 import resource
 import signal
 import subprocess
@@ -16,10 +18,27 @@ import resp
 
 BINARY = os.environ.get("RAM_BINARY", "build/release/ram")
 
+
+@functools.cache
+def sanitizer():
+    """What the binary was built with: "address", "thread" or None."""
+    program = pathlib.Path(BINARY).read_bytes() if os.path.exists(BINARY) else b""
+    marks = {"address": b"__asan_init", "thread": b"__tsan_init"}
+    return next((name for name, mark in marks.items() if mark in program), None)
+
+
 # Of what is started here: without RAM_ variables, which would be options of `ram serve`. The
 # exception lets any test run with several I/O threads.
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.startswith("RAM_") or name == "RAM_IO_THREADS"}
+if sanitizer():
+    # tidy: timing: sanitized code is 5 to 15 times slower. No other place adds slack for that.
+    ENVIRONMENT |= {"RAM_FAILOVER_AFTER": "2s", "RAM_REQUEST_TIMEOUT": "30s"}
+
+# Lets any test run on durable nodes: each node without a data directory gets one.
+DURABLE = os.environ.get("RAM_DURABLE") == "1"
+
+SANITIZER_REPORT = re.compile(r"(WARNING|ERROR): \w+Sanitizer|: runtime error: ")
 
 # Before a test gives up on a busy machine.
 PATIENCE = 90.0
@@ -41,7 +60,7 @@ def wait_until(holds, what, patience=PATIENCE):
 
 
 def has_thread_sanitizer():
-    return b"__tsan_init" in pathlib.Path(BINARY).read_bytes()
+    return sanitizer() == "thread"
 
 
 def free_ports(count):
@@ -98,6 +117,8 @@ class Node:
         self._command = [BINARY, "serve", "--name", name,
                          "--listen", f"{place.client_host}:{client_port}",
                          "--cluster-listen", self.peer, *flags]
+        if DURABLE and "--data-dir" not in flags:
+            self._command += ["--data-dir", str(self.log_path.with_suffix(".data"))]
         if join:
             self._command += ["--join", ",".join(join)]
         self._told_always = len(self._command)
@@ -199,13 +220,13 @@ class Nodes:
             if node.runs():
                 node.process.kill()
                 node.process.wait()
-        raced = any(node.log_path.exists() and "WARNING: ThreadSanitizer" in node.log()
-                    for node in self.all)
-        if kind is not None or raced:
+        reported = any(node.log_path.exists() and SANITIZER_REPORT.search(node.log())
+                       for node in self.all)
+        if kind is not None or reported:
             self.print_logs()
         self._directory.cleanup()
-        if raced:
-            raise AssertionError("the thread sanitizer has reported an error in a node")
+        if reported:
+            raise AssertionError("a sanitizer has reported an error in a node")
 
     def print_logs(self):
         for node in self.all:
