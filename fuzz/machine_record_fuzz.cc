@@ -65,7 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   try_record(bytes);
   // As the inside of a good record, so that mutations need not find the header.
   if (size > kTransactionBytesMax) return 0;
-  for (const Level level : {kLevelZero, kLevelOne, kLevelTwo, kLevelThree}) {
+  for (const Level level : {kLevelZero, kLevelOne, kLevelTwo, kLevelThree, kLevelFour}) {
     RecordWriter writer(NodeId(1), Sequence(1), Sequence(), level);
     writer.add(std::string(bytes));
     SharedBytes record = writer.finish();

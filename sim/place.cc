@@ -111,7 +111,7 @@ void Place::live() {
                             .legacy_recovery = level_ < kLevelTwo,
                             .lease_times = swarm_.lease_times};
   exit_status_ = {};
-  has_disk_ = uses_disk_ && level_ == kLevelOfThis;
+  has_disk_ = uses_disk_ && level_ >= kLevelThree;
   if (has_disk_) options.disk = &disk_.open();
   options.count_downtime = swarm_.count_downtime;
   options.shard = setup_.shard;

@@ -209,7 +209,8 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   if (levels.one_in(3)) {
     Random releases = world.stream("releases");
     const bool has_oldest = releases.one_in(2);
-    const Level release = world.stream("last release").one_in(2) ? kLevelTwo : kLevelOne;
+    Level release = world.stream("last release").one_in(2) ? kLevelTwo : kLevelOne;
+    if (world.stream("release with disks").one_in(3)) release = kLevelThree;
     for (size_t i = 0; i < swarm.places(); ++i) {
       const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : release;
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);

@@ -9,7 +9,8 @@ namespace ram::node {
 namespace {
 
 // By level.
-constexpr std::array<const char*, 4> kFirstVersions = {"ram 0.1", "ram 0.2", "ram 0.3", "ram 0.4"};
+constexpr std::array<const char*, 5> kFirstVersions = {"ram 0.1", "ram 0.2", "ram 0.3", "ram 0.4",
+                                                       "ram 0.5"};
 static_assert(kFirstVersions.size() == static_cast<size_t>(kLevelOfThis) + 1);
 
 std::string number_of(Level level) {
