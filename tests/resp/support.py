@@ -72,17 +72,17 @@ class Raw:
 
 class RedisServer:
     """Debian's redis-server, without its package: redis-tools has the same program.
-    `program` names another server, and `options` are further arguments."""
+    `program` names another server. It runs with its defaults, unless `options` changes them."""
 
-    def __init__(self, directory, program=None, options=()):
+    def __init__(self, directory, program=None, *, options=()):
         server = program or shutil.which("redis-server")
         if server is None:
             server = str(pathlib.Path(directory) / "redis-server")
             os.symlink(shutil.which("redis-check-rdb"), server)
         (self.port,) = nodes.free_ports(1)
         self.process = subprocess.Popen(
-            [server, "--port", str(self.port), "--save", "", "--appendonly", "no", "--dir",
-             str(directory), "--bind", "127.0.0.1", *options],
+            [server, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(directory),
+             *options],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
         def answers():
