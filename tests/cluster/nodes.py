@@ -279,6 +279,26 @@ def leader_of(nodes):
     return wait_until(find, "someone leads")
 
 
+def without_election(cluster, scenario, attempts=5):
+    """Returns `scenario(leader, *followers)`, whose checks hold only while that leader stays.
+
+    A stall of 225 ms causes an election, so a scenario that fails is repeated if the term has
+    changed meanwhile. Any other failure counts, and so does that of the last attempt. The scenario
+    must be repeatable, and leave no node paused."""
+    def leadership():
+        status = leader_of(cluster).status()
+        return status.get("role") == "leader" and (status["name"], status["term"])
+
+    for attempts_left in reversed(range(attempts)):
+        before = wait_until(leadership, "someone leads")
+        try:
+            return scenario(*sorted(cluster, key=lambda node: node.name != before[0]))
+        except Exception as error:
+            if not attempts_left or wait_until(leadership, "someone leads") == before:
+                raise
+            print(f"repeated after an election: {error!r:.300}", file=sys.stderr)
+
+
 def wait_equal_digests(nodes):
     """Waits until all have applied as much, and checks that their states are then equal. Returns
     their digests, one map each."""
