@@ -3,91 +3,104 @@ if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
 
-# ram_resp_test(PART [FILE part] [LABELS ...] [CASES ...])
+# ram_resp_entry(NAME FILE [CASES ...] [ENVIRONMENT NAME=value ...] [LABELS ...] [TIMEOUT seconds])
 #
-# test_PART.py, or test_FILE.py, with one I/O thread and with three. The label `io-threads` marks
-# what `./test checks` also runs under the thread sanitizer.
+# One ctest entry, resp_NAME, which runs test_FILE.py.
+function(ram_resp_entry name file)
+  cmake_parse_arguments(PARSE_ARGV 2 arg "" "TIMEOUT" "CASES;ENVIRONMENT;LABELS")
+  ram_no_leftovers(ram_resp_entry "${arg_UNPARSED_ARGUMENTS}")
+  if(NOT arg_TIMEOUT)
+    set(arg_TIMEOUT 600)
+  endif()
+  ram_script_test(NAME resp_${name}
+    COMMAND env ${arg_ENVIRONMENT} python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py
+            ${arg_CASES}
+    LABELS process ${arg_LABELS} TIMEOUT ${arg_TIMEOUT})
+endfunction()
+
+# ram_resp_test(PART [FILE part] [CASES ...] [ENVIRONMENT NAME=value ...] [NO_TSAN])
+#
+# test_PART.py, or test_FILE.py, in four variants: on memory-only and on durable nodes, with one I/O
+# thread and with three. The suites take turns in the order of these calls: one variant of each runs
+# in `./test`, and the others have the labels `long` and `variants`.
+#
+# The label `io-threads` selects what runs under the thread sanitizer: the memory-only variant with
+# three threads. NO_TSAN is for a suite that would take too long there.
+set(variant_suffixes "" _3_threads _durable _durable_3_threads)
+set(variant_threads 1 3 1 3)
+set(variant_durable 0 0 1 1)
+set(turn 0)
 function(ram_resp_test part)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE" "LABELS;CASES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "NO_TSAN" "FILE" "CASES;ENVIRONMENT")
+  ram_no_leftovers(ram_resp_test "${arg_UNPARSED_ARGUMENTS}")
   if(NOT arg_FILE)
     set(arg_FILE ${part})
   endif()
-  set(command python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${arg_FILE}.py ${arg_CASES})
-  ram_script_test(NAME resp_${part} COMMAND env RAM_IO_THREADS=1 ${command}
-    LABELS process ${arg_LABELS} TIMEOUT 300)
-  ram_script_test(NAME resp_${part}_3_threads COMMAND env RAM_IO_THREADS=3 ${command}
-    LABELS process io-threads ${arg_LABELS} TIMEOUT 300)
+  foreach(variant RANGE 3)
+    list(GET variant_suffixes ${variant} suffix)
+    list(GET variant_threads ${variant} threads)
+    list(GET variant_durable ${variant} durable)
+    set(labels "")
+    if(NOT variant EQUAL turn)
+      list(APPEND labels long variants)
+    endif()
+    if(suffix STREQUAL "_3_threads" AND NOT arg_NO_TSAN)
+      list(APPEND labels io-threads)
+    endif()
+    ram_resp_entry(${part}${suffix} ${arg_FILE} CASES ${arg_CASES} LABELS ${labels}
+      ENVIRONMENT RAM_IO_THREADS=${threads} RAM_DURABLE=${durable} ${arg_ENVIRONMENT})
+  endforeach()
+  math(EXPR turn "(${turn} + 1) % 4")
+  set(turn ${turn} PARENT_SCOPE)
 endfunction()
 
-foreach(part IN ITEMS access transcripts clients deadlines events import ioredis hashes
-                      listeners messages migration own scripts sentinel sets three_nodes tracking
-                      lists watches functions hyperloglog newer_commands admin roles)
+ram_resp_test(large_results CASES Results NO_TSAN)
+ram_resp_test(every_write CASES Short NO_TSAN)
+ram_resp_test(differential CASES Differential)
+ram_resp_test(redis_cluster CASES Protocol Members)
+ram_resp_test(generated CASES Generated)
+ram_resp_test(generated_newer FILE generated ENVIRONMENT RAM_SEEDS=2
+  CASES Redis8.test_all_families Redis8.test_streams Redis8.test_field_ttls Redis8.test_sorted_sets
+        Redis8.test_geo Redis8.test_increx Valkey9.test_all_families Valkey9.test_streams
+        Valkey9.test_field_ttls Valkey9.test_geo)
+ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
+ram_resp_test(shard_features CASES Split Memory)
+ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9)
+ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
+ram_resp_test(field_ttls CASES Alone Redis8 Valkey9)
+foreach(part IN ITEMS access
+                      lists sets clients compact_forms
+                      hashes scripts deadlines events
+                      round_trip transcripts import functions
+                      command_cases three_nodes listeners messages
+                      hyperloglog tracking migration own
+                      geo monitor rdb_export watches
+                      admin newer_commands stream_deletions roles
+                      ioredis sentinel)
   ram_resp_test(${part})
 endforeach()
-ram_resp_test(differential CASES Differential)
-ram_resp_test(generated CASES Generated)
-ram_resp_test(monitor)
-ram_resp_test(redis_cluster CASES Protocol Members)
-ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
-ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
-ram_resp_test(shard_features CASES Split Memory)
-ram_resp_test(shard_large_results FILE shard_features CASES LargeResults LABELS long)
-# The libraries have timeouts of their own, which a busy machine can exceed.
-ram_script_test(NAME resp_shard_clients
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_shard_clients.py
-  LABELS process long TIMEOUT 600)
-set(every_write ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_every_write.py)
-set(large_results ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_large_results.py)
-ram_script_test(NAME resp_every_write COMMAND ${every_write} Short TIMEOUT 300)
-ram_script_test(NAME resp_large_results COMMAND ${large_results} Results TIMEOUT 300)
+
+# The label `asan-server` selects what runs against a server that is built with the address
+# sanitizer.
+set_property(TEST resp_scripts_3_threads resp_messages_durable_3_threads resp_tracking_3_threads
+                  resp_access resp_import_durable resp_listeners_3_threads
+             APPEND PROPERTY LABELS asan-server)
+
+ram_resp_entry(io_threads io_threads LABELS io-threads)
+ram_resp_entry(follow follow TIMEOUT 900)
+ram_resp_entry(load_files load_files)
+
 add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
 target_link_libraries(ram_step_timer PRIVATE ${CMAKE_DL_LIBS})
-ram_script_test(NAME resp_every_write_long
-  COMMAND env RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer> ${every_write} Long
-  LABELS process long TIMEOUT 3300)
-ram_script_test(NAME resp_large_results_long COMMAND env RAM_MEMBERS=1000000 ${large_results}
-  LABELS process long TIMEOUT 600)
-ram_script_test(NAME resp_io_threads
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
-  LABELS process io-threads TIMEOUT 300)
-ram_script_test(NAME resp_follow
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_follow.py
-  LABELS process TIMEOUT 900)
-ram_script_test(NAME resp_load_files
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_load_files.py
-  LABELS process TIMEOUT 600)
-ram_script_test(NAME resp_generated_long
-  COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
-          Generated
-  LABELS process long TIMEOUT 3300)
-
-ram_script_test(NAME resp_differential_newer
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_differential.py Redis8 Valkey9
-  LABELS process TIMEOUT 600)
-ram_script_test(NAME resp_generated_newer
-  COMMAND env RAM_SEEDS=2 RAM_IO_THREADS=3 ${RAM_PYTHON} -B
-          ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py Redis8.test_all_families Redis8.test_streams
-          Redis8.test_field_ttls Valkey9.test_field_ttls
-          Redis8.test_sorted_sets Valkey9.test_all_families Valkey9.test_streams
-          Redis8.test_geo Redis8.test_increx Valkey9.test_geo
-  LABELS process TIMEOUT 600)
-ram_script_test(NAME resp_generated_newer_long
-  COMMAND env RAM_SEEDS=100 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
-          Redis8 Valkey9
-  LABELS process long TIMEOUT 3300)
-
-ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
-ram_script_test(NAME resp_field_ttls
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_field_ttls.py Alone Redis8 Valkey9
-  LABELS process TIMEOUT 600)
-foreach(part IN ITEMS command_cases compact_forms geo rdb_export stream_deletions)
-  ram_script_test(NAME resp_${part}
-    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py LABELS process TIMEOUT 600)
-endforeach()
-
-ram_script_test(NAME resp_round_trip
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
-  LABELS process TIMEOUT 300)
-ram_script_test(NAME resp_round_trip_long
-  COMMAND env RAM_SEEDS=200 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
-  LABELS process long TIMEOUT 3300)
+ram_resp_entry(every_write_long every_write CASES Long LABELS long TIMEOUT 3300
+  ENVIRONMENT RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer>)
+ram_resp_entry(generated_long generated CASES Generated LABELS long TIMEOUT 3300
+  ENVIRONMENT RAM_SEEDS=1000)
+ram_resp_entry(generated_newer_long generated CASES Redis8 Valkey9 LABELS long TIMEOUT 3300
+  ENVIRONMENT RAM_SEEDS=100)
+ram_resp_entry(round_trip_long round_trip ENVIRONMENT RAM_SEEDS=200 LABELS long TIMEOUT 3300)
+ram_resp_entry(large_results_long large_results ENVIRONMENT RAM_MEMBERS=1000000 LABELS long)
+ram_resp_entry(redis_cluster_long redis_cluster CASES SlowFaults LABELS long)
+ram_resp_entry(shard_large_results shard_features CASES LargeResults LABELS long)
+# The libraries have timeouts of their own, which a busy machine can exceed.
+ram_resp_entry(shard_clients shard_clients LABELS long)
