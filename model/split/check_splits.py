@@ -40,6 +40,19 @@ LONG: dict[str, tuple[Rules[Any], str]] = {
     "lost-and-repaired": (SlotHandover(slots=3, splits=2, recoveries=1, may_lose_child=True), ""),
     "retries-repaired": (SlotHandover(slots=2, splits=2, recoveries=2), ""),
 }
+# Each violation, and the injected bugs that must cause it.
+VIOLATIONS = {
+    "two shards serve a slot": "nogrant latecancel nodoubt nofence oldgrant laterepair ghoststart "
+                               "childfirst noepoch fencechildren",
+    "serves a slot without its last write": "frontcheck stopexpires anychild lategrant earlysweep",
+    "it can never settle": "nocancel hearsay deaf idlerow nofsync straggler copyfiles",
+    "is in doubt without a disaster": "grandchild",
+    "a read is not linearizable": "untouched checkfirst dumprange",
+    "writes are reordered": "tryagain",
+    "a lock has two holders": "lateowner",
+    "the founders' states differ": "snapshotfork",
+}
+VIOLATION_OF = {bug: violation for violation, bugs in VIOLATIONS.items() for bug in bugs.split()}
 
 
 def checks_of(spaces: dict[str, tuple[Rules[Any], str]]) -> dict[str, Rules[Any]]:
@@ -63,7 +76,8 @@ def main(arguments: list[str]) -> int:
     failed = 0
     for name in names:
         verdict = search(checks[name])
-        is_expected = bool(verdict.violation) == bool(checks[name].bug)
+        bug, found = checks[name].bug, verdict.violation
+        is_expected = VIOLATION_OF[bug] in found if bug else not found
         failed += not is_expected
         result = "FAILED" if not is_expected else "caught" if verdict.violation else "ok"
         print(f"{name:16} {result}: {verdict.violation or 'no violation'}, "
