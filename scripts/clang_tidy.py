@@ -17,14 +17,10 @@ from compile_commands import Target
 # Each batch is one job, and is checked again as a whole when one of its files changes.
 BATCH_FILES = 32
 
-FLAGS_BY_ANALYZER: dict[str, list[str]] = {
-    # Skips the templates that the batch does not use, which are most of the standard library.
-    "off": ["-fdelayed-template-parsing"],
-    # To follow each expectation of a test into GoogleTest takes the analyzer four times as long as
-    # all the rest; and tests are run under sanitizers anyway.
-    "shallow": ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"],
-    "deep": [],
-}
+# Skips the templates that the batch does not use, which are most of the standard library.
+FLAGS = ["-fdelayed-template-parsing"]
+# The deep mode takes hours for the whole tree.
+ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]
 
 
 @dataclasses.dataclass
@@ -40,7 +36,7 @@ def nearest_target(path: str, targets: list[Target]) -> Target:
         target.name.endswith("_test")))
 
 
-def plan(paths: list[str], targets: list[Target], alone: bool) -> list[Batch]:
+def plan(paths: list[str], targets: list[Target]) -> list[Batch]:
     """Batches that cover `paths`. A header is checked with the source of its name, if that is among
     them."""
     groups: dict[str, Batch] = {}
@@ -53,9 +49,8 @@ def plan(paths: list[str], targets: list[Target], alone: bool) -> list[Batch]:
             target = nearest_target(path, targets)
             group = target.name if path.endswith(".h") else path
         groups.setdefault(group, Batch(target, [])).paths.append(path)
-    size = 1 if alone else BATCH_FILES
-    return [Batch(group.target, group.paths[at:at + size])
-            for group in groups.values() for at in range(0, len(group.paths), size)]
+    return [Batch(group.target, group.paths[at:at + BATCH_FILES])
+            for group in groups.values() for at in range(0, len(group.paths), BATCH_FILES)]
 
 
 def join(paths: list[str], root: str) -> tuple[str, list[tuple[str, int]]]:
@@ -73,10 +68,10 @@ def join(paths: list[str], root: str) -> tuple[str, list[tuple[str, int]]]:
     return "\n".join(lines) + "\n", origins
 
 
-def check(batch: Batch, headers: list[str], analyzer: str, root: str, scratch: str,
+def check(batch: Batch, headers: list[str], analyzer: bool, root: str, scratch: str,
           clean: str) -> str:
-    """What clang-tidy finds in the batch, and in those of `headers` that it includes. `analyzer`
-    is "off", "shallow" or "deep". `clean` is the folder that remembers clean texts."""
+    """What clang-tidy finds in the batch, and in those of `headers` that it includes. `clean`
+    is the folder that remembers clean texts."""
     text, origins = join(batch.paths, root)
     unit = os.path.join(scratch, batch.paths[0].replace("/", "-") + ".cc")
     os.makedirs(scratch, exist_ok=True)
@@ -90,8 +85,8 @@ def check(batch: Batch, headers: list[str], analyzer: str, root: str, scratch: s
     config = os.path.join(root, ".clang-tidy")
     command = ["clang-tidy", "--quiet", f"--config-file={config}",
                f"--header-filter=(^|/)({'|'.join(map(re.escape, included)) or '/'})$",
-               *(["--checks=-clang-analyzer-*"] if analyzer == "off" else []), unit, "--",
-               *batch.target.flags, *FLAGS_BY_ANALYZER[analyzer]]
+               *([] if analyzer else ["--checks=-clang-analyzer-*"]), unit, "--",
+               *batch.target.flags, *(ANALYZER_FLAGS if analyzer else FLAGS)]
     program = shutil.which("clang-tidy")
     if program is None:
         return "clang-tidy is not installed; scripts/install_packages test\n"

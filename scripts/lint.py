@@ -3,7 +3,7 @@
 
     scripts/lint.py                all new files that git knows or would add
     scripts/lint.py PATH...        these files, new or not
-    scripts/lint.py --analyzer     also with clang's static analyzer, each file alone: slow
+    scripts/lint.py --analyzer     also with clang's static analyzer: slow
     scripts/lint.py --list         only says which files are new
     scripts/lint.py --self-test    what counts as new, and a planted finding of each kind
 
@@ -169,12 +169,11 @@ def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: st
         if not os.path.isfile(commands):
             return "build/plain is not configured; cmake --preset plain\n"
         headers = [path for path in cxx if path.endswith(".h")]
-        batches = clang_tidy.plan(cxx, read_targets(commands, root), alone=analyzer)
+        batches = clang_tidy.plan(cxx, read_targets(commands, root))
         # Long ones first: then no processor is idle at the end.
         batches.sort(key=lambda batch: sum(len(tree[path]) for path in batch.paths), reverse=True)
         for batch in batches:
-            depth = "off" if not analyzer else "shallow" if is_test(batch.paths[0]) else "deep"
-            jobs.append(functools.partial(clang_tidy.check, batch, headers, depth, root, scratch,
+            jobs.append(functools.partial(clang_tidy.check, batch, headers, analyzer, root, scratch,
                                           clean))
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
         return "".join([done.result() for done in [pool.submit(job) for job in jobs]])

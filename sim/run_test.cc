@@ -1,4 +1,4 @@
-// Whole runs: seeds that pass, that repeat themselves, and mistakes that are caught.
+// Whole runs: seeds that pass, and that repeat themselves.
 #include "sim/run.h"
 
 #include <gtest/gtest.h>
@@ -11,18 +11,6 @@ namespace ram::sim {
 namespace {
 
 using namespace std::chrono_literals;
-
-// How many seeds it takes until a run with `mistake` fails; 0: none does.
-uint64_t caught_after(const std::string& mistake, uint64_t seeds_max) {
-  std::vector<Job> jobs(seeds_max);
-  for (uint64_t i = 0; i < seeds_max; ++i) {
-    jobs[i].options.seed = i + 1;
-    EXPECT_TRUE(set_mistake(mistake, jobs[i].options));
-  }
-  const RunnerResult result =
-      run_all(jobs, {}, [](const Job&, const RunResult& run) { return run.failure.empty(); });
-  return result.failed == 0 ? 0 : result.runs;
-}
 
 TEST(Run, TheSameSeedGivesTheSameTrace) {
   for (uint64_t seed = 1; seed <= 4; ++seed) {
@@ -88,25 +76,6 @@ TEST(Runner, ARunThatDiesHasFailed) {
       });
   EXPECT_GE(result.failed, 1u);
   EXPECT_NE(why, "");
-}
-
-TEST(Teeth, AReadThatSkipsItsWaitIsCaught) {
-  EXPECT_NE(caught_after("reads-skip-wait", 60), 0u);
-}
-TEST(Teeth, ARepeatThatIsAppliedIsCaught) {
-  EXPECT_NE(caught_after("apply-repeats", 20), 0u);
-}
-TEST(Teeth, AGapThatIsAppliedIsCaught) {
-  EXPECT_NE(caught_after("apply-gaps", 40), 0u);
-}
-TEST(Teeth, AnOrderOfItsOwnIsCaught) {
-  EXPECT_NE(caught_after("own-order", 20), 0u);
-}
-TEST(Teeth, ALeaderWithoutABarrierIsCaught) {
-  EXPECT_NE(caught_after("no-f10", 40), 0u);
-}
-TEST(Teeth, AChangeThatIsNotAloneIsCaught) {
-  EXPECT_NE(caught_after("no-f3", 100), 0u);
 }
 
 }  // namespace

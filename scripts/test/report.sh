@@ -21,49 +21,94 @@ count_failure() {
   cat >>"$why"
 }
 
+# Sets `cpu` to the user and system seconds of this shell's children that have ended.
+read_cpu_time() {
+  local file=$logs/times.$BASHPID
+  times >"$file" # not into a pipe: a subshell has no children
+  cpu=$(awk -F '[ms ]+' 'NR == 2 { printf "%d", 60 * ($1 + $3) + $2 + $4 }' "$file")
+  rm "$file"
+}
+
 # Prints the step's line, what was skipped, and what failed. $1: what the tests are, if not tests.
 end() {
+  local unlisted
+  if $no_skips && ((${#skipped[@]})) &&
+    ! unlisted=$(printf '%s\n' "${skipped[@]}" | scripts/test/skips.py unlisted); then
+    count_failure "./test --no-skips --only $step" <<<"$unlisted"
+  fi
   local said='' mark='ok:' failures=$((tests_failed + seeds_failed))
   local tests=$((tests_passed + tests_failed)) all_seeds=$((seeds_passed + seeds_failed))
   ((tests == 0)) || said="$tests_passed of $tests ${1:-tests}"
   ((all_seeds == 0)) || said+="${said:+, }$seeds_passed of $all_seeds seeds"
   ((${#skipped[@]} == 0)) || said+="${said:+, }${#skipped[@]} skipped"
   ((failures == 0)) || mark='FAILED:'
-  printf '%s %s, %d s\n' "$mark" "$said" $((SECONDS - step_start))
+  read_cpu_time
+  printf '%-9s %s %s, %d s, CPU %d s\n' "$step" "$mark" "$said" $((SECONDS - step_start)) "$cpu"
   ((${#skipped[@]} == 0)) || printf '          skipped: %s\n' "${skipped[@]}"
   if ((failures)); then
     printf '          reason (all of it: %s):\n' "$log"
-    tail -n 60 "$why" | sed 's/^/          | /'
+    tail -n 120 "$why" | sed 's/^/          | /'
     printf '          again: %s\n' "${again[@]}"
   fi
   echo "$((tests_passed + seeds_passed)) $failures" >"$logs/$step.counts"
 }
 
+# Prints how far step $1 has got, by its log: the command that it runs, and that command's count.
+progress_of() {
+  awk '/^== / { command = substr($0, 4, 56); count = "" }
+       /^(\[| *)[0-9]+\/[0-9]+[] ]/ {
+         match($0, /[0-9]+\/[0-9]+/)
+         count = substr($0, RSTART, RLENGTH) " of "
+       }
+       END { print count command }' "$logs/$1.log" 2>/dev/null || true
+}
+
+# Runs a command, whose output goes to the log while it runs, and then to the file `out`.
+logged() {
+  local start=$SECONDS code=0 size
+  out=$logs/$step.out
+  echo "== $*" >>"$log"
+  size=$(stat -c %s "$log")
+  "$@" </dev/null >>"$log" 2>&1 || code=$?
+  tail -c "+$((size + 1))" "$log" >"$out"
+  echo "-- exit code $code, $((SECONDS - start)) s" >>"$log"
+  return $code
+}
+
 # Runs a command as one test. It is skipped if it succeeds and prints `SKIPPED: why`.
 run_command() {
-  local out=$logs/$step.out code=0 start=$SECONDS reasons
-  "$@" >"$out" 2>&1 || code=$?
-  { echo "== $*"; cat "$out"; echo "== exit code $code, $((SECONDS - start)) s"; } >>"$log"
-  mapfile -t reasons < <(sed -n "s|^SKIPPED: |$1: |p" "$out")
-  skipped+=("${reasons[@]}")
-  mapfile -t -O ${#skipped[@]} skipped < <(sed -n "s|^SKIPPED IN PART: |$1, in part: |p" "$out")
+  local code=0
+  logged "$@" || code=$?
+  mapfile -t -O ${#skipped[@]} skipped < <(scripts/test/skips.py output "$1" "$out")
   if ((code)); then
     count_failure "$*" < <(tail -n 40 "$out")
-  elif ((${#reasons[@]} == 0)); then
+  elif ! grep -q '^SKIPPED: ' "$out"; then
     tests_passed=$((tests_passed + 1))
   fi
 }
 
+# Runs a program that has tests of its own, and whose last line is `N passed, M failed`.
+run_counted() {
+  local code=0
+  logged "$@" || code=$?
+  if [[ $(tail -n 1 "$out") =~ ^([0-9]+)\ passed,\ [0-9]+\ failed$ ]]; then
+    tests_passed=$((tests_passed + BASH_REMATCH[1]))
+  else
+    code=1
+  fi
+  ((code == 0)) || count_failure "$*" < <(grep -A 3 FAILED "$out" || tail -n 40 "$out")
+}
+
 # Configures preset $1, once in each run of ./test.
 configure_preset() {
-  [[ -f $logs/$1.configured ]] || { cmake --preset "$1" && : >"$logs/$1.configured"; }
+  [[ -f $logs/$1.configured ]] || { logged cmake --preset "$1" && : >"$logs/$1.configured"; }
 }
 
 # Builds targets $2..., or all, of preset $1. Counts only a failure.
 build_preset() {
   local build=(cmake --build --preset "$1" -j "$jobs" ${2:+--target} "${@:2}")
   # Locked: a step in the background may want the same directory.
-  (flock 9 && configure_preset "$1" && "${build[@]}" 9>&-) 9>"$logs/$1.lock" >>"$log" 2>&1 && return
+  (flock 9 && configure_preset "$1" && logged "${build[@]}" 9>&-) 9>"$logs/$1.lock" && return
   count_failure "cmake --preset $1 && ${build[*]}" < <(tail -n 40 "$log")
   return 1
 }
@@ -82,8 +127,9 @@ run_ctest() {
   local failures=$directory/Testing/Temporary/LastTestsFailed.log
   shift
   rm -f "$junit" "$failures"
-  "${aslr[@]}" ctest --test-dir "$directory" --output-on-failure --no-tests=error \
-    --output-junit "$junit" --test-output-size-passed 65536 "$@" >>"$log" 2>&1 || code=$?
+  # With all of the output, so that no skip is cut off.
+  logged "${aslr[@]}" ctest --test-dir "$directory" "$@" --output-on-failure --no-tests=error \
+    --output-junit "$junit" --test-output-size-passed 16777216 || code=$?
   if [[ -f $failures ]]; then
     while IFS=: read -r _ name; do
       # The end of what it printed, where tests say what failed.
@@ -93,27 +139,23 @@ run_ctest() {
             show = index($0, ": " name " ") && /\*\*\*/
           }
           /^[0-9]+% tests passed/ { show = 0 }
-          show' "$log" | tail -n 30
+          show' "$out" | tail -n 30
       )
     done <"$failures"
   fi
   if ((code && tests_failed == before)); then
-    count_failure "ctest --test-dir $directory $*" < <(tail -n 20 "$log")
+    count_failure "ctest --test-dir $directory $*" < <(tail -n 20 "$out")
   fi
   [[ -f $junit ]] || return 0
   tests_passed=$((tests_passed + $(grep -c '<testcase [^>]*status="run"' "$junit" || true)))
-  mapfile -t -O ${#skipped[@]} skipped < <(awk -F '"' '
-    /<testcase / { name = $2 }
-    sub(/^(.*<system-out>)?SKIPPED: /, "") { print name ": " $0 }
-    sub(/^(.*<system-out>)?SKIPPED IN PART: /, "") { print name ", in part: " $0 }' "$junit")
+  mapfile -t -O ${#skipped[@]} skipped < <(scripts/test/skips.py junit "$junit")
 }
 
 # Runs the simulator of build directory $1, with the other arguments.
 run_seeds() {
-  local program=$1/ram-sim out=$logs/$step.out line before=${#again[@]}
+  local program=$1/ram-sim line before=${#again[@]}
   shift
-  "${aslr[@]}" "$program" "$@" --jobs "$jobs" >"$out" 2>&1 || true
-  cat "$out" >>"$log"
+  logged "${aslr[@]}" "$program" "$@" --jobs "$jobs" || true
   if [[ $(tail -n 1 "$out") =~ ^([0-9]+)\ runs,\ ([0-9]+)\ failed$ ]]; then
     seeds_passed=$((seeds_passed + BASH_REMATCH[1] - BASH_REMATCH[2]))
     seeds_failed=$((seeds_failed + BASH_REMATCH[2]))
@@ -127,19 +169,4 @@ run_seeds() {
     again+=("$program ${line#*ram-sim }")
   done < <(grep -E '(^| )ram-sim .*--seed|^--seed' "$out" | head -n 10)
   ((${#again[@]} > before)) || again+=("$program $* --jobs $jobs")
-}
-
-# The simulator's checkers must catch injected bug $1 within $2 seeds. The other arguments are the
-# simulator's.
-expect_caught() {
-  local arguments=(--mistake "$1" --from 1 --count "$2" "${@:3}" --stop-at-first --jobs "$jobs")
-  local out=$logs/$step.out code=0
-  build/release/ram-sim "${arguments[@]}" >"$out" 2>&1 || code=$?
-  echo "injected bug $1: $(tail -n 1 "$out")" >>"$log"
-  if ((code == 1)) && [[ $(tail -n 1 "$out") =~ \ [1-9][0-9]*\ failed$ ]]; then
-    tests_passed=$((tests_passed + 1))
-  else
-    count_failure "build/release/ram-sim ${arguments[*]}" \
-      <<<"the injected bug $1 was not caught (exit code $code)"
-  fi
 }

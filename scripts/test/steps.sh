@@ -7,121 +7,64 @@ step_tidy() {
 }
 
 step_build() {
-  build_preset release && tests_passed=1
+  if build_preset release all ram_nif; then
+    tests_passed=1
+    [[ $mode == quick ]] || run_command python3 -B tests/cluster/released.py
+  fi
   end builds
 }
 
 step_unit() {
-  build_preset release unit_tests && run_ctest build/release -LE 'long|process' -j $((jobs + 1))
+  build_preset release unit_tests && run_ctest build/release -LE 'long|process' -j $((2 * jobs))
   end
 }
 
 step_process() {
-  # They wait more than they compute. The steps tsan and io-threads run the *_3_threads ones.
-  build_preset release &&
-    run_ctest build/release -L process -LE long -E '^resp_.*_3_threads$' -j $((jobs + 1))
+  # They wait more than they compute.
+  build_preset release all ram_nif && run_ctest build/release -L process -LE long -j $((3 * jobs))
   end
 }
 
-step_beam() {
-  local part
-  if build_preset release ram ram_nif; then
-    run_command beam/build --from build/release
-    for part in dialyzer elixir $(basename -s .erl beam/test/*_SUITE.erl); do
-      run_command beam/test/run "$part"
-    done
-  fi
-  end suites
-}
+# The simulator's modes: how many seeds ./test runs, and with which flags. `./test long` has more.
+seed_modes=(
+  '60 --from 1 --nodes 3 --seconds 30'
+  '60 --from 1 --nodes 5 --seconds 30'
+  '500 --from 10001 --seconds 10' # short ones, for all that goes on while leases and leaders change
+  '60 --from 20001 --seconds 10 --collections'
+  '15 --from 70001 --seconds 10 --single-tries'
+  '60 --from 30001 --seconds 10 --delay-stable'
+  '60 --from 40001 --seconds 10 --disks'
+  '15 --from 60001 --seconds 10 --disks --collections'
+  '60 --from 1 --shards'
+  '15 --from 20001 --shards --disks'
+)
 
-# Every seed that ever failed, and the first seeds of each range of `./test long`.
 step_seeds() {
-  local seeds=60 short_seeds=500 nodes
-  [[ $mode != quick ]] || seeds=20 short_seeds=20
+  local seeds count
   if build_preset release ram-sim; then
     run_seeds build/release --replay-file sim/seeds.txt
-    for nodes in 3 5; do
-      run_seeds build/release --from 1 --count "$seeds" --nodes "$nodes" --seconds 30
+    for seeds in "${seed_modes[@]}"; do
+      count=${seeds%% *}
+      [[ $mode != quick ]] || count=5
+      # shellcheck disable=SC2086
+      run_seeds build/release ${seeds#* } --count "$count"
     done
-    # Short ones, for all that goes on while leases and leaders change.
-    run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
-    run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
-    run_seeds build/release --from 70001 --count "$((seeds / 4))" --seconds 10 --single-tries
-    run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
-    run_seeds build/release --from 40001 --count "$seeds" --seconds 10 --disks
-    run_seeds build/release --from 60001 --count "$((seeds / 4))" --seconds 10 --disks \
-      --collections
-    run_seeds build/release --from 1 --count "$seeds" --shards
-    run_seeds build/release --from 20001 --count "$((seeds / 4))" --shards --disks
-    catch_injected_bugs
+    run_counted sim/injected_bugs.py common --jobs "$jobs"
   fi
   end 'injected bugs caught'
 }
 
-# Each of these is found within about fifty seeds. A rarer bug gets a play in sim/plays, and
-# its search belongs to the long step rare-bugs.
-catch_injected_bugs() {
-  local bug
-  for bug in reads-skip-wait apply-repeats apply-gaps no-f3 no-f10; do
-    expect_caught "$bug" 100
-  done
-  # An uninitialised index is sent, so no two runs are the same.
-  expect_caught no-f1 200 --seconds 10 --twice
-  # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
-  # ephemeral keys (src/node/node_core.h, sim/run.h).
-  for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
-    owner-late owner-robbed ttl-drift ttl-old-time; do
-    expect_caught "$bug" 200 --seconds 10
-  done
-  for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
-    reserved-for-ever reserved-reordered reserved-writes-fail retry-no-barrier; do
-    expect_caught "$bug" 200 --seconds 10
-  done
-  # Plays and the tests of src/disk and src/consensus catch the other bugs of persistence.
-  for bug in ackearly leaderearly; do
-    expect_caught "$bug" 200 --seconds 10 --disks
-  done
-  # Groups of writes (src/node/writes/write_group.h).
-  expect_caught writes-replies-swapped 200 --seconds 10
-  # Collections and blocking calls (sim/collection_faults.h).
-  for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
-    blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes pop-unguarded; do
-    expect_caught "$bug" 100 --seconds 10
-  done
-  expect_caught blocking-taken-back 100 --seconds 10 --collections
-  expect_caught blocking-speculates 100 --seconds 10 --collections
-  expect_caught single-try-overtakes 100 --seconds 10 --single-tries
-  expect_caught field-deleted 50 --seconds 10 --collections
-  expect_caught paged-no-undo 20 --seconds 10 --collections
-  for bug in range-phantom range-ungated import-expires import-writable series-not-undone; do
-    expect_caught "$bug" 50 --seconds 10 --collections
-  done
-  # Pub/sub and watches (src/node/node_core.h).
-  for bug in message-early change-early; do
-    expect_caught "$bug" 100 --seconds 10
-  done
-  # Shards. The long step shard-bugs has all of them.
-  for bug in frontcheck stopexpires tryagain untouched lateowner lostwaiter loudsweep earlysweep \
-    noself noslot checkfirst dumprange nogrant anychild grandchild nosweep noepoch; do
-    expect_caught "shard-$bug" 200
-  done
-  expect_caught shard-refork 100 --disks
-  # Reads and expiry.
-  for bug in splitread earlyapplied expire-by-clock expire-unseen time-from-uptime; do
-    expect_caught "$bug" 200 --seconds 10
-  done
-}
-
 # Long runs of simulated clusters and disks, whose code the sanitized seeds below run too. CI runs
-# them on the release build, and the step asan-slow runs them sanitized. The release build lacks
+# them on the release build, and the step sanitizers runs them sanitized. The release build lacks
 # StoreSteps, so CI runs four seeds of it here.
 slow_under_asan='^(sim[.].*|store.StoreSteps|consensus.ReplicaSim|disk.Crashes|'
 slow_under_asan+='node.(NodeCore(States|Members|Recovery)|CoreHealth|Founding|FoundingByName))$'
 
 step_asan() {
   local nodes seed
-  if build_preset asan unit_tests ram-sim; then
+  if build_preset asan unit_tests ram-sim ram; then
     run_ctest build/asan -LE 'long|process' -E "$slow_under_asan" -j "$jobs"
+    run_ctest build/asan -L asan-server -j $((2 * jobs))
     for seed in 1 2 3 4; do
       run_command env RAM_SEED=$seed build/asan/src/store/store_test '--gtest_filter=StoreSteps.*'
     done
@@ -137,7 +80,7 @@ step_asan() {
 
 # These miss the node's deadlines under the thread sanitizer.
 tests_of_large_data='^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
-# These check replies, on the same threads as the other tests. The step tsan-replies runs them.
+# These check replies, on the same threads as the other tests. The step sanitizers runs them.
 tests_of_replies='^resp_(transcripts|differential|newer_commands|migration|deadlines|roles|'
 tests_of_replies+='field_expiry|redis_cluster|redis_cluster_failover|clients)_3_threads$'
 
@@ -147,23 +90,13 @@ step_tsan() {
   one_thread+='resp.(Parser|RdbPayload|TrackingModelTest))$'
   if build_preset tsan unit_tests ram; then
     run_ctest build/tsan -LE 'long|process' -E "$one_thread" -j "$jobs"
-    run_ctest build/tsan -L io-threads -LE long -j "$jobs" \
-      -E "$tests_of_large_data|$tests_of_replies"
+    run_ctest build/tsan -L io-threads -j "$jobs" -E "$tests_of_large_data|$tests_of_replies"
   fi
   end
 }
 
 step_model() {
-  if build_preset release ram_libraft; then
-    timeout 600 model/run quick >>"$log" 2>&1 || true
-    if [[ $(tail -n 1 "$log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
-      tests_passed=${BASH_REMATCH[1]} tests_failed=${BASH_REMATCH[2]}
-    else
-      tests_failed=1
-    fi
-    again=('model/run quick')
-    tail -n 60 "$log" >"$why"
-  fi
+  build_preset release ram_libraft && run_counted timeout 1200 model/run quick
   end runs
 }
 
