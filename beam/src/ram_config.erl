@@ -43,7 +43,7 @@ settings() ->
 check() ->
     Settings = settings(),
     Environment = application:get_all_env(ram),
-    %% `release_cursor_count' belongs to ram 0.5.
+    %% `release_cursor_count' belongs to the original Erlang library (ostinelli/ram).
     Unknown = [Name || {Name, _} <- Environment, not is_map_key(Name, Settings)] --
         [release_cursor_count, included_applications],
     _ = [ram_log:log(warning, io_lib:format("unknown setting ~tp", [Name])) || Name <- Unknown],

@@ -1,4 +1,5 @@
-# The manual: its links lead somewhere, its C++ compiles, and its recipes work against real nodes.
+# The manual: its links lead somewhere, its C++ compiles, and its recipes and shell blocks work
+# against real nodes.
 if(NOT RAM_TESTS)
   return()
 endif()
@@ -12,8 +13,32 @@ ram_script_test(NAME docs_cpp_guide
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_guide.py
           ${CMAKE_CXX_COMPILER}
   LABELS process TIMEOUT 300)
+ram_script_test(NAME docs_marks
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Marks Commands
+  LABELS quick TIMEOUT 60)
 if(TARGET ram)
   ram_script_test(NAME docs_recipes
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py
     LABELS process TIMEOUT 300)
+
+  ram_script_test(NAME docs_sandbox
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Sandbox
+    LABELS process TIMEOUT 300)
+  # A session mostly waits, so two run at a time.
+  set(test_manual python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py)
+  foreach(mode IN ITEMS memory durable sharded)
+    ram_script_test(NAME docs_manual_${mode}
+      COMMAND ${test_manual} --jobs 2 --source none --mode ${mode} LABELS process TIMEOUT 600)
+  endforeach()
+  foreach(source IN ITEMS redis7 redis8 valkey9)
+    ram_script_test(NAME docs_migration_${source}
+      COMMAND ${test_manual} --jobs 2 --source ${source} LABELS process TIMEOUT 600)
+  endforeach()
+
+  # Needs the package celery, Erlang, and the target ram_nif.
+  ram_script_test(NAME docs_manual_long
+    COMMAND ${test_manual} --long LABELS process long TIMEOUT 900)
+  ram_script_test(NAME docs_migration_long
+    COMMAND ${test_manual} --step migrated LABELS process long TIMEOUT 3300)
+  set_property(TEST docs_migration_long APPEND PROPERTY ENVIRONMENT RAM_MIGRATION_KEYS=1000000)
 endif()
