@@ -78,7 +78,7 @@ class Deployment:
         return list(by_shard.values())
 
     def call(self, *words):
-        """Follows redirects, and repeats a command that was not applied."""
+        """Follows redirects, and repeats the command after a failover: it must be idempotent."""
         by_address = {node.address: node for node in self.nodes()}
         node, replies = by_address[min(by_address)], []
 
@@ -90,7 +90,7 @@ class Deployment:
                 if not str(error).startswith("MOVED "):
                     raise
                 node = by_address[str(error).split()[2]]
-            except resp.NotApplied:
+            except (resp.NotApplied, resp.Unknown):
                 pass
             return replies
         return nodes.wait_until(is_answered, f"{words} is answered")[0]

@@ -283,7 +283,9 @@ app = celery.Celery("app")
 {settings}
 app.conf.broker_password = password = os.environ["REDISCLI_AUTH"]
 app.conf.broker_transport_options["sentinel_kwargs"] = {{"password": password}}
-app.task(name="greet")(lambda: print("the job has run"))
+@app.task(name="greet")
+def greet():
+    print("the job has run")
 """)
         self.terminal.run("celery -A app call greet")
 
