@@ -58,15 +58,19 @@ ram_cluster_test(persistence)
 ram_cluster_test(disk_recovery)
 ram_cluster_test(golden_directories)
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
-# These two run the last released version, which is built first.
-ram_cluster_test(upgrade_0_3)
 ram_cluster_test(security)
-ram_script_test(NAME cluster_released_build TIMEOUT 3600
-  COMMAND nice -n 10 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
-set_tests_properties(cluster_released_build PROPERTIES FIXTURES_SETUP released COST 1000)
-set_tests_properties(cluster_upgrade_0_3 cluster_security PROPERTIES FIXTURES_REQUIRED released)
-ram_cluster_test(upgrade LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.1.0)
-ram_cluster_test(upgrade_0_2 LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.2.0)
+ram_cluster_test(released)
+# These run the last released version. `./test` builds that first, with released.py.
+foreach(case IN ITEMS MemoryOnly Durable Sharded)
+  ram_script_test(NAME cluster_upgrade_0_4_${case} TIMEOUT 1800
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade_0_4.py ${case})
+  set_property(TEST cluster_upgrade_0_4_${case} APPEND PROPERTY ENVIRONMENT
+    "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>")
+endforeach()
+# These build an older version.
+foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3)
+  ram_cluster_test(${part} LABELS long TIMEOUT 3300)
+endforeach()
 ram_cluster_test(security_0_1 FILE security LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
 # Steps of `./test long` (scripts/test/long_steps.sh), with figures in their logs.

@@ -1,5 +1,5 @@
-# Included after project() when released.py builds version 0.1.0. That version's sources stay as
-# they are; a precompiled header and no debug information shorten its build.
+# Included after project() when released.py builds a released version. Its sources stay as they are;
+# a precompiled header, larger unity batches and no debug information shorten its build.
 
 add_compile_options(-g0 -w)
 
@@ -21,4 +21,20 @@ function(ram_precompile_released)
     endforeach()
   endforeach()
 endfunction()
-cmake_language(DEFER CALL ram_precompile_released)
+
+# The size with which the sanitized builds of 0.4.0 are known to compile.
+function(ram_enlarge_batches)
+  get_directory_property(directories SUBDIRECTORIES)
+  foreach(directory IN LISTS directories)
+    get_directory_property(targets DIRECTORY "${directory}" BUILDSYSTEM_TARGETS)
+    foreach(target IN LISTS targets)
+      set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 48)
+    endforeach()
+  endforeach()
+endfunction()
+
+if(PROJECT_VERSION VERSION_EQUAL 0.1.0)
+  cmake_language(DEFER CALL ram_precompile_released)
+elseif(PROJECT_VERSION VERSION_GREATER_EQUAL 0.4.0)
+  cmake_language(DEFER CALL ram_enlarge_batches)
+endif()

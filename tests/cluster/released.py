@@ -1,8 +1,11 @@
 """`ram` as it was released, for tests of upgrades: built from its commit, once, below the user's
-cache folder."""
+cache folder. `released.py [VERSION]` builds it ahead of the tests."""
 
+import collections
+import fcntl
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -11,10 +14,9 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
 import user_cache  # noqa: E402
 
-COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4"}
-# CI builds the last release; `./test long` sets this for the older ones.
-VERSION = os.environ.get("RAM_RELEASED", "0.3.0")
-COMMIT = COMMITS[VERSION]
+COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4", "0.4.0": "9bf50448"}
+# `./test` builds this one. Only `./test long` may use the others.
+LAST = "0.4.0"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 CACHE = user_cache.FOLDER / "ram-releases"
@@ -28,12 +30,19 @@ class Broken(Exception):
     """The commit is there and does not build: a failure, and no reason to skip a test."""
 
 
-def _run(*words, **options):
-    done = subprocess.run(words, capture_output=True, text=True, check=False,
-                          stdin=subprocess.DEVNULL, **options)
-    if done.returncode != 0:
-        last = (done.stdout + done.stderr).splitlines()[-40:]
-        raise Broken("\n".join([" ".join(map(str, words)), *last]))
+def _run(words, lock):
+    """Shows the output as it comes. The command keeps `lock` even if this process is killed."""
+    last = collections.deque([], 40)
+    # The program is kept, so its objects would only fill the compiler cache.
+    environment = {**os.environ, "CCACHE_DISABLE": "1"}
+    with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
+                          stderr=subprocess.STDOUT, env=environment,
+                          pass_fds=[lock.fileno()]) as command:
+        for line in command.stdout:
+            print(line, end="", file=sys.stderr, flush=True)
+            last.append(line)
+    if command.returncode != 0:
+        raise Broken(" ".join(map(str, words)) + "\n" + "".join(last))
 
 
 def _git(*words):
@@ -45,52 +54,63 @@ def _git(*words):
         raise Missing("git is not installed") from error
 
 
-def _has_commit():
-    return _git("cat-file", "-e", f"{COMMIT}^{{commit}}")
+def _has(commit):
+    return _git("cat-file", "-e", f"{commit}^{{commit}}")
 
 
-def _unpack(target):
-    if not _has_commit():  # a shallow clone
+def _unpack(commit, target):
+    if not _has(commit):  # a shallow clone
         _git("fetch", "--quiet", "--unshallow")
-    if not _has_commit():
-        raise Missing(f"there is no commit {COMMIT} in {SOURCE}, and it cannot be fetched")
-    target.mkdir(parents=True, exist_ok=True)
+    if not _has(commit):
+        raise Missing(f"there is no commit {commit} in {SOURCE}, and it cannot be fetched")
+    partial = target.with_suffix(".partial")
+    partial.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryFile() as archive:
-        subprocess.run(["git", "-C", SOURCE, "archive", COMMIT], stdout=archive, check=True)
+        subprocess.run(["git", "-C", SOURCE, "archive", commit], stdout=archive, check=True)
         archive.seek(0)
-        subprocess.run(["tar", "-x", "-C", target], stdin=archive, check=True)
+        subprocess.run(["tar", "-x", "-C", partial], stdin=archive, check=True)
+    partial.rename(target)
 
 
-def binary():
-    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
-    home = CACHE / COMMIT
-    program = home / "build" / "ram"
-    if program.exists():
-        return str(program)
-    print(f"building ram of {COMMIT} in {home}", file=sys.stderr)
-    source = home / "source"
-    if not (source / "CMakeLists.txt").exists():
-        _unpack(source)
-    # What a compiler cache has of these files is of use wherever they stand.
-    environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1",
-                   "CCACHE_SLOPPINESS": "pch_defines,time_macros", "CCACHE_DEPEND": "1"}
+def _build(version, work, lock):
+    """Continues where an interrupted build has stopped."""
+    source = work / "source"
+    if not source.exists():
+        _unpack(COMMITS[version], source)
     settings = pathlib.Path(__file__).resolve().with_suffix(".cmake")
     # Not optimised: these tests move little data, and the build is shorter.
-    flags = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", "-DRAM_TESTS=OFF",
-             {"0.1.0": f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
-              "0.2.0": "-DRAM_PRECOMPILE=ON",
-              "0.3.0": f"-DRAM_DOWNLOAD_DIR={BUILD.resolve().parent / 'downloads'}"}[VERSION]]
+    flags = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", "-DCMAKE_C_FLAGS_DEBUG=",
+             "-DRAM_TESTS=OFF", "-DRAM_PRECOMPILE=ON", "--no-warn-unused-cli",
+             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
+             f"-DRAM_DOWNLOAD_DIR={BUILD.resolve().parent / 'downloads'}"]
     if (BUILD / "third_party" / "libraft" / "lib" / "libraft.a").exists():
         flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
-    _run("cmake", "--fresh", "-S", source, "-B", home / "build", "-G", "Ninja", *flags,
-         env=environment)
-    _run("cmake", "--build", home / "build", "--target", "ram", "--parallel", str(os.cpu_count()),
-         env=environment)
+    _run(["cmake", "--fresh", "-S", source, "-B", work / "build", "-G", "Ninja", *flags], lock)
+    _run(["cmake", "--build", work / "build", "--target", "ram", "--parallel",
+          str(os.cpu_count())], lock)
+    return work / "build" / "ram"
+
+
+def binary(version=LAST):
+    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
+    home = CACHE / COMMITS[version]
+    program = home / "ram"
+    if program.exists():
+        return str(program)
+    home.mkdir(parents=True, exist_ok=True)
+    with open(home / "lock", "wb") as lock:
+        print(f"building ram {version} in {home}", file=sys.stderr, flush=True)
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not program.exists():
+            _build(version, home / "work", lock).rename(program)
+            shutil.rmtree(home / "work")
     return str(program)
 
 
 if __name__ == "__main__":
     try:
-        print(binary())
+        print(binary(*sys.argv[1:]))
     except Missing as why:
         print(f"SKIPPED: the released version cannot be had here: {why}")
+    except Broken as why:
+        sys.exit(f"the released version does not build: {str(why).splitlines()[0]}")

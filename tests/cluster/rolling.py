@@ -7,13 +7,32 @@ import threading
 import time
 
 import clients
+import history
 import nodes
 import released
 import resp
 
-LEVEL = 3  # of this version
-FAILOVER_SECONDS = 2
-FLAGS = ("--failover-after", f"{FAILOVER_SECONDS}s", "--request-timeout", "20s")
+LEVEL = 4  # of this version
+# Enough for a failover on a busy machine, but not for a write that runs into its timeout of 5 s.
+WAIT_SECONDS_MAX = 4
+# Between a client's calls. Clients at full speed would take the CPU from the upgrade itself.
+PAUSE_SECONDS = 0.01
+
+
+class PacedRecorder(history.Recorder):
+    def _step(self, client):
+        super()._step(client)
+        self._stopping.wait(PAUSE_SECONDS)
+
+
+class PacedLoad(clients.Load):
+    def __init__(self, cluster, seed):
+        super().__init__([], seed)
+        self.recorders = [PacedRecorder(number, node, self.history, seed + number)
+                          for number, node in enumerate(cluster * 2, start=1)]
+
+    def wait_for_more(self, operations=100):
+        super().wait_for_more(operations)
 
 
 class Waiting(threading.Thread):
@@ -29,7 +48,7 @@ class Waiting(threading.Thread):
     def run(self):
         at = 0
         client = None
-        while not self._stopping.is_set():
+        while not self._stopping.wait(PAUSE_SECONDS):
             begun = time.monotonic()
             done = False
             while not done and not self._stopping.is_set():
@@ -54,18 +73,31 @@ class Waiting(threading.Thread):
 
 
 class UpgradeChecks(clients.Checks):
-    def start_released(self):
-        """Three nodes of the released version, or None if that cannot be built here."""
+    """A test case adds RELEASE, the version that it upgrades from."""
+
+    def setUp(self):
         try:
-            self.old = released.binary()
+            self.old = released.binary(self.RELEASE)
         except released.Missing as why:
-            print(f"SKIPPED: the released version cannot be had here: {why}")
-            return None
+            self.skipTest(f"the released version cannot be had here: {why}")
+
+    def flags_of(self, name):
+        """The options of that node in both versions."""
+        return ()
+
+    def start_released(self):
+        """Three nodes of the released version."""
         self.seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
         print(f"replay: RAM_SEED={self.seed}", file=sys.stderr)
         self.all_nodes = self.enterContext(nodes.Nodes())
-        cluster = self.all_nodes.cluster(3, FLAGS, program=self.old)
-        self.assertEqual({node.status()["version"] for node in cluster}, {released.VERSION})
+        peers = nodes.free_ports(3)
+        join = [f"127.0.0.1:{port}" for port in peers]
+        cluster = [self.all_nodes.add(name, *nodes.free_ports(1), peer, join, self.flags_of(name))
+                   for name, peer in zip(("n1", "n2", "n3"), peers)]
+        for node in cluster:
+            node.become(self.old)
+            node.start()
+        self.assertEqual({node.wait_ok().status()["version"] for node in cluster}, {self.RELEASE})
         return cluster
 
     def check_clients(self, cluster, load, waiting):
@@ -75,7 +107,7 @@ class UpgradeChecks(clients.Checks):
         self.check_history(load, self.all_nodes.directory)
         print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
               f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
-        self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
+        self.assertLess(waiting.longest, WAIT_SECONDS_MAX, "longer than a failover")
 
 
 def refusal(node, *words):

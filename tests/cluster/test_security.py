@@ -1,7 +1,7 @@
 """Nodes that prove to each other that they belong together, and clients that speak TLS."""
 
+import os
 import random
-import shutil
 import signal
 import socket
 import ssl
@@ -142,15 +142,19 @@ class Peers(clients.Checks, unittest.TestCase):
             self.check_history(load, all_nodes.directory)
             print(load.summary(), file=sys.stderr)
 
+    def first_program(self):
+        """With RAM_RELEASED, the restart that adds the secret also upgrades from that version."""
+        if "RAM_RELEASED" not in os.environ:
+            return nodes.BINARY
+        try:
+            return released.binary(os.environ["RAM_RELEASED"])
+        except released.Missing as why:
+            self.skipTest(f"the released version cannot be had here: {why}")
+
     def test_a_running_cluster_is_given_a_secret_node_by_node(self):
         def flags_of(node, authority):
             return ("--cluster-secret-file", secret_file(authority.directory, node.name, ONE))
-        try:
-            program = released.binary()
-        except released.Missing as why:
-            print(f"the released version cannot be built here: {why}", file=sys.stderr)
-            program = nodes.BINARY
-        self.migrate(program, [
+        self.migrate(self.first_program(), [
             lambda node, authority: (*flags_of(node, authority), "--cluster-secret-optional"),
             flags_of])
 
@@ -207,7 +211,6 @@ class Clients(unittest.TestCase):
         self.assertEqual(self.node.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"),
                          [b"127.0.0.1", str(self.node.client_port).encode()])
 
-    @unittest.skipUnless(shutil.which("redis-cli"), "there is no redis-cli")
     def test_redis_cli_talks_with_tls(self):
         done = subprocess.run(["redis-cli", "-p", str(self.port), "--tls", "--cacert",
                                self.authority.path, "PING"], capture_output=True, text=True,
@@ -254,4 +257,4 @@ class Clients(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -6,10 +6,12 @@ import unittest
 
 import clients
 import nodes
-from rolling import FLAGS, LEVEL, UpgradeChecks, Waiting, refusal, replace
+from rolling import LEVEL, UpgradeChecks, Waiting, refusal, replace
 
 
 class Upgrade(UpgradeChecks, unittest.TestCase):
+    RELEASE = "0.1.0"
+
     def check_held_back(self, node, by):
         """`node` is new: it says who is not, and goes on with what all understand."""
         named = sorted(f"{one.name} runs 0.1.0" for one in by)
@@ -22,8 +24,6 @@ class Upgrade(UpgradeChecks, unittest.TestCase):
 
     def test_node_by_node_under_load(self):
         cluster = self.start_released()
-        if cluster is None:
-            return
         load = clients.Load(cluster, self.seed)
         waiting = Waiting(cluster)
         load.start()
@@ -58,14 +58,14 @@ class Upgrade(UpgradeChecks, unittest.TestCase):
         self.assertIn(cluster[1].ask("PTTL", "new"), range(1, 60_001))
         # One that comes too late is told so, and nobody else is troubled.
         client, peer = nodes.free_ports(2)
-        late = all_nodes.add("late", client, peer, [node.peer for node in cluster], FLAGS)
+        late = all_nodes.add("late", client, peer, [node.peer for node in cluster])
         late.become(old)
         late.start()
-        nodes.wait_until(lambda: "needs ram 0.4 on all nodes; late runs 0.1.0" in
+        nodes.wait_until(lambda: "needs ram 0.5 on all nodes; late runs 0.1.0" in
                          late.status().get("waiting_for", ""), "the old one knows why it waits")
         self.assertTrue(late.runs())
         late.kill()
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

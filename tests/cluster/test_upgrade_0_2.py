@@ -11,6 +11,7 @@ HASHES = {"small hash": b"v", "large hash": b"v" * 2000}
 
 
 class Upgrade(RollingUpgrade, unittest.TestCase):
+    RELEASE = "0.2.0"
     OLD_LEVEL = 1
 
     def check_before_raise(self, node):
@@ -47,4 +48,4 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

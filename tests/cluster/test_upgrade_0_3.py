@@ -1,18 +1,14 @@
 """A cluster of version 0.3.0 with every data type, functions and an ordered table is upgraded node
 by node, and its dump is loaded. Nothing is lost."""
 
-import pathlib
 import random
 import subprocess
-import tempfile
 import unittest
-from unittest import mock
 
 import nodes
-import released
 from every_type import SIZES, contents, write, writes_of_every_type
-from rolling import FLAGS, UpgradeChecks, refusal, replace
-from upgrading import LIBRARY, RollingUpgrade
+from rolling import UpgradeChecks, refusal, replace
+from upgrading import LIBRARY, UpgradeOfEveryType, write_pipelined
 
 LOAD_FOR_VALKEY = ("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("redis.", "server."))
 
@@ -34,41 +30,12 @@ def writes_that_level_3_changes(suffix):
     yield from (("XADD", "events", "*", "a long name of a field", n) for n in numbers)
 
 
-class Released(unittest.TestCase):
-    """Only the lack of the commit is a reason to skip."""
-
-    def setUp(self):
-        directory = tempfile.TemporaryDirectory()
-        self.addCleanup(directory.cleanup)
-        self.home = pathlib.Path(directory.name)
-        elsewhere = mock.patch.multiple(released, SOURCE=self.home / "no repository",
-                                        CACHE=self.home)
-        elsewhere.start()
-        self.addCleanup(elsewhere.stop)
-
-    def test_without_the_commit_it_is_missing(self):
-        self.assertRaises(released.Missing, released.binary)
-
-    def test_what_does_not_build_is_a_failure(self):
-        source = self.home / released.COMMIT / "source"
-        source.mkdir(parents=True)
-        (source / "CMakeLists.txt").write_text('project(x NONE)\nmessage(FATAL_ERROR "on purpose")')
-        self.assertRaisesRegex(released.Broken, "on purpose", released.binary)
-
-
-class Upgrade(RollingUpgrade, unittest.TestCase):
+class Upgrade(UpgradeOfEveryType, unittest.TestCase):
+    RELEASE = "0.3.0"
     OLD_LEVEL = 2
 
     def fill(self, node):
         super().fill(node)
-        write(node, [("FUNCTION", "LOAD", LIBRARY), ("RAM.CREATE", "ordered", "ORDERED")])
-        for size in SIZES:
-            write(node, writes_of_every_type(size, size))
-        self.stored = contents(node)
-        self.assertTrue(all(self.stored))
-        self.dump = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "old.ram")
-        subprocess.run([released.binary(), "dump", f"127.0.0.1:{node.client_port}", "--output",
-                        self.dump], check=True)
         self.check_log_loads_into_old(node)
 
     def check_log_loads_into_old(self, node):
@@ -82,16 +49,8 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
         self.assertEqual(node.ask("XADD", "logged", "5-*", "a", 2), b"5-2")
         node.ask("DEL", "logged")
 
-    def check_features(self, cluster):
-        super().check_features(cluster)
-        for node in cluster:
-            suffix = f"{node.name}:{self.script_calls}"
-            write(node, [*writes_of_every_type(suffix, 3), *writes_that_level_3_changes(suffix)])
-            self.assertEqual(contents(node), self.stored)
-            # The payload has a stream's groups, consumers and counters, too.
-            for key in (f"stream:{suffix}", f"hll:{suffix}", f"list:{suffix}", "events",
-                        f"numbers:{suffix}"):
-                self.assertEqual(len({each.ask("DUMP", key) for each in cluster}), 1, key)
+    def write_more(self, node, suffix):
+        write(node, writes_that_level_3_changes(suffix))
 
     def check_before_raise(self, node):
         self.assertEqual(self.consumers_after_empty_read(node), 1)
@@ -105,24 +64,16 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
         suffix = f"{node.name}:{self.script_calls}"
         return len(node.ask("XINFO", "CONSUMERS", f"stream:{suffix}", "group"))
 
-    def check_after_snapshot(self, node):
-        """A new cluster gets the same from the old version's dump."""
-        (restored,) = self.enterContext(nodes.Nodes()).cluster(1, FLAGS)
-        subprocess.run([nodes.BINARY, "load", "--users", self.dump,
-                        f"127.0.0.1:{restored.client_port}"], check=True)
-        self.assertEqual(contents(restored), contents(node))
-
 
 class UpgradeToDisks(UpgradeChecks, unittest.TestCase):
+    RELEASE = "0.3.0"
+
     def test_one_rolling_restart_and_a_raise_make_the_cluster_durable(self):
         cluster = self.start_released()
-        if cluster is None:
-            return
         write(cluster[0], [("FUNCTION", "LOAD", LIBRARY), ("RAM.CREATE", "ordered", "ORDERED"),
                            ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all")])
-        with cluster[0].connect() as client:
-            for size in SIZES:
-                client.call_all(list(writes_of_every_type(size, size)))
+        for size in SIZES:
+            write_pipelined(cluster[0], writes_of_every_type(size, size))
         stored = contents(cluster[0])
         for node in cluster:
             directory = self.all_nodes.directory / node.name
@@ -145,4 +96,4 @@ class UpgradeToDisks(UpgradeChecks, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

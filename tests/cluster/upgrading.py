@@ -1,16 +1,18 @@
 """The rolling upgrade from 0.2.0 or later: three nodes with TTLs, users, loaded scripts, ephemeral
 keys and watches are replaced one by one under load. Each release's test adds its own data."""
 
+import pathlib
 import random
+import subprocess
+import tempfile
 import threading
 
-import clients
 import contention
 import nodes
-import released
 import resp
 import watchdogs
-from rolling import LEVEL, UpgradeChecks, Waiting, refusal, replace
+from every_type import SIZES, contents, write, writes_of_every_type
+from rolling import LEVEL, PacedLoad, UpgradeChecks, Waiting, refusal, replace
 
 SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
 LIBRARY = "#!lua name=l\nredis.register_function('one', function() return 1 end)"
@@ -65,6 +67,7 @@ class RollingUpgrade(UpgradeChecks):
     check_after_snapshot(node)."""
 
     def setUp(self):
+        super().setUp()
         self.owners = {}
         self.script_calls = 0
 
@@ -137,9 +140,21 @@ class RollingUpgrade(UpgradeChecks):
         self.assertEqual(int(cluster[0].ask("GET", "hot")) - before,
                          sum(len(load.latencies) for load in loads))
 
+    def restart(self, node, cluster, program):
+        replace(node, cluster, program)
+
+    def finalize(self, node):
+        self.assertEqual(node.ask("RAM.RAISE"), b"OK")
+
+    def upgrade_and_go_back(self, cluster, load):
+        """While the level has not risen, a node can go back to the old version."""
+        self.replace(cluster[0], cluster, load)
+        self.check_contended_scripts(cluster)
+        self.replace(cluster[0], cluster, load, self.old)
+
     def replace(self, node, cluster, load, program=nodes.BINARY):
         load.wait_for_more()
-        replace(node, cluster, program)
+        self.restart(node, cluster, program)
         # Its ephemeral key went with it; check_features finds those of the others.
         nodes.wait_until(lambda: node.ask("GET", f"owned:{node.name}") is None, "the key is gone")
         self.own_at(node)
@@ -147,30 +162,25 @@ class RollingUpgrade(UpgradeChecks):
 
     def test_node_by_node_under_load(self):
         cluster = self.start_released()
-        if cluster is None:
-            return
         self.fill(cluster[0])
         for node in cluster:
             self.own_at(node)
         self.check_features(cluster)
-        load, waiting = clients.Load(cluster, self.seed), Waiting(cluster)
+        load, waiting = PacedLoad(cluster, self.seed), Waiting(cluster)
         watcher = Watcher(cluster, "waiting")
         for each in (watcher, load, waiting):
             each.start()
 
-        # While the level has not risen, a node can go back to the old version.
-        self.replace(cluster[0], cluster, load)
-        self.check_contended_scripts(cluster)
-        self.replace(cluster[0], cluster, load, self.old)
+        self.upgrade_and_go_back(cluster, load)
         order = random.Random(self.seed).sample(cluster, 3)
         for place, node in enumerate(order):
             self.replace(node, cluster, load)
             self.check_before_raise(node)
             for still_old in order[place + 1:]:
-                self.assertIn(f"{still_old.name} runs {released.VERSION}",
+                self.assertIn(f"{still_old.name} runs {self.RELEASE}",
                               refusal(node, "RAM.RAISE"))
         self.assertEqual({node.status()["level"] for node in cluster}, {self.OLD_LEVEL})
-        self.assertEqual(cluster[0].ask("RAM.RAISE"), b"OK")
+        self.finalize(cluster[0])
         nodes.wait_until(lambda: all(node.status().get("level") == LEVEL for node in cluster),
                          f"all nodes are at level {LEVEL}")
         self.check_features(cluster)
@@ -193,8 +203,49 @@ class RollingUpgrade(UpgradeChecks):
         self.check_crash_is_reported(order[1], cluster)
 
     def check_crash_is_reported(self, victim, cluster):
-        """`victim` joined below level 3, so its description had no hash then."""
+        """`victim` joined at the old level. Below level 3, its description had no hash then."""
         watchdogs.wait_active(cluster)
+        before = {node: watchdogs.reports(node, victim) for node in cluster if node is not victim}
         victim.kill()
-        nodes.wait_until(lambda: all(watchdogs.reports(node, victim) == 1 for node in cluster
-                                     if node is not victim), "the crash is reported")
+        nodes.wait_until(lambda: all(watchdogs.reports(node, victim) == count + 1
+                                     for node, count in before.items()), "the crash is reported")
+
+
+def write_pipelined(node, commands):
+    with node.connect() as client:
+        client.call_all(list(commands))
+
+
+class UpgradeOfEveryType(RollingUpgrade):
+    """From 0.3.0 on: adds every data type, functions, an ordered table, and a dump. A test case
+    also adds write_more(node, suffix), for the keys with that suffix and for `events`."""
+
+    def fill(self, node):
+        super().fill(node)
+        write(node, [("FUNCTION", "LOAD", LIBRARY), ("RAM.CREATE", "ordered", "ORDERED")])
+        for size in SIZES:
+            write_pipelined(node, writes_of_every_type(size, size))
+        self.stored = contents(node)
+        self.assertTrue(all(self.stored))
+        self.dump = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "old.ram")
+        subprocess.run([self.old, "dump", f"127.0.0.1:{node.client_port}", "--output", self.dump],
+                       check=True)
+
+    def check_features(self, cluster):
+        super().check_features(cluster)
+        for node in cluster:
+            suffix = f"{node.name}:{self.script_calls}"
+            write_pipelined(node, writes_of_every_type(suffix, 3))
+            self.write_more(node, suffix)
+            self.assertEqual(contents(node), self.stored)
+            # The payload has a stream's groups, consumers and counters, too.
+            for key in (f"stream:{suffix}", f"hll:{suffix}", f"list:{suffix}", "events",
+                        f"numbers:{suffix}"):
+                self.assertEqual(len({each.ask("DUMP", key) for each in cluster}), 1, key)
+
+    def check_after_snapshot(self, node):
+        """A new cluster gets the same from the old version's dump."""
+        (restored,) = self.enterContext(nodes.Nodes()).cluster(1)
+        subprocess.run([nodes.BINARY, "load", "--users", self.dump,
+                        f"127.0.0.1:{restored.client_port}"], check=True)
+        self.assertEqual(contents(restored), contents(node))
