@@ -1,5 +1,5 @@
-"""Installs pinned npm packages below the build directory. Where that is not possible (no Node.js,
-no npm, no network) the test prints SKIPPED and why, and exits."""
+"""Installs pinned npm packages below the build directory. Without Node.js or npm, the test prints
+SKIPPED and why, and exits. An installation that fails is a failure of the test."""
 
 import os
 import pathlib
@@ -30,16 +30,7 @@ def install(source: pathlib.Path, name: str) -> pathlib.Path:
     home.mkdir(parents=True, exist_ok=True)
     for file in ("package.json", "package-lock.json"):
         shutil.copy(source / file, home)
-    try:
-        npm = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=home,
-                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                             stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
-    except subprocess.TimeoutExpired:
-        skip("npm ci did not end within two minutes; is there a network?")
-    if npm.returncode != 0:
-        print(npm.stdout)
-        if "EINTEGRITY" in npm.stdout:
-            sys.exit("what npm fetched is not what package-lock.json says")
-        skip("npm ci failed, see above; is there a network?")
+    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=home,
+                   stdin=subprocess.DEVNULL, timeout=300, check=True)
     done.write_bytes(lock)
     return modules
