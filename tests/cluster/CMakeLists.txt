@@ -15,11 +15,12 @@ target_link_libraries(embedded_server PRIVATE ram_flags ram::server)
 ram_precompile(embedded_server ram_precompiled)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
-# ram_cluster_test(PART [LABELS ...] [TIMEOUT seconds] [ENVIRONMENT name=value ...] [FILE part])
+# ram_cluster_test(PART [LABELS ...] [TIMEOUT seconds] [ENVIRONMENT name=value ...] [FILE part]
+#                  [CASES class ...])
 #
-# test_PART.py, or test_FILE.py, as the test cluster_PART.
+# test_PART.py, or test_FILE.py, as the test cluster_PART. With CASES, only those classes run.
 function(ram_cluster_test part)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE;TIMEOUT" "LABELS;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE;TIMEOUT" "LABELS;ENVIRONMENT;CASES")
   if(NOT arg_FILE)
     set(arg_FILE ${part})
   endif()
@@ -27,7 +28,7 @@ function(ram_cluster_test part)
     set(arg_TIMEOUT 600)
   endif()
   ram_script_test(NAME cluster_${part}
-    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${arg_FILE}.py
+    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${arg_FILE}.py ${arg_CASES}
     LABELS process ${arg_LABELS} TIMEOUT ${arg_TIMEOUT})
   set_property(TEST cluster_${part} APPEND PROPERTY ENVIRONMENT
     "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>"
@@ -49,7 +50,7 @@ ram_cluster_test(faults_3_threads FILE faults
 foreach(part IN ITEMS blocking crowd owned tls)
   ram_cluster_test(${part}_3_threads FILE ${part} ENVIRONMENT RAM_IO_THREADS=3)
 endforeach()
-ram_cluster_test(half_alive)
+ram_cluster_test(half_alive CASES Always)
 ram_cluster_test(eviction)
 ram_cluster_test(shards)
 ram_cluster_test(shard_backups)
@@ -73,20 +74,29 @@ foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3)
 endforeach()
 ram_cluster_test(security_0_1 FILE security LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
-# Steps of `./test long` (scripts/test/long_steps.sh), with figures in their logs.
-foreach(part IN ITEMS sequences hand_off_splits big_state chaos)
-  ram_cluster_test(${part} LABELS long TIMEOUT 3300
-    ENVIRONMENT RAM_SEQUENCE_ROUNDS=20 RAM_HAND_OFF_ROUNDS=10 RAM_HAND_OFFS_BETWEEN=100000
-                RAM_BAD_NETWORK_SECONDS=60 RAM_BIG_STATE_ROUNDS=10
-                RAM_CHAOS_ROUNDS=200)
-endforeach()
-ram_cluster_test(shard_faults LABELS long TIMEOUT 3300 ENVIRONMENT RAM_SHARD_ROUNDS=10)
-ram_cluster_test(leaving_long FILE leaving LABELS long TIMEOUT 3300
-  ENVIRONMENT RAM_RESTART_ROUNDS=20)
-ram_cluster_test(half_alive_long FILE half_alive LABELS long TIMEOUT 3300
-  ENVIRONMENT RAM_HALF_ALIVE=all)
-ram_cluster_test(splits_long FILE splits LABELS long TIMEOUT 3300
-  ENVIRONMENT RAM_SPLIT_ROUNDS=20 RAM_SPLIT_KILLS=80 RAM_SPLIT_OPERATIONS=5000
-              RAM_FLAP_SECONDS=240 RAM_FLAP_LONGEST_MS=10000)
-ram_cluster_test(hand_off_long FILE hand_off LABELS long TIMEOUT 3300
-  ENVIRONMENT RAM_HAND_OFFS=10000000 RAM_HAND_OFF_ROUNDS=20 RAM_HAND_OFFS_BETWEEN=50000)
+
+# ram_long_cluster_test(PART MINUTES ...), for `./test long`; the logs have figures.
+#
+# MINUTES is an estimate for one core, by which ctest starts the longest first. Two run at a time,
+# so keep the sum under 80: with the upgrades above, all then take about 50 minutes.
+function(ram_long_cluster_test part minutes)
+  ram_cluster_test(${part} LABELS long TIMEOUT 3300 ${ARGN})
+  math(EXPR seconds "60 * ${minutes}")
+  set_tests_properties(cluster_${part} PROPERTIES COST ${seconds})
+endfunction()
+
+ram_long_cluster_test(splits_long 12 FILE splits
+  ENVIRONMENT RAM_SPLIT_ROUNDS=15 RAM_SPLIT_KILLS=40 RAM_SPLIT_OPERATIONS=2000
+              RAM_FLAP_SECONDS=120 RAM_FLAP_LONGEST_MS=10000)
+ram_long_cluster_test(shard_faults 10 ENVIRONMENT RAM_SHARD_ROUNDS=20)
+ram_long_cluster_test(chaos 9 ENVIRONMENT RAM_CHAOS_ROUNDS=150)
+ram_long_cluster_test(hand_off_splits 9
+  ENVIRONMENT RAM_HAND_OFF_ROUNDS=15 RAM_HAND_OFFS_BETWEEN=50000 RAM_BAD_NETWORK_SECONDS=60)
+ram_long_cluster_test(big_state 8 ENVIRONMENT RAM_BIG_STATE_ROUNDS=15)
+ram_long_cluster_test(leaving_long 6 FILE leaving ENVIRONMENT RAM_RESTART_ROUNDS=20)
+ram_long_cluster_test(hand_off_long 6 FILE hand_off
+  ENVIRONMENT RAM_HAND_OFFS=5000000 RAM_HAND_OFF_ROUNDS=20 RAM_HAND_OFFS_BETWEEN=50000)
+ram_long_cluster_test(sequences 5 ENVIRONMENT RAM_SEQUENCE_ROUNDS=80)
+ram_long_cluster_test(dead_member 5)
+ram_long_cluster_test(half_alive_long 2 FILE half_alive CASES Measured)
+set_tests_properties(cluster_half_alive_long PROPERTIES RUN_SERIAL ON)  # it measures pauses

@@ -77,8 +77,7 @@ def delayed(ports: Sequence[int], round_trip: float) -> Iterator[list[int]]:
 
 
 @contextlib.contextmanager
-def distant_cluster(round_trip: float, program: str = nodes.BINARY,
-                    flags: Sequence[str] = ()) -> Iterator[list[nodes.Node]]:
+def distant_cluster(round_trip: float, program: str = nodes.BINARY) -> Iterator[list[nodes.Node]]:
     """Three nodes on loopback, `round_trip` seconds apart. The leader comes first."""
     with contextlib.ExitStack() as stack:
         ports = nodes.free_ports(6)
@@ -87,8 +86,7 @@ def distant_cluster(round_trip: float, program: str = nodes.BINARY,
         started = stack.enter_context(nodes.Nodes())
         join = [f"127.0.0.1:{port}" for port in dialled]
         for i, address in enumerate(join):
-            node = started.add(f"n{i + 1}", clients[i], peers[i], join,
-                               (*flags, "--advertise", address))
+            node = started.add(f"n{i + 1}", clients[i], peers[i], join, ("--advertise", address))
             node.become(program)
             node.start()
         for node in started.all:

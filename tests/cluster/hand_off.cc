@@ -1,7 +1,7 @@
 // One client writes through a node, tells another client, and that one reads through another node:
 // does it ever miss what it was told?
 //
-//   hand_off [--pairs N] [--reads HOW] [--hand-offs N] HOST:PORT HOST:PORT...
+//   hand_off [--pairs N] [--reads HOW] [--hand-offs N] [--password WORD] HOST:PORT HOST:PORT...
 //
 // There is a lane for each two nodes in each direction, with a writer and a reader, each on a
 // thread and a connection of its own. The writer sets some keys in one pipeline, at most N of them,
@@ -54,6 +54,7 @@ constexpr auto kBackOff = 10ms;
 struct Run {
   size_t pairs = 128;
   std::string reads = "local";
+  std::string password;
   uint64_t wanted = UINT64_MAX;
 
   std::atomic<bool> stopping = false;
@@ -120,9 +121,13 @@ class Connection {
   bool ready() {
     if (socket_ >= 0) return true;
     if (!dial()) return false;
-    const std::string reads = "RAM.READS " + run_.reads + "\r\n";
+    if (!run_.password.empty() && !is_accepted("AUTH " + run_.password)) return false;
+    return is_accepted("RAM.READS " + run_.reads);
+  }
+
+  bool is_accepted(const std::string& command) {
     Reply reply;
-    return write_all(reads) && read_reply(reply) && reply.kind == Reply::Kind::kOk;
+    return write_all(command + "\r\n") && read_reply(reply) && reply.kind == Reply::Kind::kOk;
   }
 
   bool dial() {
@@ -385,6 +390,8 @@ int main(int argc, char** argv) {
       run.pairs = std::strtoull(argv[++i], nullptr, 10);
     } else if (word == "--reads" && i + 1 < argc) {
       run.reads = argv[++i];
+    } else if (word == "--password" && i + 1 < argc) {
+      run.password = argv[++i];
     } else if (word == "--hand-offs" && i + 1 < argc) {
       run.wanted = std::strtoull(argv[++i], nullptr, 10);
     } else {
@@ -393,7 +400,8 @@ int main(int argc, char** argv) {
   }
   if (nodes.size() < 2 || run.pairs == 0 || nodes[0].starts_with("-")) {
     std::fprintf(stderr,
-                 "usage: hand_off [--pairs N] [--reads HOW] [--hand-offs N] HOST:PORT...\n");
+                 "usage: hand_off [--pairs N] [--reads HOW] [--hand-offs N] [--password WORD] "
+                 "HOST:PORT...\n");
     return 2;
   }
   const auto began = Clock::now();

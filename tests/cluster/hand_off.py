@@ -17,6 +17,8 @@ class HandOff:
         self._cluster = cluster
         self._before = self._reads()
         addresses = [f"{node.place.client_host}:{node.client_port}" for node in cluster]
+        if cluster[0].password:
+            options += ("--password", cluster[0].password)
         self._process = subprocess.Popen([os.environ["RAM_HAND_OFF"], *options, *addresses],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 

@@ -43,8 +43,9 @@ SANITIZER_REPORT = re.compile(r"(WARNING|ERROR): \w+Sanitizer|: runtime error: "
 # Before a test gives up on a busy machine.
 PATIENCE = 90.0
 
-# For tests that rely on who leads. With the default, a stall of 225 ms causes an election.
-STEADY = ("--failover-after", "1500ms")
+# Of the nodes in network namespaces.
+PASSWORD = "test-password"
+SECRET = "0123456789abcdef" * 4
 
 
 def wait_until(holds, what, patience=PATIENCE):
@@ -113,6 +114,7 @@ class Node:
         self.client_port = client_port
         self.peer_port = peer_port
         self.place = place
+        self.password = None  # with which connect() logs in
         self.log_path = pathlib.Path(directory) / f"{name}-{client_port}.log"
         self._command = [BINARY, "serve", "--name", name,
                          "--listen", f"{place.client_host}:{client_port}",
@@ -174,7 +176,14 @@ class Node:
         return self.log_path.read_text(errors="replace")
 
     def connect(self):
-        return resp.Client(self.client_port, host=self.place.client_host)
+        client = resp.Client(self.client_port, host=self.place.client_host)
+        if self.password:
+            try:
+                client.call("AUTH", self.password)
+            except Exception:
+                client.close()
+                raise
+        return client
 
     def ask(self, *words):
         with self.connect() as client:
@@ -256,11 +265,24 @@ class Nodes:
             node.wait_ok()
         return nodes
 
+    def add_in(self, place, name, join, flags=()):
+        """A node in a place of its own. It listens beyond loopback, so it has a password and a
+        cluster secret, as the manual says."""
+        files = []
+        for option, text in (("password-file", PASSWORD), ("cluster-secret-file", SECRET)):
+            path = self.directory / option
+            if not path.exists():
+                path.touch(0o600)
+                path.write_text(text + "\n")
+            files += [f"--{option}", str(path)]
+        node = self.add(name, 6379, 7379, join, (*flags, *files), place)
+        node.password = PASSWORD
+        return node
+
     def cluster_in(self, places, flags=()):
-        """The same, a node in each of `places`, which nobody else uses."""
-        client_port, peer_port = 6379, 7379
-        join = [f"{place.peer_host}:{peer_port}" for place in places]
-        nodes = [self.add(f"n{i}", client_port, peer_port, join, (*flags, "--insecure"), place)
+        """Like cluster(), with a node in each of `places`."""
+        join = [f"{place.peer_host}:7379" for place in places]
+        nodes = [self.add_in(place, f"n{i}", join, flags)
                  for i, place in enumerate(places, start=1)]
         for node in nodes:
             node.start()

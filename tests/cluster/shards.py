@@ -10,8 +10,6 @@ import nodes
 import resp
 
 SLOTS = 16384
-# For `ram shard`, which then also waits long for each node.
-PATIENTLY = ("--timeout", f"{2 * nodes.PATIENCE:.0f}s")
 
 
 def slot_of(key):
@@ -123,8 +121,6 @@ class Deployment(nodes.Nodes):
 
     def run(self, *words, at=None):
         """`ram shard WORDS` at a node: the exit code, standard output and standard error."""
-        if words[0] in ("init", "split", "status", "repair") and "--timeout" not in words:
-            words += PATIENTLY
         return nodes.run("shard", *map(str, words), address_of(at or self.running()[0]),
                          timeout=3 * nodes.PATIENCE)
 

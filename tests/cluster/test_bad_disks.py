@@ -91,7 +91,6 @@ class Disks(unittest.TestCase):
                 try:
                     self.mounts[node] = mount(self.directory(node).parent)
                 except mounts.Unavailable as error:
-                    print(f"SKIPPED IN PART: {error}")
                     self.skipTest(str(error))
                 self.addCleanup(self.mounts[node].unmount)
             node.told("--data-dir", self.directory(node)).start()
@@ -409,4 +408,4 @@ class Damage(Disks):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -13,7 +13,6 @@ import nodes
 from probes import FirstAnswer, Figures, is_answered, milliseconds
 
 ROUNDS = int(os.environ.get("RAM_BIG_STATE_ROUNDS", "1"))
-FLAGS = ("--failover-after", "500ms", "--request-timeout", "5s")
 # The log keeps 144 MiB at most.
 KEYS, VALUE_BYTES = 30000, 10000
 PIPELINE = 100
@@ -26,7 +25,7 @@ class BigState(clients.Checks, unittest.TestCase):
     def setUp(self):
         self.draw = random.Random(SEED)
         self.nodes = self.enterContext(nodes.Nodes())
-        self.cluster = self.nodes.cluster_in(NETWORK.places, FLAGS)
+        self.cluster = self.nodes.cluster_in(NETWORK.places)
         self.fill(self.cluster[0])
         self.load = clients.Load(self.cluster, SEED)
         self.load.start()

@@ -18,8 +18,8 @@ import nodes
 from probes import Figures, milliseconds
 
 ROUNDS = int(os.environ.get("RAM_CHAOS_ROUNDS", "2"))
-FLAGS = ("--failover-after", "500ms", "--request-timeout", "3s", "--leave-timeout", "1s",
-         "--evict-after", "3s")
+# tidy: timing: evictions are among the faults, and no round lasts the default of 5 minutes
+FLAGS = ("--evict-after", "3s")
 # Founding, joining and replacing two at a time, on a busy machine.
 HEALED_WITHIN = 30.0
 

@@ -17,14 +17,15 @@ TAKE = "local hits = redis.call('GET', KEYS[1]) redis.call('DEL', KEYS[1]) retur
 BUSY = """local hits = redis.call('GET', KEYS[1])
 for i = 1, tonumber(ARGV[1]) do end
 redis.call('SET', 'seen', hits) return 1"""
+SLOW = """local hits, began = redis.call('GET', KEYS[1]), os.clock()
+while os.clock() - began < tonumber(ARGV[1]) do end
+redis.call('SET', 'seen', hits) return 1"""
 
 
 class Contention(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        # Long timeouts, so that a busy machine makes no script too long for a reservation.
-        cls.cluster = cls.enterClassContext(contention.distant_cluster(
-            0.010, flags=("--failover-after", "1500ms", "--request-timeout", "10s")))
+        cls.cluster = cls.enterClassContext(contention.distant_cluster(0.010))
 
     def setUp(self):
         self.cluster[0].ask("FLUSHALL")
@@ -69,6 +70,10 @@ class Contention(unittest.TestCase):
             self.assertEqual([int(value) for value in client.call("MGET", *keys)], [3] * len(keys))
 
     def test_every_node_gets_its_share_of_a_hot_script(self):
+        nodes.without_election(self.cluster, self.check_shares)
+
+    def check_shares(self, leader, *_):
+        leader.ask("FLUSHALL")
         scripts = [contention.Load(node, contention.HOT_SCRIPT, 4) for node in self.cluster]
         writers = [contention.Load(node, ("INCR", "id")) for node in self.cluster]
         contention.run(scripts + writers, 2)
@@ -89,56 +94,57 @@ class Contention(unittest.TestCase):
 class FrozenHolder(unittest.TestCase):
     def test_writes_go_on_when_the_holder_of_a_reservation_freezes(self):
         with nodes.Nodes() as started:
-            cluster = started.cluster(3, ("--failover-after", "1500ms", "--request-timeout", "30s"))
-            leader = nodes.leader_of(cluster)
-            holder = next(node for node in cluster if node is not leader)
-            with writing([leader], "INCR", "hits") as counts:
-                def freezes_in_a_reservation():
-                    before = leader.status()
-                    with holder.connect() as client:
-                        client.send("EVAL", BUSY, 1, "hits", 1 << 21)
-                        end = time.monotonic() + 1
-                        while (leader.status()["reservations"] == before["reservations"]
-                               and time.monotonic() < end):
-                            pass
-                        holder.pause()
-                        try:
-                            goal = counts[0] + 3
-                            nodes.wait_until(lambda: counts[0] >= goal, "writes go on")
-                            after = leader.status()
-                        finally:
-                            holder.resume()
-                        self.assertEqual(client.reply(), 1)
-                    return after["reservations_expired"] > before["reservations_expired"]
+            nodes.without_election(started.cluster(3), self.check_frozen_holder)
 
-                nodes.wait_until(freezes_in_a_reservation, "it was frozen in a reservation")
-            self.assertEqual(int(holder.ask("GET", "hits")), counts[0])
-            self.assertGreaterEqual(leader.status()["reserved_ms"], 250)
-            self.assertIn(b"ram_reservations_expired:", leader.ask("INFO"))
+    def check_frozen_holder(self, leader, holder, _):
+        leader.ask("DEL", "hits")
+        with writing([leader], "INCR", "hits") as counts:
+            def freezes_in_a_reservation():
+                before = leader.status()
+                self.assertEqual(before["role"], "leader")
+                with holder.connect() as client:
+                    client.send("EVAL", BUSY, 1, "hits", 1 << 21)
+                    end = time.monotonic() + 1
+                    while (leader.status()["reservations"] == before["reservations"]
+                           and time.monotonic() < end):
+                        pass
+                    holder.pause()
+                    try:
+                        goal = counts[0] + 3
+                        nodes.wait_until(lambda: counts[0] >= goal, "writes go on")
+                        after = leader.status()
+                    finally:
+                        holder.resume()
+                    self.assertEqual(client.reply(), 1)
+                return after["reservations_expired"] > before["reservations_expired"]
+
+            nodes.wait_until(freezes_in_a_reservation, "it was frozen in a reservation")
+        self.assertEqual(int(holder.ask("GET", "hits")), counts[0])
+        # The shortest reservation lasts a sixth of --failover-after.
+        self.assertGreaterEqual(leader.status()["reserved_ms"], 500 // 6)
+        self.assertIn(b"ram_reservations_expired:", leader.ask("INFO"))
 
 
 class LongScripts(unittest.TestCase):
     def test_one_commits_and_the_writers_that_wait_for_it_do_not_fail(self):
         with nodes.Nodes() as started:
-            cluster = started.cluster(3, ("--failover-after", "2s", "--request-timeout", "1500ms",
-                                          "--script-timeout", "60s"))
-            leader = nodes.leader_of(cluster)
-            holder = next(node for node in cluster if node is not leader)
-            began = time.monotonic()
-            holder.ask("EVAL_RO", "for i = 1, 2e7 do end", 0)
-            rounds = int(2e7 * 1.6 / (time.monotonic() - began))
-            add = "return redis.call('INCR', KEYS[1])"
-            with (writing(cluster, "INCR", "hits") as plain,
-                  writing([leader, leader, holder], "EVAL", add, 1, "hits") as scripted):
-                self.assertEqual(holder.ask("EVAL", BUSY, 1, "hits", rounds), 1)
-            self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
+            nodes.without_election(started.cluster(3), self.check_long_script)
+
+    def check_long_script(self, leader, holder, other):
+        leader.ask("DEL", "hits")
+        add = "return redis.call('INCR', KEYS[1])"
+        with (writing([leader, holder, other], "INCR", "hits") as plain,
+              writing([leader, leader, holder], "EVAL", add, 1, "hits") as scripted):
+            # Longer than the writers' request timeout of 1.8 s.
+            self.assertEqual(holder.ask("EVAL", SLOW, 1, "hits", 2), 1)
+        self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
 
     def test_keys_that_it_reads_or_finds_absent_need_not_fit_into_a_transaction(self):
         source = """local long = string.rep('k', 60000)
         for i = 1, 600 do redis.call(ARGV[1], long .. i) end
         return redis.call('INCR', 'hits')"""
         with nodes.Nodes() as started:
-            (node,) = started.cluster(1, ("--failover-after", "10s", "--request-timeout", "60s"))
+            (node,) = started.cluster(1)
             self.assertEqual(node.ask("EVAL", source, 0, "GET"), 1)
             with writing([node], "INCR", "hits") as counts:
                 node.ask("EVAL", source, 0, "DEL")
@@ -152,9 +158,10 @@ class LongScripts(unittest.TestCase):
         while os.clock() - began < 0.02 or not redis.call('INFO'):find('ram_reservations:0') do
         end"""
         script = ("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1)
-        # Even a short reservation then lasts 10 s.
-        (node,) = self.enterContext(nodes.Nodes()).cluster(
-            1, ("--failover-after", "60s", "--request-timeout", "60s"))
+        # tidy: timing: the test acts within one short reservation, which this stretches from
+        # 83 ms to 10 s. The waiting writer must not time out meanwhile.
+        flags = ("--failover-after", "60s", "--request-timeout", "60s")
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1, flags)
         node.ask(*script, "one", "INCR")
         writer, overdue = (self.enterContext(node.connect()) for _ in range(2))
 
@@ -184,13 +191,11 @@ class LongScripts(unittest.TestCase):
 
     def test_below_level_3_it_is_told_why_it_cannot(self):
         with nodes.Nodes() as started:
-            cluster = started.cluster(1, ("--failover-after", "100ms", "--request-timeout", "1s",
-                                          "--hold-level", "2", "--script-timeout", "20s"))
+            cluster = started.cluster(1, ("--hold-level", "2"))
             with writing(cluster, "INCR", "hits"), self.assertRaisesRegex(
-                    resp.NotApplied, r"^TRYAGAIN .* at most 33 ms \(a third of --failover-after\)"):
-                # Twice as long each time, until it no longer fits.
-                for doublings in range(20, 32):
-                    cluster[0].ask("EVAL", BUSY, 1, "hits", 1 << doublings)
+                    resp.NotApplied,
+                    r"^TRYAGAIN .* at most 166 ms \(a third of --failover-after\)"):
+                cluster[0].ask("EVAL", SLOW, 1, "hits", 0.25)
 
 
 if __name__ == "__main__":

@@ -13,7 +13,6 @@ import resp
 
 FEW_FILES = nodes.Limited(resource.RLIMIT_NOFILE, 256)
 CROWD = 400
-FLAGS = ("--failover-after", "2s")
 
 
 class Idlers(threading.Thread):
@@ -74,7 +73,7 @@ class Crowd(unittest.TestCase):
 
     def test_others_go_on_beside_an_idle_crowd_at_both_ports(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS, FEW_FILES)
+            cluster = all_nodes.cluster(3, place=FEW_FILES)
             leader = nodes.leader_of(cluster)
             killed, other = (node for node in cluster if node is not leader)
             with leader.connect() as early:
@@ -92,7 +91,7 @@ class Crowd(unittest.TestCase):
 
     def test_a_signal_is_heard_beside_an_idle_crowd(self):
         with nodes.Nodes() as all_nodes:
-            node, = all_nodes.cluster(1, FLAGS, FEW_FILES)
+            node, = all_nodes.cluster(1, place=FEW_FILES)
             with Idlers(node.client_port, node.peer_port):
                 self.assertEqual(node.kill(signal.SIGTERM), 0)
 

@@ -16,8 +16,7 @@ class DiskTest(unittest.TestCase):
         peers = nodes.free_ports(len(names))
         join = [f"127.0.0.1:{port}" for port in peers] if len(names) > 1 else []
         return [self.nodes.add(name, nodes.free_ports(1)[0], port, join,
-                               ("--data-dir", str(self.nodes.directory / name),
-                                "--request-timeout", "60s"))
+                               ("--data-dir", str(self.nodes.directory / name)))
                 for name, port in zip(names, peers)]
 
     def files(self, node, pattern):

@@ -5,7 +5,7 @@ import unittest
 import nodes
 import resp
 
-FLAGS = ("--max-memory", "2MiB", "--failover-after", "3s", "--request-timeout", "20s")
+FLAGS = ("--max-memory", "2MiB")
 VALUE = "v" * 2_000  # about 1,000 fit
 
 

@@ -14,10 +14,8 @@ from clients import OPERATIONS_BETWEEN, Load
 
 # Each: the leader is killed and comes back, then a follower.
 ROUNDS = int(os.environ.get("RAM_FAULT_ROUNDS", "2"))
-FLAGS = ("--failover-after", "2s", "--request-timeout", "20s")
 # Of one node after the other, whoever leads.
 STOPS = int(os.environ.get("RAM_STOPS", "12"))
-STOP_FLAGS = ("--failover-after", "500ms", "--request-timeout", "20s")
 
 
 class TheChecker(unittest.TestCase):
@@ -69,7 +67,7 @@ class Faults(clients.Checks, unittest.TestCase):
         seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
         print(f"replay: RAM_SEED={seed}", file=sys.stderr)
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             load = Load(cluster, seed)
             load.start()
             load.wait_for_more()
@@ -119,7 +117,7 @@ class Faults(clients.Checks, unittest.TestCase):
         draw = random.Random(seed)
         read_after_stops = 0
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, STOP_FLAGS)
+            cluster = all_nodes.cluster(3)
             load = Load(cluster, seed)
             load.start()
             for number in range(STOPS):

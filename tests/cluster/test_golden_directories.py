@@ -24,8 +24,7 @@ SCRIPT = b"return 2"
 
 def start(deployment):
     for name, port, more in (("a", 6371, ()), ("b", 6372, ("--split-from", "127.0.0.1:7371"))):
-        flags = ("--shard", name, "--data-dir", deployment.directory / name,
-                 "--request-timeout", "60s", *more)
+        flags = ("--shard", name, "--data-dir", deployment.directory / name, *more)
         node = deployment.add(name, port, port + 1000, [f"127.0.0.1:{port + 1000}"], flags)
         deployment.shards[name] = [node.start()]
     return deployment.all

@@ -1,7 +1,7 @@
 """Half-alive nodes: real processes in network namespaces, with the default times.
 
-`Always` waits only for outcomes. `Measured` needs a quiet machine, runs with RAM_HALF_ALIVE=all,
-and prints its figures.
+`Always` waits only for outcomes. `Measured` needs a quiet machine, is part of `./test long`, and
+prints its figures.
 """
 
 import contextlib
@@ -112,7 +112,7 @@ def cluster(*flags, size=3):
 
 def fourth(group, *flags):
     join = [node.peer for node in group.all]
-    return group.add("n4", 6379, 7379, join, ("--insecure", *flags), NETWORK.places[3]).start()
+    return group.add_in(NETWORK.places[3], "n4", join, flags).start()
 
 
 def leased(node):
@@ -153,7 +153,6 @@ class Always(unittest.TestCase):
             nodes.wait_until(is_named, "the health names the voter")
 
 
-@unittest.skipUnless(os.environ.get("RAM_HALF_ALIVE") == "all", "a step of ./test long")
 class Measured(unittest.TestCase):
     def below(self, bound, what, figure):
         print(f"{self.id().split('.test_')[-1]}: {what}: {figure:.3f}", flush=True)
@@ -176,7 +175,7 @@ class Measured(unittest.TestCase):
             self.assertIn("receives no large packets", leader.log())
 
     def test_a_long_transaction(self):
-        with cluster("--request-timeout", "20s") as (_, leader, follower, _):
+        with cluster() as (_, leader, follower, _):
             for _ in range(20):
                 leader.ask("RPUSH", "list", *["element"] * 10_000)
             term = leader.status()["term"]
@@ -197,10 +196,14 @@ class Measured(unittest.TestCase):
                            follower.status()["term"] - term)
 
     def test_a_large_value_on_slow_links(self):
-        with cluster("--request-timeout", "20s") as (_, leader, follower, _):
+        with cluster() as (_, leader, follower, _):
             term = leader.status()["term"]
             NETWORK.every_path(rate=2e6)
-            leader.ask("SET", "large", "x" * (4 << 20))
+            # The transfer takes longer than the request timeout.
+            with contextlib.suppress(resp.Unknown):
+                leader.ask("SET", "large", "x" * (4 << 20))
+            wait_for_write(follower)
+            self.assertEqual(follower.ask("STRLEN", "large"), 4 << 20)
             self.assertEqual(follower.status()["term"], term)
 
     def test_mtu_mismatch_at_a_voter(self):
@@ -214,7 +217,7 @@ class Measured(unittest.TestCase):
             wait_for_write(leader)
 
     def test_a_deaf_voter(self):
-        with cluster("--owner-timeout", "5s") as (group, leader, victim, other):
+        with cluster() as (group, leader, victim, other):
             standby = leased(fourth(group))
             with victim.connect() as owner, victim.connect() as writer:
                 owner.call("RAM.OWN", "lock", "me", "NX")
@@ -265,7 +268,7 @@ class Measured(unittest.TestCase):
             leased(joiner)
 
     def test_a_value_that_is_lost_behind_a_relay(self):
-        with cluster("--request-timeout", "20s") as (_, leader, far, relay):
+        with cluster() as (_, leader, far, relay):
             NETWORK.pair(leader.place, far.place, lost=1)
             for source, target in ((leader, far), (far, leader)):
                 wait_for_write(far)
@@ -275,7 +278,7 @@ class Measured(unittest.TestCase):
                 source.ask("SET", source.name, os.urandom(4 << 20))
                 self.assertEqual(far.ask("STRLEN", source.name), 4 << 20)
                 self.below(3, "written and read, s", time.monotonic() - began)
-                self.assertIn("checksum", target.log())
+                self.assertIn("bad record mac", target.log())
 
     def test_a_planned_stop_beside_a_dead_member(self):
         with cluster() as (group, leader, follower, _):

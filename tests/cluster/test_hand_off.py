@@ -14,7 +14,6 @@ HAND_OFFS = int(os.environ.get("RAM_HAND_OFFS", "400000"))
 ROUNDS = int(os.environ.get("RAM_HAND_OFF_ROUNDS", "1"))
 # After each fault, and after it is over.
 BETWEEN = int(os.environ.get("RAM_HAND_OFFS_BETWEEN", "20000"))
-FLAGS = ("--failover-after", "500ms")
 
 
 class HandOffs(unittest.TestCase):
@@ -22,7 +21,7 @@ class HandOffs(unittest.TestCase):
     def setUpClass(cls):
         cls.nodes = nodes.Nodes()
         cls.addClassCleanup(cls.nodes.__exit__, None)
-        cls.cluster = cls.nodes.cluster(3, FLAGS)
+        cls.cluster = cls.nodes.cluster(3)
 
     def setUp(self):
         for node in self.cluster:

@@ -17,7 +17,6 @@ ROUNDS = int(os.environ.get("RAM_HAND_OFF_ROUNDS", "1"))
 BETWEEN = int(os.environ.get("RAM_HAND_OFFS_BETWEEN", "20000"))
 # On a network that is bad for all they are slow: a hundred of them say that it goes on.
 BAD_NETWORK_SECONDS = float(os.environ.get("RAM_BAD_NETWORK_SECONDS", "1"))
-FLAGS = ("--failover-after", "500ms")
 
 NETWORK = None
 SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
@@ -28,7 +27,7 @@ class HandOffs(unittest.TestCase):
     def setUpClass(cls):
         cls.nodes = nodes.Nodes()
         cls.addClassCleanup(cls.nodes.__exit__, None)
-        cls.cluster = cls.nodes.cluster_in(NETWORK.places, FLAGS)
+        cls.cluster = cls.nodes.cluster_in(NETWORK.places)
 
     def tearDown(self):
         NETWORK.heal()

@@ -12,7 +12,6 @@ import nodes
 import resp
 
 SIZE = 10_000_000
-FLAGS = ("--request-timeout", "30s", "--failover-after", "2s")
 
 
 def written_bytes(node):
@@ -32,7 +31,7 @@ class LargeStrings(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(nodes.Nodes())
-        cls.cluster = cls.nodes.cluster(3, FLAGS)
+        cls.cluster = cls.nodes.cluster(3)
 
     def setUp(self):
         self.leader = nodes.leader_of(self.cluster)
@@ -48,10 +47,11 @@ class LargeStrings(unittest.TestCase):
         self.assertTrue(found == expected, "the values differ")
 
     def sent_for(self, commands):
-        before = written_bytes(self.leader)
+        """By all nodes, since any of them may lead."""
+        before = sum(map(written_bytes, self.cluster))
         self.client.call_all(commands)
         nodes.wait_equal_digests(self.cluster)
-        return written_bytes(self.leader) - before
+        return sum(map(written_bytes, self.cluster)) - before
 
     def test_only_the_edit_is_sent(self):
         self.assertGreater(self.sent_for([("SET", "whole", bytes(100_000))]), 200_000)
@@ -210,7 +210,7 @@ class Failover(unittest.TestCase):
         sizes = [20_000 + 37 * n for n in range(count)]
         masks = [random.Random(n).getrandbits(8 * size - count) << count | 1 << n
                  for n, size in enumerate(sizes)]
-        cluster = self.enterContext(nodes.Nodes()).cluster(3, FLAGS)
+        cluster = self.enterContext(nodes.Nodes()).cluster(3)
         with cluster[0].connect() as loader:
             loader.call_all([("SET", n, masks[n].to_bytes(sizes[n], "little"))
                              for n in range(count)])
@@ -261,7 +261,7 @@ class Renames(unittest.TestCase):
         self.nodes = self.enterContext(nodes.Nodes())
 
     def connect(self, *flags):
-        node, = self.nodes.cluster(1, (*FLAGS, *flags))
+        node, = self.nodes.cluster(1, flags)
         if "--found-from" in flags:
             nodes.wait_until(lambda: node.is_ok() and "bootstrapped from" in node.log(),
                              "it has loaded the file")

@@ -15,8 +15,9 @@ from probes import Figures, Slowest, milliseconds
 
 # Restarts of all three nodes.
 ROUNDS = int(os.environ.get("RAM_RESTART_ROUNDS", "1"))
-# Whoever waits for a lease waits for 1.2 s, for an election for 1.35 s.
-FLAGS = ("--failover-after", "3s", "--request-timeout", "20s")
+# tidy: timing: the subject is that no write waits for a lease or an election. This stretches those
+# waits to 1.2 s and 1.35 s, so that a write's duration shows them.
+LONG_WAITS = ("--failover-after", "3s")
 NO_TIMEOUT_MS = 1000
 SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
 
@@ -26,11 +27,19 @@ def client_address(node):
 
 
 class Leaving(clients.Checks, unittest.TestCase):
+    def test_rolling_restarts_fail_no_write(self):
+        self.restart_in_turn()
+
     def test_rolling_restarts_are_seen_by_nobody(self):
+        self.assertLess(self.restart_in_turn(LONG_WAITS), NO_TIMEOUT_MS)
+
+    def restart_in_turn(self, flags=()):
+        """Returns the milliseconds of the slowest write at the other nodes."""
+        slowest = []
         print(f"replay: RAM_SEED={SEED}", file=sys.stderr)
         figures = Figures("rolling restart")
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3, flags)
             load = clients.Load(cluster, SEED)
             load.start()
             with HandOff(cluster, "--pairs", "16") as hand_off:
@@ -54,13 +63,14 @@ class Leaving(clients.Checks, unittest.TestCase):
                     figures.note("back_ms", milliseconds(since))
                     hand_off.wait_for_more(1000)
                     for probe in probes:
-                        figures.note("slowest_write_ms", slowest := probe.stop())
-                        self.assertLess(slowest, NO_TIMEOUT_MS)
+                        slowest.append(probe.stop())
+                        figures.note("slowest_write_ms", slowest[-1])
             self.stop_and_check(load, cluster, all_nodes.directory, figures)
+        return max(slowest)
 
     def test_who_cannot_leave_ends_all_the_same_and_says_so(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, (*FLAGS, "--leave-timeout", "300ms"))
+            cluster = all_nodes.cluster(3)
             last, *others = cluster
             for node in others:
                 node.kill()
@@ -71,7 +81,7 @@ class Leaving(clients.Checks, unittest.TestCase):
 
     def test_all_may_leave_at_once(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(5, (*FLAGS, "--leave-timeout", "60s"))
+            cluster = all_nodes.cluster(5)
             for node in cluster:
                 node.process.send_signal(signal.SIGTERM)
             # None is left to the end of its time-out.
@@ -80,6 +90,7 @@ class Leaving(clients.Checks, unittest.TestCase):
 
     def test_who_is_silent_is_evicted_by_itself_and_comes_back(self):
         with nodes.Nodes() as all_nodes:
+            # tidy: timing: the default is 5 minutes; test_dead_member.py waits for that
             cluster = all_nodes.cluster(3, ("--evict-after", "2s"))
             leader = nodes.leader_of(cluster)
             silent, other = (node for node in cluster if node is not leader)
@@ -108,7 +119,7 @@ class Leaving(clients.Checks, unittest.TestCase):
 
     def test_who_died_is_evicted_and_comes_back(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, ("--failover-after", "500ms"))
+            cluster = all_nodes.cluster(3)
             leader = nodes.leader_of(cluster)
             dead, asked = (node for node in cluster if node is not leader)
             code, _, error = nodes.run("evict", dead.name, client_address(asked))
@@ -123,7 +134,7 @@ class Leaving(clients.Checks, unittest.TestCase):
 
     def test_leadership_goes_where_it_is_sent(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3, LONG_WAITS)
             for node in cluster:
                 probe = Slowest(cluster[0], ("INCR", "others"))
                 code, text, _ = nodes.run("transfer", "--to", node.name, client_address(cluster[1]))

@@ -37,6 +37,9 @@ class Memory(unittest.TestCase):
             with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
                 for first in range(0, 200_000, 100):
                     write(cluster[first % 3], first, 100, 10_000)
+            info = memory_info(cluster[0])
+            self.assertEqual(info["maxmemory"], 225 * MIB)
+            self.assertAlmostEqual(info["used_memory"], 225 * MIB, delta=225 * MIB / 16)
             # Until the log is full, too.
             cluster[0].ask("FLUSHALL")
             for first in range(0, 15_000, 100):

@@ -15,7 +15,6 @@ import unittest
 import nodes
 
 NAME = "all.ram.test"
-FLAGS = ("--failover-after", "1s")
 SILENT = "127.0.0.77"  # of the name server
 RESOLVER_PATIENCE = 30  # the most that there is
 HOSTS = None  # set at the start
@@ -65,7 +64,7 @@ class Names(unittest.TestCase):
     def node(self, number, *flags):
         host = f"127.0.0.{10 + number}"
         return self.nodes.add(f"n{number}", self.client_port, self.peer_port,
-                              [f"{NAME}:{self.peer_port}"], (*FLAGS, *flags),
+                              [f"{NAME}:{self.peer_port}"], flags,
                               nodes.At(host, host))
 
     def wait_says(self, node, *words):
@@ -159,7 +158,7 @@ class Names(unittest.TestCase):
         HOSTS.say(["127.0.1.1"])
         with self.nodes:
             node = self.nodes.add("n1", self.client_port, self.peer_port, [],
-                                  (*FLAGS, "--insecure"), nodes.At(NAME, NAME)).start().wait_ok()
+                                  ("--insecure",), nodes.At(NAME, NAME)).start().wait_ok()
             for flag in ("--cluster-listen", "--listen"):
                 self.assertIn(f"{flag}: on this machine {NAME} is 127.0.1.1, which no other "
                               "machine can reach", node.log())
@@ -169,7 +168,7 @@ class Names(unittest.TestCase):
             silent.bind((SILENT, 53))
             silent.settimeout(RESOLVER_PATIENCE)
             node = self.nodes.add("n1", self.client_port, self.peer_port,
-                                  [f"unknown.ram.test:{self.peer_port}"], FLAGS).start()
+                                  [f"unknown.ram.test:{self.peer_port}"]).start()
             silent.recv(512)
             since = time.monotonic()
             self.assertEqual(node.kill(signal.SIGTERM), 0)

@@ -116,9 +116,8 @@ class Unit(unittest.TestCase):
         return code < 0 and -code not in clean
 
     def test_who_crashed_comes_back_and_who_was_told_to_leave_does_not(self):
-        flags = ("--leave-timeout", "300ms", "--failover-after", "1s")
         with nodes.Nodes() as all_nodes:
-            last, *others = all_nodes.cluster(3, flags)
+            last, *others = all_nodes.cluster(3)
             for node, number in zip(others, (signal.SIGKILL, signal.SIGABRT)):
                 self.assertTrue(self.comes_back(node.kill(number)), number)
             # It cannot leave, as the majority is gone; it ends all the same, and stays down.
@@ -129,8 +128,8 @@ class Unit(unittest.TestCase):
 
     def test_it_may_take_as_long_to_stop_as_to_leave(self):
         words = shlex.split(re.search(r"^ExecStart=((?:.*\\\n)*.*)$", self.text, re.M)[1])
-        self.assertGreater(seconds(self.settings["TimeoutStopSec"]),
-                           seconds(flag(words, "--leave-timeout", "5s")))
+        leave = seconds(flag(words, "--leave-timeout", "5s"))  # tidy: timing: only read
+        self.assertGreater(seconds(self.settings["TimeoutStopSec"]), leave)
 
 
 class Pod(nodes.Node):
@@ -140,6 +139,7 @@ class Pod(nodes.Node):
         place = NETWORK.places[number]
         super().__init__(f"ram-{number}", 6379, 7379, (), directory, place=place)
         words = [word.replace("$(POD)", self.name) for word in container["command"]]
+        # tidy: timing: the manifest's wait for an eviction is too long; all its times shrink alike
         for name, usual in (("--leave-timeout", "5s"), ("--evict-after", "5m")):
             words += [] if name in words else [name, usual]
             at = words.index(name) + 1
@@ -148,6 +148,7 @@ class Pod(nodes.Node):
         self._command = [re.sub(r"ram-(\d)\.ram\b", lambda pod: NETWORK.places[int(pod[1])]
                                 .peer_host, word) for word in words]
         self._command[0] = BINARY
+        self.password = KEY
         self._probe = container["readinessProbe"]
         self._ports = {each["name"]: each["containerPort"] for each in container["ports"]}
         # The volume with the keys.
@@ -160,11 +161,6 @@ class Pod(nodes.Node):
         self._command = [mounted(word) for word in self._command]
         self._command[:0] = ["env", *(f"{each['name']}={mounted(each['value'])}"
                                       for each in container["env"] if "value" in each)]
-
-    def connect(self):
-        client = super().connect()
-        client.call("AUTH", KEY)
-        return client
 
     def is_ready(self):
         """What the readiness probe says, asked from outside the pod as the kubelet asks it."""
@@ -235,9 +231,10 @@ class StatefulSet(unittest.TestCase):
 
     def test_a_pod_has_the_time_to_leave(self):
         words = self.container["command"]
-        leave = seconds(flag(words, "--leave-timeout", "5s"))
+        leave = seconds(flag(words, "--leave-timeout", "5s"))  # tidy: timing: only read
         # A member that is down is evicted first: until then nobody else can leave three.
-        self.assertGreater(leave, 2 * seconds(flag(words, "--evict-after", "5m")))
+        evict = seconds(flag(words, "--evict-after", "5m"))  # tidy: timing: only read
+        self.assertGreater(leave, 2 * evict)
         # Proxies learn late that a pod is terminating, so it must serve for a while longer.
         delay = self.container["lifecycle"]["preStop"]["sleep"]["seconds"]
         self.assertGreaterEqual(delay, 5)
@@ -258,4 +255,4 @@ class StatefulSet(unittest.TestCase):
 
 if __name__ == "__main__":
     NETWORK = netns.network_or_skip(3, SEED)
-    unittest.main()
+    unittest.main(verbosity=2)

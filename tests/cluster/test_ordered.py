@@ -27,8 +27,7 @@ class SharedCluster(unittest.TestCase):
     def setUpClass(cls):
         if SharedCluster.processes is None:
             SharedCluster.processes = unittest.enterModuleContext(Nodes())
-            SharedCluster.nodes = cls.processes.cluster(
-                3, ("--failover-after", "3s", "--request-timeout", "30s"))
+            SharedCluster.nodes = cls.processes.cluster(3)
 
     def setUp(self):
         leader = leader_of(self.nodes)

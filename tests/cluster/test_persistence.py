@@ -18,7 +18,6 @@ import watchdogs
 from rolling import refusal, replace
 from upgrading import LIBRARY
 
-FLAGS = ("--request-timeout", "60s", "--leave-timeout", "60s")
 FAR = 4_102_444_800
 
 
@@ -58,7 +57,7 @@ class WithDisks(unittest.TestCase):
         """Nodes that join each other, on new ports, not yet started."""
         peers = nodes.free_ports(len(names))
         join = [f"127.0.0.1:{port}" for port in peers] if len(names) > 1 else []
-        added = [self.nodes.add(name, *nodes.free_ports(1), port, join, (*FLAGS, *flags))
+        added = [self.nodes.add(name, *nodes.free_ports(1), port, join, flags)
                  for name, port in zip(names, peers)]
         return [node.told("--data-dir", self.directory(node)) for node in added]
 
@@ -275,7 +274,7 @@ class Commands(WithDisks):
 
 class Cluster(WithDisks):
     def add_three(self):
-        return self.add("n1", "n2", "n3", flags=nodes.STEADY)
+        return self.add("n1", "n2", "n3")
 
     def fill(self, node):
         with node.connect() as client:

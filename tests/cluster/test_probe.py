@@ -44,12 +44,10 @@ def silent_name_server():
 
 
 class Probe(unittest.TestCase):
-    def follower_of(self, all_nodes, client_address):
-        """One whose leader says that clients reach it at `client_address`."""
-        cluster = all_nodes.cluster(3, ("--failover-after", "2s", "--advertise-client",
-                                        client_address))
-        leader = nodes.leader_of(cluster)
-        return next(node for node in cluster if node is not leader)
+    def check_follower(self, all_nodes, client_address):
+        """Its leader says that clients reach it at `client_address`."""
+        cluster = all_nodes.cluster(3, ("--advertise-client", client_address))
+        nodes.without_election(cluster, lambda _, node, __: self.assert_answers_at_once(node))
 
     def assert_answers_at_once(self, node):
         """A busy machine may be slow once, but not each time."""
@@ -67,11 +65,11 @@ class Probe(unittest.TestCase):
 
     def test_a_leader_that_does_not_answer_is_not_waited_for(self):
         with silent_listener() as address, nodes.Nodes() as all_nodes:
-            self.assert_answers_at_once(self.follower_of(all_nodes, address))
+            self.check_follower(all_nodes, address)
 
     def test_name_servers_that_do_not_answer_are_not_waited_for(self):
         with silent_name_server() as server, nodes.Nodes() as all_nodes:
-            self.assert_answers_at_once(self.follower_of(all_nodes, "leader.example:6379"))
+            self.check_follower(all_nodes, "leader.example:6379")
             server.setblocking(False)
             self.assertIn(b"leader", server.recv(512))  # it was asked
 
@@ -99,4 +97,4 @@ class OneFamily(unittest.TestCase):
 
 if __name__ == "__main__":
     netns.leave_or_skip()
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -8,7 +8,6 @@ import unittest
 import nodes
 import resp
 
-FLAGS = ("--failover-after", "1s")
 DONE, FAILED = 0, 1
 
 
@@ -89,7 +88,7 @@ class Recovery(unittest.TestCase):
 
     def test_the_last_of_three_goes_on_and_the_others_join_it(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             survivor, second, third = cluster
             written = self.write(cluster, 300)
             lost = survivor.status()["cluster"]
@@ -124,13 +123,13 @@ class Recovery(unittest.TestCase):
             second.wait_ok()
             third.start().wait_ok()
             client, peer = nodes.free_ports(2)
-            fourth = all_nodes.add("n4", client, peer, [survivor.peer], FLAGS).start().wait_ok()
+            fourth = all_nodes.add("n4", client, peer, [survivor.peer]).start().wait_ok()
             self.assertEqual(third.ask("SET", "after", "all"), b"OK")
             self.assert_whole([*cluster, fourth], {**written, "after": b"all"})
 
     def test_of_two_survivors_one_goes_on_and_the_other_joins_it(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(5, FLAGS)
+            cluster = all_nodes.cluster(5)
             survivors, dead = cluster[:2], cluster[2:]
             written = self.write(cluster, 300)
             complete = [self.wait_complete(node) for node in survivors]
@@ -156,7 +155,7 @@ class Recovery(unittest.TestCase):
 
     def test_a_request_at_a_lagging_member_recovers_from_a_joiner_that_it_does_not_know(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             leader = nodes.leader_of(cluster)
             behind, other = (node for node in cluster if node is not leader)
             self.write(cluster, 3)
@@ -166,7 +165,7 @@ class Recovery(unittest.TestCase):
                 leader.ask("SET", "filler", "x" * 2**19)
             written = self.write([leader], 100)
             client, peer = nodes.free_ports(2)
-            joiner = all_nodes.add("n4", client, peer, [leader.peer], FLAGS).start()
+            joiner = all_nodes.add("n4", client, peer, [leader.peer]).start()
             nodes.wait_until(lambda: joiner.status().get("cluster"), "n4 has its snapshot")
             leader.kill()
             other.kill()

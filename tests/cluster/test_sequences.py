@@ -16,7 +16,6 @@ from probes import BOUND, FirstAnswer, Figures, is_answered, milliseconds
 
 # Times that each node is killed, or stopped.
 ROUNDS = int(os.environ.get("RAM_SEQUENCE_ROUNDS", "2"))
-FLAGS = ("--failover-after", "500ms", "--request-timeout", "20s")
 SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
 WRITE = ("INCR", "others")
 
@@ -28,7 +27,7 @@ class Sequences(clients.Checks, unittest.TestCase):
         draw = random.Random(SEED)
         figures = Figures(fault)
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             load = clients.Load(cluster, SEED)
             load.start()
             for number in range(ROUNDS * len(cluster)):

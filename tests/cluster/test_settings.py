@@ -13,6 +13,7 @@ class Settings(unittest.TestCase):
     def test_a_flag_wins_over_a_variable_and_that_over_the_file(self):
         with nodes.Nodes() as all_nodes:
             path = all_nodes.directory / "ram.toml"
+            # tidy: timing: the subject is where an option comes from
             path.write_text("max-memory = '64MiB'\nwhen-full = 'refuse'\nevict-after = '7m'\n")
             variables = {"RAM_MAX_MEMORY": "128MiB", "RAM_WHEN_FULL": "expire-first",
                          "RAM_CONFIG": str(path), "RAM_OF_OTHERS": "1"}
@@ -31,6 +32,7 @@ class Settings(unittest.TestCase):
             for text, words in (("\nmax_memory = '1GiB'", "line 2: max_memory: there is no such"),
                                 ("name = 'two words'", "line 1: name: it contains a space"),
                                 ("listen = 'here'", "line 1: listen: "),
+                                # tidy: timing: a wrong value, with which no node starts
                                 ("evict-after = '1ms'", "line 1: evict-after: out of range; "),
                                 ("expect = 3", "line 1: expect: there is no join list")):
                 path.write_text(text)

@@ -19,7 +19,6 @@ FAR = 4_102_444_800_123
 LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)"
 LOW, HIGH = "bar", "foo"  # slots 5061 and 12182
 EIGHTHS = [shards.key_between(first, first + 2047) for first in range(0, shards.SLOTS, 2048)]
-PATIENT = (*nodes.STEADY, "--request-timeout", "30s")
 
 
 def content(servers):
@@ -36,7 +35,7 @@ def content(servers):
 
 class Backups(unittest.TestCase):
     def deploy(self, *names):
-        return self.enterContext(shards.Deployment(1, PATIENT)).start(*names)
+        return self.enterContext(shards.Deployment(1)).start(*names)
 
     def ram(self, *words, at, code=0):
         exit_code, output, error = nodes.run(*map(str, words), address_of(at), timeout=300)
@@ -144,7 +143,7 @@ class Backups(unittest.TestCase):
         self.assertIn(b"once for each shard", piped.stderr)
 
     def test_the_dump_of_full_shards_fits_back(self):
-        deployment = self.enterContext(shards.Deployment(1, (*PATIENT, "--max-memory", "2MiB")))
+        deployment = self.enterContext(shards.Deployment(1, ("--max-memory", "2MiB")))
         a, b = deployment.start("a", "b").all
         for node, tag in ((a, LOW), (b, HIGH)):
             node.ask("FUNCTION", "LOAD", LIBRARY)
@@ -197,7 +196,6 @@ class Backups(unittest.TestCase):
     def test_a_dump_waits_for_a_quorum(self):
         deployment = self.deploy("a")
         deployment.size = 2
-        deployment.flags = ("--failover-after", "1500ms", "--request-timeout", "1s")
         deployment.durable = True
         first, second = deployment.add_shard("b", parent="a")
         deployment.split("b")
@@ -239,9 +237,9 @@ class Backups(unittest.TestCase):
         at.ask("ACL", "SETUSER", "default", "+decr")
 
     def test_a_load_resumes_in_shards_that_have_split_off_since(self):
-        deployment = self.enterContext(shards.Deployment(1, PATIENT, durable=True))
+        deployment = self.enterContext(shards.Deployment(1, durable=True))
         [a] = deployment.shards["a"] = deployment.cluster(
-            1, (*PATIENT, "--data-dir", deployment.directory / "a"))
+            1, ("--data-dir", deployment.directory / "a"))
         texts = [deployment.directory / str(table) for table in range(4)]
         unsharded, whole, child_first, parent_first = texts
         self.stop_load(unsharded, at=a)

@@ -32,10 +32,9 @@ def each(members, *actions):
 
 
 class Case(clients.Checks, unittest.TestCase):
-    def deploy(self, *names, size=3, durable=False, failover="1500ms"):
+    def deploy(self, *names, size=3, durable=False):
         self.pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
-        flags = ("--failover-after", failover, "--request-timeout", "10s")
-        self.deployment = self.enterContext(shards.Deployment(size, flags, durable))
+        self.deployment = self.enterContext(shards.Deployment(size, durable=durable))
         return self.deployment.start(*names) if names else self.deployment
 
     def wait_for_copies(self, parent):
@@ -52,6 +51,7 @@ class Case(clients.Checks, unittest.TestCase):
             each(copies, "resume")
             self.wait_for_copies("a")
             each(copies, "pause")
+            # tidy: timing: the command only starts the split, so that the test can interfere
             error = deployment.run("split", "b", "--nodes", deployment.size, "--timeout", "1ms")[2]
             return "under way" in error or deployment.status()["a"]["state"] == "stopped"
         nodes.wait_until(is_stopped, "a is stopped")
@@ -71,13 +71,15 @@ class Case(clients.Checks, unittest.TestCase):
             return state_of(a) == "granted" and (a, b)
         return nodes.wait_until(attempt, "a has granted")
 
-    def wait_for_voters(self, members):
-        """Waits until these processes are the voters, so that any one of them may fail."""
-        def all_vote():
-            ids = {node.wait_ok().status().get("id") for node in members}
-            return all({row["id"] for row in node.members() if row["role"] == "voter"} == ids
-                       for node in members)
-        nodes.wait_until(all_vote, "all nodes vote")
+    def wait_healthy(self, members):
+        """Once `ram status --wait` succeeds, the manual lets any one node stop: all must vote."""
+        for node in members:
+            code, output, _ = nodes.run("status", "--wait", address_of(node),
+                                        timeout=nodes.PATIENCE)
+            self.assertEqual(code, 0, output)
+        ids = {node.status()["id"] for node in members}
+        rows = nodes.leader_of(members).members()
+        self.assertEqual({row["id"] for row in rows if row["role"] == "voter"}, ids, rows)
 
     def refusal(self, *words, at):
         code, output, error = self.deployment.run(*words, at=at)
@@ -96,6 +98,7 @@ class Splits(Case):
         copies = self.stop_parent()
         self.assertEqual(self.call("SET", MOVING, 1), b"OK")
         self.assertIn("cancelled", deployment.must("status"))
+        # tidy: timing: the subject is the message of a timeout, whose default is an hour
         nodes.wait_until(lambda: "b1" in self.refusal("split", "b", "--timeout", "1ms", at=None),
                          "split names the copy that it waits for")
         each(copies, "resume")
@@ -116,7 +119,7 @@ class Splits(Case):
     def split_with(self, fault, durable=False):
         """Splits twice, and calls `fault` at a random point soon after each STOP."""
         for _ in range(ROUNDS):
-            deployment = self.deploy("a", durable=durable, failover="500ms")
+            deployment = self.deploy("a", durable=durable)
             load = Load(self, deployment)
             for parent, child in ("ab", "bc"):
                 copies = deployment.add_shard(child, parent)
@@ -130,7 +133,7 @@ class Splits(Case):
                 split.result()
                 deployment.wait_ok()
                 for members in deployment.shards.values():
-                    self.wait_for_voters(members)
+                    self.wait_healthy(members)
             load.finish()
             self.doCleanups()
 
@@ -151,7 +154,7 @@ class Splits(Case):
         self.split_with(lambda *_: each(self.deployment.all, "pause", "kill", "start"), True)
 
     def test_a_granted_split_finishes_after_a_restart_from_disk(self):
-        deployment = self.deploy("a", size=1, durable=True, failover="5s")
+        deployment = self.deploy("a", size=1, durable=True)
         self.call("SET", MOVING, 1)
         each(self.grant(), "kill", "start")
         deployment.wait_ok().must("status")
@@ -190,7 +193,7 @@ class Repairs(Case):
 
     def forget_split(self):
         """Returns a node of a that was down during the split, after killing the other two."""
-        deployment = self.deploy("a", durable=True, failover="500ms")
+        deployment = self.deploy("a", durable=True)
         survivor, *others = deployment["a"]
         survivor.ask("SET", MOVING, "old")
         survivor.kill(signal.SIGTERM)
@@ -248,7 +251,7 @@ class Repairs(Case):
         self.deployment.wait_ok().must("status")
 
     def test_a_parent_takes_its_slots_back_from_a_dead_child(self):
-        deployment = self.deploy("a", size=1, failover="5s")
+        deployment = self.deploy("a", size=1)
         self.call("SET", MOVING, 1)
         a, b = self.grant()
         b.kill()
@@ -260,7 +263,7 @@ class Repairs(Case):
         self.assertEqual(b.ask("GET", MOVING), b"1")
 
     def test_lost_shards_are_restored_from_a_backup(self):
-        deployment = self.deploy("a", "b", failover="500ms")
+        deployment = self.deploy("a", "b")
         keys = {name: deployment.key_in(name) for name in "ab"}
         for key in keys.values():
             self.call("SET", key, 1)
@@ -282,18 +285,18 @@ class Repairs(Case):
 class Setups(Case):
     def test_a_released_cluster_becomes_the_first_shard(self):
         try:
-            old = released.binary()
+            old = released.binary("0.3.0")
         except released.Missing as why:
             self.skipTest(str(why))
         deployment = self.deploy()
-        cluster = deployment.shards["a"] = deployment.cluster(3, deployment.flags, program=old)
+        cluster = deployment.shards["a"] = deployment.cluster(3, program=old)
 
         def restart(members, *flags):
             for node in members:
                 self.assertEqual(node.kill(signal.SIGTERM), 0)
                 node.become(nodes.BINARY)
                 node.told(*flags).start()
-                self.wait_for_voters(cluster)
+                self.wait_healthy(cluster)
         load = Load(self, deployment)
         self.assertIn("upgrade", self.refusal("init", "a", at=cluster[0]))
         restart(cluster, "--redis-cluster")
@@ -315,4 +318,4 @@ class Setups(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -10,8 +10,6 @@ import resp
 import shard_load
 import shards
 
-PATIENT = (*nodes.STEADY, "--request-timeout", "30s")
-
 
 class Shards(clients.Checks, unittest.TestCase):
     def assert_fails(self, outcome, code, text):
@@ -19,22 +17,22 @@ class Shards(clients.Checks, unittest.TestCase):
         self.assertIn(text, outcome[2])
 
     def test_a_split_under_load_keeps_its_promises(self):
-        deployment = self.enterContext(shards.Deployment(flags=PATIENT)).start("a")
+        deployment = self.enterContext(shards.Deployment()).start("a")
         load = shard_load.Load(self, deployment)
         deployment.add_shard("b", parent="a")
         self.assertEqual(deployment.split("b"),
                          "shard a serves slots 0-8191\nshard b serves slots 8192-16383\n")
         load.finish()
 
-        # With this timeout, a command that waited for the frozen node would never end.
         frozen = nodes.leader_of(deployment["b"])
         frozen.pause()
+        # tidy: timing: with this, a command that waited for the frozen node would never end
         row = deployment.status("--timeout", "1h")["b"]
         self.assertEqual(row["state"], "serving")
         self.assertNotEqual(row["leader"], frozen.name)
 
     def test_init_split_status_and_repair(self):
-        deployment = self.enterContext(shards.Deployment(1, PATIENT)).start("a", "b", "c")
+        deployment = self.enterContext(shards.Deployment(1)).start("a", "b", "c")
         [b], [c] = deployment["b"], deployment["c"]
         keys = [f"key{number}" for number in range(100)]
         with deployment.client() as client:
@@ -43,8 +41,10 @@ class Shards(clients.Checks, unittest.TestCase):
         for words, text in (("init b a c", "is a node of shard a"), ("init a b", "exists already"),
                             ("split a", "name the new shard"), ("split d --at 5461", "0-5460")):
             self.assert_fails(deployment.run(*words.split()), 1, text)
-        nodes.wait_until(lambda: "start nodes with --shard d" in deployment.run(
-            "split", "d", "--timeout", "1ms")[2], "split says what it waits for")
+        # tidy: timing: the subject is the message of a timeout, whose default is an hour
+        hasty = ("split", "d", "--timeout", "1ms")
+        nodes.wait_until(lambda: "start nodes with --shard d" in deployment.run(*hasty)[2],
+                         "split says what it waits for")
         deployment.add_shard("d", parent="b")
         self.assertEqual(deployment.split("d", "--at", 7000), deployment.split("d"))
         deployment.wait_ok().must("init", "a", "b", "c")
@@ -65,8 +65,7 @@ class Shards(clients.Checks, unittest.TestCase):
         key = deployment.key_in("b")
         token = b.ask("RAM.OWN", key, 1)
         b.pause()
-        nodes.wait_until(lambda: "b: no answer" in deployment.run("status", "--timeout", "1s")[1],
-                         "status gives up on a frozen shard")
+        self.assertIn("b: no answer", deployment.run("status")[1])
         b.kill()
         self.assert_fails(deployment.run("status"), 1, "slots 5461-6999 could not be checked")
         self.assertEqual(deployment.status()["b"]["state"], "unreachable")
@@ -97,10 +96,10 @@ class Shards(clients.Checks, unittest.TestCase):
             node = deployment.add(name, client, peer, flags=(
                 "--shard", name, *parent, "--password-file", secret, "--cluster-secret-file",
                 secret, "--tls-cert", cert, "--tls-key", key, "--tls-listen", addresses[-1],
-                "--advertise-client", addresses[-1], *PATIENT)).start()
+                "--advertise-client", addresses[-1])).start()
             nodes.wait_until(lambda: "serves clients" in node.log(), "it listens")
             parent = ["--split-from", node.peer]
-        init = ("shard", "init", "a", "b", addresses[0], "--nodes", "1", *shards.PATIENTLY)
+        init = ("shard", "init", "a", "b", addresses[0], "--nodes", "1")
         login = ("--tls-ca", cert, "--password-file", secret)
         self.assertIn("--tls-ca", nodes.run(*init)[2])
         self.assertIn("--password-file", nodes.run(*init, *login[:2])[2])
@@ -114,7 +113,7 @@ class Shards(clients.Checks, unittest.TestCase):
                 ["redis-cli", "-c", "--tls", "--cacert", cert, "-p", str(tls), *words], text=True,
                 env={**os.environ, "REDISCLI_AUTH": secret.read_text()}).strip()
         ram(*init)
-        ram("shard", "status", addresses[1], *shards.PATIENTLY)
+        ram("shard", "status", addresses[1])
         keys, dump = ("foo", "bar"), deployment.directory / "dump"  # one key for each shard
         self.assertEqual([cli("SET", name, name) for name in keys], ["OK", "OK"])
         ram("dump", "-o", dump, addresses[1])
@@ -124,7 +123,7 @@ class Shards(clients.Checks, unittest.TestCase):
 
     def test_misuse_is_explained(self):
         deployment = self.enterContext(shards.Deployment())
-        [node] = deployment.cluster(1, PATIENT)
+        [node] = deployment.cluster(1)
         node.ask("RAM.CREATE", "events", "ORDERED")
         for words, code, text in (
                 ("status", 1, "not sharded"), ("repair", 1, "not sharded"),

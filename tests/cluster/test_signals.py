@@ -10,9 +10,6 @@ import unittest
 import nodes
 from watchdogs import children_of
 
-# Nobody waits for it: who is told to end at once does so long before.
-LEAVING_LONG = ("--leave-timeout", "10m")
-
 
 class Terminal(nodes.Loopback):
     """Nodes started here have a terminal of their own."""
@@ -77,15 +74,15 @@ class Signals(unittest.TestCase):
             self.assertEqual(last.process.wait(timeout=nodes.PATIENCE), 0)
             self.assertEqual(len(others[0].members()), 2)
 
-    def cluster_without_majority(self, all_nodes, flags):
-        last, *others = all_nodes.cluster(3, flags)
+    def cluster_without_majority(self, all_nodes):
+        last, *others = all_nodes.cluster(3)
         for node in others:
             node.kill()
         return last
 
     def test_another_one_later_ends_it_at_once(self):
         with nodes.Nodes() as all_nodes:
-            last = self.cluster_without_majority(all_nodes, LEAVING_LONG)
+            last = self.cluster_without_majority(all_nodes)
             since = time.monotonic()
 
             def ends():
@@ -98,7 +95,7 @@ class Signals(unittest.TestCase):
 
     def test_the_first_one_after_a_command_to_leave_is_the_same_wish(self):
         with nodes.Nodes() as all_nodes:
-            last = self.cluster_without_majority(all_nodes, ("--leave-timeout", "3s"))
+            last = self.cluster_without_majority(all_nodes)
             with last.connect() as client:
                 client.send("RAM.LEAVE")
                 wait_for_line(last, "stopping command=RAM.LEAVE")
@@ -146,8 +143,7 @@ class Signals(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             others = all_nodes.cluster(2)
             client, peer = nodes.free_ports(2)
-            node = FirstProcess("n3", client, peer, [others[0].peer], all_nodes.directory,
-                                LEAVING_LONG)
+            node = FirstProcess("n3", client, peer, [others[0].peer], all_nodes.directory)
             all_nodes.all.append(node)
             node.start().wait_ok()
             for other in others:
@@ -159,6 +155,7 @@ class Signals(unittest.TestCase):
                     os.kill(inner, signal.SIGTERM)
                 return not node.runs()
             nodes.wait_until(ends, "it ends")
+            self.assertIn("asked again, so exiting at once", node.log())
 
     @unittest.skipUnless(may_be_first(), "no process namespace can be made here")
     def test_the_first_process_of_a_container_leaves_no_zombies(self):
@@ -177,6 +174,4 @@ class Signals(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if not may_be_first():
-        print("SKIPPED IN PART: a node as process 1 needs a process namespace, and root to make it")
-    unittest.main()
+    unittest.main(verbosity=2)

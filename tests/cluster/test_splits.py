@@ -28,8 +28,7 @@ FLAP_SECONDS = float(os.environ.get("RAM_FLAP_SECONDS", "3"))
 # The longest that a flapping link is up or down; the shortest is 6 ms.
 FLAP_LONGEST_MS = int(os.environ.get("RAM_FLAP_LONGEST_MS", "1000"))
 
-REQUEST_TIMEOUT = 2.0
-FLAGS = ("--failover-after", "500ms", "--request-timeout", "2s")
+REQUEST_TIMEOUT = 1.8  # the default
 # "At once": not a time-out.
 AT_ONCE = REQUEST_TIMEOUT / 2
 
@@ -38,13 +37,11 @@ SEED = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
 
 
 class UnderLoad(clients.Checks, unittest.TestCase):
-    flags = FLAGS
-
     @classmethod
     def setUpClass(cls):
         cls.nodes = nodes.Nodes()
         cls.addClassCleanup(cls.nodes.__exit__, None)
-        cls.cluster = cls.nodes.cluster_in(NETWORK.places, cls.flags)
+        cls.cluster = cls.nodes.cluster_in(NETWORK.places)
 
     def setUp(self):
         self.assertEqual(self.cluster[0].ask("SET", "before", "here"), b"OK")
@@ -226,18 +223,20 @@ class Splits(UnderLoad):
 
 
 class OneLink(UnderLoad):
-    # Long enough that only the cut can cause an election, and not a busy machine.
-    flags = ("--failover-after", "3s", "--request-timeout", "12s")
-
     def test_follower_cut_from_the_leader_alone(self):
-        leader = nodes.leader_of(self.cluster)
+        for number in range(ROUNDS):
+            nodes.without_election(self.cluster, lambda leader, *followers: self.cut_twice(
+                leader, followers[number % 2]))
+        self.finish()
+
+    def cut_twice(self, leader, victim):
+        """The link is cut a second time just after it has healed."""
+        NETWORK.heal()
         term = leader.status()["term"]
-        followers = [node for node in self.cluster if node is not leader]
-        # Each link is cut a second time just after it has healed.
-        for cut in range(2 * ROUNDS):
-            victim = followers[cut // 2 % 2]
-            for follower in followers:
-                self.wait_for_links(leader, follower)
+        for _ in range(2):
+            for follower in self.cluster:
+                if follower is not leader:
+                    self.wait_for_links(leader, follower)
             NETWORK.pair(leader.place, victim.place, lost=1)
             since = time.monotonic()
             # Lost on its way to the victim, and more than the slowest link carries in time.
@@ -250,7 +249,6 @@ class OneLink(UnderLoad):
             self.load.wait_for_more(100)
             status = leader.status()
             self.assertEqual((status["role"], status["term"]), ("leader", term))
-        self.finish()
 
     def wait_for_links(self, leader, follower):
         for one, other in ((leader, follower), (follower, leader)):

@@ -33,7 +33,7 @@ class SharedCluster(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.processes = cls.enterClassContext(Nodes())
-        cls.nodes = cls.processes.cluster(3, ("--failover-after", "3s", "--request-timeout", "30s"))
+        cls.nodes = cls.processes.cluster(3)
 
     def setUp(self):
         leader = leader_of(self.nodes)

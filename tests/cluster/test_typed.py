@@ -70,6 +70,7 @@ class Lines(unittest.TestCase):
 
     def test_flags_of_redis_programs_are_translated(self):
         self.assert_says(["serve", "--maxmemory", "1GB"], "write --max-memory 1gb")
+        # tidy: peer: ram gets this option of Redis, and refuses it
         self.assert_says(["serve", "--appendonly", "yes"], "ram dump")
         self.assert_says(["status", "--cacert", "ca.pem"], "write --tls-ca ca.pem")
         self.assert_says(["status", "--tls"], "write --tls-ca FILE")
@@ -95,6 +96,7 @@ class Lines(unittest.TestCase):
         lists = [["--join", peers[0], "--join", f"{peers[1]},{peers[2]}"],
                  ["--join", " ".join(peers)],
                  ["--join", ", ".join(peers)]]
+        # tidy: timing: the subject is how a duration may be written
         units = ["--clock-drift", "20%", "--max-memory", "512 MiB", "--request-timeout", "5 sec",
                  "--leases", "ON"]
         with nodes.Nodes() as all_nodes:

@@ -5,14 +5,13 @@ import unittest
 
 import nodes
 
-FLAGS = ("--failover-after", "600ms", "--request-timeout", "20s")
 GIB = 1 << 30
 
 
 def join(all_nodes, cluster, name, *flags):
     client_port, peer_port = nodes.free_ports(2)
     peers = [node.peer for node in cluster]
-    return all_nodes.add(name, client_port, peer_port, peers, (*FLAGS, *flags)).start().wait_ok()
+    return all_nodes.add(name, client_port, peer_port, peers, flags).start().wait_ok()
 
 
 def voters_at(node):
@@ -22,7 +21,7 @@ def voters_at(node):
 class Votes(unittest.TestCase):
     def test_a_newcomer_takes_over_the_vote_of_a_dead_node(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             first = nodes.leader_of(cluster)
             second, third = [node for node in cluster if node is not first]
             first.kill()
@@ -39,7 +38,7 @@ class Votes(unittest.TestCase):
 
     def test_a_voter_can_leave_right_after_two_of_five_have_died(self):
         with nodes.Nodes() as all_nodes:
-            stays, _, leaves, *dead = all_nodes.cluster(5, (*FLAGS, "--leave-timeout", "60s"))
+            stays, _, leaves, *dead = all_nodes.cluster(5)
             for node in dead:
                 node.kill()
             self.assertEqual(leaves.kill(signal.SIGTERM), 0)
@@ -48,7 +47,7 @@ class Votes(unittest.TestCase):
 
     def test_non_voting_nodes_cost_neither_the_quorum_nor_memory(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, (*FLAGS, "--max-memory", "8GiB"))
+            cluster = all_nodes.cluster(3, ("--max-memory", "8GiB"))
             guests = [join(all_nodes, cluster, "guest1", "--non-voting")]
             for node in cluster + guests:
                 self.assertEqual(node.status()["memory_bytes_max"], 8 * GIB)
@@ -67,7 +66,7 @@ class Votes(unittest.TestCase):
 
     def test_the_last_voter_warns_when_it_leaves_non_voting_nodes_behind(self):
         with nodes.Nodes() as all_nodes:
-            (voter,) = all_nodes.cluster(1, FLAGS)
+            (voter,) = all_nodes.cluster(1)
             guest = join(all_nodes, [voter], "guest", "--non-voting")
             self.assertEqual(guest.ask("INCR", "count"), 1)
             self.assertEqual(voter.kill(signal.SIGTERM), 0)
@@ -79,9 +78,11 @@ class Votes(unittest.TestCase):
 
     def test_a_joining_node_warns_only_of_cluster_options_that_it_has_set(self):
         with nodes.Nodes() as all_nodes:
+            # tidy: timing: the subject is which node's value of this option holds
             (first,) = all_nodes.cluster(1, ("--failover-after", "300ms", "--max-voters", "3"))
             plain, stubborn = (
                 all_nodes.add(name, *nodes.free_ports(2), [first.peer], flags).start().wait_ok()
+                # tidy: timing: the value that is ignored
                 for name, flags in (("plain", ()), ("stubborn", ("--failover-after", "3s"))))
             nodes.wait_until(lambda: "using the cluster's --failover-after, --max-voters instead"
                              in plain.log(), "it names what it adopts")
