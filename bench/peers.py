@@ -108,6 +108,8 @@ class Hollow(RedisProtocol):
 class Redis(RedisProtocol):
     """Redis or Valkey: a primary, and replicas that must have each write."""
 
+    options: tuple[str, ...] = ("--save", "", "--repl-diskless-sync-delay", "0")
+
     def __init__(self, program: Program, directory: pathlib.Path, replicas: int,
                  io_threads: int = 1) -> None:
         super().__init__()
@@ -136,8 +138,8 @@ class Redis(RedisProtocol):
         port: int = nodes.free_ports(1)[0]
         folder = self._directory / str(port)
         folder.mkdir()
-        self._start(self._program.path, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
-                    "--dir", str(folder), "--repl-diskless-sync-delay", "0", *flags,
+        self._start(self._program.path, "--port", str(port), "--bind", "127.0.0.1",
+                    "--dir", str(folder), *self.options, *flags,
                     environment=self._program.environment, log=folder / "log")
         nodes.wait_until(lambda: told(port, b"PING\r\nQUIT\r\n"), f"{self.title} answers")
         return port

@@ -87,7 +87,10 @@ set_property(TEST resp_scripts_3_threads resp_messages_durable_3_threads resp_tr
              APPEND PROPERTY LABELS asan-server)
 
 ram_resp_entry(io_threads io_threads LABELS io-threads)
-ram_resp_entry(follow follow TIMEOUT 900)
+# A source waits five seconds before each snapshot, so these are split to run side by side.
+ram_resp_entry(follow follow CASES UnderWrites ImportMode)
+ram_resp_entry(follow_cut_over follow CASES CutOver)
+ram_resp_entry(follow_resuming follow CASES Resuming)
 ram_resp_entry(load_files load_files)
 
 add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
@@ -104,3 +107,5 @@ ram_resp_entry(redis_cluster_long redis_cluster CASES SlowFaults LABELS long)
 ram_resp_entry(shard_large_results shard_features CASES LargeResults LABELS long)
 # The libraries have timeouts of their own, which a busy machine can exceed.
 ram_resp_entry(shard_clients shard_clients LABELS long)
+ram_resp_entry(ioredis_failovers_long ioredis CASES Failovers.test_failovers_in_a_row LABELS long
+  TIMEOUT 3300 ENVIRONMENT RAM_FAILOVERS=1000)

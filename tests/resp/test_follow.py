@@ -18,11 +18,6 @@ from redis_files import FUTURE, TABLES
 from relay import Relay
 from support import nodes
 
-FLAGS = ("--request-timeout", "30s", "--failover-after", "5s")
-SOURCE_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb",
-                  "--repl-ping-replica-period", "30")
-# A busy machine may never get below the default lag.
-CUT_OVER = ("--cut-over", "--max-lag", "1m")
 # a and b are among a few numbers, and n is new each time. Servers skip the commands that they lack.
 # Valkey does not replicate a consumer that an empty XREADGROUP has created.
 WRITES = """
@@ -91,7 +86,7 @@ class Case(unittest.TestCase):
         self.directory = pathlib.Path(self.enterContext(support.scratch()))
 
     def start_ram(self, size=1, *flags):
-        self.cluster = self.nodes.cluster(size, (*FLAGS, *flags))
+        self.cluster = self.nodes.cluster(size, flags)
         self.use(nodes.leader_of(self.cluster))
 
     def use(self, node):
@@ -99,9 +94,9 @@ class Case(unittest.TestCase):
         self.address = f"127.0.0.1:{self.port}"
 
     def start_server(self, *options, name=None):
-        program = name and (newer_servers.program(name) or self.skipTest(f"needs {name}"))
+        program = name and newer_servers.required(name)
         server = support.RedisServer(self.enterContext(support.scratch()), program,
-                                     (*SOURCE_OPTIONS, *map(str, options)))
+                                     options=map(str, options))  # tidy: peer: see the callers
         self.addCleanup(server.stop)
         return server.port
 
@@ -182,8 +177,9 @@ class UnderWrites(Case):
         run(self.source, "CLIENT KILL TYPE replica")
         self.let_writes_pass()
         self.catch_up()
+        self.assertIn("waiting for the source's snapshot", self.log.read_text())
         self.wait_for(lambda: " ms, " in self.log.read_text(), "it shows its lag")
-        self.assertIn("the cut-over is complete", self.load(*CUT_OVER))
+        self.assertIn("the cut-over is complete", self.load("--cut-over"))
         self.assertEqual(self.loader.wait(120), 1)
         self.assertIn("another ram load has taken over", self.log.read_text())
         self.assertEqual(run(self.port, "MGET acknowledged twin"), [b"%d" % writer.result(120)] * 2)
@@ -210,10 +206,11 @@ class UnderWrites(Case):
         self.migrate("redis8", 1)
 
     def test_redis_7_with_a_snapshot_on_disk(self):
+        # tidy: peer: a snapshot on disk is framed differently
         self.migrate(None, 1, "--repl-diskless-sync", "no")
 
 
-class Steps(Case):
+class WithSource(Case):
     def setUp(self):
         super().setUp()
         self.start_ram()
@@ -221,6 +218,7 @@ class Steps(Case):
         run(self.source, "SET k 1")
 
     def start_replica(self):
+        # tidy: peer: the source needs a real replica
         replica = self.start_server("--replicaof", "127.0.0.1", self.source)
         nodes.wait_until(lambda: info(replica)["master_link_status"] == "up", "it has synced")
         return replica
@@ -231,23 +229,18 @@ class Steps(Case):
 
     def kill_cut_over_after_its_fence(self):
         with Relay(self.node) as relay:
-            self.follow(*CUT_OVER, address=relay.address)
+            self.follow("--cut-over", address=relay.address)
             relay.accept()
             relay.hold_exec()
             while run(self.source, "CONFIG GET min-replicas-to-write")[1] != b"1000":
                 relay.hold_exec()
             self.kill_loader()
 
-    def test_a_new_snapshot_lifts_the_fence(self):
-        self.kill_cut_over_after_its_fence()
-        for _ in range(2):
-            self.change_replication_id()
-        self.follow()
-        self.catch_up()
-        self.assertEqual(run(self.source, "INCR k"), 2)
 
+class CutOver(WithSource):
     def test_the_printed_command_undoes_a_cut_over_that_was_killed_at_its_last_step(self):
         replica = self.start_replica()
+        # tidy: peer: the abort must restore these settings
         run(self.source, "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0")
         self.kill_cut_over_after_its_fence()
         self.assertEqual(run(replica, "CONFIG GET min-replicas-to-write")[1], b"1000")
@@ -262,15 +255,15 @@ class Steps(Case):
         self.assertIn("no migration to abort", self.load("--abort"))
 
     def test_a_complete_cut_over_can_be_repeated_but_not_aborted(self):
-        self.load(*CUT_OVER)
+        self.load("--cut-over")
         run(self.port, "INCR k")
-        self.load(*CUT_OVER)
+        self.load("--cut-over")
         self.assertIn("the cut-over is complete", self.load("--abort", code=1))
         self.assertIn("table 0 has keys", self.load("--follow", code=1))
         self.assert_refuses(self.source, b"NOREPLICAS", "SET k 2")
         run(self.source, "CONFIG SET min-replicas-to-write 0")
         run(self.source, "SET k 9")
-        self.assertIn("table 0 has keys", self.load(*CUT_OVER, code=1))
+        self.assertIn("table 0 has keys", self.load("--cut-over", code=1))
         self.assertEqual(run(self.port, "INCR k"), 3)
 
     def test_tables_with_other_keys_are_never_touched(self):
@@ -286,6 +279,55 @@ class Steps(Case):
         self.assertIn("table 5 has keys", self.log.read_text())
         self.assertEqual(run(self.port, "GET own", 5), b"1")
 
+    def test_what_ram_cannot_take_stops_it_before_the_fence(self):
+        self.follow()
+        self.catch_up()
+        run(self.source, f"SET {'k' * 70_000} 1")
+        self.assertEqual(self.loader.wait(120), 1)
+        self.assertIn("not loaded: 1 SET", self.load("--cut-over", code=1))
+        run(self.source, "INCR k")
+        self.assertIn("not loaded: 1 SET", self.load("--cut-over", "--partial"))
+        self.assertEqual(run(self.port, "GET k"), b"2")
+
+    def test_a_copy_that_lacks_keys_is_not_cut_over(self):
+        self.follow()
+        self.catch_up()
+        with self.node.connect() as client:
+            client.call_all([["MULTI"], ["RAM.IMPORT", "WRITE"], ["DEL", "k"], ["EXEC"]])
+        self.assertIn("has 1 keys, but its copy has 0", self.load("--cut-over", code=1))
+        self.assertEqual(run(self.source, "INCR k"), 2)
+
+    def test_with_tls_and_a_user_that_may_not_configure(self):
+        key, certificate, password = (self.directory / name for name in ("key", "cert", "password"))
+        support.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                    "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=redis", "-addext",
+                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
+        password.write_text("secret\n")
+        (port,) = nodes.free_ports(1)
+        # tidy: peer: TLS is the subject
+        self.start_source("--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key,
+                          "--tls-auth-clients", "no")
+        for line in ("SET k 1", "ACL SETUSER mover on >secret +psync +replconf +info",
+                     "ACL SETUSER default off"):
+            run(self.source, line)
+        self.url = f"rediss://mover@127.0.0.1:{port}"
+        flags = ("--cut-over", "--source-tls-ca", certificate)
+        self.assertIn("--source-password-file", self.load(*flags, code=2))
+        flags += ("--source-password-file", password)
+        self.assertIn("add --writers-stopped", self.load(*flags, code=1))
+        self.load(*flags, "--writers-stopped")
+        self.assertEqual(run(self.port, "INCR k"), 2)
+
+
+class Resuming(WithSource):
+    def test_a_new_snapshot_lifts_the_fence(self):
+        self.kill_cut_over_after_its_fence()
+        for _ in range(2):
+            self.change_replication_id()
+        self.follow()
+        self.catch_up()
+        self.assertEqual(run(self.source, "INCR k"), 2)
+
     def test_starts_over_after_swapdb_and_after_the_backlog_is_lost(self):
         self.follow()
         self.catch_up()
@@ -297,7 +339,7 @@ class Steps(Case):
         for _ in range(2):  # it remembers the last two
             self.change_replication_id()
         run(self.source, "RENAME k new", 3)
-        self.assertIn("starting over", self.load(*CUT_OVER))
+        self.assertIn("starting over", self.load("--cut-over"))
         self.assertEqual(run(self.port, "KEYS *", 3), [b"new"])
 
     def test_resumes_at_a_promoted_replica_and_at_no_other_server(self):
@@ -312,10 +354,12 @@ class Steps(Case):
         self.url = f"redis://127.0.0.1:{replica}"
         self.assertIn("follow its master", self.load("--follow", code=2))
         run(replica, "REPLICAOF NO ONE")
-        self.assertIn("resuming at offset", self.load(*CUT_OVER))
+        self.assertIn("resuming at offset", self.load("--cut-over"))
         self.assertEqual(run(self.port, "GET k"), b"2")
 
     def kill_loader_within_a_large_transaction(self):
+        # tidy: peer: the manual's first step, so that the loader can resume after 20 MiB of writes
+        run(self.source, "CONFIG SET repl-backlog-size 256mb")
         self.follow()
         self.catch_up()
         self.kill_loader()
@@ -338,52 +382,14 @@ class Steps(Case):
 
     def test_a_transaction_is_split_only_if_too_large_and_resumes_exactly(self):
         self.kill_loader_within_a_large_transaction()
-        self.assertIn("resuming at offset", self.load(*CUT_OVER))
+        self.assertIn("resuming at offset", self.load("--cut-over"))
         self.assertEqual(run(self.port, "GET k"), b"1520")
 
     def test_a_split_transaction_is_not_resumed_in_another_history(self):
         self.kill_loader_within_a_large_transaction()
         self.change_replication_id()
-        self.assertIn("may lack the transaction", self.load(*CUT_OVER))
+        self.assertIn("may lack the transaction", self.load("--cut-over"))
         self.assertEqual(run(self.port, "GET k"), b"1520")
-
-    def test_what_ram_cannot_take_stops_it_before_the_fence(self):
-        self.follow()
-        self.catch_up()
-        run(self.source, f"SET {'k' * 70_000} 1")
-        self.assertEqual(self.loader.wait(120), 1)
-        self.assertIn("not loaded: 1 SET", self.load(*CUT_OVER, code=1))
-        run(self.source, "INCR k")
-        self.assertIn("not loaded: 1 SET", self.load(*CUT_OVER, "--partial"))
-        self.assertEqual(run(self.port, "GET k"), b"2")
-
-    def test_a_copy_that_lacks_keys_is_not_cut_over(self):
-        self.follow()
-        self.catch_up()
-        with self.node.connect() as client:
-            client.call_all([["MULTI"], ["RAM.IMPORT", "WRITE"], ["DEL", "k"], ["EXEC"]])
-        self.assertIn("has 1 keys, but its copy has 0", self.load(*CUT_OVER, code=1))
-        self.assertEqual(run(self.source, "INCR k"), 2)
-
-    def test_with_tls_and_a_user_that_may_not_configure(self):
-        key, certificate, password = (self.directory / name for name in ("key", "cert", "password"))
-        support.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
-                    "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=redis", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
-        password.write_text("secret\n")
-        (port,) = nodes.free_ports(1)
-        self.start_source("--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file", key,
-                          "--tls-auth-clients", "no")
-        for line in ("SET k 1", "ACL SETUSER mover on >secret +psync +replconf +info",
-                     "ACL SETUSER default off"):
-            run(self.source, line)
-        self.url = f"rediss://mover@127.0.0.1:{port}"
-        flags = (*CUT_OVER, "--source-tls-ca", certificate)
-        self.assertIn("--source-password-file", self.load(*flags, code=2))
-        flags += ("--source-password-file", password)
-        self.assertIn("add --writers-stopped", self.load(*flags, code=1))
-        self.load(*flags, "--writers-stopped")
-        self.assertEqual(run(self.port, "INCR k"), 2)
 
 
 class ImportMode(Case):
@@ -435,9 +441,9 @@ class ImportMode(Case):
             run(self.source, f"SETRANGE {number} 400000 x")
             run(self.source, f"EXPIRE {number} 99999")
         self.start_ram(1, "--max-memory", "16MiB", "--when-full", "expire-first")
-        self.assertIn("import mode", self.load(*CUT_OVER, code=1).split("OOM")[1])
+        self.assertIn("import mode", self.load("--cut-over", code=1).split("OOM")[1])
         self.assertEqual(info(self.port)["evicted_keys"], 0)
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

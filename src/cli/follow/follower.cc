@@ -52,7 +52,7 @@ Status Follower::run() {
 }
 
 Status Follower::follow_one_connection() {
-  is_streaming_ = false;
+  phase_ = importer_.position().id.empty() ? Phase::kAwaitingSnapshot : Phase::kConnecting;
   samples_.clear();
   lag_.reset();
   if (Status usable = source_.state().status(); !usable.ok()) return usable;
@@ -62,7 +62,7 @@ Status Follower::follow_one_connection() {
   ReplicaLink link(std::move(*connection), position.id, position.offset);
   ReplicationReader reader([&](std::span<char> to) { return next_bytes(link, to); });
   if (Status synchronized = synchronize(reader); !synchronized.ok()) return synchronized;
-  is_streaming_ = true;
+  phase_ = Phase::kStreaming;
   const uint64_t first_offset = position.offset;
   while (!position.is_final) {
     const Result<SourceCommand> command = reader.read_command();
@@ -96,8 +96,10 @@ Status Follower::synchronize(ReplicationReader& reader) {
          "starting over, because the source has restarted, or its repl-backlog-size is too small");
   }
   const uint64_t offset = *reply.snapshot_offset;
+  phase_ = Phase::kAwaitingSnapshot;
   if (Status begun = start_over(); !begun.ok()) return begun;
   Status loaded = reader.read_snapshot([this](const SourceCommand& command) {
+    phase_ = Phase::kLoadingSnapshot;
     return following::fatal(importer_.take_from_snapshot(command));
   });
   if (!loaded.ok()) return loaded;
@@ -118,7 +120,7 @@ Result<size_t> Follower::next_bytes(ReplicaLink& link, std::span<char> to) {
   for (std::chrono::milliseconds wait{0};; wait = following::kIdleWait) {
     if (interrupt_signal() != 0) return Status::invalid("stopped");
     if (Status complete = check_complete(); !complete.ok()) return complete;
-    if (is_streaming_) {
+    if (phase_ == Phase::kStreaming) {
       link.acknowledge(ImportPosition::decode(target_.place()).value_or(ImportPosition()).offset);
       if (std::chrono::steady_clock::now() >= next_sample_) {
         // A failed INFO is no reason to give up the spooled stream.
@@ -234,8 +236,12 @@ void Follower::report() {
   if (now < next_report_) return;
   next_report_ = now + following::kReportEvery;
   std::string line = "lag unknown";
-  if (!is_streaming_) {
-    line = importer_.position().id.empty() ? "loading the snapshot" : "connecting";
+  if (phase_ == Phase::kConnecting) {
+    line = "connecting";
+  } else if (phase_ == Phase::kAwaitingSnapshot) {
+    line = "waiting for the source's snapshot";
+  } else if (phase_ == Phase::kLoadingSnapshot) {
+    line = "loading the snapshot";
   } else if (lag_ || !samples_.empty()) {
     std::chrono::milliseconds lag = lag_.value_or(std::chrono::milliseconds(0));
     uint64_t bytes = 0;

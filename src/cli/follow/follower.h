@@ -66,7 +66,8 @@ class Follower {
   LoadTarget& target_;
   Importer& importer_;
 
-  bool is_streaming_ = false;   // on this connection
+  enum class Phase : uint8_t { kConnecting, kAwaitingSnapshot, kLoadingSnapshot, kStreaming };
+  Phase phase_ = Phase::kConnecting;
   std::deque<Sample> samples_;  // not reached yet, the oldest first
   Time next_sample_;
   Time next_report_;

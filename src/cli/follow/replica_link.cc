@@ -1,5 +1,6 @@
 #include "cli/follow/replica_link.h"
 
+#include <string_view>
 #include <utility>
 
 #include "resp/protocol/dump_format.h"
@@ -12,6 +13,23 @@ constexpr std::chrono::seconds kSourceSilenceMax{60};  // Redis' default repl-ti
 constexpr uint64_t kSegmentBytes = uint64_t{256} << 20;
 constexpr size_t kSegmentMemoryBytes = size_t{128} << 10;
 constexpr size_t kUnspilledBytesMax = size_t{8} << 20;
+
+// Finds the start of the snapshot or of the stream in the reply to PSYNC (replication_reader.h).
+// The reader gets there too late: it may be waiting for the cluster while the source times out.
+class TransferStart {
+ public:
+  void scan(std::string_view bytes) {
+    if (has_arrived_) return;
+    reply_ += bytes;
+    std::erase(reply_, '\n');
+    has_arrived_ = reply_.starts_with("+CONTINUE") || reply_.find('$') != std::string::npos;
+  }
+  bool has_arrived() const { return has_arrived_; }
+
+ private:
+  std::string reply_;  // without the newlines that keep the connection alive
+  bool has_arrived_ = false;
+};
 
 }  // namespace
 
@@ -35,17 +53,22 @@ Status ReplicaLink::receive_all(const std::string& request, const std::stop_toke
   auto heard = std::chrono::steady_clock::now();
   auto next_acknowledgement = heard + kAcknowledgeEvery;
   std::string bytes;
+  TransferStart start;
   Connection::Progress progress = connection_.push(request);
   while (progress != Connection::Progress::kEnded && !stop.stop_requested()) {
     const auto now = std::chrono::steady_clock::now();
     bytes.clear();
     if (now >= next_acknowledgement) {
-      // Also during a snapshot: after a diskless one, the source waits for this to send the stream.
-      resp::append_command(bytes, {"REPLCONF", "ACK", std::to_string(acknowledged_.load())});
-      (void)connection_.push(bytes);  // after a failure, there may still be bytes to receive
+      // The source starts a diskless snapshot only after the replica has been silent for
+      // repl-diskless-sync-delay. Once it is sent, the source waits for an ACK to send the stream.
+      if (start.has_arrived()) {
+        resp::append_command(bytes, {"REPLCONF", "ACK", std::to_string(acknowledged_.load())});
+        (void)connection_.push(bytes);  // after a failure, there may still be bytes to receive
+      }
       next_acknowledgement = now + kAcknowledgeEvery;
     } else if (wait_for_room()) {
       progress = connection_.receive(bytes, next_acknowledgement);
+      start.scan(bytes);
       if (!bytes.empty()) spool(bytes);
       if (progress == Connection::Progress::kDone) heard = now;
       if (now - heard > kSourceSilenceMax) return Status::unavailable("the source is silent");
