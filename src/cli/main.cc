@@ -32,9 +32,13 @@ constexpr const char* kExamples =
     "Exit codes: 0 success, 1 failure (standard error says why), 2 wrong usage.";
 
 // Help and version are answers like any other; the rest is misuse.
-int end_parsing(const CLI::App& ram, const CLI::ParseError& error) {
+int end_parsing(const CLI::App& ram, const CLI::ParseError& error,
+                const std::vector<std::string>& words) {
   const std::vector<CLI::App*> chosen = ram.get_subcommands();
   const std::string verb = chosen.empty() ? "" : chosen.front()->get_name();
+  if (const std::string wrong = explain_address_flags(ram, words); !wrong.empty()) {
+    return fail(kWrongUsage, verb, wrong);
+  }
   if (error.get_exit_code() != 0) return fail(kWrongUsage, verb, explain_usage_error(ram, error));
   std::ostringstream answer;
   ram.exit(error, answer, answer);
@@ -74,7 +78,7 @@ int run(int argc, char** argv) {
   try {
     ram.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return end_parsing(ram, error);
+    return end_parsing(ram, error, {argv + 1, argv + argc});
   }
   for (const Verb& verb : verbs) {
     if (verb.app->parsed()) return verb.run();

@@ -3,6 +3,7 @@ and no effect on anyone else."""
 
 import contextlib
 import fcntl
+import functools
 import json
 import os
 import re
@@ -18,7 +19,6 @@ import resp
 import watchdogs
 
 DONE, FAILED, WRONG_USAGE = 0, 1, 2
-FLAGS = ("--failover-after", "2s")
 
 
 class OneLine(unittest.TestCase):
@@ -45,9 +45,11 @@ class CommandLine(OneLine):
         self.assert_misuse(words=("--help",))
 
     def test_values_out_of_range_say_what_is_allowed(self):
+        # tidy: timing: a wrong value is the subject
         self.assert_misuse("serve", "--request-timeout", "5", words=("--request-timeout", "500ms"))
         self.assert_misuse("serve", "--max-memory", "lots", words=("--max-memory", "4GiB"))
         self.assert_misuse("serve", "--max-memory", "10", words=("10 bytes", "1MiB"))
+        # tidy: timing: a wrong value is the subject
         self.assert_misuse("serve", "--failover-after", "1ms", words=("failover-after", "20ms"))
         self.assert_misuse("serve", "--max-voters", "99", words=("max-voters", "15"))
         self.assert_misuse("serve", "--log-level", "loud", words=("--log-level", "info"))
@@ -72,7 +74,9 @@ class CommandLine(OneLine):
     def test_every_line_says_whose_fault_it_is(self):
         for flag, value in (("--name", "two words"), ("--listen", "here"), ("--join", "here"),
                             ("--cluster-listen", "0.0.0.0:7379"), ("--advertise", "here:0"),
-                            ("--advertise-client", "here"), ("--request-timeout", "0s"),
+                            ("--advertise-client", "here"),
+                            ("--request-timeout", "0s"),  # tidy: timing: a wrong value
+                            # tidy: timing: wrong values
                             ("--failover-after", "1h"), ("--failover-after", "soon"),
                             ("--expect", "0"), ("--expect", "3"),
                             ("--max-voters", "0"), ("--max-voters", "many"),
@@ -118,6 +122,51 @@ class CommandLine(OneLine):
         self.assertRegex(text, r"^ram \d+\.\d+\.\d+ ")
 
 
+class HostAndPortFlags(OneLine):
+    """The -h HOST and -p PORT of redis-cli."""
+
+    COMMANDS = ("status --check", "leave", "evict n2", "transfer", "raise", "recover", "bench",
+                "dump --output backup.ram", "load backup.ram", "shard init a", "shard split b",
+                "shard status", "shard repair", "shard", "serve", "version", "")
+
+    def refusal(self, line):
+        code, output, error = nodes.run(*line.split())
+        self.assertEqual((code, output), (WRONG_USAGE, ""), line)
+        self.assert_one_line(error)
+        return error
+
+    def test_every_subcommand_refuses_them_and_names_the_address(self):
+        (port,) = nodes.free_ports(1)
+        for command in self.COMMANDS:
+            for flags, address in ((f"-h localhost -p {port}", f"localhost:{port}"),
+                                   (f"-p{port} -hlocalhost", f"localhost:{port}"),
+                                   (f"--host=::1 --port {port}", f"[::1]:{port}"),
+                                   (f"-p {port}", f"127.0.0.1:{port}"),
+                                   ("-h 127.0.0.2", "127.0.0.2:6379")):
+                self.assertIn("takes no address" if command == "version" else f" {address}\n",
+                              self.refusal(f"{command} {flags}"))
+
+    def test_the_advice_works(self):
+        with nodes.Nodes() as all_nodes:
+            node, = all_nodes.cluster(1)
+            source = all_nodes.directory / "source"
+            source.write_text("INCR loaded\n")
+            flags = f"-h 127.0.0.1 -p {node.client_port}"
+            for line in (f"status {flags}", f"{flags} status", f"load {flags} {source}"):
+                advice = self.refusal(line).split("; write ram ")[1].replace("SOURCE", str(source))
+                self.assertEqual(nodes.run(*advice.split())[0], DONE, advice)
+            self.assertEqual(node.ask("GET", "loaded"), b"1")
+
+    def test_h_is_help_only_as_the_last_word(self):
+        for command in self.COMMANDS:
+            asked = nodes.run(*command.split(), "--help")
+            self.assertEqual(asked[0], DONE)
+            self.assertEqual(nodes.run(*command.split(), "-h"), asked)
+        self.assertEqual(nodes.run("status", "-h", "localhost", "--help")[0], DONE)
+        for line in ("status -h --check", "-h status"):
+            self.assertIn("write ram status --help", self.refusal(line))
+
+
 class Addresses(OneLine):
     def test_a_port_in_use_is_named_and_its_owner_unharmed(self):
         with nodes.Nodes() as all_nodes:
@@ -150,16 +199,16 @@ class Addresses(OneLine):
 
     def test_an_address_that_another_node_advertises_is_named(self):
         with nodes.Nodes() as all_nodes:
-            owner, asked, _ = all_nodes.cluster(3, FLAGS)
+            owner, asked, _ = all_nodes.cluster(3)
             client, peer = nodes.free_ports(2)
             twin = all_nodes.add("twin", client, peer, [asked.peer],
-                                 (*FLAGS, "--advertise", owner.peer)).start()
+                                 ("--advertise", owner.peer)).start()
             nodes.wait_until(lambda: f"another node advertises {owner.peer}"
                              in twin.status().get("waiting_for", ""), "the twin says so")
             self.assertEqual(twin.status()["state"], "joining")
             # It is in nobody's way, and who comes back to its own address is not taken for one.
             client, peer = nodes.free_ports(2)
-            late = all_nodes.add("late", client, peer, [asked.peer], FLAGS).start().wait_ok()
+            late = all_nodes.add("late", client, peer, [asked.peer]).start().wait_ok()
             for node in (owner, late):
                 node.kill()
                 node.start().wait_ok()
@@ -211,7 +260,7 @@ class Life(OneLine):
 
     def test_status_of_one_node_shows_all_members(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             for node in cluster:
                 _, text, _ = nodes.run("status", f"127.0.0.1:{node.client_port}")
                 for other in cluster:
@@ -226,6 +275,12 @@ class Status(OneLine):
     def rows(text):
         return {line.split()[0]: line for line in text.split("\n\n")[-1].splitlines()}
 
+    def wait_while_leading(self, leader, holds, what):
+        def check():
+            self.assertEqual(leader.status()["role"], "leader")
+            return holds()
+        return nodes.wait_until(check, what)
+
     def members_as_leader_knows(self, leader, asked):
         """By name. Programs hear of the leader only where it answers at once, which it does unless
         the machine is busy."""
@@ -234,16 +289,11 @@ class Status(OneLine):
             self.assertEqual(code, DONE)
             report = json.loads(text)
             return report["members_from"] == leader.name and report["members"]
-        return {member["name"]: member
-                for member in nodes.wait_until(members, f"{leader.name} says who is a member")}
+        found = self.wait_while_leading(leader, members, f"{leader.name} says who is a member")
+        return {member["name"]: member for member in found}
 
     def test_a_follower_shows_the_silence_of_another(self):
-        with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
-            leader = nodes.leader_of(cluster)
-            asked, dead = (node for node in cluster if node is not leader)
-            dead.kill()
-
+        def scenario(leader, asked):
             nodes.wait_until(
                 lambda: self.members_as_leader_knows(leader, asked)[dead.name]["state"] == "silent",
                 "the follower's status says who is silent")
@@ -252,12 +302,15 @@ class Status(OneLine):
             self.assertIn(f"as the leader {leader.name} knows them", text)
             self.assertIn("silent", self.rows(text)[dead.name])
 
-    def test_a_stopped_node_is_named_as_the_one_that_delays_writes(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
+            cluster = all_nodes.cluster(3)
             leader = nodes.leader_of(cluster)
-            stopped, other = (node for node in cluster if node is not leader)
+            dead = next(node for node in cluster if node is not leader)
+            dead.kill()
+            nodes.without_election([node for node in cluster if node is not dead], scenario)
 
+    def test_a_stopped_node_is_named_as_the_one_that_delays_writes(self):
+        def scenario(leader, stopped, other):
             def delays():
                 return {member["name"]: member["delayed_ms"] for member in leader.members()}
 
@@ -267,55 +320,69 @@ class Status(OneLine):
                 stopped.pause()
                 try:
                     write.start()
+                    names = set()
                     while write.is_alive():
-                        if leader.status()["delayed_by"] == stopped.name:
-                            return True
-                    return False
+                        names.add(leader.status()["delayed_by"])
+                    return stopped.name in names
                 finally:
                     write.join()
                     stopped.resume()
-            before = delays()
-            nodes.wait_until(seen_while_a_write_waits, "the leader says for whom a write waits")
-            longer = {name: ms - before[name] for name, ms in delays().items()}
-            self.assertEqual(max(longer, key=longer.get), stopped.name, longer)
+
+            def delays_of_one_write():
+                before = delays()
+                is_named = seen_while_a_write_waits()
+                longer = {name: ms - before[name] for name, ms in delays().items()}
+                # The other follower can stall too, and is then rightly blamed.
+                return is_named and longer[stopped.name] > longer[other.name] and longer
+
+            longer = self.wait_while_leading(leader, delays_of_one_write,
+                                             "the leader says for whom a write waits")
             self.assertEqual(longer[leader.name], 0)
             self.assertEqual(leader.status()["delayed_by"], "")
             shown = self.members_as_leader_knows(leader, other)
             self.assertGreaterEqual(shown[stopped.name]["delayed_ms"], longer[stopped.name])
 
+        with nodes.Nodes() as all_nodes:
+            nodes.without_election(all_nodes.cluster(3), scenario)
+
     def test_a_node_without_a_lease_says_why(self):
+        def scenario(leader, _, stopped):
+            def status_with_lease():
+                status = leader.status()
+                return status["lease"] == 1 and status
+
+            def reason():
+                return next(member["lease_reason"] for member in leader.members()
+                            if member["name"] == stopped.name)
+
+            status = nodes.wait_until(status_with_lease, "the leader holds a lease")
+            self.assertEqual(status["lease_reason"], "")
+            stopped.pause()
+            try:
+                self.wait_while_leading(leader, lambda: reason() == "silent", "the leader says why")
+            finally:
+                stopped.resume()
+            self.wait_while_leading(leader, lambda: reason() == "", "it holds a lease again")
+            return stopped
+
         with nodes.Nodes() as all_nodes:
             one, = all_nodes.cluster(1, ("--leases", "off"))
             self.assertEqual(one.status()["lease_reason"], "off")
             _, text, _ = nodes.run("status", f"127.0.0.1:{one.client_port}")
             self.assertIn("as leases are off", text)
-            cluster = all_nodes.cluster(3, FLAGS)
-            leader = nodes.leader_of(cluster)
-            killed, stopped = (node for node in cluster if node is not leader)
-            nodes.wait_until(lambda: leader.status()["lease"] == 1, "the leader holds a lease")
-            self.assertEqual(leader.status()["lease_reason"], "")
-            stopped.pause()
-            try:
-                def reason():
-                    return next(member["lease_reason"] for member in leader.members()
-                                if member["name"] == stopped.name)
-                nodes.wait_until(lambda: reason() == "silent", "the leader says why")
-            finally:
-                stopped.resume()
-            nodes.wait_until(lambda: reason() == "", "it holds a lease again")
+            cluster = all_nodes.cluster(3)
+            stopped = nodes.without_election(cluster, scenario)
             self.assertIn("this node did not run for", stopped.log())
             self.assertNotIn("misbehaves", stopped.log())
-            killed.kill()
-            leader.kill()
+            for node in cluster:
+                if node is not stopped:
+                    node.kill()
             nodes.wait_until(lambda: stopped.status().get("lease_reason") == "no-leader",
                              "the last one says why")
 
     def test_a_leader_that_cannot_be_asked_is_said(self):
-        nowhere = f"127.0.0.1:{nodes.free_ports(1)[0]}"
-        with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, (*FLAGS, "--advertise-client", nowhere))
-            leader = nodes.leader_of(cluster)
-            asked = next(node for node in cluster if node is not leader)
+        def scenario(leader, asked, _):
+            nodes.wait_until(lambda: asked.status()["leader"], "the follower knows a leader")
             code, text, error = nodes.run("status", f"127.0.0.1:{asked.client_port}")
             self.assertEqual((code, error), (DONE, ""))
             self.assertIn(f"as {asked.name} knows them", text)
@@ -325,6 +392,10 @@ class Status(OneLine):
             report = json.loads(text)
             self.assertEqual(report["members_from"], asked.name)
             self.assertIn(nowhere, report["trouble"])
+
+        nowhere = f"127.0.0.1:{nodes.free_ports(1)[0]}"
+        with nodes.Nodes() as all_nodes:
+            nodes.without_election(all_nodes.cluster(3, ("--advertise-client", nowhere)), scenario)
 
 
 class BlockedLog(OneLine):
@@ -367,7 +438,7 @@ class BlockedLog(OneLine):
         with nodes.Nodes() as all_nodes:
             ports = nodes.free_ports(6)
             join = [f"127.0.0.1:{port}" for port in ports[3:]]
-            unread, read, third = (all_nodes.add(f"n{i}", ports[i], ports[3 + i], join, FLAGS)
+            unread, read, third = (all_nodes.add(f"n{i}", ports[i], ports[3 + i], join)
                                    for i in range(3))
             with self.start_blocked(unread) as log:
                 for node in (read, third):
@@ -389,29 +460,33 @@ class BlockedLog(OneLine):
 
 class Restart(OneLine):
     def test_a_killed_node_that_is_back_at_once_says_once_what_it_waits_for(self):
-        with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, FLAGS)
-            leader = nodes.leader_of(cluster)
-            node = next(node for node in cluster if node is not leader)
-            watchdogs.kill_without_notice(node)
-            node.start().wait_ok()
-            waits = [line for line in node.log().splitlines() if "may not join yet" in line]
+        def scenario(_leader, node, _other):
+            def restart():
+                """A slow restart has nothing to wait for."""
+                known = len(node.log())
+                watchdogs.kill_without_notice(node)
+                lines = node.start().wait_ok().log()[known:].splitlines()
+                for line in lines:
+                    self.assertFalse("is gone" in line and f"at {node.peer} " in line, line)
+                return [line for line in lines if "may not join yet" in line]
+
+            waits = nodes.wait_until(restart, "it is back before its predecessor is given up")
             self.assertEqual(len(waits), 1, node.log())
             self.assertIn(f"the former incarnation of {node.name}", waits[0])
-            for line in node.log().splitlines():
-                self.assertFalse("is gone" in line and f"at {node.peer} " in line, line)
+
+        with nodes.Nodes() as all_nodes:
+            nodes.without_election(all_nodes.cluster(3), scenario)
 
     def test_nodes_that_come_back_at_other_addresses_are_the_members_they_were(self):
-        flags = ("--failover-after", "500ms")
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, flags)
+            cluster = all_nodes.cluster(3)
             self.assertEqual(cluster[0].ask("SET", "color", "green"), b"OK")
             for place, old in enumerate(list(cluster)):
                 old.kill()
                 # Of the addresses that it is given, none is its own, and one is nobody's any more.
                 join = [node.peer for node in cluster]
                 client, peer = nodes.free_ports(2)
-                cluster[place] = all_nodes.add(old.name, client, peer, join, flags)
+                cluster[place] = all_nodes.add(old.name, client, peer, join)
                 cluster[place].start().wait_ok()
             for node in cluster:
                 self.assertEqual(node.ask("GET", "color"), b"green")
@@ -440,7 +515,7 @@ class Crowd(OneLine):
     def test_a_peer_finds_room_among_as_many_clients_as_a_node_takes(self):
         with nodes.Nodes() as all_nodes, contextlib.ExitStack() as crowd:
             few_files = nodes.Limited(resource.RLIMIT_NOFILE, self.DESCRIPTORS)
-            cluster = all_nodes.cluster(3, FLAGS, few_files)
+            cluster = all_nodes.cluster(3, (), few_files)
             leader = nodes.leader_of(cluster)
             killed, other = (node for node in cluster if node is not leader)
             early = crowd.enter_context(leader.connect())
@@ -463,6 +538,23 @@ class Crowd(OneLine):
                 self.assertLess(len(lines), len(told) / 2)
 
 
+def disturbs_nobody(test):
+    """The test causes no election in its class's cluster, and that still takes writes."""
+    def scenario(self, leader, follower, _):
+        before = leader.status()
+        test(self)
+        count = leader.ask("INCR", "works")
+        self.assertEqual(follower.ask("INCR", "works"), count + 1)
+        for node in self.cluster:
+            status = node.status()
+            self.assertEqual((status["term"], status["leader"]), (before["term"], before["leader"]))
+
+    @functools.wraps(test)
+    def run(self):
+        nodes.without_election(self.cluster, functools.partial(scenario, self))
+    return run
+
+
 class Peers(OneLine):
     """What strangers may send to a peer port, and nodes that do not fit."""
 
@@ -470,16 +562,7 @@ class Peers(OneLine):
     def setUpClass(cls):
         cls.nodes = nodes.Nodes()
         cls.addClassCleanup(cls.nodes.__exit__, None)
-        cls.cluster = cls.nodes.cluster(3, FLAGS)
-
-    def setUp(self):
-        self.before = [(node.status()["term"], node.status()["leader"]) for node in self.cluster]
-
-    def tearDown(self):
-        after = [(node.status()["term"], node.status()["leader"]) for node in self.cluster]
-        self.assertEqual(after, self.before, "someone was disturbed")
-        first = self.cluster[0].ask("INCR", "works")
-        self.assertEqual(self.cluster[1].ask("INCR", "works"), first + 1)
+        cls.cluster = cls.nodes.cluster(3)
 
     def send_to_peer_port(self, data):
         """Sends, and returns what came back until the node closed."""
@@ -498,6 +581,7 @@ class Peers(OneLine):
             return any(all(word in line for word in words) for line in node.log().splitlines())
         nodes.wait_until(logged, f"{node.name} logs {words}")
 
+    @disturbs_nobody
     def test_nonsense_is_closed_and_logged_once_or_so(self):
         self.send_to_peer_port(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
         self.wait_logged(self.cluster[0], "warn")
@@ -505,41 +589,46 @@ class Peers(OneLine):
         self.send_to_peer_port(b"RAMP\x03\0\0\0" + b"\xff" * 1000)
         self.send_to_peer_port(b"RAMP\x03\0\0\0" + struct.pack("<IBBHI", 2**31, 1, 1, 0, 0))
 
+    @disturbs_nobody
     def test_an_unknown_wire_version_is_named(self):
         answer = self.send_to_peer_port(b"RAMP\x63\0\0\0")
         self.assertEqual(answer[:4], b"RAMP")  # so that the other can name ours
         self.wait_logged(self.cluster[0], "wire version 99")
 
+    @disturbs_nobody
     def test_a_redis_client_at_the_peer_port_is_told_so(self):
         with resp.Client(self.cluster[0].peer_port) as client:
             with self.assertRaisesRegex(resp.CommandError, "--listen"):
                 client.call("PING")
         self.wait_logged(self.cluster[0], "*1", "where a node begins with")
 
+    @disturbs_nobody
     def test_a_name_in_use_is_refused(self):
         client, peer = nodes.free_ports(2)
         with nodes.Nodes() as others:
-            twin = others.add("n2", client, peer, [self.cluster[0].peer], FLAGS).start()
+            twin = others.add("n2", client, peer, [self.cluster[0].peer]).start()
             nodes.wait_until(lambda: "in use" in twin.status().get("waiting_for", ""),
                              "the twin says that its name is in use")
             self.assertEqual(twin.status()["state"], "joining")
         self.assertEqual(len(self.cluster[0].members()), 3)
 
+    @disturbs_nobody
     def test_a_client_port_in_a_join_list_is_named(self):
         client, peer = nodes.free_ports(2)
         wrong = f"127.0.0.1:{self.cluster[0].client_port}"
         with nodes.Nodes() as others:
-            lost = others.add("n4", client, peer, [wrong], FLAGS).start()
+            lost = others.add("n4", client, peer, [wrong]).start()
             self.wait_logged(lost, wrong, "Redis protocol", "--cluster-listen")
             status = nodes.wait_until(lost.status, "it answers")
             self.assertEqual(status["state"], "joining")
 
+    @disturbs_nobody
     def test_founders_whose_lists_differ_name_both_lists(self):
         with nodes.Nodes() as others:
             ports = nodes.free_ports(5)
             first, second, third = (f"127.0.0.1:{port}" for port in ports[2:])
-            a = others.add("a", ports[0], ports[2], [first, second], FLAGS).start()
-            b = others.add("b", ports[1], ports[3], [first, second, third], FLAGS).start()
+            a = others.add("a", ports[0], ports[2], [first, second]).start()
+            b = others.add("b", ports[1], ports[3], [first, second, third]).start()
             for node in (a, b):
                 self.wait_logged(node, first + "," + second, third)
                 self.assertEqual(node.status()["state"], "joining")

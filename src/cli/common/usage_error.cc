@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/ascii.h"
+#include "base/typed_address.h"
 #include "cli/common/flags.h"
 #include "options/option_text.h"
 #include "options/spelling.h"
@@ -28,6 +30,35 @@ std::vector<std::string> flags_of(const CLI::App& app) {
   return flags;
 }
 
+// How `app` takes the address of a node. Empty if it takes none.
+std::string address_advice(const CLI::App& app, const std::string& address) {
+  if (app.get_name() == "version") return "";
+  if (app.get_name() == "serve") return "write --listen " + address;
+  std::string command = typed_command(app);
+  if (!app.get_subcommands({}).empty()) command += " SUBCOMMAND";
+  for (const CLI::Option* option : app.get_options()) {
+    if (option->get_positional() && option->get_required()) {
+      command += " " + to_upper(option->get_name());
+    }
+  }
+  return "write " + command + " " + address;
+}
+
+// The value of a flag in any of the forms "-p 1", "-p1", "--port 1" and "--port=1". It is empty if
+// the flag has none.
+std::optional<std::string> value_of_flag(const std::vector<std::string>& words,
+                                         const std::string& short_flag,
+                                         const std::string& long_flag, std::string& found) {
+  for (auto word = words.begin(); word != words.end() && *word != "--"; ++word) {
+    const bool is_short = word->starts_with(short_flag);
+    if (!is_short && *word != long_flag && !word->starts_with(long_flag + "=")) continue;
+    found = is_short ? short_flag : long_flag;
+    if (*word != found) return word->substr(found.size() + (is_short ? 0 : 1));
+    return word + 1 == words.end() || word[1].starts_with('-') ? "" : word[1];
+  }
+  return std::nullopt;
+}
+
 // What to do instead of `flag`, which `app` does not have and which `value` follows. Or nothing.
 std::string instead_of(const std::string& flag, const std::string& value, const CLI::App& app) {
   if (const std::optional<Meant> meant = meant_by(flag, value)) {
@@ -41,9 +72,7 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
       }
       return "write " + option + (meant->value.empty() ? "" : " " + meant->value);
     }
-    if (meant->option == "listen" && app.get_name() != "ram") {
-      return "write " + typed_command(app) + " " + meant->value;
-    }
+    if (meant->option == "listen") return address_advice(app, meant->value);
   }
   if (flag == "--tls") {  // of redis-cli
     return app.get_name() == "serve" ? "write --tls-listen HOST:PORT" : "write --tls-ca FILE";
@@ -106,6 +135,30 @@ bool is(const CLI::Error& error, CLI::ExitCodes kind) {
 }
 
 }  // namespace
+
+std::string explain_address_flags(const CLI::App& ram, const std::vector<std::string>& words) {
+  if (words.empty() || words.back() == "-h" || std::ranges::count(words, "--help") > 0) return "";
+  std::string flag;
+  const std::optional<std::string> port = value_of_flag(words, "-p", "--port", flag);
+  std::optional<std::string> host = value_of_flag(words, "-h", "--host", flag);
+  if (flag.empty()) return "";
+  const CLI::App& app = innermost_command(ram);
+  const std::string help = typed_command(app) + " --help";
+  const bool is_subcommand =
+      host && !ram.get_subcommands().empty() &&
+      (*host == ram.get_subcommands().front()->get_name() || *host == app.get_name());
+  if (host == "" || is_subcommand) host.reset();
+  const bool has_port =
+      port && !port->empty() && port->find_first_not_of("0123456789") == std::string::npos;
+  if (!host && !has_port && flag != "--host") {
+    return flag == "-h" ? "-h: it prints the help only as the last word; write " + help : "";
+  }
+  const std::string advice =
+      address_advice(app, meant_address(host.value_or("127.0.0.1"), has_port ? *port : "6379"));
+  if (advice.empty())
+    return flag + ": this subcommand takes no address; " + help + " shows the usage";
+  return flag + ": the host and the port are one argument; " + advice;
+}
 
 std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
   const std::vector<CLI::App*> chosen = ram.get_subcommands();
