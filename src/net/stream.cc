@@ -28,6 +28,9 @@ constexpr int kWritesInARow = 8;
 // Room for one read behind what is unread.
 constexpr size_t kReadBytes = size_t{16} << 10;
 constexpr Duration kHandshakeMax = std::chrono::seconds(10);
+// No event reports an acknowledgement, so the stream polls, at intervals that grow between these.
+constexpr Duration kAcknowledgementPollMin = std::chrono::milliseconds(1);
+constexpr Duration kAcknowledgementPollMax = std::chrono::milliseconds(50);
 
 // Somebody whose machine is gone without a word is missed after half a minute: what waits for him
 // to go, the keys that he owns say, cannot wait for ever.
@@ -121,6 +124,10 @@ struct Stream::Inside {
   void write_done(int error);
   void shutdown();
   void wait_for_reader(Duration time, uint64_t seen);
+  int pending_error();
+  // The peer had acknowledged `seen` bytes, and nothing more for `waited`.
+  void poll_acknowledgement(std::function<void()> then, Duration time, uint64_t seen,
+                            Duration waited);
 
   void end(std::string_view reason);
   void shut();
@@ -593,6 +600,35 @@ void Stream::Inside::wait_for_reader(Duration time, uint64_t seen) {
     const uint64_t now = acknowledged();
     if (now == seen) return end("it did not read all that was sent to it");
     wait_for_reader(time, now);
+  });
+}
+
+void Stream::when_acknowledged(std::function<void()> then, Duration patience_time) {
+  Inside& in = *inside_;
+  if (!in.writable()) return;
+  in.poll_acknowledgement(std::move(then), patience_time, in.acknowledged(), Duration::zero());
+}
+
+// After the end of the input nothing is read, so no read reports a reset.
+int Stream::Inside::pending_error() {
+  uv_os_fd_t fd = -1;
+  int error = 0;
+  socklen_t size = sizeof error;
+  if (uv_fileno(reinterpret_cast<uv_handle_t*>(&tcp), &fd) != 0) return UV_EBADF;
+  if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+  return error == 0 ? 0 : uv_translate_sys_error(error);
+}
+
+void Stream::Inside::poll_acknowledgement(std::function<void()> then, Duration time, uint64_t seen,
+                                          Duration waited) {
+  const Duration step = std::clamp(waited / 2, kAcknowledgementPollMin, kAcknowledgementPollMax);
+  patience.start(step, [this, then = std::move(then), time, seen, waited = waited + step] {
+    // Before the error is read, because a reset empties the send queue of some kernels.
+    const uint64_t now = acknowledged();
+    if (const int error = pending_error(); error != 0) return end(reason_of(error));
+    if (queued() == 0 && now == sent + lent_bytes) return then();
+    if (now == seen && waited >= time) return end("it did not read all that was sent to it");
+    poll_acknowledgement(then, time, now, now == seen ? waited : Duration::zero());
   });
 }
 

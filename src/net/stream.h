@@ -130,6 +130,10 @@ class Stream {
   uint64_t bytes_sent() const;  // taken by our kernel
   // Taken by the peer's kernel: it goes on growing for as long as the peer reads, however slowly.
   uint64_t bytes_acknowledged() const;
+  // Calls `then` when the peer's kernel has taken all that was written. The stream ends instead if
+  // the peer resets it, or takes nothing for `patience`. After on_end, this tells a peer that has
+  // closed from one that still reads. finish() cancels it.
+  void when_acknowledged(std::function<void()> then, Duration patience = std::chrono::seconds(5));
 
  private:
   struct Inside;

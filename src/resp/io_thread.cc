@@ -86,6 +86,9 @@ class IoThread::Peer final : public Wire {
   size_t unsent_bytes() const override { return stream_->queued_bytes(); }
   size_t unsent_shared_bytes() const override { return stream_->queued_shared_bytes(); }
   uint64_t acknowledged_bytes() const override { return stream_->bytes_acknowledged(); }
+  void when_acknowledged(std::function<void()> then) override {
+    stream_->when_acknowledged(std::move(then));
+  }
   void pause() override { stream_->pause(); }
   void resume() override { stream_->resume(); }
   void wake_within(Duration time) override {

@@ -4,12 +4,16 @@ import collections
 import contextlib
 import signal
 import socket
+import ssl
+import struct
 import threading
+import time
 import unittest
 
 import resp
 from contention import writing
-from nodes import Nodes, leader_of, wait_until
+from nodes import Node, Nodes, free_ports, leader_of, wait_until
+from test_security import Authority
 
 
 def blocked_clients(node):
@@ -47,8 +51,7 @@ class SharedCluster(BlockingCase):
     def setUpClass(cls):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        flags = ("--watch-history", "0", "--failover-after", "3s")
-        cls.nodes = stack.enter_context(Nodes()).cluster(3, flags)
+        cls.nodes = stack.enter_context(Nodes()).cluster(3, ("--watch-history", "0"))
 
     def setUp(self):
         leader = leader_of(self.nodes)
@@ -150,18 +153,21 @@ class SharedCluster(BlockingCase):
             self.assertEqual(client.reply(), [b"q", b"0", b"0"])
 
     def test_clients_are_served_between_scripts_that_keep_conflicting(self):
+        def reservations():
+            return sum(node.status()["reservations"] for node in self.nodes)
+
         def serves_in_reservations(wait, writes):
             self.node.ask("DEL", "q")
             clients = [self.block(self.node, wait, "q", 0) for _ in range(4)]
             await_first_pops(self.node)
-            before = self.leader.status()["reservations"]
+            before = reservations()
             with self.node.connect() as first, self.node.connect() as second:
                 second.send(*counted_script("GET other"))  # so that they are tried separately
                 first.call_all([counted_script(write) for write in writes] * len(clients))
                 second.reply()
             for client in clients:
                 self.assertTrue(client.reply())
-            return self.leader.status()["reservations"] > before
+            return reservations() > before
 
         with writing(self.nodes * 2, "RAM.IN", 1, "INCR", "runs"):
             for case in ("BZPOPMIN", ["ZADD q 0 0"]), ("BLPOP", ["LPUSH q a", "DEL q"]):
@@ -226,33 +232,6 @@ class SharedCluster(BlockingCase):
                 self.assertEqual(client.recv(100), b"")
                 wait_until(lambda: blocked_clients(self.node) == 0, "the client has gone")
 
-    def test_a_pop_for_a_client_that_has_gone_is_pushed_back(self):
-        self.other.ask("RPUSH", "q", "a", "b", "c")
-        self.other.ask("ZADD", "z", 1, "a", 2, "b")
-        self.other.ask("RPUSH", "one", "a")
-        self.other.ask("EXPIRE", "one", 1000)
-        expire_time = self.other.ask("PEXPIRETIME", "one")
-        self.node.ask("EXISTS", "q", "z", "one")
-        before = self.node.status()["revision"]
-        self.leader.pause()
-        try:
-            clients = [self.block(self.node, "BLMPOP", 0, 1, "q", "LEFT", "COUNT", 2),
-                       self.block(self.node, "BZPOPMIN", "z", 0),
-                       self.block(self.node, "BLPOP", "absent", "one", 0)]
-            # A client that leaves before the node's next pass has no pop. Each status takes a pass.
-            for _ in range(2):
-                self.assertEqual(self.node.status()["revision"], before)
-            for client in clients:
-                client.close()
-            wait_until(lambda: blocked_clients(self.node) == 0, "the clients have gone")
-        finally:
-            self.leader.resume()
-        wait_until(lambda: self.node.status()["revision"] == before + 6, "three pops and pushes")
-        self.assertEqual(self.node.ask("LRANGE", "one", 0, -1), [b"a"])
-        self.assertEqual(self.node.ask("PEXPIRETIME", "one"), expire_time)
-        self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"a", b"b", b"c"])
-        self.assertEqual(self.node.ask("ZSCORE", "z", "a"), b"1")
-
     def test_a_user_that_loses_its_right_gets_no_element(self):
         self.other.ask("ACL", "SETUSER", "worker", "reset", "on", ">secret", "~q", "+@all")
         client = self.block(self.node, "BLPOP", "q", 0, before=[("AUTH", "worker", "secret")])
@@ -273,6 +252,126 @@ class SharedCluster(BlockingCase):
         self.assertEqual(self.node.ask("LREM", "working", 1, job), 1)
         self.assertIsNotNone(self.node.ask("LMOVE", "q", "working", "LEFT", "LEFT"))
         self.assertIsNotNone(self.node.ask("BLPOP", "q", 0))
+
+
+class DepartedWorkers(unittest.TestCase):
+    """Clients close, reset or half-close their connections while the cluster delays their pops."""
+
+    # Each runs on keys of its own: the list K with a, b and c, and the sorted set Z with the same.
+    # They are followed by their replies, without the lengths, and by what they leave in K, Z and T.
+    POPS = (("BLPOP none K 0", "*2 K a", "bc abc "),
+            ("BRPOP K 5", "*2 K c", "ab abc "),
+            ("BLMPOP 0 1 K LEFT COUNT 3", "*2 K *3 a b c", " abc "),
+            ("BZPOPMIN Z 0", "*3 Z a 1", "abc bc "),
+            ("BZPOPMAX Z 0", "*3 Z c 3", "abc ab "),
+            ("BZMPOP 0 1 Z MIN COUNT 2", "*2 Z *2 *2 a 1 *2 b 2", "abc c "),
+            ("BLMOVE K T LEFT LEFT 0", "a", "bc abc a"),
+            ("BRPOPLPUSH K T 0", "c", "ab abc c"),
+            ("BLPOP K 0,BLPOP K 0", "*2 K a *2 K b", "c abc "),
+            ("BLPOP K 0,BRPOP K 0,BZPOPMIN Z 0", "*2 K a *2 K c *3 Z a 1", "b bc "))
+    EXPIRE_TIME = 2**42
+
+    def start(self, tls=False, durable=False):
+        nodes = self.enterContext(Nodes())
+        ports = free_ports(9)
+        join = [f"127.0.0.1:{port}" for port in ports[3:6]]
+        self.tls = None
+        if tls:
+            authority = Authority(nodes.directory)
+            self.tls = ssl.create_default_context(cafile=authority.path)
+        for i in range(3):
+            flags = ("--data-dir", str(nodes.directory / f"data{i}")) if durable else ()
+            if tls:
+                flags += (*authority.issue(f"n{i}"), "--tls-listen", f"127.0.0.1:{ports[6 + i]}")
+            node = nodes.add(f"n{i}", ports[i], ports[3 + i], join, flags).start()
+            node.worker_port = ports[6 + i] if tls else ports[i]
+        self.nodes = [node.wait_ok() for node in nodes.all]
+
+    def connect(self, node):
+        client = socket.create_connection(("127.0.0.1", node.worker_port), timeout=30)
+        if self.tls:
+            client = self.tls.wrap_socket(client, server_hostname="localhost")
+        self.addCleanup(client.close)
+        # Unread input, such as a session ticket of TLS, would turn a close into a reset.
+        client.sendall(b"PING\r\n")
+        self.assertEqual(client.recv(100), b"+PONG\r\n")
+        return client
+
+    @staticmethod
+    def leave(client, how):
+        if how == "half-close":
+            socket.socket.shutdown(client, socket.SHUT_WR)  # SSLSocket's own would end TLS
+            return
+        if how == "reset":
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        client.close()
+
+    @staticmethod
+    def contents(client, prefix):
+        replies = client.call_all([("LRANGE", f"{prefix}K", 0, -1), ("ZRANGE", f"{prefix}Z", 0, -1),
+                                   ("LRANGE", f"{prefix}T", 0, -1)])
+        return b" ".join(b"".join(reply) for reply in replies).decode()
+
+    def check(self, fault, freeze, then):
+        """The leader is frozen for `freeze` seconds, and `then` happens to it."""
+        leader = leader_of(self.nodes)
+        node, other = (each for each in self.nodes if each is not leader)
+        workers = [(f"{how}{number}:", how, *pop, self.connect(node))
+                   for how in ("close", "reset", "half-close")
+                   for number, pop in enumerate(self.POPS)]
+        admin = self.enterContext(node.connect())
+        admin.call("FLUSHALL")
+        for prefix, *_ in workers:
+            admin.call_all([("RPUSH", f"{prefix}K", *"abc"),
+                            ("PEXPIREAT", f"{prefix}K", self.EXPIRE_TIME),
+                            ("ZADD", f"{prefix}Z", 1, "a", 2, "b", 3, "c")])
+        leader.pause()
+        other.pause()  # so that no new leader answers before the workers have left
+        frozen_at = time.monotonic()
+        for prefix, _, pops, *_, client in workers:
+            for_worker = [[prefix + word if word in "KZT" else word for word in pop.split()]
+                          for pop in pops.split(",")]
+            client.sendall(b"".join(map(resp._encoded, for_worker)))
+        wait_until(lambda: blocked_clients(node) == len(workers), "the pops have arrived")
+        for _ in range(2):  # each status takes a pass of the node, which sends the pops
+            node.status()
+        for _, how, *_, client in workers:
+            self.leave(client, how)
+        time.sleep(max(0, frozen_at + freeze - time.monotonic()))  # its length is the fault
+        then(leader)
+        other.resume()
+
+        for prefix, how, pops, replies, _, client in workers:
+            if how == "half-close":
+                lines = client.makefile("rb").read().decode().replace(prefix, "").split()
+                self.assertEqual(" ".join(line for line in lines if line[0] != "$"), replies,
+                                 f"{pops} and {fault}")
+        wait_until(lambda: blocked_clients(node) == 0, "the pops are answered")
+        for prefix, how, pops, _, left, _ in workers:
+            # A move is never undone: its element is safe in the other list.
+            expected = left if how == "half-close" or " T " in pops else "abc abc "
+            wait_until(lambda: self.contents(admin, prefix) == expected,
+                       f"{pops}, a {how} and {fault} leave {expected!r}", patience=20)
+            if not expected.startswith(" "):
+                self.assertEqual(admin.call("PEXPIRETIME", f"{prefix}K"), self.EXPIRE_TIME)
+        if leader.runs():
+            leader.resume()
+
+    def check_all_faults(self):
+        for name, freeze, then in (("a short freeze", 0.1, Node.resume),
+                                   ("a failover", 0, lambda leader: None),
+                                   ("a long freeze", 0.7, Node.resume),
+                                   ("a crash", 0, Node.kill)):
+            wait_until(lambda: all(node.is_ok() for node in self.nodes), "all nodes are ok")
+            self.check(name, freeze, then)
+
+    def test_memory_only_nodes(self):
+        self.start()
+        self.check_all_faults()
+
+    def test_durable_nodes_with_tls(self):
+        self.start(tls=True, durable=True)
+        self.check_all_faults()
 
 
 class Failures(BlockingCase):

@@ -20,10 +20,11 @@ namespace {
 // node's thread and is only used on the connection's.
 class KeyWaitState {
  public:
-  KeyWaitState(const ControlCall& call, std::shared_ptr<BlockingCommand> command)
+  KeyWaitState(const ControlCall& call, std::shared_ptr<BlockingCommand> command, bool takes)
       : connection_(call.connection()),
         tracking_(call.front().tracking()),
         command_(std::move(command)),
+        takes_(takes),
         is_tracked_(connection_.client().tracked && connection_.client().tracked->remembers()) {}
 
   Transaction& request() { return request_; }
@@ -60,7 +61,10 @@ class KeyWaitState {
       }
     }
     is_over_ = true;
-    if (served.ok() && *served) return command_->write_reply(reply);
+    if (served.ok() && *served) {
+      if (takes_ && !command_->has_lasting_effect()) connection_.deliver_popped(waiting_);
+      return command_->write_reply(reply);
+    }
     // No reply, as when Redis shuts down. A worker of Celery or RQ reconnects after a closed
     // connection, but exits after an error.
     if (served.ok() ? error_ == kWaitEndedByLeaving
@@ -75,6 +79,7 @@ class KeyWaitState {
   Connection& connection_;  // exists when its reply is written
   Tracking& tracking_;
   const std::shared_ptr<BlockingCommand> command_;
+  const bool takes_;  // false: it only reads
   bool is_tracked_;
   Transaction request_;
   Waiting waiting_{nullptr};
@@ -107,7 +112,7 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
                    KeyWait options) {
   Connection& connection = call.connection();
   options.reads = call.read_options().reads;
-  const auto state = std::make_shared<KeyWaitState>(call, command);
+  const auto state = std::make_shared<KeyWaitState>(call, command, options.count > 0);
   state->request().table = call.table;
   // A request that is too large for this is too large for the pop, too.
   (void)state->request().add(*connection.client().last_command, call.words);
@@ -123,8 +128,7 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
       .cancel = [state] { state->end(); },
       .interrupt = [state](std::string_view error) { state->interrupt(error); },
       .request = &state->request(),
-      .finish_without_waiting = [state] { return state->finish_without_waiting(); },
-      .began = call.front().recent_time()}));
+      .finish_without_waiting = [state] { return state->finish_without_waiting(); }}));
 }
 
 }  // namespace ram::resp

@@ -3,8 +3,8 @@
 // When a client's input ends, the server cannot tell whether it has gone or only waits for its
 // replies, as `nc` does after a pipeline. So WAIT may still finish if that takes little time. A
 // command that waits for keys is cancelled, or it could pop an element that nobody reads. As in
-// Redis, it is answered if it need not wait. But after kGrace from its start, as during a failover,
-// the client has more likely given up.
+// Redis, it is answered if it need not wait, however long the cluster takes. The connection then
+// finds out whether the client is still there (Connection::deliver_popped).
 //
 // Loop thread only.
 #pragma once
@@ -24,7 +24,7 @@ struct Transaction;
 
 class BlockedCommand {
  public:
-  // How long any command may still wait after the end of the input.
+  // How long WAIT and its relatives may still wait after the end of the input.
   static constexpr Duration kGrace = std::chrono::milliseconds(500);
   // A timeout up to this is waited out, unless the connection owns keys that others may need.
   static constexpr Duration kShortTimeout = std::chrono::seconds(10);
@@ -39,7 +39,6 @@ class BlockedCommand {
     const Transaction* request = nullptr;
     // Likewise. Has it end instead of waiting. Returns false if it has had to wait already.
     std::function<bool()> finish_without_waiting = nullptr;
-    Instant began = {};
   };
 
   // `timeout` is the command's own, or empty if it has none.
@@ -56,8 +55,7 @@ class BlockedCommand {
 
   // When to cancel it, given that the input has ended by `now`; kNever: it ends by itself.
   Instant deadline_after_end(Instant now, bool owns_keys) {
-    if (waits_for_keys())
-      return handlers_.finish_without_waiting() ? handlers_.began + kGrace : now;
+    if (waits_for_keys()) return handlers_.finish_without_waiting() ? kNever : now;
     if (is_short_ && !owns_keys) return kNever;
     deadline_ = std::min(deadline_, now + kGrace);
     return deadline_;

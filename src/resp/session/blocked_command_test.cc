@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 #include "resp/testing/test_listeners.h"
 
@@ -20,6 +21,11 @@ class BlockedCommandTest : public ListenersTest {
       front_->turn();
       fake_node().run_writes();
     }
+  }
+  void acknowledge() {
+    ASSERT_NE(one.wire.on_acknowledged, nullptr);
+    std::exchange(one.wire.on_acknowledged, nullptr)();
+    settle();
   }
   void pass_the_grace() {
     clock_.pass(BlockedCommand::kGrace);
@@ -49,6 +55,8 @@ TEST_F(BlockedCommandTest, APopThatNeedNotWaitIsAnswered) {
   say(two, "RPUSH q a b");
   send_and_end("BLPOP q 0\r\nBLPOP q 0\r\nLLEN q\r\n");
   settle();
+  acknowledge();
+  acknowledge();
   EXPECT_EQ(heard(one), "*2 q a *2 q b :0");
   EXPECT_TRUE(one.wire.finished);
 }
@@ -59,14 +67,36 @@ TEST_F(BlockedCommandTest, APopThatHasToWaitIsCancelledAtOnce) {
   EXPECT_TRUE(one.wire.finished);
 }
 
-TEST_F(BlockedCommandTest, APopThatTheClusterDelaysIsCancelled) {
+TEST_F(BlockedCommandTest, APopThatTheClusterDelaysIsAnswered) {
   say(two, "RPUSH q a");
   one.type("BLPOP q 0\r\n");
   front_->turn();
   pass_the_grace();
   one.connection.end();
   front_->turn();
-  EXPECT_EQ(heard(one), "");
+  settle();
+  acknowledge();
+  EXPECT_EQ(heard(one), "*2 q a");
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, AnElementIsSentOnlyAfterTheClientHasAcknowledgedAByte) {
+  say(two, "RPUSH q a");
+  send_and_end("PING\r\nBLPOP q 0\r\nSET done 1\r\n");
+  settle();
+  EXPECT_EQ(one.replies(), "+PONG\r\n*");
+  EXPECT_EQ(say(two, "EXISTS done"), ":0");
+  EXPECT_FALSE(one.wire.finished);
+  acknowledge();
+  EXPECT_EQ(one.replies(), "2\r\n$1\r\nq\r\n$1\r\na\r\n+OK\r\n");
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, APopWithoutAReplyNeedsNoAcknowledgement) {
+  say(two, "RPUSH q a");
+  send_and_end("CLIENT REPLY OFF\r\nBLPOP q 0\r\n");
+  settle();
+  EXPECT_EQ(one.replies(), "");
   EXPECT_TRUE(one.wire.finished);
 }
 

@@ -1,9 +1,11 @@
 #include "resp/session/connection.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/wait_errors.h"
+#include "ram/blocking.h"
 #include "resp/push/tracking.h"
 #include "resp/session/front.h"
 
@@ -24,6 +26,11 @@ constexpr size_t kBlockedUnparsedMax = size_t{16} << 20;
 
 }  // namespace
 
+struct Connection::UndeliveredPop {
+  Waiting pop;
+  size_t reply_begin;  // in output_.tail(), until its first byte is sent
+};
+
 Connection::Connection(Front& front, Wire& wire, Client client)
     : front_(front),
       wire_(wire),
@@ -38,6 +45,7 @@ Connection::Connection(Front& front, Wire& wire, Client client)
 }
 
 Connection::~Connection() {
+  if (undelivered_) undelivered_->pop.cancel();
   front_.calls().submit_writes();  // before its ephemeral keys are removed
   front_.remove(*this);
   front_.calls().forget(caller_);
@@ -80,6 +88,7 @@ void Connection::pump() {
   if (ended_ && pipeline_.blocked() != nullptr && pipeline_.blocked()->waits_for_keys()) {
     cancel_blocked();
     if (closing_) return;
+    answer_blocked_after_end();
   }
   pipeline_.run(/*may_parse=*/!holds_output());
   if (pipeline_.blocked() != nullptr && (ended_ || stopped_)) cancel_blocked();
@@ -104,6 +113,27 @@ void Connection::cancel_blocked() {
   if (now < deadline) return wire_.wake_within(deadline - now);
   pipeline_.cancel_blocked();
   closing_ = true;
+}
+
+void Connection::deliver_popped(const Waiting& pop) {
+  if (!ended_) return;
+  undelivered_ = std::make_unique<UndeliveredPop>(UndeliveredPop{pop, output_.tail().size()});
+}
+
+// The commands behind a pop do not run until its reply is on its way.
+void Connection::answer_blocked_after_end() {
+  pipeline_.run(/*may_parse=*/false);
+  if (!undelivered_) return;
+  const size_t first_byte_end = undelivered_->reply_begin + 1;
+  if (output_.tail().size() < first_byte_end) return undelivered_.reset();  // CLIENT REPLY OFF
+  std::string rest = output_.tail().substr(first_byte_end);
+  output_.truncate(first_byte_end);
+  send_output();
+  output_.tail() = std::move(rest);
+  wire_.when_acknowledged([this] {
+    undelivered_.reset();
+    front_.mark(*this);
+  });
 }
 
 void Connection::flush() {

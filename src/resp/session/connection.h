@@ -26,6 +26,10 @@
 #include "resp/session/run_queue.h"
 #include "resp/session/wire.h"
 
+namespace ram {
+class Waiting;
+}
+
 namespace ram::resp {
 
 class Connection final : public Subscriber {
@@ -116,6 +120,10 @@ class Connection final : public Subscriber {
   void close_after_reply() { closing_ = true; }
   // The input has ended. Closes when all requests are answered, or when a command stays blocked.
   void end();
+  // Call it just before the reply of `pop` is written. If the input has ended, the client may have
+  // gone. It then gets only the reply's first byte, and the rest once it has acknowledged that. If
+  // the connection ends first, the client cannot have the elements, and they are pushed back.
+  void deliver_popped(const Waiting& pop);
   // Accepts no more requests, and closes when the accepted ones are answered.
   void stop();
   // Closes at once.
@@ -135,11 +143,14 @@ class Connection final : public Subscriber {
   // Two periods of sweep().
   static constexpr Duration kReadsNothing = std::chrono::seconds(2);
 
+  struct UndeliveredPop;
+
   const Owner* acquire_owner();
   void update_reading();
   void cancel_blocked();
+  void answer_blocked_after_end();
   void enforce_output_limit(bool is_subscriber);
-  bool holds_output() const { return client_.uncounted > 0 && !stopped_; }
+  bool holds_output() const { return (client_.uncounted > 0 && !stopped_) || undelivered_; }
   void send_output();
 
   Front& front_;
@@ -150,6 +161,7 @@ class Connection final : public Subscriber {
 
   Input input_;
   ReplyBuffer output_;
+  std::unique_ptr<UndeliveredPop> undelivered_;  // see deliver_popped()
   OutputMeter output_meter_;
   bool is_unauthenticated_ = false;  // the smaller limits apply
   bool paused_ = false;

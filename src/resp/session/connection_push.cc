@@ -58,7 +58,7 @@ bool Connection::wants_more() {
 }
 
 void Connection::release_output() {
-  if (gone_) return;
+  if (gone_ || undelivered_) return;
   send_output();  // now, before the next request can hold it back again
   front_.mark(*this);
 }

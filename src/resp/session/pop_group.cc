@@ -40,6 +40,7 @@ class PopGroupState {
     const std::string denial = connection_.login().lost_rights(requests());
     if (has_popped && denial.empty()) {
       is_over_ = true;
+      if (!pops_->has_lasting_effect()) connection_.deliver_popped(waiting_);
       group_->replies = pops_->replies(connection_.client().version);
       return reply.raw(group_->replies.front());
     }
@@ -100,8 +101,7 @@ void pop_together(ControlCall& call, std::shared_ptr<RequestGroup> group,
       .cancel = [state] { state->end(); },
       .interrupt = [state](std::string_view error) { state->interrupt(error); },
       .request = &state->requests(),
-      .finish_without_waiting = [] { return true; },
-      .began = call.front().recent_time()}));
+      .finish_without_waiting = [] { return true; }}));
 }
 
 }  // namespace ram::resp

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "base/bytes.h"
@@ -29,6 +30,9 @@ class Wire {
   // The total bytes that the client has acknowledged. It grows for as long as the client reads.
   // Asks the kernel.
   virtual uint64_t acknowledged_bytes() const = 0;
+  // Calls `then` when the client has acknowledged all that was sent. Closes the connection instead
+  // if the client has gone.
+  virtual void when_acknowledged(std::function<void()> then) = 0;
   virtual void pause() = 0;
   virtual void resume() = 0;
   // Schedules a pump() of the connection within `time`.

@@ -76,6 +76,7 @@ class TestWire final : public Wire {
     return bytes;
   }
   uint64_t acknowledged_bytes() const override { return sent_total; }
+  void when_acknowledged(std::function<void()> then) override { on_acknowledged = std::move(then); }
   void pause() override { paused = true; }
   void resume() override { paused = false; }
   void wake_within(Duration time) override { wakes_within = time; }
@@ -92,6 +93,7 @@ class TestWire final : public Wire {
   size_t unsent = 0;
   std::vector<SharedBytes> shared;  // of that
   uint64_t sent_total = 0;
+  std::function<void()> on_acknowledged;
   Duration wakes_within{};  // as last asked for
   bool reads = true;        // false: the kernel takes nothing
   bool paused = false;
