@@ -4,7 +4,7 @@ endforeach()
 
 # The programs that link resp link api too; its own tests use testing/fake_node.h instead.
 ram_layer(NAME resp
-  SOURCES ${ram_folder_sources} io_thread.cc server.cc
+  SOURCES ${ram_folder_sources} io_thread.cc port_prober.cc server.cc
   DEPENDS access script net tls base
   PRIVATE_THIRD_PARTY boost liblzf)
 

@@ -7,6 +7,7 @@
 #include "base/c_locale.h"
 #include "base/named_thread.h"
 #include "net/stream.h"
+#include "resp/port_prober.h"
 #include "resp/session/front.h"
 
 namespace ram::resp {
@@ -125,6 +126,7 @@ IoThread::~IoThread() = default;
 
 void IoThread::start(ServerState& server) {
   front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
+  front_->channels().held_switches().start(make_port_prober(loop_));
   loop_.on_pass([this] { pass(); });
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
   thread_ = named_thread("ram-io-" + std::to_string(number_), [this] {

@@ -2,6 +2,7 @@
 
 import pathlib
 import re
+import time
 import unittest
 
 import redis
@@ -11,10 +12,16 @@ from support import nodes, run
 from test_security import Authority
 
 
+def named_ports(sentinel):
+    """Of the master and the replicas. A node that has just stalled is left out."""
+    named = [sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]
+    return sorted(port for _, port in named)
+
+
 class Sentinel(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-        self.all = self.nodes.cluster(3, nodes.STEADY)
+        self.all = self.nodes.cluster(3)
         addresses = [("127.0.0.1", node.client_port) for node in self.all]
         self.sentinel = redis.sentinel.Sentinel(addresses, min_other_sentinels=2, socket_timeout=3)
 
@@ -23,11 +30,15 @@ class Sentinel(unittest.TestCase):
         process = client.info("server")["process_id"]
         return next(node for node in self.all if node.process.pid == process)
 
+    def test_redis_py_uses_the_leader(self):
+        def check(leader, *_):
+            self.assertIs(self.user(self.sentinel.master_for("mymaster")), leader)
+        nodes.without_election(self.all, check)
+
     def test_redis_py_goes_on_elsewhere(self):
         client = self.sentinel.master_for("mymaster")
         self.assertTrue(client.set("before", "1"))
         killed = self.user(client)
-        self.assertEqual(killed, nodes.leader_of(self.all))
         killed.kill()
 
         def goes_on():
@@ -41,26 +52,56 @@ class Sentinel(unittest.TestCase):
 
     def test_who_has_just_subscribed_hears_of_the_next_master(self):
         # Jedis asks once, and goes by these messages alone from then on.
-        leader = nodes.leader_of(self.all)
-        heir = next(node for node in self.all if node is not leader)
-        with heir.connect() as client:
-            client.call("SUBSCRIBE", "+switch-master")
-            leader.ask("RAM.TRANSFER", heir.name)
-            self.assertEqual(client.reply()[2].split()[2], b"%d" % leader.client_port)
+        def check(leader, heir, _):
+            with heir.connect() as client:
+                client.call("SUBSCRIBE", "+switch-master")
+                leader.ask("RAM.TRANSFER", heir.name)
+                self.assertEqual(client.reply()[2].split()[2], b"%d" % leader.client_port)
+        nodes.without_election(self.all, check)
+
+    def subscribe_and(self, fault):
+        """Clients that call themselves Jedis and ioredis, and whose master then has `fault`."""
+        def subscribe(leader, follower, _):
+            clients = [self.enterContext(follower.connect()) for _ in range(2)]
+            for client, library in zip(clients, ("jedis", "ioredis")):
+                client.call("CLIENT", "SETINFO", "LIB-NAME", library)
+                client.call("SUBSCRIBE", "+switch-master")
+            self.assertIs(nodes.leader_of(self.all), leader)
+            return leader, clients
+        leader, clients = nodes.without_election(self.all, subscribe)
+        fault(leader)
+        return clients
+
+    def test_ioredis_hears_of_a_crash_when_it_has_had_time_to_reconnect(self):
+        jedis, ioredis = self.subscribe_and(nodes.Node.kill)
+        began = time.monotonic()
+        self.assertEqual(jedis.reply(), ioredis.reply())
+        self.assertGreater(time.monotonic() - began, 3)
+
+    def test_ioredis_hears_of_a_frozen_leader_at_once(self):
+        jedis, ioredis = self.subscribe_and(nodes.Node.pause)
+        message = jedis.reply()
+        began = time.monotonic()
+        self.assertEqual(ioredis.reply(), message)
+        self.assertLess(time.monotonic() - began, 3)
 
     def test_the_user_of_the_manual_hears_of_a_frozen_leader(self):
         manual = pathlib.Path(__file__).parents[2] / "docs/operating/deploy.md"
-        leader = nodes.leader_of(self.all)
         for line in re.findall(r"^> (ACL SETUSER shop .*)", manual.read_text(), re.M):
-            leader.ask(*line.split())
-        with next(node for node in self.all if node is not leader).connect() as client:
+            self.all[0].ask(*line.split())
+
+        def subscribe(leader, follower, _):
+            client = self.enterContext(follower.connect())
             client.call("AUTH", "shop", "shop-secret")
             client.call("SENTINEL", "MASTER", "orders")
             client.call("PSUBSCRIBE", "[-+]sdown")
-            leader.pause()
-            while (text := client.reply()[3]).split()[-3:-2] != [b"orders"]:
-                self.assertIn(b"mymaster", text)
-            self.assertIn(b" 127.0.0.1 %d" % leader.client_port, text)
+            return leader, client
+        leader, client = nodes.without_election(self.all, subscribe)
+        leader.pause()
+        # A busy node can be reported too.
+        down = b"orders 127.0.0.1 %d" % leader.client_port
+        while down not in (text := client.reply()[3]):
+            self.assertRegex(text, b"mymaster|orders")
 
     def test_redis_py_leaves_a_frozen_leader(self):
         client = self.sentinel.master_for("mymaster")
@@ -76,10 +117,8 @@ class Sentinel(unittest.TestCase):
         self.assertIsNot(self.user(client), frozen)
 
     def test_replicas_take_writes_too(self):
-        replicas = self.sentinel.discover_slaves("mymaster")
-        master = self.sentinel.discover_master("mymaster")
-        ports = sorted(port for _, port in [master, *replicas])
-        self.assertEqual(ports, sorted(node.client_port for node in self.all))
+        ports = sorted(node.client_port for node in self.all)
+        nodes.wait_until(lambda: named_ports(self.sentinel) == ports, "all nodes are named")
         client = self.sentinel.slave_for("mymaster")
         self.assertTrue(client.set("a", "1"))
         self.assertEqual(client.get("a"), b"1")
@@ -126,7 +165,7 @@ class WithTls(unittest.TestCase):
         join = [f"127.0.0.1:{port}" for port in peers]
         for i in range(3):
             address = f"127.0.0.1:{self.tls[i]}"
-            flags = (*self.authority.issue(f"n{i}"), "--tls-listen", address, *nodes.STEADY,
+            flags = (*self.authority.issue(f"n{i}"), "--tls-listen", address,
                      *(("--advertise-client", address) if advertises_tls else ()))
             self.nodes.add(f"n{i}", clients[i], peers[i], join, flags).start()
         for node in self.nodes.all:
@@ -175,8 +214,7 @@ class WithTls(unittest.TestCase):
 
     def test_all_are_named_where_they_advertise_tls(self):
         sentinel = self.sentinel(advertises_tls=True)
-        told = [sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]
-        self.assertEqual(sorted(port for _, port in told), sorted(self.tls))
+        nodes.wait_until(lambda: named_ports(sentinel) == sorted(self.tls), "all nodes are named")
 
 
 if __name__ == "__main__":

@@ -46,6 +46,7 @@ void client_setinfo(ControlCall& call, Reply& reply) {
   const std::string error = client_name_error(call.words[3], is_name ? "lib-name" : "lib-ver");
   if (!error.empty()) return reply.error(error);
   (is_name ? client.library_name : client.library_version) = call.words[3];
+  if (is_name) client.sentinel_library = sentinel_library_named(client.library_name);
   reply.ok();
 }
 

@@ -153,6 +153,9 @@ void write_replica(const Member& member, const Member& master, Reply& reply) {
 // Notes the name of the master in the request, so that events are sent under it.
 void note_name(const ControlCall& call) {
   call.server().master_names().note(call.words[2]);
+  // Jedis asks on the connection on which it subscribes. ioredis never does.
+  SentinelLibrary& library = call.connection().client().sentinel_library;
+  if (library == SentinelLibrary::kUnknown) library = SentinelLibrary::kOther;
 }
 
 void get_master_address(ControlCall& call, Reply&) {
@@ -263,11 +266,13 @@ void ask_for_view(Node& node, std::function<void(SentinelView)> tell) {
       if (!members.ok()) return tell({});
       const sentinel_family::WatchedCluster watched(status, *members, "");
       if (watched.master() == nullptr) return tell({});
-      SentinelView view{.self = {}, .master = watched.master()->client, .is_up = {}};
+      SentinelView view{
+          .self = {}, .master = watched.master()->client, .is_up = {}, .peer_address = {}};
       for (const Member& member : watched.members()) {
         if (watched.is_self(member)) view.self = member.client;
         // A restarted node has the address of its old incarnation.
         view.is_up[member.client] |= sentinel_family::is_up(member);
+        if (!watched.is_self(member)) view.peer_address[member.client] = member.address;
       }
       tell(std::move(view));
     });

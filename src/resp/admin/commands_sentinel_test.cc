@@ -82,6 +82,21 @@ TEST_F(Sentinel, ClientsHearOfAnotherMasterOnceForEachSubscription) {
   EXPECT_EQ(look(), "");
 }
 
+TEST_F(Sentinel, OnlyAClientThatMayBeIoredisWaitsForTheProbe) {
+  front_->channels().held_switches().start([](const auto&, const auto&) {});
+  for (const auto& [first, waits] :
+       {std::pair("PING", true), std::pair("CLIENT SETINFO LIB-NAME ioredis", true),
+        std::pair("CLIENT SETINFO LIB-NAME go-redis", false),
+        std::pair("SENTINEL MASTER mymaster", false)}) {
+    TestClient& client = connect();
+    ask(client, std::string(first) + "\r\nSUBSCRIBE +switch-master\r\n");
+    fake_node().client = "[::1]:" + std::to_string(clients_.size());
+    front_->sweep();
+    settle();
+    EXPECT_EQ(client.replies().empty(), waits) << first;
+  }
+}
+
 TEST_F(Sentinel, ASubscriptionIsConfirmedOnlyWhenTheMasterIsKnown) {
   TestClient& client = connect();
   client.type("SUBSCRIBE +switch-master\r\n");

@@ -87,6 +87,7 @@ void Channels::unsubscribe(Subscriber& subscriber, const Topic& topic) {
   if (!subscriber.state().topics.remove(topic)) return;
   const auto place = by_topic_.find(topic);
   leave(subscriber, place->second);
+  held_switches_.forget(subscriber, topic);
   hold_until_counted(subscriber, place->second);
   if (place->second.clients.empty()) drop(place);
 }
@@ -95,6 +96,7 @@ void Channels::forget(Subscriber& subscriber) {
   for (const Topic& topic : std::exchange(subscriber.state().topics, {})) {
     const auto place = by_topic_.find(topic);
     leave(subscriber, place->second);
+    held_switches_.forget(subscriber, topic);
     if (place->second.clients.empty()) drop(place);
   }
 }
@@ -181,7 +183,8 @@ void Channels::tell_sentinel_events() {
         if (!event.is_for(topic)) continue;
         const Completed::Heard heard{
             SentinelEvents::kNumber, std::string(event.channel), event.text, {}};
-        subscriber->tell(encode(topic, heard, state.version));
+        const SharedBytes message = encode(topic, heard, state.version);
+        if (!held_switches_.hold(*subscriber, topic, message)) subscriber->tell(message);
       }
     }
   }
@@ -189,8 +192,11 @@ void Channels::tell_sentinel_events() {
 
 void Channels::deliver(const Completed::Heard& heard) {
   if (heard.topic == SentinelEvents::kNumber) {
-    while (sentinel_.update()) tell_sentinel_events();
-    return;
+    while (sentinel_.update()) {
+      held_switches_.on_change(sentinel_.before(), sentinel_.now());
+      tell_sentinel_events();
+    }
+    return held_switches_.on_view(sentinel_.has_master() ? &sentinel_.now() : nullptr);
   }
   const auto found = by_number_.find(heard.topic);
   if (found == by_number_.end()) return;  // nobody wants it any more
@@ -271,6 +277,7 @@ void Channels::dismiss_key_event_subscribers(std::string_view why) {
 }
 
 void Channels::sweep() {
+  held_switches_.sweep();
   sentinel_.poll();
   if (std::exchange(some_wait_, false)) {
     for (auto& [topic, group] : by_topic_) {

@@ -29,6 +29,7 @@
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
 #include "resp/push/completions.h"
+#include "resp/push/held_switches.h"
 #include "resp/push/sentinel_events.h"
 #include "resp/push/subscriber.h"
 #include "resp/push/topic.h"
@@ -78,6 +79,7 @@ class Channels {
   void tell_here(std::string_view channel, std::string_view text);
   // Call it about once a second.
   void sweep();
+  HeldSwitches& held_switches() { return held_switches_; }
 
  private:
   // The clients that subscribe to one channel or pattern.
@@ -104,6 +106,7 @@ class Channels {
   Log& log_;
   TopicCounts& topic_counts_;
   SentinelEvents sentinel_;
+  HeldSwitches held_switches_;
   SubscribersByTopic by_topic_;
   std::map<uint64_t, SubscribersByTopic::iterator> by_number_;
   uint64_t last_number_ = SentinelEvents::kNumber;

@@ -13,7 +13,6 @@
 namespace ram::resp {
 namespace {
 
-constexpr std::string_view kSwitchMaster = "+switch-master";
 constexpr std::string_view kSdown = "+sdown";
 constexpr std::string_view kSdownEnds = "-sdown";
 constexpr std::string_view kOdown = "+odown";
@@ -167,13 +166,11 @@ void SentinelEvents::poll_for(uint64_t client) {
 
 void SentinelEvents::ask(std::optional<uint64_t> waiting_client) {
   auto tell = [completions = completions_, inbox = inbox_, waiting_client](SentinelView view) {
-    if (!view.master.empty()) {
-      {
-        const std::lock_guard lock(inbox->mutex);
-        inbox->views.push_back(std::move(view));
-      }
-      completions->push_heard(kNumber, Message{});
+    {
+      const std::lock_guard lock(inbox->mutex);
+      inbox->views.push_back(std::move(view));
     }
+    completions->push_heard(kNumber, Message{});
     if (waiting_client) completions->push_counted(*waiting_client);
   };
   ask_for_view(node_, std::move(tell));
@@ -183,8 +180,11 @@ bool SentinelEvents::update() {
   const std::lock_guard lock(inbox_->mutex);
   if (topics_.empty()) inbox_->views.clear();
   while (!inbox_->views.empty()) {
-    before_ = std::exchange(now_, std::move(inbox_->views.front()));
+    SentinelView view = std::move(inbox_->views.front());
     inbox_->views.pop_front();
+    has_master_ = !view.master.empty();
+    if (!has_master_) continue;
+    before_ = std::exchange(now_, std::move(view));
     if (!before_.master.empty() && before_ != now_) return true;
   }
   return false;

@@ -33,9 +33,12 @@ struct SentinelView {
   std::string self;
   std::string master;
   std::map<std::string, bool> is_up;
+  std::map<std::string, std::string> peer_address;  // of all but `self`
 
   bool operator==(const SentinelView&) const = default;
 };
+
+inline constexpr std::string_view kSwitchMaster = "+switch-master";
 
 struct SentinelEvent {
   std::string_view channel;
@@ -71,6 +74,11 @@ class SentinelEvents {
   void poll_for(uint64_t client);
   // Takes views that have come, up to one that differs from the one before. False: there is none.
   bool update();
+  // The views around the last change.
+  const SentinelView& before() const { return before_; }
+  const SentinelView& now() const { return now_; }
+  // Whether the node could name a master when it last answered.
+  bool has_master() const { return has_master_; }
   // What the last update changed. `unadvertised_address`: see SubscriberState.
   std::vector<SentinelEvent> events(const std::string& unadvertised_address) const;
 
@@ -86,6 +94,7 @@ class SentinelEvents {
   std::set<Topic> topics_;
   SentinelView before_;
   SentinelView now_;  // without a master: not known
+  bool has_master_ = false;
 };
 
 // `address`, with the host of `advertised` if its own is a wildcard.

@@ -25,6 +25,9 @@ struct WatchState {
 };
 using ClientWatches = std::map<Watched, WatchState>;
 
+// The library of a client, as far as it matters for +switch-master (held_switches.h).
+enum class SentinelLibrary : uint8_t { kUnknown, kIoredis, kOther };
+
 // The part of a client's state that this folder reads and keeps.
 struct SubscriberState {
   uint64_t id = 0;
@@ -32,6 +35,7 @@ struct SubscriberState {
   // The address at which the client reached this node, if it cannot use the addresses that members
   // advertise, because only one of the two uses TLS. Otherwise empty.
   std::string unadvertised_address;
+  SentinelLibrary sentinel_library = SentinelLibrary::kUnknown;
 
   Topics topics;          // kept by Channels
   size_t uncounted = 0;   // changes of `topics` that the other nodes do not count yet

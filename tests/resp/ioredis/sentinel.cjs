@@ -8,6 +8,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const { EventEmitter, once } = require('node:events');
 const fs = require('node:fs');
 const { setTimeout: pause } = require('node:timers/promises');
 
@@ -22,6 +23,9 @@ async function connect() {
     const client = new Redis({ sentinels, name, failoverDetector: true,
                                sentinelCommandTimeout: 2000 });
     client.on('error', (error) => console.log(`ioredis: ${error.message}`));
+    client.on('end', () => assert.fail('ioredis has given up'));
+    client.connector.emitter = new EventEmitter();
+    await once(client.connector.emitter, 'failoverSubscribed');
     return client;
   }
   const { createSentinel } = require('@redis/client');
