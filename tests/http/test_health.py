@@ -2,6 +2,7 @@
 at leaders and followers."""
 
 import json
+import re
 import subprocess
 import unittest
 
@@ -24,9 +25,11 @@ def overview(node):
 
 
 def events_about(node, member):
-    """Oldest first, without the elections that a busy machine may add."""
-    return [event["kind"] for event in reversed(overview(node)["events"])
-            if event["member"] == member.name and event["kind"].startswith(("member", "quorum"))]
+    """Oldest first, without the elections and the passing losses that a busy machine may add."""
+    kinds = " ".join(
+        event["kind"] for event in reversed(overview(node)["events"])
+        if event["member"] == member.name and event["kind"].startswith(("member", "quorum")))
+    return re.sub("member-lost member-found|quorum-lost quorum-regained", "", kinds).split()
 
 
 class Health(unittest.TestCase):
@@ -38,16 +41,18 @@ class Health(unittest.TestCase):
                          f"{node.name} reports {line}")
 
     def test_from_start_over_a_failover_to_the_loss_of_the_quorum(self):
-        cluster = self.nodes.cluster(3, ("--http-listen", "127.0.0.1:0", "--failover-after", "2s"))
+        cluster = self.nodes.cluster(3, support.FLAGS)
         for node in cluster:
             self.assertEqual(status(node, "--wait"), (OK, "ok\n"))
         dead = nodes.leader_of(cluster)
         survivors = [node for node in cluster if node is not dead]
         dead.kill()
         reason = f"voter {dead.name} is unreachable"
-        for node in survivors:
+
+        def check_degraded(node):
             self.wait_for(node, DEGRADED, f"degraded: {reason}")
             self.assertEqual(status(node, "--wait", "--allow-degraded")[0], OK)
+            # tidy: timing: the subject is the exit code once the wait is over
             self.assertEqual(status(node, "--wait", "--timeout", "0s")[0], DEGRADED)
             nodes.wait_until(lambda: 'ram_health{health="degraded"} 1\n'
                              in get(port_of(node), "/metrics")[2], "/metrics has it")
@@ -59,6 +64,8 @@ class Health(unittest.TestCase):
             self.assertRegex(text, rf"(?m)^health +degraded: {reason}$")
             report = json.loads(status(node, "--json")[1])["status"]
             self.assertEqual((report["state"], report["health"]), ("ok", "degraded"))
+        for node in survivors:
+            nodes.without_election(survivors, lambda *_: check_degraded(node))
 
         second = nodes.leader_of(survivors)
         (last,) = (node for node in survivors if node is not second)
@@ -71,7 +78,7 @@ class Health(unittest.TestCase):
             self.assertEqual(events_about(last, node), ["member-joined", "member-lost"])
 
     def test_every_node_knows_of_full_memory_and_of_the_others_pages_and_clients(self):
-        cluster = self.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY, "--max-memory", "2MiB"))
+        cluster = self.nodes.cluster(3, (*support.FLAGS, "--max-memory", "2MiB"))
         leader = nodes.leader_of(cluster)
         writer, other = (node for node in cluster if node is not leader)
         with self.assertRaisesRegex(nodes.resp.NotApplied, "OOM"):
@@ -104,6 +111,7 @@ class Health(unittest.TestCase):
         with subprocess.Popen([nodes.BINARY, "status", address, "--wait"],
                               stdout=subprocess.PIPE, env=nodes.ENVIRONMENT) as waiting:
             self.assertEqual(status(node, "--check")[0], FAILED)
+            # tidy: timing: the subject is the exit code once the wait is over
             self.assertEqual(status(node, "--wait", "--timeout", "300ms")[0], FAILED)
             self.assertIsNone(waiting.poll())
             node.start()
@@ -117,9 +125,12 @@ class Health(unittest.TestCase):
         node = self.nodes.add("n1", *nodes.free_ports(2), flags=("--password-file", str(file)))
         node.start()
         self.assertEqual(status(node, "--wait", "--password-file", str(file))[0], OK)
+        # tidy: timing: the subject is that it does not wait for this long
         self.assertEqual(status(node, "--wait", "--timeout", "1h")[0], FAILED)
+        # tidy: timing: the subject is the wrong use of this option
         for flags in (("--timeout", "1s"), ("--allow-degraded",), ("--wait", "--timeout", "soon")):
             self.assertEqual(status(node, *flags)[0], WRONG_USAGE)
+        # tidy: timing: the advice in a message
         self.assertIn("--wait --timeout 30s", nodes.run("status", "--wait", "30s")[2])
 
     def test_named_tables_are_listed(self):

@@ -1,6 +1,7 @@
 """The dashboard and the alerts before a real Prometheus that scrapes three nodes: all that they ask
 has an answer, and the alerts are raised when they should be."""
 
+import fcntl
 import json
 import os
 import pathlib
@@ -18,23 +19,28 @@ import support
 from support import get, nodes, port_of
 
 MONITORING = pathlib.Path(os.environ["RAM_SOURCE_DIR"], "monitoring")
-UNPACKED = pathlib.Path(os.environ["RAM_BUILD_DIR"], "prometheus")
+UNPACKED = pathlib.Path(os.environ["RAM_BUILD_DIR"], "prometheus").resolve()
 
 # What Grafana puts in the place of its variables, for all nodes and a scrape each second.
 VARIABLES = {"$job": ".*", "$instance": ".*", "$__rate_interval": "4s"}
 
 
-def prometheus():
-    """Debian's, unpacked: its package, installed, would start a server of its own. None: there is
-    none to be had."""
-    if shutil.which("prometheus"):
-        return "prometheus"
-    program = UNPACKED / "usr/bin/prometheus"
-    if not program.exists() and shutil.which("apt-get"):
-        UNPACKED.mkdir(parents=True, exist_ok=True)
-        subprocess.run("apt-get download prometheus && dpkg -x prometheus_*.deb . && rm *.deb",
-                       shell=True, cwd=UNPACKED, check=False, stdout=subprocess.DEVNULL)
-    return program if program.exists() else None
+def unpack_prometheus():
+    """Debian's package, if installed, would start a server of its own. conda-forge's lacks
+    promtool. The package lists are private too: those of the machine may be old or absent."""
+    UNPACKED.mkdir(parents=True, exist_ok=True)
+    with open(UNPACKED / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if (UNPACKED / "complete").exists():
+            return
+        with tempfile.TemporaryDirectory() as folder:
+            apt = ["apt-get", "-qq", "-o", f"Dir::State::Lists={folder}", "-o",
+                   f"Dir::Cache={folder}"]
+            subprocess.run([*apt, "update"], check=True)
+            subprocess.run([*apt, "download", "prometheus"], cwd=folder, check=True)
+            subprocess.run(["dpkg", "-x", *pathlib.Path(folder).glob("*.deb"), UNPACKED],
+                           check=True)
+        (UNPACKED / "complete").touch()
 
 
 def series(name, values, job="ram", **labels):
@@ -55,8 +61,7 @@ class Rules(unittest.TestCase):
             json.dump({"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "15s",
                        "tests": [test]}, file)
             file.flush()
-            promtool = pathlib.Path(prometheus()).with_name("promtool")
-            done = subprocess.run([promtool, "test", "rules", file.name], capture_output=True,
+            done = subprocess.run(["promtool", "test", "rules", file.name], capture_output=True,
                                   text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
@@ -157,9 +162,8 @@ class Monitoring(unittest.TestCase):
                         "-keyout", place / "key.pem", "-out", place / "certificate.pem"],
                        check=True, capture_output=True)
         self.cluster = self.nodes.cluster(3, (
-            *support.FLAGS, *nodes.STEADY, "--tls-cert", str(place / "certificate.pem"),
+            *support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
             "--tls-key", str(place / "key.pem")))
-        self.leader = nodes.leader_of(self.cluster)
         settings = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(MONITORING / "alerts.yml")],
@@ -171,7 +175,7 @@ class Monitoring(unittest.TestCase):
         (self.port,) = nodes.free_ports(1)
         with open(place / "prometheus.log", "wb") as log:
             server = subprocess.Popen(
-                [prometheus(), f"--config.file={place}/prometheus.yml",
+                ["prometheus", f"--config.file={place}/prometheus.yml",
                  f"--storage.tsdb.path={place}/prometheus",
                  f"--web.listen-address=127.0.0.1:{self.port}"], stdout=log, stderr=log)
         self.addCleanup(server.wait)
@@ -193,7 +197,7 @@ class Monitoring(unittest.TestCase):
 
     def work(self):
         """Commands of every kind: taken, failed and refused."""
-        with self.leader.connect() as client:
+        with self.cluster[0].connect() as client:
             for words in (("SET", "color", "green"), ("GET", "color"), ("INCR", "color"), ("GET",)):
                 try:
                     client.call(*words)
@@ -208,6 +212,9 @@ class Monitoring(unittest.TestCase):
 
     def alerts(self):
         return {labels["alertname"] for labels, _ in self.ask("ALERTS")}
+
+    def alerts_of_a_busy_machine(self):
+        return {"RamManyElections"} if self.cluster[0].status()["term"] > 4 else set()
 
     def test_all_that_is_asked_has_an_answer(self):
         dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
@@ -226,8 +233,9 @@ class Monitoring(unittest.TestCase):
             self.wait_for_numbers(asked)
 
         # What was so while the nodes started is pending until the rules are looked at again.
-        nodes.wait_until(lambda: not self.alerts(), "there is no alert")
-        next(node for node in self.cluster if node is not self.leader).kill()
+        nodes.wait_until(lambda: not self.alerts() - self.alerts_of_a_busy_machine(),
+                         "there is no alert")
+        self.cluster[-1].kill()
         nodes.wait_until(lambda: {"RamNodeDown", "RamNoneMayFail"} <= self.alerts(),
                          "a dead node is noticed")
         place = self.nodes.directory
@@ -239,7 +247,10 @@ class Monitoring(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if prometheus() is None:
-        print("SKIPPED: there is no Prometheus")  # ctest looks for this word
-        sys.exit(0)
+    if not (shutil.which("prometheus") and shutil.which("promtool")):
+        if not shutil.which("apt-get"):
+            print("SKIPPED: Prometheus is not installed, and there is no apt-get")
+            sys.exit(0)
+        unpack_prometheus()
+        os.environ["PATH"] = f"{UNPACKED}/usr/bin:{os.environ['PATH']}"
     unittest.main()

@@ -65,7 +65,7 @@ class Page(unittest.TestCase):
 
     def test_tells_how_things_are(self):
         page = self.browser
-        cluster = self.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY))
+        cluster = self.nodes.cluster(3, support.FLAGS)
         leader = nodes.leader_of(cluster)
         follower, last = (node for node in cluster if node is not leader)
         for i in range(300):
@@ -77,7 +77,8 @@ class Page(unittest.TestCase):
         page.wait_for("#commands", "get")
         page.wait_for("#cluster-figures", "301")
         page.wait_for("#tables", "<u>colors")
-        self.assertIn(f"{leader.name} is the leader", page.text("#detail"))
+        nodes.wait_until(lambda: f"{nodes.leader_of(cluster).name} is the leader"
+                         in page.text("#detail"), "the page names the leader")
         self.assertEqual(len(page.text("#time-axis").split()), 3)
         self.check_the_titles_of_the_charts()
         self.save("light")

@@ -20,7 +20,7 @@ class Shards(unittest.TestCase):
         nodes.wait_until(lambda: lines <= set(get(port, "/metrics")[2].splitlines()), lines)
 
     def test_only_a_node_with_slots_is_ready(self):
-        deployment = self.enterContext(shards.Deployment(1, (*support.FLAGS, *nodes.STEADY)))
+        deployment = self.enterContext(shards.Deployment(1, support.FLAGS))
         parent, = deployment.add_shard("a")
         self.expect(parent, "doubt", 0)
         self.assertEqual(parent.wait_ok().status()["health"], "degraded")

@@ -47,10 +47,22 @@ class Metrics(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(nodes.Nodes())
-        cls.cluster = cls.nodes.cluster(3, (*support.FLAGS, *nodes.STEADY))
-        cls.leader = nodes.leader_of(cls.cluster)
-        cls.leader.ask("SET", "color", "green")
-        cls.leader.ask("GET", "color")
+        cls.cluster = cls.nodes.cluster(3, support.FLAGS)
+        for node in cls.cluster:
+            node.ask("SET", "color", "green")
+            node.ask("GET", "color")
+            nodes.wait_until(lambda: value(port_of(node), "ram_command_duration_seconds_count"),
+                             "a command is counted")
+
+    def families_of_the_leader(self):
+        def find():
+            for node in self.cluster:
+                found = families(port_of(node))
+                if any(sample.labels["role"] == "leader" and sample.value == 1
+                       for sample in found["ram_role"].samples):
+                    return found.values()
+            return None
+        return nodes.wait_until(find, "someone leads")
 
     def test_are_what_prometheus_reads(self):
         for node in self.cluster:
@@ -65,27 +77,28 @@ class Metrics(unittest.TestCase):
         plain, labelled = page.split("## Only in /metrics")
         listed = dict.fromkeys(re.findall(r"^\|[^|]*\|[^|]*\| `(\w+)` ", plain, re.M), "")
         listed.update(re.findall(r"^\| `(\w+)` \| \w+ \| (?:`(.*?)` )?\|", labelled, re.M))
-        nodes.wait_until(lambda: value(port_of(self.leader), "ram_command_duration_seconds_count"),
-                         "a command is counted")
         served = {family.name + ("_total" if family.type == "counter" else ""):
                   " ".join(family.samples[-1].labels)
-                  for family in families(port_of(self.leader)).values()}
+                  for family in self.families_of_the_leader()}
         self.assertEqual(served, listed)
 
     def test_count(self):
-        port = port_of(self.leader)
+        nodes.without_election(self.cluster, self.check_counts)
+
+    def check_counts(self, leader, *_):
+        port = port_of(leader)
         name = "ram_command_duration_seconds_count"
         before = value(port, name, command="incr") or 0
         for _ in range(7):
-            self.leader.ask("INCR", "hits")
+            leader.ask("INCR", "hits")
         nodes.wait_until(lambda: value(port, name, command="incr") == before + 7, "all are counted")
         self.assertEqual(value(port, "ram_role", role="leader"), 1)
         self.assertEqual(value(port, "ram_keys"), 2)
-        uptime = int(self.leader.status()["uptime_ms"]) / 1000
+        uptime = int(leader.status()["uptime_ms"]) / 1000
         self.assertAlmostEqual(value(port, "ram_uptime_seconds"), uptime, delta=5)
 
     def test_dashboard_and_alerts_ask_for_what_is_there(self):
-        there = {sample.name for family in families(port_of(self.leader)).values()
+        there = {sample.name for family in self.families_of_the_leader()
                  for sample in family.samples}
         dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
         asked = [target["expr"] for panel in dashboard["panels"]
@@ -221,4 +234,4 @@ class Web(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

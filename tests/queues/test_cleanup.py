@@ -16,14 +16,16 @@ JOBS = os.environ.get("RAM_JOBS", "100000")
 
 class Cleanup(unittest.TestCase):
     def test_remove_on_complete_clean_and_drain(self):
-        with nodes.Nodes() as started:
-            cluster = started.cluster(3)
-            leader = nodes.leader_of(cluster)
+        def clean_up(leader, *followers):
+            leader.ask("FLUSHALL")
             term = leader.status()["term"]
-            ports = [str(node.client_port) for node in cluster if node is not leader]
+            ports = [str(node.client_port) for node in followers]
             subprocess.run(["node", libraries.APPS / "bullmq_cleanup.cjs", JOBS, *ports],
                            check=True, timeout=1200)
             self.assertEqual(leader.status()["term"], term)
+        with nodes.Nodes() as started:
+            # A removal that causes an election does so in every attempt.
+            nodes.without_election(started.cluster(3), clean_up, attempts=3)
 
 
 if __name__ == "__main__":

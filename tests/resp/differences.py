@@ -7,7 +7,6 @@ test_differential.py runs each example, so a row cannot outlive its difference.
 
 import dataclasses
 import re
-import unittest
 
 import newer_servers
 import support
@@ -18,9 +17,7 @@ NEWER = (REDIS_8, VALKEY_9)
 
 def start_peer(test_class):
     """Starts the server `test_class.peer` for the tests of that class, or skips them."""
-    program = None
-    if test_class.peer in NEWER and not (program := newer_servers.program(test_class.peer)):
-        raise unittest.SkipTest(f"needs {test_class.peer}")
+    program = newer_servers.required(test_class.peer) if test_class.peer in NEWER else None
     server = support.RedisServer(test_class.enterClassContext(support.scratch()), program)
     test_class.addClassCleanup(server.stop)
     return server

@@ -8,8 +8,8 @@ import fcntl
 import functools
 import pathlib
 import shutil
-import subprocess
 import sys
+import unittest
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder)
              for folder in ("bench", "scripts")]
@@ -22,7 +22,8 @@ FOLDER = user_cache.FOLDER / "ram-servers"
 
 @functools.cache
 def program(name: str) -> str | None:
-    """The path of "redis8" or "valkey9". If it cannot be installed, says so and returns None."""
+    """The path of "redis8" or "valkey9". Without micromamba, says so and returns None. A failed
+    installation raises."""
     title, _, version = conda.SERVERS[name]
     folder = FOLDER / f"{name}-{version}"
     complete = folder / "installed"  # written last, so an interrupted installation starts again
@@ -31,18 +32,21 @@ def program(name: str) -> str | None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not complete.exists():
             shutil.rmtree(folder, ignore_errors=True)
-        try:
-            if server := conda.server(name, folder):
-                complete.touch()
-                return str(server.path)
-            reason = "needs micromamba"
-        except subprocess.CalledProcessError:
-            reason = "could not be installed from conda-forge; is there a network?"
+        if server := conda.server(name, folder):
+            complete.touch()
+            return str(server.path)
     # The test report looks for these words at the start of a line.
-    print(f"\nSKIPPED IN PART: {title} {version} {reason}", flush=True)
+    print(f"\nSKIPPED IN PART: {title} {version} needs micromamba", flush=True)
     return None
 
 
+def required(name: str) -> str:
+    """The same, for a test that is skipped without micromamba."""
+    if path := program(name):
+        return path
+    raise unittest.SkipTest(f"{name} needs micromamba")
+
+
 def programs() -> dict[str, str]:
-    """The paths of the servers that are available, by name."""
+    """The paths of Redis 8 and Valkey 9, by name. Empty without micromamba."""
     return {name: path for name in conda.SERVERS if (path := program(name))}

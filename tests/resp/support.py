@@ -1,5 +1,6 @@
 """What the tests of this directory share: raw sockets, processes beside a node, whole replies."""
 
+import contextlib
 import os
 import pathlib
 import shutil
@@ -96,6 +97,17 @@ class RedisServer:
     def stop(self):
         self.process.kill()
         self.process.wait()
+
+
+def wait_while_leading(name, cluster, holds, what):
+    """Makes the member `name` the leader, again after any election, until `holds()` is true."""
+    def check():
+        if all(node.status().get("leader") == name for node in cluster):
+            return holds()
+        with contextlib.suppress(nodes.resp.NotApplied, nodes.resp.Unknown):
+            cluster[0].ask("RAM.TRANSFER", name)
+        return False
+    nodes.wait_until(check, what)
 
 
 def run(*command, text=None):

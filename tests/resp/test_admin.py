@@ -29,7 +29,7 @@ class Admin(unittest.TestCase):
         self.raw = self.enterContext(Raw(self.node.client_port))
 
     def port_of(self, server):
-        return self.ports.get(server) or self.skipTest(f"{server} is not installed")
+        return self.ports.get(server) or self.skipTest(f"{server} needs micromamba")
 
     def ask(self, server, *words):
         with nodes.resp.Client(self.port_of(server)) as client:
@@ -74,8 +74,10 @@ class Admin(unittest.TestCase):
             return ours
         for number, name in enumerate(same_settings()):
             for value in ("x", -1, "1kb", 2 ** 31, number):
+                # tidy: peer: the replies to CONFIG SET are compared
                 self.assert_same("redis8", "CONFIG", "SET", name, value)
                 same_settings()
+        # tidy: peer: the replies to CONFIG SET are compared
         self.assert_same("redis8", "CONFIG", "SET", "set-max-intset-entries", 99,
                          "list-compress-depth", "x")
         same_settings()
@@ -141,4 +143,4 @@ class Admin(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -16,8 +16,7 @@ from command_client import Client, Shape, WrongReply, check_hits, fill_requests 
 class Cases(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(
-            1, ["--failover-after", "10s", "--request-timeout", "60s"])
+        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(1)
 
     def run_case(self, case, kind):
         shape = Shape(keys=2, elements=10)

@@ -45,8 +45,7 @@ class CompactForms(unittest.TestCase):
         cls.directory = cls.enterClassContext(scratch())
         cls.redis_server = RedisServer(cls.directory)
         cls.addClassCleanup(cls.redis_server.stop)
-        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(
-            3, ("--failover-after", "2s", "--request-timeout", "20s"))
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3)
 
     def setUp(self):
         self.ram = self.enterContext(self.cluster[0].connect())

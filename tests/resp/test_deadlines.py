@@ -20,7 +20,7 @@ WRITE_BACKS = [READ_TTL + write + " return t" for write in (
 class Deadlines(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, ("--request-timeout", "20s"))
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3)
         cls.leader = nodes.leader_of(cls.cluster)
         cls.follower = next(node for node in cls.cluster if node is not cls.leader)
 

@@ -106,10 +106,10 @@ class Differential(unittest.TestCase):
                 "COMMAND LIST FILTERBY MODULE nosuch", "COMMAND LIST FILTERBY FOO a",
                 "CLIENT KILL 127.0.0.1:1", "CLIENT KILL ID 99999", "CLIENT KILL ID x",
                 "CLIENT KILL FOO", "CLIENT REPLY x", "CLIENT LIST TYPE x", "CLIENT ID a",
-                "CONFIG", "CONFIG GET", "CONFIG GET save", "CONFIG GET appendonly",
+                "CONFIG", "CONFIG GET",
                 "CONFIG GET databases", "CONFIG GET maxmemory-policy", "CONFIG GET nosuch",
                 "CONFIG SET notify-keyspace-events ''", "CONFIG SET nosuch 1", "CONFIG SET save",
-                "CONFIG SET save '' appendonly no timeout 0", "CONFIG SET loglevel notice",
+                "CONFIG SET loglevel notice",
                 "CONFIG SET loglevel x", "CONFIG GET loglevel", "CONFIG SET save '' save ''",
                 "CONFIG GET latency-monitor-threshold", "CONFIG SET latency-monitor-threshold 0",
                 "COMMAND GETKEYS", "COMMAND GETKEYS GET", "COMMAND GETKEYS GET a b",
@@ -127,6 +127,14 @@ class Differential(unittest.TestCase):
                 for raw in (self.ours, self.theirs):
                     raw.send(line.encode() + b"\r\n")
                 self.check(shlex.split(line), self.ours.reply(), self.theirs.reply())
+
+    def test_persistence_settings_are_those_of_a_peer_that_persists_in_the_same_way(self):
+        # tidy: peer: the settings are the subject
+        for name, value in (("save", ""), ("appendonly", "yes" if support.nodes.DURABLE else "no")):
+            default = self.theirs.ask("CONFIG", "GET", name).split(b"\r\n")[4]
+            self.addCleanup(self.theirs.ask, "CONFIG", "SET", name, default)
+            self.same("CONFIG", "SET", name, value, "timeout", 0)
+            self.same("CONFIG", "GET", name)
 
     def test_each_listed_difference_exists(self):
         for row in (row for row in differences.ALL if self.peer in row.peers):
@@ -408,8 +416,6 @@ class Differential(unittest.TestCase):
             self.assertEqual(self.ours.reply(), self.theirs.reply())
 
     def test_transactions_without_a_command_that_is_taken(self):
-        if self.peer == differences.VALKEY_9:
-            self.skipTest("Valkey aborts a transaction for a nested MULTI")
         for line in ("EXEC", "DISCARD", "UNWATCH", "UNWATCH a", "MULTI a", "WATCH", "MULTI",
                      "MULTI", "WATCH a", "EXEC", "EXEC", "MULTI", "DISCARD", "EXEC", "MULTI",
                      "SET a", "EXEC", "GET a", "MULTI", "DISCARD a", "EXEC", "MULTI", "RESET",
@@ -521,7 +527,7 @@ class Differential(unittest.TestCase):
         for raw in (self.ours, self.theirs):
             self.assertTrue(raw.ask("HELLO", "3").startswith(b"%"))
         for words in (("GET", "a"), ("MGET", "a", "b"), ("SET", "a", "1", "NX"),
-                      ("SET", "a", "1", "NX"), ("CONFIG", "GET", "save"), ("CLIENT", "GETNAME"),
+                      ("SET", "a", "1", "NX"), ("CONFIG", "GET", "timeout"), ("CLIENT", "GETNAME"),
                       ("CONFIG", "GET", "nosuch"), ("COMMAND", "INFO", "nosuch"),
                       ("COMMAND", "DOCS", "nosuch"), ("GETDEL", "nothing"), ("RESET",),
                       ("GET", "nothing")):
@@ -668,6 +674,9 @@ class Redis8(Differential):
 
 class Valkey9(Redis8):
     peer = differences.VALKEY_9
+
+    # Valkey aborts a transaction for a nested MULTI.
+    test_transactions_without_a_command_that_is_taken = None
 
 
 if __name__ == "__main__":

@@ -1,8 +1,7 @@
 """Every write command, in a deep pipeline and on a large key, succeeds or meets a stated limit.
 
-`Short` depends on no timing. `Long` runs with the default timeouts, and also measures the steps of
-the nodes' threads with step_timer.cc, whose path is in RAM_STEP_TIMER. RAM_ONLY is a regular
-expression that selects cases.
+None causes an election. `Long` also measures the steps of the nodes' threads with step_timer.cc,
+whose path is in RAM_STEP_TIMER. RAM_ONLY is a regular expression that selects cases.
 """
 
 import collections
@@ -194,10 +193,14 @@ class EveryWrite(unittest.TestCase):
             name = f"{kind} of {shape.elements} x {shape.width} bytes: {case}"
             if not re.search(os.environ.get("RAM_ONLY", ""), name):
                 continue
+
+            def run(leader, *followers):
+                term = leader.status()["term"]
+                self.run_case((leader, *followers)[number % 3], kind, case, shape)
+                self.assertEqual(self.terms(), [term] * 3)
             with self.subTest(name):
-                terms = self.terms()
-                self.run_case(self.all[number % 3], kind, case, shape)
-                self.assertEqual(self.terms(), terms)
+                # A case that causes an election does so in every attempt.
+                nodes.without_election(self.all, run)
             with self.subTest(name):
                 self.check_steps(name, case)
         self.assertEqual(len({each["digest"] for each in nodes.wait_equal_digests(self.all)}), 1)
@@ -206,8 +209,7 @@ class EveryWrite(unittest.TestCase):
 class Short(EveryWrite):
     @classmethod
     def setUpClass(cls):
-        cls.all = cls.enterClassContext(nodes.Nodes()).cluster(
-            3, ["--failover-after", "10s", "--request-timeout", "60s"])
+        cls.all = cls.enterClassContext(nodes.Nodes()).cluster(3)
 
     def test_no_write_command_is_left_out(self):
         table = [each for command in self.all[0].ask("COMMAND") for each in [command, *command[9]]]

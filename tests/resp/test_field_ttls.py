@@ -8,10 +8,10 @@ import unittest
 import differences
 import newer_servers
 import support
+from redis_files import AOF_OPTIONS
 from support import Raw, encode, nodes
 
 FUTURE = 4_000_000_000_000
-FLAGS = ("--request-timeout", "30s")
 
 
 def fields(*names):
@@ -39,9 +39,7 @@ def run_lines(client, text):
 class Expiry(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        # Under a sanitizer, a write of 12,000 fields takes seconds to apply.
-        flags = (*FLAGS, "--failover-after", "5s")
-        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, flags)
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3)
         leader = nodes.leader_of(cls.cluster)
         cls.node = next(node for node in cls.cluster if node is not leader)
 
@@ -126,7 +124,7 @@ class Expiry(unittest.TestCase):
 class OneNode(unittest.TestCase):
     def start(self, *flags):
         self.processes = self.enterContext(nodes.Nodes())
-        (self.node,) = self.processes.cluster(1, (*FLAGS, *flags))
+        (self.node,) = self.processes.cluster(1, flags)
         if "--found-from" in flags:
             nodes.wait_until(lambda: self.node.is_ok() and "bootstrapped from" in self.node.log(),
                              "it has loaded the file")
@@ -208,12 +206,10 @@ class Valkey9(OneNode):
     peer = differences.VALKEY_9
 
     def setUp(self):
-        program = newer_servers.program(self.peer)
-        if program is None:
-            self.skipTest(f"needs {self.peer}")
+        program = newer_servers.required(self.peer)
         self.start()
-        self.server = support.RedisServer(self.processes.directory, program,
-                                          ("--appendonly", "yes", "--appendfsync", "always"))
+        # tidy: peer: its append-only file is one of the inputs
+        self.server = support.RedisServer(self.processes.directory, program, options=AOF_OPTIONS)
         self.addCleanup(self.server.stop)
         self.source = self.enterContext(nodes.resp.Client(self.server.port))
         for key, size in (("small", 6), ("large", 1200)):

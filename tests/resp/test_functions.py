@@ -58,9 +58,7 @@ class Functions(unittest.TestCase):
         cls.redis = support.RedisServer(cls.enterClassContext(support.scratch()))
         cls.addClassCleanup(cls.redis.stop)
         cls.all_nodes = cls.enterClassContext(nodes.Nodes())
-        # Under a sanitizer, a library of 6,000 functions takes seconds to apply.
-        flags = ("--request-timeout", "20s", "--failover-after", "5s")
-        cls.cluster = cls.all_nodes.cluster(3, flags)
+        cls.cluster = cls.all_nodes.cluster(3)
 
     def setUp(self):
         self.theirs = self.enterContext(Raw(self.redis.port))

@@ -28,13 +28,15 @@ class Generated(unittest.TestCase):
     def setUpClass(cls):
         cls.redis_port = differences.start_peer(cls).port
         cls.processes = cls.enterClassContext(nodes.Nodes())
-        cls.cluster = cls.processes.cluster(3, flags=("--request-timeout", "30s"))
+        cls.cluster = cls.processes.cluster(3)
+
+    @classmethod
+    def families(cls):
+        """Those that can be compared with this peer."""
+        return [name for name, family in FAMILIES.items()
+                if cls.peer in getattr(family, "PEERS", (cls.peer,))]
 
     def check(self, families):
-        families = [name for name in families
-                    if self.peer in getattr(FAMILIES[name], "PEERS", (self.peer,))]
-        if not families:
-            self.skipTest("ram follows the newer servers")
         stack = self.enterContext(contextlib.ExitStack())
         servers = Servers(Server(stack, [node.client_port for node in self.cluster]),
                           Server(stack, [self.redis_port] * 3), self.peer)
@@ -54,7 +56,7 @@ class Generated(unittest.TestCase):
             self.assertEqual(digests, digests[:1] * 3, replay)
 
     def test_all_families(self):
-        self.check(list(FAMILIES))
+        self.check(self.families())
 
 
 class Redis8(Generated):
@@ -65,8 +67,9 @@ class Valkey9(Generated):
     peer = differences.VALKEY_9
 
 
-for name in FAMILIES:
-    setattr(Generated, f"test_{name}", lambda self, family=name: self.check([family]))
+for tests in (Generated, Redis8, Valkey9):
+    for name in tests.families():
+        setattr(tests, f"test_{name}", lambda self, family=name: self.check([family]))
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

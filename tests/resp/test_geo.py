@@ -16,7 +16,7 @@ class Geo(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.valkey = differences.start_peer(cls)
-        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(1, ("--request-timeout", "60s"))
+        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(1)
 
     def setUp(self):
         self.ours = self.enterContext(support.Raw(self.node.client_port))
@@ -70,4 +70,4 @@ class Geo(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -18,7 +18,7 @@ class HyperLogLogs(unittest.TestCase):
     def setUpClass(cls):
         cls.redis = support.RedisServer(cls.enterClassContext(support.scratch()))
         cls.addClassCleanup(cls.redis.stop)
-        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, ("--request-timeout", "20s"))
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3)
 
     def setUp(self):
         self.theirs = self.enterContext(Raw(self.redis.port))

@@ -18,6 +18,7 @@ import unittest
 
 import redis
 
+import newer_servers
 import redis_files
 import support
 from redis_files import FUTURE, connect, contents
@@ -196,8 +197,6 @@ class Import(unittest.TestCase):
 
     def test_loads_what_redis_cli_writes_to_standard_output(self):
         port = self.start_redis_7(self.servers[-1] / "dump.rdb")
-        with connect(port) as client:
-            client.execute_command("CONFIG", "SET", "repl-diskless-sync-delay", 0)
         data = subprocess.run(["redis-cli", "-p", str(port), "--rdb", "-"], capture_output=True,
                               timeout=60, check=True).stdout
         self.assertRegex(data[-40:], b"[0-9a-f]{40}")
@@ -227,13 +226,12 @@ class Import(unittest.TestCase):
     def test_redis_and_valkey_restore_the_payloads_of_ram(self):
         self.load(self.servers[-1] / "dump.rdb")
         self.run_in_ram("HSET", "hash:large", *(f"{i:060}" for i in range(20_000)))
-        # More servers, such as conda-forge's, can be named in this variable.
-        programs = [*os.environ.get("RAM_REDIS_SERVERS", "").split(), self.redis_7]
-        for program in programs:
+        for program in (*newer_servers.programs().values(), self.redis_7):
             if program == self.redis_7:  # it encodes one size differently: docs/formats/rdb.md
                 self.assertEqual(self.run_in_ram("XDEL", "stream", f"{2**63 + 5}-0"), 1)
             with self.subTest(program), redis_files.server(program, self.directory) as port, \
                     connect(port) as theirs, connect(self.node.client_port) as ours:
+                # tidy: peer: by default, it does not check the inside of a payload
                 theirs.execute_command("CONFIG", "SET", "sanitize-dump-payload", "yes")
                 for key in self.run_in_ram("KEYS", "*"):
                     theirs.execute_command("RESTORE", key, 0, self.run_in_ram("DUMP", key))

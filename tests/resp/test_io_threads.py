@@ -47,7 +47,7 @@ class Threaded(unittest.TestCase):
 
     def start(self, *flags):
         (self.node,) = self.enterContext(nodes.Nodes()).cluster(
-            1, ("--io-threads", str(THREADS), "--request-timeout", "60s", *flags))
+            1, ("--io-threads", str(THREADS), *flags))
         clients = [self.on(thread) for thread in range(THREADS)]
         self.wait_for_info(clients[0], "connected_clients", THREADS)
         return clients

@@ -18,9 +18,8 @@ MIB = 1 << 20
 
 
 class LargeResults(unittest.TestCase):
-    def start(self, size=1, flags=("--failover-after", "10s")):
-        self.all = self.enterContext(nodes.Nodes()).cluster(
-            size, ["--request-timeout", "80s", *flags])
+    def start(self, size=1, flags=()):
+        self.all = self.enterContext(nodes.Nodes()).cluster(size, flags)
         self.client = self.connect(self.all[0])
         self.call = self.client.call
 
@@ -155,7 +154,7 @@ class Results(LargeResults):
     def test_an_overwrite_of_the_same_size_needs_no_room(self):
         for policy, size in ("refuse", 1), ("expire-first", 1), ("evict-oldest", 2):
             with self.subTest(policy):
-                self.start(size, ("--when-full", policy, "--failover-after", "10s"))
+                self.start(size, ("--when-full", policy))
                 self.fill_list()
                 self.fill_memory()
                 # A node evicts only if it writes.
@@ -210,7 +209,7 @@ class Faults(LargeResults):
         self.assertEqual(self.call("EXISTS", "d", "done"), 0)
 
     def test_the_parts_of_a_dead_node_expire(self):
-        self.start(3, flags=())
+        self.start(3)
         for _ in range(4):
             self.fill_list()
         survivor = self.all[1]
@@ -228,11 +227,10 @@ class Faults(LargeResults):
 class MixedCluster(LargeResults):
     def test_nodes_of_version_0_3_apply_a_result(self):
         try:
-            old = released.binary()
+            old = released.binary("0.3.0")
         except released.Missing as why:
             self.skipTest(str(why))
-        self.all = self.enterContext(nodes.Nodes()).cluster(
-            3, ["--request-timeout", "80s", "--failover-after", "10s"], program=old)
+        self.all = self.enterContext(nodes.Nodes()).cluster(3, program=old)
         rolling.replace(self.all[0], self.all)
         self.client = self.connect(self.all[0])
         self.fill_list()
@@ -250,4 +248,4 @@ class MixedCluster(LargeResults):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -24,7 +24,7 @@ class HealthyCluster(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.all = cls.enterClassContext(nodes.Nodes()).cluster(3, flags=[
-            "--request-timeout", "20s", "--client-output-buffer-limit", "pubsub 64mb 0 0"])
+            "--client-output-buffer-limit", "pubsub 64mb 0 0"])
 
     def test_a_lock_is_released_when_its_holder_disconnects_while_blocked(self):
         one, two, _ = self.all

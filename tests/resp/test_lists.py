@@ -13,7 +13,7 @@ class Lists(unittest.TestCase):
     def setUpClass(cls):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        cls.nodes = stack.enter_context(nodes.Nodes()).cluster(2, ("--failover-after", "3s"))
+        cls.nodes = stack.enter_context(nodes.Nodes()).cluster(2)
         cls.client = stack.enter_context(cls.nodes[0].connect())
         for first in range(0, LONG, 10_000):
             cls.client.call("RPUSH", "long", *(i % 100_000 for i in range(first, first + 10_000)))

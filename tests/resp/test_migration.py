@@ -56,6 +56,7 @@ class Migration(unittest.TestCase):
     def test_one_shard_of_a_redis_cluster_is_no_success(self):
         buses = nodes.free_ports(2)
         (first, first_url), (second, second_url) = (
+            # tidy: peer: the source is a Redis Cluster
             self.start_redis("--cluster-enabled", "yes", "--cluster-port", bus) for bus in buses)
         first.execute_command("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
         second.execute_command("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
@@ -70,8 +71,8 @@ class Migration(unittest.TestCase):
 
     def test_a_replica_is_whole_only_with_a_link_to_its_master(self):
         self.redis().set("a", "1")
-        self.redis().config_set("repl-diskless-sync-delay", 0)
         (nobody,) = nodes.free_ports(1)
+        # tidy: peer: the source is a replica
         replica, url = self.start_redis("--replicaof", "127.0.0.1", nobody)
         self.assertIn(f"load the master, 127.0.0.1:{nobody}", self.load(url, code=1))
         replica.execute_command("REPLICAOF", "127.0.0.1", self.server.port)
@@ -80,6 +81,7 @@ class Migration(unittest.TestCase):
         self.assertEqual(self.ram().get("a"), b"1")
 
     def test_a_sentinel_is_no_source(self):
+        # tidy: peer: the source is a Sentinel
         self.assertIn("is a Sentinel", self.load(self.start_redis("--sentinel")[1], code=1))
         self.assertEqual(self.node.ask("RAM.TABLES"), [])
 
@@ -117,6 +119,7 @@ class Migration(unittest.TestCase):
         self.assertRegex(self.load("--users", url, code=1), "list of users: .*NOPERM")
 
     def test_the_password_of_the_source_may_begin_with_a_hash_sign(self):
+        # tidy: peer: the source has a password
         self.redis().config_set("requirepass", "#abc123")
         file = self.directory / "password"
         for text in ("#abc123", "# of Redis\r\n#abc123\r\n\r\n"):
@@ -124,6 +127,7 @@ class Migration(unittest.TestCase):
             self.load("--source-password-file", file, f"redis://127.0.0.1:{self.server.port}")
 
     def test_copies_from_a_master_without_info(self):
+        # tidy: peer: two ways to take INFO away
         for flags in (("--rename-command", "INFO", ""),
                       ("--user", "default", "on", "nopass", "~*", "+@all", "-info")):
             source, url = self.start_redis(*flags)
@@ -142,6 +146,7 @@ class Migration(unittest.TestCase):
                         "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=redis", "-addext",
                         "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", file)
         (port,) = nodes.free_ports(1)
+        # tidy: peer: the source has TLS
         source, plain = self.start_redis("--tls-port", port, "--tls-cert-file", certificate,
                                          "--tls-key-file", key, "--tls-auth-clients", "no")
         source.set("a", "1")
@@ -201,6 +206,7 @@ class Migration(unittest.TestCase):
 
     def test_a_password_is_read_from_a_file(self):
         self.redis().set("a", "1")
+        # tidy: peer: the source has a password
         self.redis().config_set("requirepass", "secret")
         source = f"redis://127.0.0.1:{self.server.port}/0"
         self.assertIn("NOAUTH", self.load(source, code=1))

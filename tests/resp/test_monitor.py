@@ -24,8 +24,7 @@ def lines_of(monitor, client):
 class Monitor(unittest.TestCase):
     def setUp(self):
         self.started = self.enterContext(nodes.Nodes())
-        self.node, = self.started.cluster(1, ("--request-timeout", "30s",
-                                              "--script-timeout", "30s"))
+        self.node, = self.started.cluster(1)
         self.monitor, self.client = self.connect(), self.connect()
         self.assertEqual(self.monitor.call("MONITOR"), b"OK")
 

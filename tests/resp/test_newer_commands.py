@@ -1,13 +1,12 @@
 """String commands that are newer than Redis 7.0.
 
-The expected replies are those of Redis 8.8, and of Valkey 9.1 for DELIFEQ. To check that, name
-those servers in RAM_REDIS8_SERVER and RAM_VALKEY_SERVER.
+The expected replies are those of Redis 8.8, and of Valkey 9.1 for DELIFEQ. They are checked
+against those servers too.
 """
 
-import os
-import subprocess
 import unittest
 
+import newer_servers
 import support
 from support import Raw, nodes
 
@@ -92,21 +91,15 @@ class NewerCommands(unittest.TestCase):
                         shown = reply[:len(expected)] if expected.startswith("-") else reply
                         self.assertEqual(shown, expected, f"{line} ({way.__name__}): {reply}")
 
-    def check_peer(self, variable, transcripts):
-        if variable not in os.environ:
-            self.skipTest(f"{variable} is not set")
-        (port,) = nodes.free_ports(1)
-        server = subprocess.Popen(
-            [os.environ[variable], "--bind", "127.0.0.1", "--port", str(port), "--save", ""],
-            cwd=self.enterContext(support.scratch()), stdout=subprocess.PIPE)
-        self.enterContext(server)
-        self.addCleanup(server.kill)
-        self.assertTrue(any(b"Ready to accept" in line for line in server.stdout))
-        self.check(port, transcripts)
+    def check_peer(self, name, transcripts):
+        program = newer_servers.required(name)
+        server = support.RedisServer(self.enterContext(support.scratch()), program)
+        self.addCleanup(server.stop)
+        self.check(server.port, transcripts)
 
     def test_ram(self):
         with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, ("--request-timeout", "20s"))
+            cluster = all_nodes.cluster(3)
             self.check(cluster[0].client_port, OF_BOTH + OF_REDIS + OF_VALKEY)
             # Of simultaneous attempts to replace one value, exactly one succeeds.
             raws = [self.enterContext(Raw(node.client_port)) for node in cluster]
@@ -118,11 +111,11 @@ class NewerCommands(unittest.TestCase):
             nodes.wait_equal_digests(cluster)
 
     def test_redis(self):
-        self.check_peer("RAM_REDIS8_SERVER", OF_BOTH + OF_REDIS)
+        self.check_peer("redis8", OF_BOTH + OF_REDIS)
 
     def test_valkey(self):
-        self.check_peer("RAM_VALKEY_SERVER", OF_BOTH + OF_VALKEY)
+        self.check_peer("valkey9", OF_BOTH + OF_VALKEY)
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

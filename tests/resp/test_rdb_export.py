@@ -13,7 +13,7 @@ class Export(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         processes = cls.enterClassContext(nodes.Nodes())
-        (cls.node,) = processes.cluster(1, ("--request-timeout", "60s"))
+        (cls.node,) = processes.cluster(1)
         cls.port = cls.node.client_port
         cls.file = processes.directory / "dump.rdb"
         redis7 = processes.directory / "redis-server"
@@ -36,6 +36,7 @@ class Export(unittest.TestCase):
 
     def started(self, name):
         return redis_files.server(self.programs[name], self.file.parent,
+                                  # tidy: peer: by default, it does not check the inside of a value
                                   "--sanitize-dump-payload", "yes")
 
     def assert_loaded_by(self, *names):

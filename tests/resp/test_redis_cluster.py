@@ -1,5 +1,6 @@
 """--redis-cluster: clients of Redis Cluster find all nodes, spread their reads, and fail over."""
 
+import functools
 import logging
 import os
 import pathlib
@@ -7,6 +8,7 @@ import re
 import select
 import signal
 import subprocess
+import time
 import unittest
 
 import redis
@@ -14,7 +16,7 @@ import redis.cluster
 import redis.crc
 
 import test_ioredis
-from support import Raw, nodes, run
+from support import Raw, nodes, run, wait_while_leading
 from test_security import Authority
 
 import npm
@@ -22,6 +24,7 @@ import npm
 FLAG = ("--redis-cluster",)
 READS = 90  # as in cluster.cjs
 HOST = "127.0.0.1"
+ELECTION_SECONDS = 0.225  # the silence after which a node first acts
 logging.getLogger("redis.cluster").disabled = True  # it logs a traceback for each retry
 
 
@@ -39,6 +42,14 @@ def lines(node):
     """The fields of CLUSTER NODES, by client port."""
     rows = [line.split() for line in node.ask("CLUSTER", "NODES").decode().splitlines()]
     return {int(re.search(r":(\d+)@", row[1])[1]): row for row in rows}
+
+
+def term_of(cluster):
+    return max(node.status()["term"] for node in cluster)
+
+
+def blocked_clients(node):
+    return int(re.search(rb"blocked_clients:(\d+)", node.ask("INFO", "clients"))[1])
 
 
 def ports_in_order(master, replicas):
@@ -92,18 +103,30 @@ class NodeClient:
             raise AssertionError(f"{self.library} did not finish {step}")
 
 
+def under_one_leader(test):
+    """For a case of `Protocol` that an election would spoil."""
+    @functools.wraps(test)
+    def repeatable(self):
+        def scenario(*_):
+            self.setUp()
+            test(self)
+        nodes.without_election(self.all, scenario)
+    return repeatable
+
+
 class Protocol(unittest.TestCase):
     """These cases share three nodes."""
 
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(nodes.Nodes())
-        cls.all = cls.nodes.cluster(3, (*FLAG, *nodes.STEADY))
+        cls.all = cls.nodes.cluster(3, FLAG)
 
     def setUp(self):
         self.leader, self.followers = settled(self.all)
         self.follower = self.followers[0]
 
+    @under_one_leader
     def test_all_nodes_give_the_same_slots(self):
         answers = [node.ask("CLUSTER", "SLOTS") for node in self.all]
         self.assertEqual(answers, [answers[0]] * 3)
@@ -112,6 +135,7 @@ class Protocol(unittest.TestCase):
             self.assertRegex(own, rb"^[0-9a-f]{40}$")
             self.assertIn([HOST.encode(), node.client_port, own], answers[0][0])
 
+    @under_one_leader
     def test_nodes_and_shards_agree_with_the_slots(self):
         listed = lines(self.follower)
         master = self.leader.ask("CLUSTER", "MYID").decode()
@@ -128,6 +152,7 @@ class Protocol(unittest.TestCase):
                          list(zip(slots(self.leader), ("master", "replica", "replica"),
                                   ["online"] * 3)))
 
+    @under_one_leader
     def test_the_mode_is_cluster(self):
         self.assertIn(b"cluster_state:ok\r\n", self.follower.ask("CLUSTER", "INFO"))
         info = self.follower.ask("INFO")
@@ -140,6 +165,7 @@ class Protocol(unittest.TestCase):
                     b"{a}{b}", b"\xff\x00\x80"):
             self.assertEqual(self.follower.ask("CLUSTER", "KEYSLOT", key), redis.crc.key_slot(key))
 
+    @under_one_leader
     def test_a_replica_refuses_nothing(self):
         with Raw(self.follower.client_port) as raw:
             for line in ("READONLY", "SELECT 5", "MSET a 1 b 2", "RENAME a c", "MULTI"):
@@ -193,6 +219,7 @@ class Protocol(unittest.TestCase):
         self.assertRaises(redis.exceptions.NoPermissionError, client.execute_command,
                           "RAM.ONCE", "shop:token", "SET", "other", 1)
 
+    @under_one_leader
     def test_redis_cli(self):
         port = str(self.follower.client_port)
         self.assertEqual(run("redis-cli", "-c", "-p", port, text="set cli 1\nget cli\n"), "OK\n1\n")
@@ -230,43 +257,61 @@ class Members(unittest.TestCase):
         standby.kill(signal.SIGTERM)
         wait_listed([first], first, [])
 
-    def test_a_leaving_leader_redirects_commands_with_keys(self):
-        cluster = self.nodes.cluster(2, (*FLAG, "--failover-after", "3s"))
-        leader, (other,) = settled(cluster)
-        nodes.wait_until(lambda: leader.status()["voters"] == 2, "both vote")
-        moved = b"-MOVED %d %b:%d\r\n" % (redis.crc.key_slot(b"a"), HOST.encode(),
-                                          other.client_port)
-        with Raw(leader.client_port) as raw:
-            other.pause()  # so the leader cannot hand over yet
+    def during_a_handover(self, check):
+        """Calls `check(leader, other)` while the leader stops but cannot hand over, because the
+        other node is paused. Returns that node once the leader has ended and is back.
+
+        The leader soon gives up on the paused node, so a failed check that was slow is repeated."""
+        for attempts_left in reversed(range(5)):
+            cluster = self.nodes.cluster(2, FLAG)
+            nodes.wait_until(lambda: cluster[0].status()["voters"] == 2, "both vote")
+            began = time.monotonic()
+            leader, (other,) = settled(cluster)
+            other.pause()
             leader.process.terminate()
-            nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
-            for line in ("GET a", "MSET a 1 b 2", "EVAL return 1 a", "BLPOP a 0", "SPUBLISH a m",
-                         "RAM.ONCE {a}token INCR a"):
-                self.assertEqual(raw.ask(*line.split()), moved, line)
-            self.assertEqual(slots(leader), [other.client_port])
-            self.assertEqual([raw.ask(*line.split()) for line in ("ECHO a", "MULTI", "INCR a")],
-                             [b"$1\r\na\r\n", b"+OK\r\n", moved])
-            self.assertRegex(raw.ask("EXEC"), b"^-EXECABORT")
+            try:
+                nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
+                check(leader, other)
+                break
+            except Exception:
+                if not attempts_left or time.monotonic() - began < ELECTION_SECONDS:
+                    raise
+                for node in cluster:
+                    node.kill()
         other.resume()
         self.assertEqual(leader.process.wait(nodes.PATIENCE), 0)
-        self.assertEqual(other.ask("DBSIZE"), 0)
+        leader.start().wait_ok()
+        return other.wait_ok()
+
+    def test_a_leaving_leader_redirects_commands_with_keys(self):
+        def check(leader, other):
+            moved = b"-MOVED %d %b:%d\r\n" % (redis.crc.key_slot(b"a"), HOST.encode(),
+                                              other.client_port)
+            with Raw(leader.client_port) as raw:
+                for line in ("GET a", "MSET a 1 b 2", "EVAL return 1 a", "BLPOP a 0",
+                             "SPUBLISH a m", "RAM.ONCE {a}token INCR a"):
+                    self.assertEqual(raw.ask(*line.split()), moved, line)
+                self.assertEqual(slots(leader), [other.client_port])
+                self.assertEqual([raw.ask(*line.split()) for line in ("ECHO a", "MULTI", "INCR a")],
+                                 [b"$1\r\na\r\n", b"+OK\r\n", moved])
+                self.assertRegex(raw.ask("EXEC"), b"^-EXECABORT")
+        self.assertEqual(self.during_a_handover(check).ask("DBSIZE"), 0)
 
     def test_ram_load_waits_for_a_leaving_node_to_come_back(self):
-        leader, (other,) = settled(self.nodes.cluster(2, (*FLAG, "--failover-after", "3s")))
-        nodes.wait_until(lambda: leader.status()["voters"] == 2, "both vote")
-        other.pause()
-        leader.process.terminate()
-        nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
-        with subprocess.Popen([nodes.BINARY, "load", "-", f"{HOST}:{leader.client_port}"],
-                              stdin=subprocess.PIPE, env=nodes.ENVIRONMENT) as load:
+        loads = []
+
+        def start_load(leader, _):
+            load = self.enterContext(subprocess.Popen(
+                [nodes.BINARY, "load", "-", f"{HOST}:{leader.client_port}"], stdin=subprocess.PIPE,
+                env=nodes.ENVIRONMENT))
+            self.addCleanup(load.kill)
+            loads.append(load)
             load.stdin.write(b"INCR a\nINCR b\n")
             load.stdin.close()
             nodes.wait_until(lambda: b"errorstat_MOVED" in leader.ask("INFO", "errorstats"),
                              "the load is redirected")
-            other.resume()
-            leader.process.wait(nodes.PATIENCE)
-            leader.start()
-        self.assertEqual(load.returncode, 0)
+        other = self.during_a_handover(start_load)
+        self.assertEqual(loads[-1].wait(nodes.PATIENCE), 0)
         self.assertEqual(other.ask("MGET", "a", "b"), [b"1", b"1"])
 
     def test_a_node_without_a_quorum_sends_clients_on(self):
@@ -281,14 +326,14 @@ class Members(unittest.TestCase):
 
     def test_a_leader_that_advertises_no_client_port_is_not_listed(self):
         # As for an embedded ram::Node, the other members learn of no address for its clients.
-        cluster = self.nodes.cluster(2, (*FLAG, *nodes.STEADY))
+        cluster = self.nodes.cluster(2, FLAG)
         hidden = self.nodes.add("hidden", 0, *nodes.free_ports(1), [cluster[0].peer], FLAG).start()
         nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "it votes")
-        cluster[0].ask("RAM.TRANSFER", hidden.name)
         master, replica = sorted(cluster, key=lambda node: str(node.client_port))
-        for node in cluster:
-            nodes.wait_until(lambda node=node: node.status()["leader"] == hidden.name, "it leads")
-        wait_listed(cluster, master, [replica])
+        wanted = ports_in_order(master, [replica])
+        wait_while_leading(hidden.name, cluster,
+                           lambda: all(slots(node) == wanted for node in cluster),
+                           f"both list {wanted}")
 
     def test_clients_learn_of_the_addresses_that_speak_their_protocol(self):
         authority = Authority(self.nodes.directory)
@@ -317,17 +362,26 @@ class Faults(unittest.TestCase):
         cls.modules = npm.install(test_ioredis.SOURCE, cls.__name__)
 
     def setUp(self):
-        flags = (*FLAG, "--failover-after", self.failover_after)
-        self.all = self.enterContext(nodes.Nodes()).cluster(3, flags)
-        self.leader, self.followers = settled(self.all)
+        self.all = self.enterContext(nodes.Nodes()).cluster(3, FLAG)
+        _, self.followers = settled(self.all)
         port = self.followers[0].client_port
         self.scripts = [self.enterContext(NodeClient(library, port, self.modules))
                         for library in ("ioredis", "node-redis")]
-        self.client = self.connect()
+        self.connect(self.all)
         self.writes = 0
 
-    def connect(self):
-        return self.enterContext(redis_py(self.followers[0].client_port, socket_timeout=1))
+    def connect(self, serving):
+        self.term = term_of(serving)
+        seed = next(node for node in self.followers if node in serving)
+        self.client = self.enterContext(redis_py(seed.client_port, socket_timeout=1))
+
+    def leader(self):
+        return nodes.leader_of(self.all)
+
+    def follower(self):
+        """The clients' seed, unless an election has made it the leader."""
+        leader = self.leader()
+        return next(node for node in self.followers if node is not leader)
 
     def step(self, name, meanwhile=lambda: None):
         for script in self.scripts:
@@ -345,9 +399,9 @@ class Faults(unittest.TestCase):
         except (redis.ConnectionError, redis.TimeoutError):
             return False
         except (redis.exceptions.RedisClusterException, IndexError):
-            if redis.VERSION[0] > 4 or self.leader in serving:
+            if redis.VERSION[0] > 4 or term_of(serving) == self.term:
                 raise
-            self.client = self.connect()  # as the manual says: it cannot follow a new master
+            self.connect(serving)  # as the manual says: it cannot follow a new master
             return False
         return True
 
@@ -366,35 +420,35 @@ class Faults(unittest.TestCase):
         # A client may still have the list that it got during an election.
         nodes.wait_until(are_spread, "every node answers a share of each library's reads")
 
-    def go_on_after(self, victim, fault):
+    def go_on_after(self, choose_victim, fault):
         self.assert_reads_are_spread(self.all)
         for name in (b"pipeline", b"subscribe", b"hear"):
             self.step(name)
+        for script in self.scripts:
+            script.begin(b"pop")
+        nodes.wait_until(lambda: sum(map(blocked_clients, self.all)) == 2, "both wait")
+        victim = choose_victim()
+        fault(victim)
         others = [node for node in self.all if node is not victim]
-
-        def fail_and_push():
-            nodes.wait_until(lambda: b"blocked_clients:2" in self.leader.ask("INFO"), "both wait")
-            fault(victim)
-            settled(others)
-            for script in self.scripts:
-                others[0].ask("RPUSH", script.library, "job", "job")
-        self.step(b"pop", fail_and_push)
+        settled(others)
+        for script in self.scripts:
+            others[0].ask("RPUSH", script.library, "job", "job")
+            script.finish(b"pop")
         self.assert_reads_are_spread(others)
         self.step(b"hear")
         row = lines(others[0])[victim.client_port]
         self.assertEqual((row[2], row[7]), ("slave,fail", "disconnected"))
 
-    def go_on_after_leaving(self, victim):
+    def go_on_after_leaving(self, choose_victim):
         self.assert_reads_are_spread(self.all)
         self.step(b"work")
+        victim = choose_victim()
         victim.kill(signal.SIGTERM)
         self.assert_reads_are_spread([node for node in self.all if node is not victim])
         self.step(b"rest")
 
 
 class LeaderFaults(Faults):
-    failover_after = "3s"  # so that the leader changes only when the test stops it
-
     def test_the_leader_dies(self):
         self.go_on_after(self.leader, nodes.Node.kill)
 
@@ -403,19 +457,17 @@ class LeaderFaults(Faults):
 
 
 class SlowFaults(Faults):
-    failover_after = "1s"
-
     def test_a_follower_leaves(self):
-        self.go_on_after_leaving(self.followers[0])
+        self.go_on_after_leaving(self.follower)
 
     def test_the_leader_freezes(self):
         self.go_on_after(self.leader, nodes.Node.pause)
 
     def test_a_follower_dies(self):
-        self.go_on_after(self.followers[0], nodes.Node.kill)
+        self.go_on_after(self.follower, nodes.Node.kill)
 
     def test_a_follower_freezes(self):
-        self.go_on_after(self.followers[0], nodes.Node.pause)
+        self.go_on_after(self.follower, nodes.Node.pause)
 
 
 if __name__ == "__main__":

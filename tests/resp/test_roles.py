@@ -3,7 +3,7 @@
 import re
 import unittest
 
-from support import Raw, encode, nodes
+from support import Raw, encode, nodes, wait_while_leading
 
 FLAGS = ("--redis-cluster", "--redis-roles", "leader")
 
@@ -56,7 +56,7 @@ class Roles(unittest.TestCase):
 
     def leader_and_follower(self):
         """With one voter, a busy machine cannot move the leadership."""
-        flags = (*FLAGS, "--max-voters", "1", "--failover-after", "3s")
+        flags = (*FLAGS, "--max-voters", "1")
         leader = self.nodes.add("n1", *nodes.free_ports(2), flags=flags).start().wait_ok()
         follower = self.nodes.add("n2", *nodes.free_ports(2), [leader.peer], flags).start()
         self.assertIs(agreed_leader([leader, follower.wait_ok()]), leader)
@@ -75,13 +75,11 @@ class Roles(unittest.TestCase):
         agreed_leader([node for node in cluster if node is not leader])
 
     def test_a_leader_without_a_client_port_has_one_substitute(self):
-        cluster = self.nodes.cluster(2, (*FLAGS, *nodes.STEADY))
+        cluster = self.nodes.cluster(2, FLAGS)
         hidden = self.nodes.add("hidden", 0, *nodes.free_ports(1), [cluster[0].peer], FLAGS).start()
         nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "it votes")
-        cluster[0].ask("RAM.TRANSFER", hidden.name)
-        nodes.wait_until(lambda: all(node.status()["leader"] == hidden.name for node in cluster),
-                         "it leads")
-        nodes.wait_until(lambda: any(agree_on(node, cluster) for node in cluster), "both agree")
+        wait_while_leading(hidden.name, cluster,
+                           lambda: any(agree_on(node, cluster) for node in cluster), "both agree")
 
     def test_a_replica_takes_writes_scripts_and_pipelines(self):
         _, follower = self.leader_and_follower()

@@ -15,12 +15,12 @@ from generated.families.streams import CONSUMER_TIMES
 from generated.replies import read_reply, shown
 from generated.sequences import FAMILIES, ExtremeSequence, as_commands
 from generated.servers import Server, clipped
+from redis_files import AOF_OPTIONS
 from support import nodes
 
 FIRST_SEED = int(os.environ.get("RAM_SEED", "0"))
 SEEDS = int(os.environ.get("RAM_SEEDS", "2"))
 BATCHES = 40
-FLAGS = ("--request-timeout", "30s")
 FAMILY_OF_TYPE = {b"string": "strings", b"hash": "hashes", b"set": "sets", b"zset": "sorted_sets",
                   b"list": "lists", b"stream": "streams"}
 # A dump adds the time for which cluster time has paused to each TTL.
@@ -66,7 +66,7 @@ def state_of(node):
 class RoundTrip(unittest.TestCase):
     def setUp(self):
         self.processes = self.enterContext(nodes.Nodes())
-        (self.node,) = self.processes.cluster(1, FLAGS)
+        (self.node,) = self.processes.cluster(1)
         self.address = f"127.0.0.1:{self.node.client_port}"
         self.dump = self.processes.directory / "dump.ram"
 
@@ -97,7 +97,7 @@ class RoundTrip(unittest.TestCase):
             self.ram("load", str(path), self.address)
             self.assert_has(self.node, expected)
         with self.subTest("--found-from"), nodes.Nodes() as processes:
-            (node,) = processes.cluster(1, (*FLAGS, "--found-from", str(path)))
+            (node,) = processes.cluster(1, ("--found-from", str(path)))
             nodes.wait_until(lambda: node.is_ok() and "bootstrapped from" in node.log(),
                              "it has loaded the file")
             self.assert_has(node, expected)
@@ -150,8 +150,8 @@ class RoundTrip(unittest.TestCase):
 
     def test_files_of_redis_7_0_whose_last_id_is_below_a_deleted_one(self):
         folder = self.processes.directory
-        redis = support.RedisServer(
-            folder, options=("--appendonly", "yes", "--appendfsync", "always"))
+        # tidy: peer: its append-only file is one of the inputs
+        redis = support.RedisServer(folder, options=AOF_OPTIONS)
         self.addCleanup(redis.stop)
         with support.Raw(redis.port) as raw:
             for line in ("XADD x 1-1 a 1", "XADD x 5-0 a 1", "XDEL x 5-0", "XSETID x 2-0", "SAVE"):

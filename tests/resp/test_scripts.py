@@ -65,8 +65,7 @@ class Scripts(unittest.TestCase):
         cls.redis = support.RedisServer(directory)
         cls.addClassCleanup(cls.redis.stop)
         nodes = cls.enterClassContext(support.nodes.Nodes())
-        # On a busy machine, too, nobody's time is over before it has had its turn.
-        cls.nodes = nodes.cluster(3, flags=("--request-timeout", "20s"))
+        cls.nodes = nodes.cluster(3)
 
     def setUp(self):
         self.theirs = self.enterContext(Raw(self.redis.port))
@@ -255,6 +254,7 @@ class Scripts(unittest.TestCase):
     def test_a_script_ends_at_its_limits(self):
         with support.nodes.Nodes() as nodes, Raw(nodes.cluster(1)[0].client_port) as hasty:
             self.assertIn(b"\n5000\r", hasty.ask("CONFIG", "GET", "lua-time-limit"))
+            # tidy: timing: the subject is how these two settings limit a script
             for name, value, limit in (("request-timeout", "9s", b"9s"),
                                        ("script-timeout", "200ms", b"200ms"),
                                        ("request-timeout", "8s", b"200ms")):
@@ -285,7 +285,6 @@ class Scripts(unittest.TestCase):
                   "return cjson.encode(t)", "0")
 
 
-@unittest.skipIf(support.nodes.has_thread_sanitizer(), "the sanitizer cannot run within the limits")
 class SmallProcess(unittest.TestCase):
     def test_deep_recursion_does_not_depend_on_the_stack_limit(self):
         nodes = self.enterContext(support.nodes.Nodes())
@@ -298,7 +297,7 @@ class SmallProcess(unittest.TestCase):
 
     def test_a_failed_allocation_ends_the_script(self):
         nodes = self.enterContext(support.nodes.Nodes())
-        node, = nodes.cluster(1, flags=("--request-timeout", "20s"))
+        node, = nodes.cluster(1)
         raw = self.enterContext(Raw(node.client_port))
         # Starts the threads for fast and for slow scripts.
         raw.ask("EVAL", "for i = 1, 3e6 do end", "0")
@@ -310,6 +309,9 @@ class SmallProcess(unittest.TestCase):
         self.assertIn(b"memory", reply)
         self.assertIsNone(node.ask("GET", "a"))
 
+
+if support.nodes.sanitizer():
+    del SmallProcess  # a sanitizer cannot run within these limits
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -20,8 +20,7 @@ class Sets(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         processes = cls.enterClassContext(nodes.Nodes())
-        cls.cluster = processes.cluster(3, flags=("--request-timeout", "30s",
-                                                  "--failover-after", "2s"))
+        cls.cluster = processes.cluster(3)
         cls.clients = [cls.enterClassContext(node.connect()) for node in cls.cluster]
 
     def setUp(self):

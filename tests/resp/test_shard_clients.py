@@ -12,7 +12,6 @@ import redis
 import test_ioredis
 from support import nodes
 from test_redis_cluster import NodeClient, redis_py
-from test_shard_features import FLAGS
 
 import npm
 import shards
@@ -82,7 +81,7 @@ class RedisPy:
 
 class Libraries(unittest.TestCase):
     def test_a_split_and_killed_leaders(self):
-        deployment = self.enterContext(shards.Deployment(flags=FLAGS)).start("a")
+        deployment = self.enterContext(shards.Deployment()).start("a")
         for copy in deployment.add_shard("b", parent="a"):
             nodes.wait_until(lambda: copy.status().get("shard_state") == "copy", "it is a copy")
         ports = [node.client_port for node in deployment["a"]]

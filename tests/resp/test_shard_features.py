@@ -9,8 +9,6 @@ from support import Raw, encode, nodes, run
 
 import shards
 
-# With these timeouts, a stall of the machine fails no command.
-FLAGS = (*nodes.STEADY, "--request-timeout", "60s", "--script-timeout", "60s")
 INCREMENT = "return redis.call('INCR', KEYS[1])"
 CROSSSLOT = b"-CROSSSLOT Keys in request don't hash to the same slot\r\n"
 NON_LOCAL = b"-ERR Script attempted to access a non local key in a cluster node\r\n"
@@ -32,7 +30,7 @@ class Split(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.deployment = cls.enterClassContext(shards.Deployment(size=1, flags=FLAGS)).start("s0")
+        cls.deployment = cls.enterClassContext(shards.Deployment(size=1)).start("s0")
 
     def setUp(self):
         number = len(self.deployment.shards)
@@ -217,7 +215,7 @@ class Split(unittest.TestCase):
 
 class Memory(unittest.TestCase):
     def test_a_full_shard_splits_and_then_has_room(self):
-        deployment = self.enterContext(shards.Deployment(1, (*FLAGS, "--max-memory", "8MiB")))
+        deployment = self.enterContext(shards.Deployment(1, ("--max-memory", "8MiB")))
         client = self.enterContext(deployment.start("a").client())
         with self.assertRaisesRegex(nodes.resp.NotApplied, "^OOM"):
             for count in range(1000):
@@ -233,7 +231,7 @@ class Memory(unittest.TestCase):
 
 class LargeResults(unittest.TestCase):
     def test_a_staged_result_is_stored_whole_or_redirected(self):
-        deployment = self.enterContext(shards.Deployment(1, FLAGS)).start("a")
+        deployment = self.enterContext(shards.Deployment(1)).start("a")
         client = self.enterContext(deployment.client())
         for batch in range(40):
             client.call("SADD", "{a}all", *(f"{batch}:{i}".ljust(1000) for i in range(1000)))

@@ -10,7 +10,7 @@ from support import nodes
 class Deletions(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(1, ("--request-timeout", "60s"))
+        (cls.node,) = cls.enterClassContext(nodes.Nodes()).cluster(1)
 
     def setUp(self):
         self.call = self.enterContext(self.node.connect()).call
@@ -86,8 +86,7 @@ class Deletions(unittest.TestCase):
         self.assertEqual(self.ask("XTRIM s MAXLEN 0 DELREF"), 3)
 
     def test_below_level_3_nothing_is_applied(self):
-        (node,) = self.enterContext(nodes.Nodes()).cluster(
-            1, ("--hold-level", "2", "--request-timeout", "60s"))
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1, ("--hold-level", "2"))
         node.ask(*"XADD s KEEPREF MAXLEN 5 1 f v".split())
         node.ask(*"XGROUP CREATE s g 0".split())
         with support.Raw(node.client_port) as raw:

@@ -12,7 +12,7 @@ from support import Raw, encode, nodes
 class ThreeNodes(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-        self.all = self.nodes.cluster(3, nodes.STEADY)
+        self.all = self.nodes.cluster(3)
 
     def raw(self, node):
         return self.enterContext(Raw(node.client_port))
@@ -40,8 +40,6 @@ class ThreeNodes(unittest.TestCase):
     def test_pipelines_through_all_nodes_count_every_increment(self):
         count = 3_000
         errors = []
-        for node in self.all:  # a sanitizer makes the last commands wait for seconds
-            node.ask("CONFIG", "SET", "request-timeout", "60s")
 
         def add(node):
             try:
@@ -98,6 +96,9 @@ class ThreeNodes(unittest.TestCase):
         nodes.wait_equal_digests(self.all)
 
     def test_members_and_copies(self):
+        nodes.without_election(self.all, self.check_members_and_copies)
+
+    def check_members_and_copies(self, *_):
         for node in self.all:
             members = node.members()
             self.assertEqual(sorted(member["name"] for member in members), ["n1", "n2", "n3"])

@@ -98,7 +98,7 @@ class Watches(unittest.TestCase):
         self.assertEqual(soon(changes)[1:], ["owner-gone", "0", "lock"])
 
     def test_what_scripts_do_at_the_same_time_is_told_one_by_one(self):
-        one, two, _ = self.nodes.cluster(3, flags=["--request-timeout", "20s"])
+        one, two, _ = self.nodes.cluster(3)
         changes = follow([two.client_port], "count")
         self.assertIsNone(soon(changes))
 
