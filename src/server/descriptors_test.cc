@@ -37,11 +37,14 @@ TEST_F(Descriptors, AreNeverLowered) {
   EXPECT_EQ(now(), 64U);
 }
 
+// Other systems may have no hard limit.
+#ifdef __linux__
 TEST_F(Descriptors, StopAtWhatTheSystemAllows) {
-  if (before_.rlim_max == RLIM_INFINITY) GTEST_SKIP() << "nothing stops them here";
+  ASSERT_NE(before_.rlim_max, RLIM_INFINITY);
   lower_to(64);
   EXPECT_EQ(raise_descriptors(before_.rlim_max + 1), before_.rlim_max);
 }
+#endif
 
 TEST(ClientShare, IsWholeWhereAllIsThatIsWanted) {
   for (const uint64_t descriptors : {uint64_t{kDescriptorsWanted}, uint64_t{RLIM_INFINITY}}) {

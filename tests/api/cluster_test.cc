@@ -83,11 +83,11 @@ TEST(Cluster, ACheckOfManyKeysRefusesOnlyThoseWithAWriteUnderWay) {
 
 TEST(Cluster, EveryNodeNamesTheSameMembersAndLeader) {
   TestCluster cluster(3);
-  const std::string leader = cluster[cluster.leader()].name();
   for (size_t i = 0; i < 3; ++i) {
     ASSERT_TRUE(eventually([&] { return cluster[i].status()->voters == 3; }));
+    EXPECT_TRUE(eventually(
+        [&] { return cluster[i].status()->leader == cluster[cluster.leader()].name(); }));
     const NodeStatus status = *cluster[i].status();
-    EXPECT_EQ(status.leader, leader);
     EXPECT_EQ(status.members, 3);
     EXPECT_EQ(status.cluster, cluster[0].status()->cluster);
     EXPECT_EQ(cluster[i].members()->size(), 3);
@@ -184,17 +184,17 @@ void kill_and_restart(TestCluster& cluster, size_t victim) {
 }
 
 TEST(Cluster, AFollowerThatWasKilledComesBackWhole) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   kill_and_restart(cluster, (cluster.leader() + 1) % 3);
 }
 
 TEST(Cluster, ALeaderThatWasKilledComesBackWhole) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   kill_and_restart(cluster, cluster.leader());
 }
 
 TEST(Cluster, WithoutAMajorityCallsEndByTheirDeadline) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   const size_t survivor = cluster.leader();
   cluster.kill((survivor + 1) % 3);
   cluster.kill((survivor + 2) % 3);
@@ -208,7 +208,7 @@ TEST(Cluster, WithoutAMajorityCallsEndByTheirDeadline) {
 }
 
 TEST(Cluster, CallsThatCannotEndAreEndedByStopping) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   const size_t survivor = cluster.leader();
   cluster.kill((survivor + 1) % 3);
   cluster.kill((survivor + 2) % 3);
@@ -263,13 +263,12 @@ TEST(Cluster, WhoStopsLeavesAndIsNotMissed) {
   options.name = "n4";
   options.cluster_listen = "127.0.0.1:0";
   options.join = {cluster[1].address()};
-  options.leave_timeout = kPatience;
   Result<std::unique_ptr<Node>> fourth = Node::start(options);
   ASSERT_TRUE(fourth.ok());
   ASSERT_TRUE((*fourth)->wait_until_ok(kPatience).ok());
   EXPECT_EQ(cluster[0].status()->members, 4);
   // As the leader, which has most to hand over.
-  Status moved = cluster[0].transfer("n4", {.timeout = kPatience});
+  Status moved = cluster[0].transfer("n4");
   EXPECT_TRUE(moved.ok()) << moved.message();
   EXPECT_EQ((*fourth)->status()->role, NodeRole::kLeader);
   EXPECT_TRUE((*fourth)->table("t").put("a", "1").ok());
@@ -281,12 +280,12 @@ TEST(Cluster, WhoStopsLeavesAndIsNotMissed) {
 }
 
 TEST(Cluster, WithNobodyToLetItGoANodeStopsWhenItsTimeIsUp) {
-  TestCluster cluster(2);
+  TestCluster cluster(2, stop_without_leaving);
   NodeOptions options = cluster.options(0);
   options.name = "n3";
   options.cluster_listen = "127.0.0.1:0";
   options.join = {cluster[0].address()};
-  options.leave_timeout = 200ms;
+  options.leave_timeout = 200ms;  // tidy: timing: this option is the subject
   Result<std::unique_ptr<Node>> third = Node::start(options);
   ASSERT_TRUE(third.ok());
   ASSERT_TRUE((*third)->wait_until_ok(kPatience).ok());
@@ -297,7 +296,7 @@ TEST(Cluster, WithNobodyToLetItGoANodeStopsWhenItsTimeIsUp) {
 }
 
 TEST(Cluster, OnlyTheDeadAreEvicted) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   EXPECT_EQ(cluster[0].evict("n2").code(), Code::kInvalid);
   EXPECT_EQ(cluster[0].evict("nobody").code(), Code::kInvalid);
   cluster.kill(1);
@@ -309,7 +308,7 @@ TEST(Cluster, OnlyTheDeadAreEvicted) {
 }
 
 TEST(Cluster, ListenersHearWhatHappens) {
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   std::mutex mutex;
   std::vector<std::string> heard;
   const size_t leader = cluster.leader();
@@ -325,7 +324,7 @@ TEST(Cluster, ListenersHearWhatHappens) {
     });
   };
   const std::string name = "n" + std::to_string(leader + 1);
-  EXPECT_TRUE(has("leader-changed " + name));
+  EXPECT_TRUE(has("leader-changed " + cluster[cluster.leader()].name()));
   EXPECT_TRUE(has("current " + name));
   const size_t victim = (leader + 1) % 3;
   const std::string lost = "n" + std::to_string(victim + 1);
@@ -340,7 +339,7 @@ TEST(Cluster, ListenersHearWhatHappens) {
 TEST(Cluster, AFollowersListenerHearsOfEachDeadLeaderOnceAndThenOfTheLostQuorum) {
   std::mutex mutex;
   std::array<std::vector<Event>, 3> heard;
-  TestCluster cluster(3);
+  TestCluster cluster(3, stop_without_leaving);
   std::array<Listening, 3> listeners;
   for (size_t at = 0; at < 3; ++at) {
     Result<Listening> listening = cluster[at].listen([&, at](const Event& event) {

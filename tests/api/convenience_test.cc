@@ -128,7 +128,7 @@ TEST_F(Convenience, FuturesHaveTheResultsOfTheBlockingCalls) {
 TEST_F(Convenience, AFutureHoldsAFailureAndOutlivesItsNode) {
   ASSERT_TRUE(node_.stop().ok());
   std::future<Result<uint64_t>> put = async(table_).put("k", "v");
-  cluster_.kill(0);
+  cluster_.destroy(0);
   EXPECT_EQ(put.get().status().code(), Code::kUnavailable);
 }
 

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <chrono>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -24,7 +23,6 @@ class Discovery : public ::testing::Test {
     options.cluster_listen = "127.0.0.1:0";
     options.wait_for_join = true;
     options.cluster_secret = std::string(32, 's');
-    options.leave_timeout = std::chrono::seconds(0);
     options.log = log_.sink(name);
     return options;
   }

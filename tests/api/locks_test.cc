@@ -145,7 +145,7 @@ TEST_F(Locks, AWaitGoesOnWhileTheNodeIsJoining) {
 
 TEST_F(Locks, ALockOutlivesItsNode) {
   Lock lock = *Lock::acquire(table_, "k", "holder");
-  cluster_.kill(0);
+  cluster_.destroy(0);
   EXPECT_TRUE(lock.wait_until_lost());
   EXPECT_TRUE(lock.release().ok());
 }
@@ -197,12 +197,6 @@ TEST_F(Locks, AnObserverSeesEachLeaderWithItsToken) {
 class LockFailures : public ::testing::Test {
  protected:
   static constexpr size_t kNobody = 3;
-
-  static void fail_over_quickly(NodeOptions& options) {
-    options.failover_after = 200ms;
-    options.owner_timeout = 1s;
-    options.request_timeout = 2s;
-  }
 
   void start_contenders(size_t at) {
     for (const bool campaigns : {false, true}) {
@@ -286,7 +280,7 @@ class LockFailures : public ::testing::Test {
     }
   }
 
-  TestCluster cluster_{3, fail_over_quickly};
+  TestCluster cluster_{3, stop_without_leaving};
   std::mutex mutex_;
   std::set<const Lock*> holders_;
   std::set<uint64_t> tokens_;

@@ -99,7 +99,7 @@ TEST_F(MessagesTest, ANodeThatStopsSaysSoToItsListeners) {
   EXPECT_THAT(heard.all(), ElementsAre("the node has stopped"));
   EXPECT_THAT(cluster_[0].subscribe("news", into(heard)).status().message(),
               HasSubstr("the node has stopped"));
-  cluster_.kill(0);  // `one` outlives its node
+  cluster_.destroy(0);  // `one` outlives its node
 }
 
 TEST_F(MessagesTest, AListenerThatIsNoneIsRefused) {

@@ -115,7 +115,7 @@ TEST_F(Misuse, AfterAForkNoBlockingCallWaitsForTheNodeThatStayedInTheParent) {
     expect_elsewhere("listen", node_.listen([](const Event&) {}).status());
     expect_elsewhere("watch", node_.watch([](const Result<Change>&) {}).status());
     expect_elsewhere("stop", node_.stop());
-    cluster_.kill(0);  // the destructor
+    cluster_.destroy(0);  // the destructor
   });
   EXPECT_EQ(code, 0);
   EXPECT_THAT(table_.get("a").value(), Optional(std::string("1")));
@@ -216,10 +216,9 @@ TEST_F(Misuse, AfterAForkNobodyWaitsForAListenerToEvents) {
   telling.join();
 }
 
+// The thread sanitizer allows a child no threads.
+#if !defined(__SANITIZE_THREAD__)
 TEST_F(Misuse, AChildMayHaveANodeOfItsOwn) {
-#if defined(__SANITIZE_THREAD__)
-  GTEST_SKIP() << "the thread sanitizer allows a child no threads";
-#endif
   EXPECT_EQ(in_a_child([] {
               NodeOptions options;
               options.cluster_listen = "127.0.0.1:0";
@@ -231,6 +230,7 @@ TEST_F(Misuse, AChildMayHaveANodeOfItsOwn) {
             }),
             0);
 }
+#endif
 
 // ---- from callbacks ----
 

@@ -251,7 +251,7 @@ TEST_F(NodeTest, CallsUnderWayEndWhenTheNodeStops) {
     });
     table_.get("0", {}, [&](auto) { ++ended; });
   }
-  cluster_.kill(0);
+  cluster_.destroy(0);
   EXPECT_EQ(ended, begun);
 }
 

@@ -120,9 +120,8 @@ TEST_F(OrderedTable, OtherTablesHaveNoRanges) {
 
 TEST_F(OrderedTable, OneCallErasesAtMostTenThousandRows) {
   fill(numbers(kErasedRowsMax + 1));
-  const WriteOptions patient{.timeout = testing::kPatience};
-  EXPECT_EQ(table_.erase_range({}, UINT64_MAX, patient).status().code(), Code::kInvalid);
-  EXPECT_EQ(*table_.erase_range({}, kErasedRowsMax, patient), kErasedRowsMax);
+  EXPECT_EQ(table_.erase_range({}, UINT64_MAX).status().code(), Code::kInvalid);
+  EXPECT_EQ(*table_.erase_range({}, kErasedRowsMax), kErasedRowsMax);
   EXPECT_EQ(keys_of(*table_.range()), Keys{"110000"});
 }
 

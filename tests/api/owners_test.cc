@@ -55,7 +55,7 @@ TEST_F(OwnersApi, OnesWhoseNodeEndsAreToldAndTheOthersEndTheirKeys) {
   std::atomic<bool> lost = false;
   const Owner owner = *cluster_[0].owner([&lost] { lost = true; });
   ASSERT_TRUE(cluster_[0].table("t").put("k", "v", {.owner = &owner}).ok());
-  cluster_.kill(0);
+  cluster_.destroy(0);
   EXPECT_TRUE(lost);
   EXPECT_FALSE(owner.holds());
   EXPECT_TRUE(is_gone_everywhere("k"));

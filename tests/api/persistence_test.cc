@@ -21,15 +21,11 @@ class DataDir : public ::testing::Test {
   void SetUp() override { ASSERT_NE(::mkdtemp(root_.data()), nullptr); }
   void TearDown() override { std::filesystem::remove_all(root_); }
 
-  void add_disk(NodeOptions& options) const {
-    options.data_dir = root_ + "/" + options.name;
-    options.leave_timeout = kPatience;
-  }
+  void add_disk(NodeOptions& options) const { options.data_dir = root_ + "/" + options.name; }
   NodeOptions single(const std::string& name) {
     NodeOptions options;
     options.name = name;
     options.cluster_listen = "127.0.0.1:0";
-    options.request_timeout = kPatience;
     options.log = log_.sink(name);
     add_disk(options);
     return options;
@@ -71,7 +67,7 @@ TEST_F(DataDir, StopKeepsTheMemberAndLeaveRemovesIt) {
   ASSERT_TRUE(cluster[0].table("t").put("k", "v").ok());
   EXPECT_EQ(cluster[0].status()->voters, 3U);
 
-  cluster.kill(2);
+  cluster.destroy(2);
   cluster.restart(2);
   std::promise<Result<SyncedNodes>> answer;
   cluster[0].wait_for_syncs({.local = true, .others = 2}, kPatience,

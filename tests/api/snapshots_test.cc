@@ -161,7 +161,7 @@ TEST_F(Snapshots, AWatchIsToldThatItsNodeIsGoneAndOutlivesIt) {
   const Result<SnapshotWatch> watch = table_.follow("k", calls_.listener());
   const uint64_t revision = *table_.put("k", "1");
   calls_.lines(2);
-  cluster_.kill(0);
+  cluster_.destroy(0);
   EXPECT_THAT(calls_.lines(3), ElementsAre("snapshot", "k=1", "unavailable"));
   EXPECT_EQ(watch->place().revision, revision);
 }
@@ -177,7 +177,7 @@ TEST_F(Snapshots, TheLastCallbackMayCallTheNodeThatIsBeingDestroyed) {
     answer.set_value(is_late ? Code::kOk : table_.put("k", "1").status().code());
   };
   const Result<SnapshotWatch> watch = table_.follow("k", listener);
-  cluster_.kill(0);
+  cluster_.destroy(0);
   destroyed.set_value();
   EXPECT_EQ(answer.get_future().get(), Code::kUnavailable);
 }
@@ -201,7 +201,7 @@ TEST(SnapshotsDeathTest, AWatchThatItsOwnCallbackDestroysEndsTheProcessWithItsRe
       (void)table.put("k", "1");
       eventually([] { return false; });
     }
-    cluster.kill(0);
+    cluster.destroy(0);
   };
   EXPECT_DEATH(destroy_in_callback(true), "destroyed_by_its_own_callback");
   EXPECT_DEATH(destroy_in_callback(false), "destroyed_by_its_own_callback");

@@ -7,17 +7,27 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <deque>
 #include <thread>
 
 namespace ram::testing {
 
 using namespace std::chrono_literals;
 
+// Linux lets a node listen on a port that stays bound here, and gives it to no other test.
+#ifdef __linux__
+constexpr size_t kPortsHeld = 16;
+#else
+constexpr size_t kPortsHeld = 0;
+#endif
+
 std::vector<uint16_t> free_ports(size_t count) {
   std::vector<uint16_t> ports;
-  std::vector<int> sockets;  // held until all are found, so that they differ
+  static std::deque<int> sockets;  // held at least until all are found, so that they differ
   for (size_t i = 0; i < count; ++i) {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int on = 1;
+    EXPECT_EQ(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
     sockaddr_in address{};
     address.sin_family = AF_INET;
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
@@ -28,7 +38,7 @@ std::vector<uint16_t> free_ports(size_t count) {
     ports.push_back(ntohs(address.sin_port));
     sockets.push_back(fd);
   }
-  for (const int fd : sockets) close(fd);
+  for (; sockets.size() > kPortsHeld; sockets.pop_front()) close(sockets.front());
   return ports;
 }
 
@@ -65,6 +75,10 @@ LogLines::~LogLines() {
 
 // ---- TestCluster ----
 
+void stop_without_leaving(NodeOptions& options) {
+  options.leave_timeout = 0s;  // tidy: timing: the only way to crash one node of a process
+}
+
 TestCluster::TestCluster(size_t size, std::function<void(NodeOptions&)> adjust)
     : adjust_(std::move(adjust)) {
   for (const uint16_t port : free_ports(size)) {
@@ -88,14 +102,20 @@ NodeOptions TestCluster::options(size_t i) {
   options.name = name;
   options.cluster_listen = addresses_[i];
   options.join = addresses_;
-  options.request_timeout = kPatience;
-  // A busy machine pauses everyone; no test here measures how fast a failover is.
-  options.failover_after = 1s;
-  options.leave_timeout = 0s;  // kill() is no farewell
+#if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
+  // Sanitized code is 5 to 15 times slower. No other place adds slack for that.
+  options.request_timeout = kPatience;                     // tidy: timing: sanitizers
+  if (addresses_.size() > 1) options.failover_after = 1s;  // tidy: timing: sanitizers
+#endif
   options.log_from = Severity::kDebug;
   options.log = log_.sink(name);
   if (adjust_) adjust_(options);
   return options;
+}
+
+void TestCluster::kill(size_t i) {
+  EXPECT_EQ(options(i).leave_timeout, 0s) << "this node would leave, and not crash";
+  destroy(i);
 }
 
 void TestCluster::restart(size_t i) {

@@ -35,6 +35,11 @@ class LogLines {
   std::vector<std::string> lines_;
 };
 
+// For tests of crashes. Nodes with this option stop at once, so the others notice only by their
+// silence.
+void stop_without_leaving(NodeOptions& options);
+
+// Its nodes have the default timeouts, except under a sanitizer.
 class TestCluster {
  public:
   // Starts `size` nodes that found a cluster, n1 and up, and waits until all are ok.
@@ -45,7 +50,9 @@ class TestCluster {
   Node& operator[](size_t i) { return *nodes_[i]; }
   size_t size() const { return nodes_.size(); }
   bool runs(size_t i) const { return nodes_[i] != nullptr; }
-  void kill(size_t i) { nodes_[i].reset(); }
+  void destroy(size_t i) { nodes_[i].reset(); }
+  // As a crash. Requires: stop_without_leaving.
+  void kill(size_t i);
   // Starts node i again and waits until it is ok.
   void restart(size_t i);
   // The one that leads, as soon as one does.

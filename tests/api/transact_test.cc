@@ -270,11 +270,6 @@ TEST_F(TransactTest, TheCallbackFormPausesToo) {
 // Each run starts a write on every node, from another thread, and gives it time to come first.
 class ContendedTransact : public ::testing::Test {
  protected:
-  static void long_timeouts(NodeOptions& options) {
-    options.failover_after = 1500ms;
-    options.request_timeout = kPatience;
-  }
-
   void let_others_write(std::chrono::milliseconds patience) {
     std::vector<std::future<void>> writes;
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -289,7 +284,7 @@ class ContendedTransact : public ::testing::Test {
     for (const std::future<void>& write : writes) write.wait_until(until);
   }
 
-  TestCluster cluster_{3, long_timeouts};
+  TestCluster cluster_{3};
 };
 
 TEST_F(ContendedTransact, CommitsWhoeverElseWrites) {
@@ -308,7 +303,8 @@ TEST_F(ContendedTransact, ALongProgramCommitsToo) {
       cluster_[(cluster_.leader() + 1) % 3].transact([&](Attempt& attempt) {
         attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
         let_others_write(50ms);
-        std::this_thread::sleep_for(800ms);  // tidy: sleep: stands for long work
+        // tidy: sleep: stands for work that outlasts an ordinary reservation
+        std::this_thread::sleep_for(cluster_.options(0).failover_after);
       });
   EXPECT_TRUE(done.ok()) << done.status().message();
 }
@@ -326,14 +322,15 @@ TEST_F(ContendedTransact, AProgramMayWriteInItsReservation) {
 }
 
 TEST(Transact, ALongProgramThatConflictsWithItselfIsToldWhy) {
-  TestCluster cluster(1, [](NodeOptions& options) { options.failover_after = 100ms; });
+  TestCluster cluster(1);
   const Result<uint64_t> done = cluster[0].transact(
       [&](Attempt& attempt) {
-        const auto until = std::chrono::steady_clock::now() + 40ms;
         attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
-        while (std::chrono::steady_clock::now() < until) (void)cluster[0].table("t").add("hot", 1);
+        (void)cluster[0].table("t").add("hot", 1);
+        // tidy: sleep: stands for work that takes more than a third of failover_after
+        std::this_thread::sleep_for(200ms);
       },
-      {.timeout = 1500ms});
+      {.timeout = 2500ms});
   EXPECT_EQ(done.status().code(), Code::kUnavailable);
   EXPECT_THAT(done.status().message(), HasSubstr("it ran for"));
 }
@@ -342,7 +339,7 @@ TEST(Transact, AReservationMayOutliveItsNode) {
   TestCluster cluster(1);
   const Result<Reservation> reserved = Reservation::request(cluster[0], {});
   EXPECT_TRUE(reserved.ok()) << reserved.status().message();
-  cluster.kill(0);
+  cluster.destroy(0);
 }
 
 // Money is moved between tables by three nodes at once, and counted by all of them.

@@ -84,7 +84,7 @@ TEST_F(WatchesOfNodes, GoOnAtAnotherNode) {
   const Result<Watch> one = colors_.watch_prefix("", before.listener());
   ASSERT_TRUE(colors_.put("a", "1").ok());
   ASSERT_TRUE(before.has(1));
-  cluster_.kill(0);
+  cluster_.destroy(0);
   Table elsewhere = cluster_[1].table("colors");
   ASSERT_TRUE(eventually([&] { return elsewhere.put("b", "2").ok(); }));
   const Result<Watch> two = elsewhere.watch_prefix("", after.listener(), {.after = before.last()});
@@ -130,7 +130,7 @@ TEST_F(WatchesOfNodes, ANodeThatStopsSaysSo) {
   EXPECT_TRUE(cluster_[0].stop().ok());
   EXPECT_THAT(heard.all(), ElementsAre("the node has stopped"));
   EXPECT_EQ(colors_.watch("a", heard.listener()).status().code(), Code::kUnavailable);
-  cluster_.kill(0);  // `one` outlives its node
+  cluster_.destroy(0);  // `one` outlives its node
 }
 
 TEST_F(WatchesOfNodes, ListenersToEventsAreTakenBack) {
