@@ -12,8 +12,14 @@ export LANG=C.UTF-8 LC_ALL=C.UTF-8
 
 start_epmd() {
   local try
-  ERL_EPMD_PORT=$(erl -noshell -eval '{ok, S} = gen_tcp:listen(0, [{ip, loopback}]),
-    {ok, Port} = inet:port(S), io:write(Port), halt().')
+  # The port stays bound, so the kernel gives it to no other test. epmd can still listen on it.
+  read -r ERL_EPMD_PORT < <(exec python3 -c 'import signal, socket
+held = socket.socket()
+held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+held.bind(("127.0.0.1", 0))
+print(held.getsockname()[1], flush=True)
+signal.pause()')
+  started+=($!)
   export ERL_EPMD_PORT
   epmd -address 127.0.0.1 &
   started+=($!)

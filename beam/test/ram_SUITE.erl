@@ -208,7 +208,7 @@ a_transaction_never_sees_two_clusters(_) ->
         A =:= old andalso parallel([Restart]),
         {A, ram:get(b)}
     end,
-    ?assertEqual({undefined, undefined}, ram:transaction(Fun, #{timeout => 30000})).
+    ?assertEqual({undefined, undefined}, ram:transaction(Fun)).
 
 a_transaction_that_always_conflicts_gives_up(_) ->
     ok = ram:await(infinity),
@@ -231,11 +231,11 @@ let_another_write(Patience) ->
 contended_funs_commit_in_a_reservation(_) ->
     ok = ram:put(hot, 0),
     Copy = fun() -> Hot = ram:get(hot), let_another_write(30), ram:put(seen, Hot) end,
-    ok = ram:transaction(Copy, #{timeout => 30000}),
-    ok = ram:transaction(fun() -> Copy(), timer:sleep(300), Copy() end, #{timeout => 30000}),
+    ok = ram:transaction(Copy),
+    ok = ram:transaction(fun() -> Copy(), timer:sleep(300), Copy() end),
     Read = fun() -> _ = ram:get(seen), let_another_write(30), ram:get(hot) end,
-    ?assert(ram:transaction(Read, #{timeout => 30000}) > ram:get(seen)),
-    ok = ram:update(hot, 0, fun(_) -> let_another_write(30), -1000 end, #{timeout => 30000}),
+    ?assert(ram:transaction(Read) > ram:get(seen)),
+    ok = ram:update(hot, 0, fun(_) -> let_another_write(30), -1000 end),
     ?assert(ram:get(hot) < 0).
 
 a_transaction_too_long_for_a_reservation_is_told_why(_) ->
@@ -259,7 +259,7 @@ concurrent_transfers_keep_the_total(_) ->
         [ram:put(Account, ram:get(Account) + By) || By <- [-7, 7],
                                                     Account <- [ram_test:pick(Accounts)]]
     end,
-    Worker = fun() -> [ram:transaction(Transfer, #{timeout => 30000}) || _ <- lists:seq(1, 30)] end,
+    Worker = fun() -> [ram:transaction(Transfer) || _ <- lists:seq(1, 30)] end,
     parallel(lists:duplicate(8, Worker)),
     ?assertEqual(300, lists:sum([ram:get(Account) || Account <- Accounts])).
 
@@ -345,6 +345,7 @@ a_lock_excludes_and_is_released(_) ->
         ram:put(state, {Count + 1, Token})
     end,
     Worker = fun() ->
+        %% tidy: timing: the lock is not fair, so a worker may wait for all the others
         [ram:with_lock(lock, Critical, #{timeout => infinity}) || _ <- lists:seq(1, 10)]
     end,
     parallel(lists:duplicate(8, Worker)),
@@ -597,7 +598,7 @@ bad_settings_stop_the_start(_) ->
       [{[{expect, three}], "expect must be an integer"},
        {[Join, {secret, "short"}], "characters"},
        {[Join, {secret, ""}], "empty"},
-       {[Join, {failover_after, 1}], "failover"},
+       {[Join, {failover_after, 1}], "failover"},  % tidy: timing: a value that is refused
        {[{join, ["no port"]}], "join"}]),
     ok = restart_with([Join]),
     ?assertError(badarg, ram:register_name(needs_distribution, self())).

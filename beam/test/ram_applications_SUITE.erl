@@ -8,8 +8,6 @@
 
 -import(ram_test, [eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
 
--define(PATIENT, #{timeout => 60000}).
-
 all() ->
     [a_waiter_that_dies_or_times_out_leaves_the_queue, holders_survive_a_purge,
      a_queued_waiter_learns_that_there_is_no_cluster, the_wait_for_the_catalog_uses_up_the_timeout,
@@ -45,8 +43,7 @@ start_waiter(Place, Call) ->
 a_waiter_that_dies_or_times_out_leaves_the_queue(_) ->
     Lock = fun(Result, Options) -> ram:with_lock(lock, fun(_) -> Result end, Options) end,
     ram:with_lock(lock, fun(_) ->
-        [First, _, Third, _] = [start_waiter(N, fun() -> Lock(N, ?PATIENT) end)
-                                || N <- lists:seq(1, 4)],
+        [First, _, Third, _] = [start_waiter(N, fun() -> Lock(N, #{}) end) || N <- lists:seq(1, 4)],
         ?assertError({not_applied, conflict}, Lock(late, #{timeout => 1})),
         [exit(Pid, kill) || Pid <- [Third, First]]
     end),
@@ -58,7 +55,7 @@ a_queued_waiter_learns_that_there_is_no_cluster(_) ->
     ok = ram:start(),
     ok = sys:suspend(ram_cluster),
     Lock = fun(Options) -> ram:with_lock(lock, fun(_) -> locked end, Options) end,
-    start_waiter(1, fun() -> Lock(?PATIENT) end),
+    start_waiter(1, fun() -> Lock(#{}) end),
     ?assertError(noproc, Lock(#{timeout => 0})),
     ok = sys:resume(ram_cluster),
     ?assertEqual(locked, next_message()).
@@ -177,7 +174,7 @@ ttls_are_read_and_renewed(_) ->
     ?assertError(badarg, ram:expire(key, 0)).
 
 get_and_update_replies_to_each_caller(_) ->
-    Take = fun() -> ram:get_and_update(key, 1, fun(N) -> {N, N + 1} end, ?PATIENT) end,
+    Take = fun() -> ram:get_and_update(key, 1, fun(N) -> {N, N + 1} end) end,
     ?assertEqual(lists:seq(1, 100), lists:sort(parallel(lists:duplicate(100, Take)))),
     ?assertError(badarg, ram:get_and_update(key, 1, fun(N) -> N end)).
 
@@ -204,7 +201,7 @@ the_next_caller_fills_after_a_failure(_) ->
 
 waiters_take_a_value_that_is_put(_) ->
     Filler = start_filler(key),
-    [start_waiter(N, fun() -> ram:get_or_store(key, fun() -> N end, ?PATIENT) end) || N <- [1, 2]],
+    [start_waiter(N, fun() -> ram:get_or_store(key, fun() -> N end) end) || N <- [1, 2]],
     ok = ram:put(key, newer),
     ?assertEqual([newer, newer], [next_message(), next_message()]),
     ok = ram_owner:give_up(),  % the loss of its claim does not end the filler

@@ -9,8 +9,6 @@
 -import(ram_test_vm, [start/2, start_all/2, name/1, call/2, call/4, on_all/2, connect/1,
                       await_members/1, kill/1]).
 
--define(PATIENT, #{timeout => 30000}).
-
 all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
@@ -33,6 +31,9 @@ is_peer(Pid) ->
 
 status(Vm) ->
     call(Vm, fun ram:status/0).
+
+await(Vm) ->
+    ok = call(Vm, ram, await, [30000]).
 
 the_calls_of_ram_0_5_manage_a_cluster(_) ->
     [A, B, C] = Vms = start_all([a, b, c], #{release_cursor_count => 1000}),
@@ -76,6 +77,7 @@ nodes_that_connect_late_form_one_cluster(_) ->
     connect([A, B]),
     ?assertError(noproc, call(A, ram, put, [key, lost, #{timeout => 500}])),
     ?assertMatch(#{state := joining, waiting_for := <<"a connected node", _/binary>>}, status(A)),
+    %% tidy: timing: this call waits while the VMs connect and bootstrap
     Early = erpc:send_request(node(), ram_test_vm, call,
                               [A, ram, put, [key, 1, #{timeout => 30000}]]),
     connect(Vms),
@@ -92,7 +94,8 @@ a_rolling_deploy_under_new_names_keeps_the_data(_) ->
     Replace = fun(Newcomer, [Leaving | Staying] = Running) ->
         connect([Newcomer | Running]),
         ok = call(Newcomer, fun ram:start/0),
-        _ = call(Newcomer, ram, incr, [deploys, 1, #{timeout => 30000}]),
+        await(Newcomer),
+        _ = call(Newcomer, ram, incr, [deploys, 1]),
         ok = call(Leaving, fun init:stop/0),  % as SIGTERM does
         await_members(Staying ++ [Newcomer]),
         Staying ++ [Newcomer]
@@ -107,8 +110,7 @@ data_dir(Name, Config) ->
 data_dirs_survive_a_kill_of_all_nodes(Config) ->
     Start = fun() ->
         Vms = ram_test:parallel(
-                [fun() -> start(Name, #{expect => 3, data_dir => data_dir(Name, Config),
-                                        leave_timeout => 30000})
+                [fun() -> start(Name, #{expect => 3, data_dir => data_dir(Name, Config)})
                  end || Name <- [a, b, c]]),
         connect(Vms),
         on_all(Vms, fun ram:start/0),
@@ -117,13 +119,13 @@ data_dirs_survive_a_kill_of_all_nodes(Config) ->
         Vms
     end,
     Before = Start(),
-    ok = call(hd(Before), ram, put, [{user, 1}, #{name => ada}, #{timeout => 30000}]),
+    ok = call(hd(Before), ram, put, [{user, 1}, #{name => ada}]),
     #{durable := true, disk := ok, disk_start := empty, cluster := Cluster} = status(hd(Before)),
     [Token | _] = eventually(fun() -> [_ | _] = singleton_starts(hd(Before)) end),
     lists:foreach(fun ram_test_vm:kill/1, Before),
     [A, B, C] = After = Start(),
     eventually(fun() -> hd(singleton_starts(A)) > Token end),
-    ?assertEqual(#{name => ada}, call(C, ram, get, [{user, 1}, none, #{timeout => 30000}])),
+    ?assertEqual(#{name => ada}, call(C, ram, get, [{user, 1}])),
     ?assertMatch(#{disk_start := resumed, cluster := Cluster}, status(C)),
 
     ok = call(C, fun ram:stop/0),
@@ -139,7 +141,7 @@ a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
                                            count_downtime => true}),
     Run = fun() ->
         ok = ram:start(),
-        Result = {ram:incr(runs, 1, #{timeout => 30000}), ram:nodes()},
+        Result = {ram:incr(runs, 1), ram:nodes()},
         ok = ram:stop(),
         Result
     end,
@@ -148,11 +150,11 @@ a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
 
 %% Returns the fencing token of each start of the singleton so far, the latest first.
 singleton_starts(Vm) ->
-    call(Vm, ram, get, [starts, [], ?PATIENT]).
+    call(Vm, ram, get, [starts, []]).
 
 start_singleton() ->
     Child = fun(Token) ->
-        ok = ram:update(starts, [Token], fun(Earlier) -> [Token | Earlier] end, ?PATIENT),
+        ok = ram:update(starts, [Token], fun(Earlier) -> [Token | Earlier] end),
         ram_test_child:spec(polite)
     end,
     spawn(fun() -> {ok, _} = ram_singleton:start_link(one, Child), timer:sleep(infinity) end).
@@ -176,6 +178,7 @@ a_restarted_vm_holds_nothing_of_its_last_run(Config) ->
     lists:foreach(
       fun({Directory, Start}) ->
           Run = fun() ->
+              %% tidy: timing: the claims must not be freed by this timeout
               Vm = Start(#{data_dir => data_dir(Directory, Config), owner_timeout => 120000}),
               {Page, {ok, Ttl}} = call(Vm, Hold),
               await_singleton(Vm),
@@ -188,11 +191,11 @@ a_restarted_vm_holds_nothing_of_its_last_run(Config) ->
       end, [{named, fun(Settings) -> start(a, Settings) end},
             {unnamed, fun ram_test_vm:start_undistributed/1}]).
 
-%% The node stays a member, and `owner_timeout' is longer than the test waits.
+%% The node stays a member.
 a_singleton_leaves_a_durable_node_that_stops(Config) ->
     [A, B, _] = Vms = ram_test:parallel(
-        [fun() -> start(Name, #{data_dir => data_dir(Name, Config), owner_timeout => 120000,
-                                failover_after => 10000, leave_timeout => 30000})
+        %% tidy: timing: the singleton must not be freed by this timeout
+        [fun() -> start(Name, #{data_dir => data_dir(Name, Config), owner_timeout => 120000})
          end || Name <- [d, e, f]]),
     ok = call(A, ram, start_cluster, [name(Vms)]),
     await_members(Vms),
@@ -246,10 +249,11 @@ no_cluster_is_started_beside_a_paused_member(_) ->
     ram_test_vm:signal("STOP", A),
     Result = try call(B, ram, start_cluster, [[name(B)]]) after ram_test_vm:signal("CONT", A) end,
     ?assertEqual({error, {no_answer, [name(A)]}}, Result),
-    ?assertEqual(value, call(B, ram, get, [key, none, #{timeout => 30000}])).
+    await(B),
+    ?assertEqual(value, call(B, ram, get, [key])).
 
 a_survivor_recovers(_) ->
-    [A, B] = start_all([a, b], #{expect => 2, failover_after => 200}),
+    [A, B] = start_all([a, b], #{expect => 2}),
     ok = call(A, ram, start_cluster, [name([A, B])]),
     ok = call(A, ram, put, [key, value]),
     kill(B),
@@ -263,15 +267,16 @@ a_survivor_recovers(_) ->
     {error, {refused, Advice}} = call(A, fun ram:recover/0),
     ?assert(string:find(Advice, "ram:recover(#{others_are_dead => true})") =/= nomatch, Advice),
     {ok, _} = call(A, ram, recover, [#{others_are_dead => true}]),
-    Again = start(b, #{expect => 2, failover_after => 200}),
+    Again = start(b, #{expect => 2}),
     connect([A, Again]),
     ok = call(Again, fun ram:start/0),
-    ?assertEqual(value, call(Again, ram, get, [key, none, #{timeout => 30000}])).
+    await(Again),
+    ?assertEqual(value, call(Again, ram, get, [key])).
 
 %% A recovers without the write that C has seen, and C joins it without a restart.
 nothing_read_before_a_recovery_is_used_after_it(_) ->
     Proxy = ram_test_proxy:start(),
-    [A, B, C] = Vms = start_all([a, b, c], #{failover_after => 300}),
+    [A, B, C] = Vms = start_all([a, b, c], #{}),
     [ok = call(Vm, application, set_env,
                [[{ram, ram_test_proxy:settings(Proxy, ram_test_vm:os_pid(Vm))}]]) || Vm <- Vms],
     ok = call(A, ram, start_cluster, [name(Vms)]),
@@ -283,13 +288,13 @@ nothing_read_before_a_recovery_is_used_after_it(_) ->
     SetBoth(A, first),
     ram_test_proxy:isolate(Proxy, ram_test_vm:os_pid(A)),
     SetBoth(C, lost),
-    Patient = #{timeout => 60000},
+    Wait = #{timeout => 60000},  % tidy: timing: the transaction pauses for a whole recovery
     Pause = fun(lost) -> register(paused, self()), receive go -> unregister(paused) end, lost;
                (Value) -> Value
             end,
     Reader = erpc:send_request(node(), ram_test_vm, call,
                                [C, ram, transaction,
-                                [fun() -> {Pause(ram:get(a)), ram:get(b)} end, Patient]]),
+                                [fun() -> {Pause(ram:get(a)), ram:get(b)} end, Wait]]),
     eventually(fun() -> is_pid(call(C, erlang, whereis, [paused])) end),
     Epoch = call(C, fun ram_nif:epoch/0),
     kill(B),
@@ -331,7 +336,7 @@ distribution_may_start_after_the_application(_) ->
     await_members([A, Late#{node := Name}]).
 
 the_error_and_the_log_say_what_to_set(_) ->
-    call(start(a, #{failover_after => 100}), fun() ->
+    call(start(a, #{}), fun() ->
         Test = self(),
         Tell = fun(#{meta := #{application := ram}, msg := {_, [Line]}}, _) -> Test ! Line, stop;
                   (_, _) -> stop

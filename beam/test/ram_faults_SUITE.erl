@@ -8,9 +8,6 @@
 -import(ram_test, [eventually/1, parallel/1]).
 -import(ram_test_vm, [name/1, os_pid/1, call/2, call/4, on_all/2, await_members/1, leader_first/1]).
 
--define(SETTINGS, #{expect => 3, failover_after => 300, owner_timeout => 1500}).
--define(PATIENT, #{timeout => 30000}).
-
 all() ->
     [concurrent_updates_give_the_exact_sum, hand_offs_are_never_stale, a_name_is_won_once,
      lock_waiters_cost_a_few_writes_each, a_lock_can_be_tried, a_stampede_causes_one_run,
@@ -41,7 +38,7 @@ init_per_testcase(_, Config) ->
     Config.
 
 start_vm(Name, Proxy) ->
-    Vm = ram_test_vm:start(Name, ?SETTINGS),
+    Vm = ram_test_vm:start(Name, #{expect => 3}),
     ok = call(Vm, application, set_env, [[{ram, ram_test_proxy:settings(Proxy, os_pid(Vm))}]]),
     ok = call(Vm, fun ram:start/0),
     Vm#{short_name => Name}.
@@ -77,10 +74,9 @@ patiently(Vm, Fun) ->
 
 concurrent_updates_give_the_exact_sum(_) ->
     Increment = fun(N) -> N + 1 end,
-    Updater = fun() -> [ok = ram:update(sum, 1, Increment, ?PATIENT) || _ <- lists:seq(1, 25)] end,
+    Updater = fun() -> [ok = ram:update(sum, 1, Increment) || _ <- lists:seq(1, 25)] end,
     Transactor = fun() ->
-        [ram:transaction(fun() -> ram:put(sum, ram:get(sum, 0) + 1) end, ?PATIENT)
-         || _ <- lists:seq(1, 10)]
+        [ram:transaction(fun() -> ram:put(sum, ram:get(sum, 0) + 1) end) || _ <- lists:seq(1, 10)]
     end,
     on_all(vms(), fun() -> parallel([Transactor | lists:duplicate(10, Updater)]) end),
     ?assertEqual([780, 780, 780], on_all(vms(), fun() -> ram:get(sum) end)).
@@ -90,8 +86,8 @@ hand_offs_are_never_stale(_) ->
     [First | _] = vms(),
     Nodes = name(vms()),
     Lap = fun(N, Node) ->
-        ok = erpc:call(Node, ram, put, [baton, {N, Node}, ?PATIENT]),
-        Seen = erpc:multicall(Nodes -- [Node], ram, get, [baton, none, ?PATIENT]),
+        ok = erpc:call(Node, ram, put, [baton, {N, Node}]),
+        Seen = erpc:multicall(Nodes -- [Node], ram, get, [baton, none]),
         ?assertEqual([{ok, {N, Node}}, {ok, {N, Node}}], Seen)
     end,
     call(First, fun() -> [Lap(N, Node) || N <- lists:seq(1, 100), Node <- Nodes] end).
@@ -126,7 +122,8 @@ stampede(Count, Call) ->
 
 %% Each node tries once for each release.
 lock_waiters_cost_a_few_writes_each(_) ->
-    {Tokens, Writes} = stampede(40, fun() -> ram:with_lock(herd, fun(T) -> T end, ?PATIENT) end),
+    Wait = #{timeout => 30000},  % tidy: timing: the last waiter waits for 119 holders
+    {Tokens, Writes} = stampede(40, fun() -> ram:with_lock(herd, fun(T) -> T end, Wait) end),
     ?assertEqual(120, length(Tokens)),
     ?assert(Writes =< 5 * 120, Writes).
 
@@ -144,7 +141,8 @@ a_stampede_causes_one_run(_) ->
         eventually(fun() -> lists:sum(lists:map(Queued, Nodes)) =:= 1001 end),
         ram:incr(runs, 1)
     end,
-    {Values, Writes} = stampede(334, fun() -> ram:get_or_store(page, Load, ?PATIENT) end),
+    Wait = #{timeout => 30000},  % tidy: timing: `Load' keeps the lock until all others wait for it
+    {Values, Writes} = stampede(334, fun() -> ram:get_or_store(page, Load, Wait) end),
     ?assertEqual({[1], 1}, {Values, call(hd(vms()), ram, get, [runs])}),
     ?assert(Writes =< 20, Writes).
 
@@ -221,7 +219,7 @@ update_until_asked(Key, Acknowledged, InDoubt) ->
     receive
         {report, To} -> To ! {Acknowledged, InDoubt, ram_test:messages()}
     after 1 ->
-        try ram:update(Key, 1, fun(N) -> N + 1 end, #{timeout => 2000}) of
+        try ram:update(Key, 1, fun(N) -> N + 1 end) of
             ok -> update_until_asked(Key, Acknowledged + 1, InDoubt)
         catch
             error:{timeout, _} -> update_until_asked(Key, Acknowledged, InDoubt + 1);
@@ -310,7 +308,8 @@ a_killed_nodes_names_and_locks_are_freed(_) ->
     ?assertError({not_applied, conflict},
                  call(Other, ram, with_lock, [lock, fun(Next) -> Next end, #{timeout => 300}])),
     with_fault(kill, Victim, fun() ->
-        Next = patiently(Other, fun() -> ram:with_lock(lock, fun(Mine) -> Mine end, ?PATIENT) end),
+        Wait = #{timeout => 30000},  % tidy: timing: the lock can stay taken for `owner_timeout'
+        Next = patiently(Other, fun() -> ram:with_lock(lock, fun(Mine) -> Mine end, Wait) end),
         ?assert(Next > Token),
         eventually(fun() -> call(Other, ram, whereis_name, [doomed]) =:= undefined end)
     end).
@@ -320,7 +319,7 @@ a_killed_nodes_names_and_locks_are_freed(_) ->
 a_split_of_erlang_distribution_changes_nothing(_) ->
     [A, B, _] = vms(),
     call(A, fun() -> [disconnect_node(Node) || Node <- nodes()] end),
-    ok = call(A, ram, put, [split, value, ?PATIENT]),
+    ok = call(A, ram, put, [split, value]),
     ?assertEqual(value, call(B, ram, get, [split])),
     eventually(fun() -> ram_test_vm:connect(vms()) end).
 

@@ -1,6 +1,20 @@
 # The Elixir modules, on a cluster of one in this VM.
 
-ExUnit.start(max_cases: 21)
+defmodule SkipReport do
+  use GenServer
+
+  def init(_), do: {:ok, nil}
+
+  def handle_cast({:test_finished, %{state: {kind, why}} = test}, nil)
+      when kind in [:skipped, :excluded] do
+    IO.puts("\nSKIPPED IN PART: #{test.name}: #{why}")
+    {:noreply, nil}
+  end
+
+  def handle_cast(_, nil), do: {:noreply, nil}
+end
+
+ExUnit.start(max_cases: 21, formatters: [ExUnit.CLIFormatter, SkipReport])
 Logger.configure(level: :warning)
 
 # The async modules run first, all at once, with the same key, table, name and lock.

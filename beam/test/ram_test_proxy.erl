@@ -40,10 +40,14 @@ isolate({_, Table}, OsPid) ->
 heal({_, Table}) ->
     true = ets:delete(Table, isolated).
 
+%% The port stays bound, so the kernel gives it to no other test. A server can still listen on it.
 free_port() ->
-    {ok, Socket} = gen_tcp:listen(0, ?SOCKET_OPTIONS),
-    {ok, Port} = inet:port(Socket),
-    ok = gen_tcp:close(Socket),
+    {ok, Socket} = socket:open(inet, stream),
+    ok = socket:setopt(Socket, {socket, reuseaddr}, true),
+    ok = socket:bind(Socket, #{family => inet, addr => loopback, port => 0}),
+    {ok, #{port := Port}} = socket:sockname(Socket),
+    ok = socket:setopt(Socket, {otp, controlling_process}, whereis(init)),
+    persistent_term:put({?MODULE, Port}, Socket),
     Port.
 
 accept(Listener, Target, OsPid, Table) ->

@@ -25,8 +25,7 @@ boot(Naming, Settings) ->
                                           wait_boot => ?CALL_TIMEOUT_MS}),
     Vm = #{peer => Peer, node => Node, os_pid => peer:call(Peer, os, getpid, [], ?CALL_TIMEOUT_MS)},
     ok = call(Vm, application, load, [ram]),
-    Defaults = #{bootstrap_delay => 100, leave_timeout => 3000},
-    ok = call(Vm, application, set_env, [[{ram, maps:to_list(maps:merge(Defaults, Settings))}]]),
+    ok = call(Vm, application, set_env, [[{ram, maps:to_list(Settings)}]]),
     Vm.
 
 stop(Vms) ->

@@ -1,0 +1,24 @@
+# The Erlang and Elixir application. Build the targets ram and ram_nif before these tests.
+
+# A VM cannot load a sanitized library.
+if(NOT RAM_TESTS OR RAM_SANITIZE)
+  return()
+endif()
+find_program(RAM_ERL erl)
+find_program(RAM_ELIXIR elixir)
+if(NOT RAM_ERL OR NOT RAM_ELIXIR)
+  ram_script_test(NAME beam_build
+    COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: needs Erlang and Elixir")
+  return()
+endif()
+
+ram_script_test(NAME beam_build TIMEOUT 600
+  COMMAND ${PROJECT_SOURCE_DIR}/beam/build --from ${PROJECT_BINARY_DIR})
+set_tests_properties(beam_build PROPERTIES FIXTURES_SETUP beam COST 1000)
+
+file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_SUITE.erl)
+list(TRANSFORM suites REPLACE "[.]erl$" "")
+foreach(part IN ITEMS dialyzer elixir ${suites})
+  ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600)
+  set_tests_properties(beam_${part} PROPERTIES FIXTURES_REQUIRED beam)
+endforeach()
