@@ -37,12 +37,11 @@ class SharedCluster(BlockingCase):
     def setUpClass(cls):
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
-        flags = ("--failover-after", "5s", "--request-timeout", "20s")
-        cls.nodes = stack.enter_context(Nodes()).cluster(3, flags)
+        cls.nodes = stack.enter_context(Nodes()).cluster(3)
 
     def setUp(self):
-        self.leader = leader_of(self.nodes)
-        self.node = next(node for node in self.nodes if node is not self.leader)
+        leader = leader_of(self.nodes)
+        self.node = next(node for node in self.nodes if node is not leader)
         for node in self.nodes:
             wait_until(lambda: blocked_clients(node) == 0, "earlier clients have gone")
         self.client = self.enterContext(self.node.connect())
@@ -116,19 +115,26 @@ class SharedCluster(BlockingCase):
                                         "ZRANGE z 0 -1 WITHSCORES,PEXPIRETIME z")
 
     def check_four_pops_are_undone(self, pop, reads):
+        """The client goes while the leader is frozen, and a failover follows."""
         contents = pipeline(self.client, reads)
         before = self.node.status()["revision"]
-        self.leader.pause()
+        leader = leader_of(self.nodes)
+        node, other = (each for each in self.nodes if each is not leader)
+        leader.pause()
+        other.pause()  # so that no new leader answers the client before it has gone
         try:
-            with self.node.connect() as client:
+            with node.connect() as client:
                 send(client, pop * 4)
-                wait_until(lambda: blocked_clients(self.node) == 1, "blocked")
+                wait_until(lambda: blocked_clients(node) == 1, "blocked")
                 for _ in range(2):  # each status takes a pass of the node, which sends the pops
-                    self.node.status()
-            wait_until(lambda: blocked_clients(self.node) == 0, "the client has gone")
+                    node.status()
+            other.resume()
+            wait_until(lambda: blocked_clients(node) == 0, "the client has gone")
         finally:
-            self.leader.resume()
-        wait_until(lambda: pipeline(self.client, "DEL absent") == [0], "the pops are applied")
+            other.resume()
+            leader.resume()
+        with node.connect() as client:
+            wait_until(lambda: pipeline(client, "DEL absent") == [0], "the pops are applied")
         wait_until(lambda: pipeline(self.client, reads) == contents, "the elements are back")
         # Four pops and a repair, unless the node has stalled and never sent them.
         self.assertIn(self.node.status()["revision"] - before, (5, 0))
@@ -183,7 +189,7 @@ class Failover(unittest.TestCase):
 
     def test_each_request_is_applied_once_and_in_order(self):
         with Nodes() as all_nodes, concurrent.futures.ThreadPoolExecutor(8) as pool:
-            nodes = all_nodes.cluster(3, ("--failover-after", "2s", "--request-timeout", "20s"))
+            nodes = all_nodes.cluster(3)
             leader = leader_of(nodes)
             leader.ask("RPUSH", "q", *range(2 * 8 * self.ROUNDS))
             survivors = [node for node in nodes if node is not leader]
