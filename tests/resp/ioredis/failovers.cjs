@@ -13,6 +13,9 @@ const Redis = require('ioredis');
 const [count, ...ports] = process.argv.slice(2).map(Number);
 const sentinels = ports.map((port) => ({ host: '127.0.0.1', port }));
 
+// ioredis prints a stack trace for each subscription that a dead Sentinel refuses.
+console.error = () => {};
+
 function connect() {
   const client = new Redis({ sentinels, name: 'mymaster', failoverDetector: true,
                              sentinelCommandTimeout: 2000 });
