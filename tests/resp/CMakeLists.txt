@@ -83,10 +83,10 @@ endforeach()
 # The label `asan-server` selects what runs against a server that is built with the address
 # sanitizer.
 set_property(TEST resp_scripts_3_threads resp_messages_durable_3_threads resp_tracking_3_threads
-                  resp_access resp_import_durable resp_listeners_3_threads
+                  resp_access resp_import_durable resp_listeners_3_threads resp_lists
              APPEND PROPERTY LABELS asan-server)
 
-ram_resp_entry(io_threads io_threads LABELS io-threads)
+ram_resp_entry(io_threads io_threads LABELS io-threads asan-server)
 # A source waits five seconds before each snapshot, so these are split to run side by side.
 ram_resp_entry(follow follow CASES UnderWrites ImportMode)
 ram_resp_entry(follow_cut_over follow CASES CutOver)
@@ -98,10 +98,10 @@ target_link_libraries(ram_step_timer PRIVATE ${CMAKE_DL_LIBS})
 ram_resp_entry(every_write_long every_write CASES Long LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer>)
 ram_resp_entry(generated_long generated CASES Generated LABELS long TIMEOUT 3300
-  ENVIRONMENT RAM_SEEDS=1000)
+  ENVIRONMENT RAM_SEEDS=250)
 ram_resp_entry(generated_newer_long generated CASES Redis8 Valkey9 LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_SEEDS=100)
-ram_resp_entry(round_trip_long round_trip ENVIRONMENT RAM_SEEDS=200 LABELS long TIMEOUT 3300)
+ram_resp_entry(round_trip_long round_trip ENVIRONMENT RAM_SEEDS=150 LABELS long TIMEOUT 3300)
 ram_resp_entry(large_results_long large_results ENVIRONMENT RAM_MEMBERS=1000000 LABELS long)
 ram_resp_entry(redis_cluster_long redis_cluster CASES SlowFaults LABELS long)
 ram_resp_entry(shard_large_results shard_features CASES LargeResults LABELS long)

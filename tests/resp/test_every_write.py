@@ -151,6 +151,8 @@ class EveryWrite(unittest.TestCase):
         # The key is filled in the same pipeline, so a node does not know its size in advance.
         requests = [encode("RAM.DROP", 0), encode("FLUSHALL"), *filling(kind, shape)]
         values = {b"{n}": b"%d" % shape.elements, b"{library}": LIBRARY}
+        is_too_large = (case == "ZPOPMIN k 1000"
+                        and min(1000, shape.elements) * shape.width > STATED_LIMIT_BYTES)
         with Raw(node.client_port) as raw:
             if "RESTORE" in case:
                 self.assertEqual(errors_of(raw, requests), {})
@@ -159,6 +161,8 @@ class EveryWrite(unittest.TestCase):
                 values[b"{functions}"] = node.ask("FUNCTION", "DUMP")
             depth = {"~": shape.scans, "*": shape.copies, "!": shape.copies}.get(case[0],
                                                                                  shape.depth)
+            if is_too_large:  # each refusal reads the key up to the limit
+                depth = shape.scans
             commands = [[re.split(rb"({\w+})", word.encode()) for word in command]
                         for command in commands_of(case)]
             for i in range(1, depth + 1):
@@ -166,8 +170,6 @@ class EveryWrite(unittest.TestCase):
                 requests += [encode(*(b"".join(values.get(piece, piece) for piece in word)
                                       for word in command)) for command in commands]
             errors = errors_of(raw, requests)
-        is_too_large = (case == "ZPOPMIN k 1000"
-                        and min(1000, shape.elements) * shape.width > STATED_LIMIT_BYTES)
         if case.endswith("{n}") or is_too_large:
             errors = {error: n for error, n in errors.items() if not error.startswith(STATED_LIMIT)}
         self.assertEqual(errors, {})
