@@ -12,6 +12,8 @@ bool holds(const std::vector<NodeId>& members, NodeId member) {
 }
 
 constexpr size_t kSamples = 64;
+// Makes every message that is still under way a late one.
+constexpr Epoch kLastEpoch{UINT64_MAX};
 
 }  // namespace
 
@@ -71,7 +73,12 @@ void LeaderLease::on_news(Instant received, NodeId from, const MemberNews& news,
   State& state = members_[from];
   state.entered = true;
   state.match = std::max(state.match, news.verified);
-  if (news.echo >= std::max(Instant(), sound_since_)) state.echo = std::max(state.echo, news.echo);
+  if (news.echo >= std::max(Instant(), sound_since_) && news.echo > state.echo) {
+    state.echo = news.echo;
+    // A repeated echo would measure for how long the member has not heard from us.
+    state.round_trip = received - news.echo;
+    state.round_trip_at = received;
+  }
   if (news.epoch < state.epoch) return;  // a late one
   if (news.epoch > state.epoch) {
     state.epoch = news.epoch;
@@ -89,6 +96,13 @@ void LeaderLease::on_echo(Instant received, NodeId from, Instant echo) {
   if ((clock_trusted_ && echo > received) || echo < std::max(Instant(), sound_since_)) return;
   Instant& latest = members_[from].echo;
   latest = std::max(latest, echo);
+}
+
+void LeaderLease::release(NodeId member) {
+  State& state = members_[member];
+  state.entered = true;
+  state.wants_lease = false;
+  if (std::exchange(state.epoch, kLastEpoch) != kLastEpoch) state.lend = Instant::min();
 }
 
 void LeaderLease::on_switch(NodeId member) {
@@ -312,8 +326,8 @@ Duration LeaderLease::leased_for(Instant now, NodeId member) const {
 std::optional<Duration> LeaderLease::latest_round_trip(NodeId member, Instant since) const {
   const State* state = find(member);
   if (state == nullptr || state->echo == Instant::min()) return std::nullopt;
-  if (state->received < std::max(since, state->echo)) return std::nullopt;
-  return state->received - state->echo;
+  if (state->round_trip_at < std::max(since, state->echo)) return std::nullopt;
+  return state->round_trip;
 }
 
 bool LeaderLease::has_entered(NodeId member) const {

@@ -72,6 +72,8 @@ class LeaderLease {
   void on_news(Instant received, NodeId from, const MemberNews& news, LogIndex last);
   // The same from an incarnation that is not described: only its echo counts (R12.2).
   void on_echo(Instant received, NodeId from, Instant echo);
+  // The described incarnation of `member` has crashed: this is its last release (R5.4, R5.8).
+  void release(NodeId member);
 
   // Requires: begin(). An earlier incarnation of this node may hold a lease (R12.3).
   void wait_for_predecessor() { has_predecessor_ = true; }
@@ -108,7 +110,8 @@ class LeaderLease {
   // For how long `member` did so, in all the terms that we led, and for how long it does so now.
   Duration delayed_by(NodeId member) const;
   Duration delaying(Instant now, NodeId member) const;
-  // By the latest answer of `member`, if that came after `since`. It is never too short.
+  // By the latest answer of `member` with a new echo, if that came after `since`. It is never too
+  // short.
   std::optional<Duration> latest_round_trip(NodeId member, Instant since) const;
   bool has_entered(NodeId member) const;
   LogIndex match(NodeId member) const;
@@ -127,6 +130,8 @@ class LeaderLease {
     bool wants_lease = false;
     Epoch epoch;
     Instant lend = Instant::min();
+    Duration round_trip{};
+    Instant round_trip_at = Instant::min();
     // Lag (R6.5).
     LogIndex owed;  // an entry that was committed at owed_since, and is not verified
     Instant owed_since{};

@@ -478,6 +478,38 @@ TEST(LeaderLease, WhoseClockWentBackStillHearsWhatMembersHave) {
   EXPECT_EQ(ada.lease.match(kBob), LogIndex(2));
 }
 
+TEST(LeaderLease, ARepeatedEchoIsNoRoundTrip) {
+  Leader ada;
+  ada.news(20ms, kBob, 1, 15ms);
+  ada.news(8s, kBob, 1, 15ms);
+  EXPECT_EQ(ada.lease.latest_round_trip(kBob, at(0s)), 5ms);
+  EXPECT_EQ(ada.lease.latest_round_trip(kBob, at(7s)), std::nullopt);
+}
+
+TEST(LeaderLease, AReleaseEndsTheLeaseForGoodAndConfirmsNoLeader) {
+  Leader ada;
+  ada.news(20ms, kBob, 1, 15ms);
+  ada.turn(20ms, 1);
+  ASSERT_TRUE(ada.lease.grant(kBob));
+  ada.news(21ms, kBob, 1, 15ms);
+  EXPECT_EQ(ada.turn(21ms, 2), 1U);
+  ada.lease.release(kBob);
+  EXPECT_EQ(ada.turn(22ms, 2), 2U);
+  EXPECT_EQ(ada.lease.ready_until(), at(315ms));
+  EXPECT_EQ(ada.lease.latest_round_trip(kBob, at(21ms)), std::nullopt);
+  ada.news(23ms, kBob, 2, 15ms, /*epoch=*/7);
+  ada.turn(23ms, 2);
+  EXPECT_FALSE(ada.lease.grant(kBob));
+}
+
+TEST(LeaderLease, AReleaseEndsTheWaitForLeasesOfEarlierTerms) {
+  Leader ada(kThree, /*wait_end=*/at(1s));
+  ada.news(20ms, kBob, 1, 15ms);
+  EXPECT_EQ(ada.turn(20ms, 1), 0U);
+  ada.lease.release(kCarol);
+  EXPECT_EQ(ada.turn(21ms, 1), 1U);
+}
+
 TEST(LeaderLease, WithLeasesOffWhatIsCommittedIsStable) {
   LeaderLease lease(kAda, times_of(false, 500ms, 200));
   lease.begin(at(10s), {});

@@ -287,7 +287,7 @@ void NodeCore::Inside::append_record(Instant now, SharedBytes& record) {
 
 void NodeCore::Inside::turn_leases(Instant now) {
   node_.leases().follow(now, node_.replica());
-  crashes_.turn(now);
+  crashes_.turn();
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 

@@ -14,7 +14,6 @@ import resp
 import watchdogs
 from firewall import NOTICE_PREFIX, Firewall
 
-FLAGS = ("--failover-after", "1s", "--request-timeout", "20s")
 NO_CORE_DUMPS = nodes.Limited(resource.RLIMIT_CORE, 0)
 
 
@@ -63,8 +62,7 @@ class Watchdog(unittest.TestCase):
     def test_crashes_are_reported_also_where_peers_must_authenticate(self):
         secret = self.nodes.directory / "secret"
         secret.write_text(os.urandom(32).hex())
-        cluster = self.nodes.cluster(3, (*FLAGS, "--cluster-secret-file", str(secret)),
-                                     NO_CORE_DUMPS)
+        cluster = self.nodes.cluster(3, ("--cluster-secret-file", str(secret)), NO_CORE_DUMPS)
         for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
             for node in cluster:
                 os.kill(watchdogs.of(node), number)
@@ -73,7 +71,7 @@ class Watchdog(unittest.TestCase):
         self.crash_and_restart(follower, cluster, signal.SIGABRT)
 
     def test_a_node_that_runs_on_after_its_notice_reads_nothing_stale_and_aborts(self):
-        # The lease outlasts the write, unless the machine stalls.
+        # tidy: timing: the read proves something only if the lease outlasts the pause and the write
         cluster = self.nodes.cluster(3, ("--failover-after", "2s"), NO_CORE_DUMPS)
         watchdogs.wait_active(cluster)
         leader = nodes.leader_of(cluster)
@@ -95,7 +93,7 @@ class Watchdog(unittest.TestCase):
         ports = nodes.free_ports(3)
         firewall = self.enterContext(contextlib.closing(Firewall(ports)))
         cluster = [self.nodes.add(f"n{i}", *nodes.free_ports(1), ports[i], firewall.addresses,
-                                  (*FLAGS, "--advertise", address)).start()
+                                  ("--advertise", address)).start()
                    for i, address in enumerate(firewall.addresses)]
         victim, *others = cluster
         self.crash_and_restart(victim, cluster)

@@ -1,7 +1,5 @@
 #include "node/membership/crash_notices.h"
 
-#include <cstdint>
-
 #include "lease/leader_lease.h"
 #include "node/peer/member_description.h"
 #include "node/peer/peer_message.h"
@@ -57,7 +55,7 @@ void CrashNotices::on_reconnect(const std::string& address) {
 }
 
 // R5.8. A notice is the member's last release (R5.4), and holds in every term.
-void CrashNotices::release_leases(Instant now) {
+void CrashNotices::release_leases() {
   const consensus::Replica& replica = node_.replica();
   std::erase_if(crashed_, [&](const auto& crashed) {
     const auto& [incarnation, member] = crashed;
@@ -71,12 +69,9 @@ void CrashNotices::release_leases(Instant now) {
     return true;
   });
   if (!node_.leads()) return;
-  lease::MemberNews release;
-  release.echo = Instant::min();  // it confirms no leader
-  release.epoch = lease::Epoch(UINT64_MAX);
   for (const consensus::Server& server : replica.latest().servers) {
     if (has_crashed(incarnation_of(server)) || node_.options().mistakes.lease.noteall) {
-      node_.leases().on_member_news(now, replica, server.id, release);
+      node_.leases().leader().release(server.id);
     }
   }
 }

@@ -40,13 +40,13 @@ class CrashNotices {
     return !crashed_.empty() && crashed_.contains(incarnation);
   }
   // In each pass, between Leases::follow() and Leases::turn().
-  void turn(Instant now) {
-    if (!crashed_.empty()) release_leases(now);
+  void turn() {
+    if (!crashed_.empty()) release_leases();
   }
 
  private:
   void on_crash(Instant now, const consensus::Server& crashed, std::string_view token);
-  void release_leases(Instant now);
+  void release_leases();
 
   LocalNode& node_;
   Membership& membership_;

@@ -10,6 +10,9 @@
 namespace ram::node {
 namespace {
 
+// tidy: timeout: the end of the range of --failover-after
+constexpr Duration kLongestFailoverAfter = std::chrono::minutes(1);
+
 // The margin is for jitter, and for the links of another leader.
 Duration round_trip_with_margin(Duration round_trip) {
   return round_trip + round_trip / 4;
@@ -27,6 +30,9 @@ void RoundTrips::measure(const Context& context, const lease::LeaderLease& leade
   for (const consensus::Server& server : context.replica.latest().servers) {
     const std::optional<Duration> sample =
         leader.latest_round_trip(server.id, now - context.timeouts.missed_heartbeats);
+    if (const auto known = lowest_.find(server.id); known != lowest_.end()) {
+      known->second.is_reachable = sample.has_value();
+    }
     if (!sample) continue;
     Lowest& lowest = lowest_[server.id];
     if (now >= lowest.window_end) lowest = {.previous = lowest.current, .window_end = now + window};
@@ -63,6 +69,7 @@ void RoundTrips::report_slowest(const Context& context, Duration limit) {
   SlowLink slowest{.member = NodeId(), .round_trip = limit};
   for (const auto& [member, lowest] : lowest_) {
     const Duration round_trip = std::min(lowest.previous, lowest.current);
+    if (!lowest.is_reachable) continue;
     if (lowest.previous == kUnknown || round_trip <= slowest.round_trip) continue;
     slowest = {.member = member, .round_trip = round_trip};
   }
@@ -90,11 +97,14 @@ std::string RoundTrips::advice(Instant now, const consensus::Configuration& memb
       std::chrono::duration<double>(round_trip_with_margin(reported_.round_trip)) /
       times.shortened().round_trip_max();
   const milliseconds setting = std::chrono::ceil<Tenths>(factor * times.election);
+  const std::string cure =
+      setting <= kLongestFailoverAfter
+          ? "bootstrap the cluster with --failover-after " + std::to_string(setting.count()) + "ms"
+          : "no --failover-after is long enough for that link";
   return "a faster link: a round trip from the leader to " +
          (description ? description->name : "a member") + " takes " +
          std::to_string(reported_.round_trip / milliseconds(1)) +
-         " ms, so some reads there are not local; bootstrap the cluster with --failover-after " +
-         std::to_string(setting.count()) + "ms";
+         " ms, so some reads there are not local; " + cure;
 }
 
 }  // namespace ram::node

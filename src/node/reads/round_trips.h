@@ -30,7 +30,7 @@ class RoundTrips {
   Duration lowest_of(NodeId member) const;
   // Whether the short lease suits all measured links, with a margin.
   bool allow_short_lease(const lease::Times& times) const;
-  // Tells all members of the slowest link, if it has long been slower than `limit`.
+  // Tells all members of the slowest link that works, if it has long been slower than `limit`.
   void report_slowest(const Context& context, Duration limit);
 
   // ---- at any node ----
@@ -48,6 +48,7 @@ class RoundTrips {
     Duration previous = kUnknown;
     Duration current = kUnknown;
     Instant window_end{};
+    bool is_reachable = true;
 
     bool allows_short_lease(const lease::Times& times) const;
   };
