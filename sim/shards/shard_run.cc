@@ -1,7 +1,6 @@
 #include "sim/shards/shard_run.h"
 
 #include <algorithm>
-#include <set>
 #include <string>
 
 #include "sim/checkers/claims.h"
@@ -142,20 +141,8 @@ class ShardRun {
     if (!place.core().spent()) claims_.look(world_.now(), world_.tick(), place);
     clients_.look(place);
     if (world_.events() % 16 == 0) place.core().check_invariants();
-    if (place.has_disk()) check_directory(place);
-  }
-
-  // A cancelled founder deletes its files. On a full disk it cannot empty the manifest first, so a
-  // crash then leaves a damaged directory.
-  void check_directory(Place& place) {
-    if (place.core().replica() != nullptr) {
-      const ShardSelf* const self = deployment_.self_at(place);
-      may_be_half_deleted_.erase(&place);
-      if (self != nullptr && self->state == ShardState::kWaiting && !place.disk().is_healthy()) {
-        may_be_half_deleted_.insert(&place);
-      }
-    } else if (!place.disk().was_harmed() && !may_be_half_deleted_.contains(&place) &&
-               place.disk_status().start == node::DiskStatus::Start::kDamaged) {
+    if (place.has_disk() && place.core().replica() == nullptr && !place.disk().was_harmed() &&
+        place.disk_status().start == node::DiskStatus::Start::kDamaged) {
       world_.fail(place.name() + " takes an intact directory for a damaged one");
     }
   }
@@ -264,7 +251,6 @@ class ShardRun {
   ShardOperator admin_;
   ShardDisasters disasters_{scene_, faults_, deployment_, strikes_, admin_, clients_};
   size_t child_ = 1;  // of the latest split
-  std::set<const Place*> may_be_half_deleted_;
   bool has_lost_power_ = false;
 };
 

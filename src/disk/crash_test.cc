@@ -62,6 +62,7 @@ class CrashModel {
   // Without `keep`, only the process dies.
   void crash(std::optional<Keep> keep, uint64_t seed) {
     random_ = Random(seed);
+    files.set_capacity(SimulatedFileSystem::kUnlimited);
     keep ? files.lose_power(*keep, random_) : files.restart();
   }
 
@@ -113,6 +114,8 @@ class CrashModel {
         return;
       case 'j':
         return join(directory);
+      case 'f':  // until the next crash
+        return files.set_capacity(0);
       default:
         state_ = {};
         directory.remove_files();
@@ -197,6 +200,26 @@ TEST(Crashes, AtAnyOperationLoseNothing) {
 
 TEST(Crashes, DuringRecoveryLoseNothing) {
   EXPECT_EQ(crash_twice_everywhere({}), "");
+}
+
+TEST(Crashes, WhileFilesAreRemovedFromAFullDiskLeaveNoDamage) {
+  CrashModel model({}, 1);
+  model.live(".vea.s.e.");
+  EXPECT_EQ(fail_everywhere(model, ".fx.", &SimulatedFileSystem::crash_after, 2), "");
+}
+
+TEST(Crashes, DuringARemovalDoNotHideTheLossOfALaterManifest) {
+  CrashModel model({}, 1);
+  model.live(".vea.s.e.");
+  model.files.rename("manifest", "manifest.removed");
+  EXPECT_EQ(*stored_name(model.files), "");
+  TestDirectory directory(model.files);
+  EXPECT_EQ(directory.load_all().contents.damage, "");
+  directory.begin_log(test_identity(8));
+  directory.adopt_log();
+  ASSERT_TRUE(directory.settle());
+  model.files.erase("manifest");
+  EXPECT_NE(TestDirectory(model.files).load_all().contents.damage, "");
 }
 
 TEST(Crashes, FailedSyncsLoseNothing) {

@@ -168,7 +168,7 @@ Result<std::string> stored_name(FileSystem& files) {
   if (manifest.ok()) return manifest->identity.name;
   if (manifest.status().code() == Code::kInvalid) return manifest.status();
   std::vector<std::string> names;
-  if (files.list(names)) return std::string();
+  if (files.list(names) || is_half_removed(names)) return std::string();
   return rebuild_manifest(files, names).identity.name;
 }
 

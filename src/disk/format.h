@@ -14,6 +14,7 @@ inline constexpr uint32_t kFormatVersion = 1;
 
 inline constexpr char kManifestName[] = "manifest";
 inline constexpr char kNewManifestName[] = "manifest.new";
+inline constexpr char kRemovedManifestName[] = "manifest.removed";
 inline constexpr std::string_view kSegmentPrefix = "log-";
 inline constexpr std::string_view kSnapshotPrefix = "snapshot-";
 inline constexpr std::string_view kDamagedSuffix = ".damaged";

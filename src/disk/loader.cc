@@ -34,6 +34,11 @@ uint64_t last_file_number(const std::vector<std::string>& names, std::string_vie
 
 }  // namespace
 
+bool is_half_removed(const std::vector<std::string>& names) {
+  return std::ranges::count(names, kRemovedManifestName) > 0 &&
+         std::ranges::count(names, kManifestName) == 0;
+}
+
 Manifest rebuild_manifest(FileSystem& files, const std::vector<std::string>& names) {
   Manifest manifest;
   for (const uint64_t number : file_numbers(names, kSnapshotPrefix)) {
@@ -99,10 +104,11 @@ Status Loader::open() {
   Result<Manifest> manifest = read_manifest(files_);
   if (manifest.status().code() == Code::kInvalid) return manifest.status();
   inventory_.has_manifest = manifest.ok();
+  inventory_.has_removed_manifest = std::ranges::count(names, kRemovedManifestName) > 0;
   if (manifest.ok()) {
     inventory_.manifest = std::move(*manifest);
   } else if (std::count(names.begin(), names.end(), kManifestName) > 0 ||
-             std::any_of(names.begin(), names.end(), is_data_file)) {
+             (std::any_of(names.begin(), names.end(), is_data_file) && !is_half_removed(names))) {
     note(Damage{kManifestName, 0, manifest.status().message()});
     inventory_.manifest = rebuild_manifest(files_, names);
   }

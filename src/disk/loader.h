@@ -23,11 +23,15 @@ struct Inventory {
   Manifest manifest;          // with the log replayed
   bool has_manifest = false;  // else `manifest` is made from the files' headers
   bool is_damaged = false;
+  bool has_removed_manifest = false;
   std::vector<std::string> unlisted;  // snapshots and segments
   uint64_t last_segment = 0;
   uint64_t last_snapshot = 0;
   uint64_t log_bytes = 0;
 };
+
+// Whether a crash has interrupted the removal of these files, so that none of them counts.
+bool is_half_removed(const std::vector<std::string>& names);
 
 // Lists the newest complete snapshot among `names`, and the segments of the same member.
 Manifest rebuild_manifest(FileSystem& files, const std::vector<std::string>& names);

@@ -46,6 +46,7 @@ bool LogWriter::begin_log(const Identity& identity, uint64_t starts) {
   if (!close_log()) return false;
   // Other files without a manifest would look like damage.
   if (!stored_.has_manifest && !stored_.is_damaged && !write_manifest({})) return false;
+  if (!delete_removed_manifest()) return false;
   log_ = {.identity = identity, .starts = starts};
   return open_log(State::kUnlisted);
 }
@@ -67,12 +68,13 @@ bool LogWriter::give_up_id(const std::string& note) {
 bool LogWriter::remove_files() {
   if (!close_log()) return false;
   const std::vector<std::string> listed = stored_.manifest.file_names();
-  // A full disk does not stop this. A crash then leaves a damaged directory, not an empty one.
-  if (!listed.empty()) write_manifest({});
+  if (!listed.empty() && !empty_manifest()) return false;
   if (!remove_all(listed) || !remove_all(stored_.unlisted)) return false;
-  stored_ = {.last_segment = stored_.last_segment, .log_bytes = stored_.log_bytes};
+  stored_ = {.has_removed_manifest = stored_.has_removed_manifest,
+             .last_segment = stored_.last_segment,
+             .log_bytes = stored_.log_bytes};
   return errors_.require(files_.sync_directory(), "sync", "") &&
-         remove_all({kNewManifestName, kManifestName}) &&
+         remove_all({kNewManifestName, kManifestName}) && delete_removed_manifest() &&
          errors_.require(files_.sync_directory(), "sync", "");
 }
 
@@ -227,6 +229,24 @@ bool LogWriter::write_manifest(Manifest next) {
   stored_.manifest = std::move(next);
   stored_.has_manifest = true;
   return faults_.nodirsync || errors_.require(files_.sync_directory(), "sync", "");
+}
+
+// A full disk has no room for an empty manifest, but it can rename the old one.
+bool LogWriter::empty_manifest() {
+  if (write_manifest({})) return true;
+  if (!failure().ok()) return false;
+  const std::error_code error = files_.rename(kManifestName, kRemovedManifestName);
+  // Without a manifest, the directory is damaged already.
+  if (error == std::errc::no_such_file_or_directory) return true;
+  if (!errors_.attempt(error, "rename", kManifestName)) return false;
+  stored_.has_removed_manifest = true;
+  return errors_.require(files_.sync_directory(), "sync", "");
+}
+
+// If it stayed, the loss of a later manifest would pass for a removal.
+bool LogWriter::delete_removed_manifest() {
+  return !std::exchange(stored_.has_removed_manifest, false) ||
+         errors_.remove(files_, kRemovedManifestName);
 }
 
 bool LogWriter::mark_to_keep(const std::vector<std::string>& names) {

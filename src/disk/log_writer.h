@@ -76,6 +76,8 @@ class LogWriter {
   bool write_batch(Segment& segment);
   bool list_log(Manifest next, bool keeps_old_files);
   bool write_manifest(Manifest next);
+  bool empty_manifest();
+  bool delete_removed_manifest();
   bool mark_to_keep(const std::vector<std::string>& names);
   // Renames the marked files, and takes them out of `names`.
   bool keep_marked(std::vector<std::string>& names);
