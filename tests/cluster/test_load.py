@@ -1,5 +1,6 @@
 """`ram load` of a log of commands: the cluster ends up with what redis-server makes of the file."""
 
+import itertools
 import pathlib
 import random
 import shutil
@@ -101,8 +102,9 @@ class Load(unittest.TestCase):
         directory.mkdir()
         (directory / "appendonly.aof").write_bytes(data)
         return content(self.start_redis(
-            [self.programs / "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save",
-             "", "--appendonly", "yes", "--dir", directory], port))
+            [self.programs / "redis-server", "--bind", "127.0.0.1", "--port", str(port),
+             "--appendonly", "yes",  # tidy: peer: the append-only file is the server's input
+             "--dir", directory], port))
 
     def interrupt(self, data, exec_number, piped=False):
         """Stops a load at that transaction. Returns the flags that resume it."""
@@ -246,6 +248,39 @@ class Load(unittest.TestCase):
             self.assertEqual(content(self.client), expected, f"seed {seed}")
             self.assertEqual(len(self.client.call("RAM.TABLES")),
                              len({table for table, _ in expected}), f"seed {seed}")
+
+    def used_memory(self):
+        return resp.as_map(self.client.call("RAM.STATUS"))["memory_bytes"]
+
+    def test_a_load_stops_at_the_memory_limit_and_resumes_once_that_is_raised(self):
+        limit = 2 << 20
+        self.client.call("CONFIG", "SET", "maxmemory", limit)
+        data = encoded(f"APPEND k{i} {'v' * 1000}" for i in range(4_000))
+        self.assertRegex(self.load(data, code=1), "OOM.*CONFIG SET maxmemory")
+        # Its resume position may be above the limit.
+        nodes.wait_until(lambda: self.used_memory() <= limit + (16 << 10), "it is within the limit")
+        self.assertGreater(self.used_memory(), 0.95 * limit)
+        self.client.call("CONFIG", "SET", "maxmemory", 4 * limit)
+        code, _, error = nodes.run("load", self.file, self.address)
+        self.assertEqual(code, 0, error)
+        self.assertEqual(self.client.call("MGET", *(f"k{i}" for i in range(4_000))),
+                         [b"v" * 1000] * 4_000)
+
+    def test_the_dump_of_a_full_node_fits_back(self):
+        self.client.call("CONFIG", "SET", "maxmemory", 1 << 20)
+        for line in ("SET {i} {long}", "SADD {small} {i}0 {i}1 {i}2 {i}3 {i}4",
+                     "RPUSH list {i} {i} {i} {i} {i}", "HSET hash {i} {long}",
+                     "ZADD sorted {i} {i}{long}", "ZADD {small} {i} {i}", "XADD stream * n {long}"):
+            with self.subTest(line):
+                commands = (line.format(i=i, small=i // 100, long="v" * 300).split()
+                            for i in itertools.count())
+                with self.node.connect() as client, self.assertRaisesRegex(resp.NotApplied, "OOM"):
+                    while True:
+                        client.call_all(list(itertools.islice(commands, 500)))
+                self.assertEqual(nodes.run("dump", "-o", self.file, self.address)[0], 0)
+                self.client.call("FLUSHALL")
+                self.load(self.file.read_bytes())
+            self.client.call("FLUSHALL")
 
     def test_a_typed_file_may_have_indented_comments_and_long_lines(self):
         self.load(b"  # it's a note\r\n\t#\nSET a " + b"v" * 70_000)

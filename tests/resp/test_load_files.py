@@ -211,7 +211,7 @@ def stream_commands(chance):
 class ServerFiles(OneNode):
     def log_of(self, name, lines):
         """The append-only directory of that server after the commands, and the server's data."""
-        program = newer_servers.program(name) or self.skipTest(f"no {name}")
+        program = newer_servers.required(name)
         directory = pathlib.Path(tempfile.mkdtemp(dir=self.nodes.directory))
         with redis_files.server(program, directory, *redis_files.AOF_OPTIONS) as port, \
                 connect(port) as client:

@@ -498,7 +498,11 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
     const Verdict verdict = judge(exec);
     // After an upgrade, the load can resume with the same writes.
     const bool needs_upgrade = exec.text.find(" on all nodes") != std::string::npos;
-    is_refused_ = verdict == Verdict::kDone && !needs_upgrade;
+    // The node overestimates each write, so smaller batches may fit, and the dump of a full cluster
+    // must. A live migration stops instead, because it would split a transaction of the source.
+    const bool may_fit_in_parts =
+        begins_with_word(exec.text, {"OOM"}) && !imports_ && waiting_.size() > 1;
+    is_refused_ = (verdict == Verdict::kDone && !needs_upgrade) || may_fit_in_parts;
     return verdict == Verdict::kDone ? Verdict::kOver : verdict;
   }
   for (const RespValue& each : replies) {

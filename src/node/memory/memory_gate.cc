@@ -20,8 +20,6 @@ namespace {
 constexpr int64_t kWindowsDivisor = 16;
 // What `ram load` may take beyond the limit, for its table of resume positions.
 constexpr int64_t kLoadOverheadBytes = 16 << 10;
-// The most by which the growth of one of its batches is overestimated.
-constexpr int64_t kLoadOverestimateBytes = 2 << 20;
 
 // Small enough that sums cannot overflow.
 int64_t signed_bytes(size_t bytes) {
@@ -128,15 +126,14 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (growth.staged > 0 && staged + in_flight.bound + growth.staged > signed_bytes(limit_.bytes)) {
     return {in_flight.bound > 0 ? Action::kWait : Action::kDataIsFull};
   }
+  const int64_t ceiling = ceiling_ + (growth.is_load ? kLoadOverheadBytes : 0);
   const int64_t room =
-      std::max<int64_t>(ceiling_ - (data_ - staged) - in_flight.grows + in_flight.frees, 0);
+      std::max<int64_t>(ceiling - (data_ - staged) - in_flight.grows + in_flight.frees, 0);
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
-    // The dump of a full cluster must fit again, although a batch is overestimated.
-    if (growth.is_load && data_ <= ceiling_ + kLoadOverheadBytes &&
-        net_of(growth) <= room + kLoadOverestimateBytes)
-      return {Action::kSend, footprint_of(growth, bound)};
-    if (!growth.removes_elements) return {Action::kDataIsFull};
+    // The dump of a full cluster must fit again, although added elements are overestimated.
+    const bool loads_elements = growth.is_load && growth.edits_collections;
+    if (!growth.removes_elements && !loads_elements) return {Action::kDataIsFull};
     if (rules_.faults.skips_dry_runs) return {Action::kSend, footprint_of(growth, bound)};
     if (!may_dry_run) return {Action::kNeedsDryRun};
     growth.data = measure_growth(store_, transaction).value_or(growth.data);

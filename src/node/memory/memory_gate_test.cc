@@ -106,10 +106,10 @@ size_t peak_of_filling(WhenFull when_full, MemoryFaults faults) {
   return cluster.peak;
 }
 
-TEST(MemoryAdmission, ALoadExceedsTheLimitByOneBatchAtMost) {
+TEST(MemoryAdmission, ALoadExceedsTheLimitOnlyByItsPosition) {
   LimitedCluster cluster(WhenFull::kRefuse);
   cluster.fill(1);
-  const std::string batch(40'000, 'v');
+  std::string batch(40'000, 'v');
   EXPECT_FALSE(cluster.write(Transaction().put("new", batch)));
   const auto load = [&](size_t i) {
     return Transaction()
@@ -117,7 +117,11 @@ TEST(MemoryAdmission, ALoadExceedsTheLimitByOneBatchAtMost) {
         .in(std::string(kLoadTable))
         .put("place", "1");
   };
-  EXPECT_EQ(cluster.pipeline(10, load, 1), 1U);
+  EXPECT_EQ(cluster.pipeline(10, load, 1), 0U);
+  batch = cluster.value;
+  EXPECT_GT(cluster.pipeline(10, load, 1), 0U);
+  // As for any client, the last write can be underestimated.
+  EXPECT_LE(cluster.peak, kLimit + (16 << 10) + kValueBytes);
 }
 
 TEST(MemoryAdmission, PipelinesAtAllNodesOvershootByASixteenthAtMost) {
