@@ -50,7 +50,7 @@ TEST(CatchingUp, TheLeaderMayResendWhatAFollowerHasCompacted) {
     s.expect(s.pass_until([&] { return write->has_value(); }, 2s), "it does not catch up");
     return true;
   };
-  expect_caught("no-f2", play, with_short_logs(1));
+  expect_caught("no-f2", "it does not catch up", play, with_short_logs(1));
 }
 
 TEST(CatchingUp, SubscribersAndWatchersLearnOfTheGap) {
@@ -68,8 +68,10 @@ TEST(CatchingUp, SubscribersAndWatchersLearnOfTheGap) {
     s.expect(*errors == 2, "a client has missed events, and is not told");
     return true;
   };
-  expect_caught("message-gap", play, with_short_logs());
-  expect_caught("change-gap", play, with_short_logs());
+  expect_caught("message-gap", "a client has missed events, and is not told", play,
+                with_short_logs());
+  expect_caught("change-gap", "a client has missed events, and is not told", play,
+                with_short_logs());
 }
 
 TEST(CatchingUp, ANodeIsOkOnlyWhenItHearsALeaderAfterItsSnapshot) {

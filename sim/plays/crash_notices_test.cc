@@ -94,6 +94,33 @@ TEST(CrashNotices, TheLeadersCrashMeetsItsTarget) {
   EXPECT_LE(longest_pause_us(/*of_leader=*/true, 20ms), 160'000);
 }
 
+TEST(CrashNotices, ACrashedFollowerIsNoSlowLink) {
+  for (const Duration round_trip : {1ms, 120ms}) {
+    Swarm swarm = watched();
+    swarm.lease_times.reset();
+    swarm.calm.delay_min = swarm.calm.delay_max = round_trip / 2;
+    Script s(1, swarm, "");
+    for (size_t i = 0; i < 3; ++i) s.at(i).start();
+    s.pass(20s);
+    Place& leader = s.leader();
+    const auto advice = [&] { return leader.core().status(leader.clock().now()).waiting_for; };
+    // Of two equally slow links, only one is named.
+    const bool is_first_named = advice().find(s.other(0, {&leader}).name()) != std::string::npos;
+    Place& victim = s.other(is_first_named ? 0 : 1, {&leader});
+    const auto is_named = [&] {
+      return advice().find(victim.name() + " takes") != std::string::npos;
+    };
+    ASSERT_EQ(is_named(), round_trip == 120ms) << advice();
+    victim.crash();
+    s.pass(1s);
+    for (Duration passed{}; passed < 15s; passed += 100ms) {
+      ASSERT_FALSE(is_named()) << advice();
+      s.pass(100ms);
+    }
+    EXPECT_EQ(s.failure(), "");
+  }
+}
+
 TEST(CrashNotices, OneNoticeReachesAllAndALateHeartbeatChangesNothing) {
   for (size_t told = 0; told < 2; ++told) {
     Script s(1, watched(), "");
@@ -172,7 +199,7 @@ TEST(CrashNotices, ABrokenConnectionOrAWrongTokenIsNoNotice) {
     leader.deliver([&](node::NodeCore& core, Instant now) { core.link_up(now, holder.address()); });
     return s.written(leader, "key", "value");
   };
-  expect_caught("resetdead", play, watched());
+  expect_caught("resetdead", kLeaseLacksEntry, play, watched());
 }
 
 TEST(CrashNotices, ARevokedFollowerThatStillRunsClaimsNothing) {
@@ -183,8 +210,8 @@ TEST(CrashNotices, ARevokedFollowerThatStillRunsClaimsNothing) {
     s.pass(200ms);
     return is_fast;
   };
-  expect_caught("noteearly", play, watched());
-  expect_caught("noterecover", play, watched());
+  expect_caught("noteearly", kLeaseLacksEntry, play, watched());
+  expect_caught("noterecover", "claims to have all of a time before", play, watched());
 }
 
 TEST(CrashNotices, ARevokedLeaderThatStillRunsAnswersNoReadBarrier) {
@@ -200,7 +227,7 @@ TEST(CrashNotices, ARevokedLeaderThatStillRunsAnswersNoReadBarrier) {
     s.pass(100ms);
     return true;
   };
-  expect_caught("noteready", play, watched());
+  expect_caught("noteready", "a stale read", play, watched());
 }
 
 TEST(CrashNotices, ANewLeaderWaitsForTheLeasesThatTheDeadOneGranted) {
@@ -211,7 +238,7 @@ TEST(CrashNotices, ANewLeaderWaitsForTheLeasesThatTheDeadOneGranted) {
     old.crash();
     return s.written(s.other(0, {&old}), "key", "value");
   };
-  expect_caught("noteall", play, watched(5));
+  expect_caught("noteall", kLeaseLacksEntry, play, watched(5));
 }
 
 TEST(CrashNotices, ALateNoticeDoesNotApplyToTheNextIncarnation) {
@@ -227,7 +254,7 @@ TEST(CrashNotices, ALateNoticeDoesNotApplyToTheNextIncarnation) {
     notify(leader, token);
     return s.written(leader, "key", "value");
   };
-  expect_caught("notename", play, watched());
+  expect_caught("notename", kLeaseLacksEntry, play, watched());
 }
 
 bool has_lock(const Place& place) {
@@ -261,7 +288,7 @@ TEST(CrashNotices, ALockIsNotFreedWhileItsOwnerCountsOnIt) {
   };
   Swarm swarm = watched();
   swarm.parameters.owner_timeout = 1500ms;
-  expect_caught("noteowner", play, swarm);
+  expect_caught("noteowner", "a lock can have two holders", play, swarm);
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ TEST(DiskLog, AVoteSurvivesTheSegmentThatHadIt) {
     s.expect(voter.core().replica()->voted_for() == id, "the vote is forgotten");
     return true;
   };
-  expect_caught("forgetvote", play, Script::durable());
+  expect_caught("forgetvote", "the vote is forgotten", play, Script::durable());
 }
 
 TEST(DiskLog, ACrashAtAnyStepOfASnapshotLosesNothing) {
@@ -85,7 +85,8 @@ TEST(DiskLog, ACrashAtAnyStepOfASnapshotLosesNothing) {
     }
     return false;
   };
-  expect_caught("earlydelete", play, Script::durable(1));
+  expect_caught("earlydelete", "takes an intact directory for a damaged one", play,
+                Script::durable(1));
 }
 
 TEST(DiskLog, TheCallsThatWaitForASnapshotAreBounded) {
@@ -175,7 +176,7 @@ TEST(DiskLog, APeersSnapshotReplacesTheWholeLog) {
     s.expect_value("key", "value");
     return true;
   };
-  expect_caught("keeptail", play, with_short_logs());
+  expect_caught("keeptail", "takes an intact directory for a damaged one", play, with_short_logs());
 }
 
 TEST(DiskLog, APeersSnapshotIsAcknowledgedOnlyWhenThereIsRoomForIt) {
@@ -223,7 +224,7 @@ TEST(DiskLog, ARaiseSavesTheEntriesThatWereNotAppliedYet) {
     s.expect_value("key", "value");
     return true;
   };
-  expect_caught("raisegap", play, swarm);
+  expect_caught("raisegap", "takes an intact directory for a damaged one", play, swarm);
 }
 
 // ---- full disks ----
@@ -260,7 +261,7 @@ TEST(FullDisks, ANewLeaderIsElectedAndServesReads) {
     s.expect_value("key", "value");
     return true;
   };
-  expect_caught("fullvote", play, Script::durable());
+  expect_caught("fullvote", "reads have stopped", play, Script::durable());
 }
 
 TEST(FullDisks, OneOfThreeRefusesWritesOnlyWhenItIsNeeded) {

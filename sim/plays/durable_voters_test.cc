@@ -50,7 +50,7 @@ TEST(DurableVoters, AMixedClusterSurvivesAPowerLossAfterOneDiskWasAway) {
     s.expect_value("key", "value");
     return true;
   };
-  expect_caught("demotedisk", play, mixed("ddm", "m"));
+  expect_caught("demotedisk", "the cluster does not come back", play, mixed("ddm", "m"));
 }
 
 TEST(DurableVoters, OnlyTheOperatorEvictsOneOfThreeDisks) {

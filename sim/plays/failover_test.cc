@@ -114,7 +114,7 @@ TEST(Marks, EndTheLeaseOfAMember) {
     const Cast cast(s);
     return mark_member(s, cast) && write_without_member(s, cast);
   };
-  expect_caught("markkeep", play, with_long_leases());
+  expect_caught("markkeep", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(Marks, KeepALeaderFromBeingReady) {
@@ -138,7 +138,7 @@ TEST(Marks, KeepALeaderFromBeingReady) {
   // The barrier must travel without the record that clears the mark.
   Swarm swarm = with_long_leases();
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 32;
-  expect_caught("markleader", play, swarm);
+  expect_caught("markleader", kLeaseLacksEntry, play, swarm);
 }
 
 TEST(Marks, CountBeforeTheRaiseIsApplied) {
@@ -152,7 +152,7 @@ TEST(Marks, CountBeforeTheRaiseIsApplied) {
     });
     return raise_level(s, cast.next) && write_without_member(s, cast);
   };
-  expect_caught("marklevel", play, with_an_old_node(with_long_leases()));
+  expect_caught("marklevel", kLeaseLacksEntry, play, with_an_old_node(with_long_leases()));
 }
 
 TEST(Marks, AreNotClearedByAnEarlierRecord) {
@@ -175,7 +175,7 @@ TEST(Marks, AreNotClearedByAnEarlierRecord) {
     return s.pass_until([&] { return cast.next.core().applied() > record; }) &&
            write_without_member(s, cast);
   };
-  expect_caught("markfirst", play, with_long_leases());
+  expect_caught("markfirst", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(Marks, AreTrustedOnlyWhenStable) {
@@ -187,7 +187,7 @@ TEST(Marks, AreTrustedOnlyWhenStable) {
     return s.pass_until([&] { return last_index(cast.next) > before; }) &&
            write_without_member(s, cast);
   };
-  expect_caught("markpending", play, with_long_leases());
+  expect_caught("markpending", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(Marks, AreNotTrustedIfALaterRecordIsInTheLog) {
@@ -201,7 +201,7 @@ TEST(Marks, AreNotTrustedIfALaterRecordIsInTheLog) {
     return s.pass_until([&] { return Script::has_lease(cast.member); }) &&
            write_without_member(s, cast);
   };
-  expect_caught("markcleared", play, with_long_leases());
+  expect_caught("markcleared", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(Marks, EndWithATruncation) {
@@ -221,7 +221,8 @@ TEST(Marks, EndWithATruncation) {
              "an idle member does not regain its lease");
     return true;
   };
-  expect_caught("marktruncated", play, with_round_trip(2ms, 5));
+  expect_caught("marktruncated", "an idle member does not regain its lease", play,
+                with_round_trip(2ms, 5));
 }
 
 // ---- the short lease ----
@@ -232,7 +233,7 @@ TEST(ShortLease, LongOnesOutlastTheRaise) {
     const Cast cast(s);
     return raise_level(s, cast.next) && write_without_member(s, cast);
   };
-  expect_caught("shortwait", play, with_an_old_node(with_long_leases(200ms)));
+  expect_caught("shortwait", kLeaseLacksEntry, play, with_an_old_node(with_long_leases(200ms)));
 }
 
 bool leases_have_gaps(Script& s) {
@@ -302,6 +303,17 @@ TEST(ShortLease, SlowLinksAreReportedWithASettingThatCuresThem) {
   }
 }
 
+TEST(ShortLease, NoSettingIsAdvisedThatTheOptionRefuses) {
+  Swarm swarm = with_round_trip(10s);
+  swarm.parameters.failover_after = 1min;
+  swarm.parameters.owner_timeout = 1h;
+  Script s(1, swarm, "");
+  for (size_t i = 0; i < 3; ++i) s.at(i).start();
+  s.pass(20min);
+  const std::string advice = status_at(s.at(0)).waiting_for;
+  EXPECT_TRUE(advice.ends_with("no --failover-after is long enough for that link")) << advice;
+}
+
 // ---- ranked candidates ----
 
 // The followers in the order of their turns.
@@ -333,7 +345,7 @@ TEST(Ranks, DistantVotersElectInOneTerm) {
     expect_one_election(s, *by_rank(s)[0], 530ms);
     return true;
   };
-  expect_caught("rerank", play, with_round_trip(120ms));
+  expect_caught("rerank", "it is not elected in time", play, with_round_trip(120ms));
 }
 
 TEST(Ranks, AShortLogPassesTheTurnOn) {
@@ -390,7 +402,7 @@ TEST(Ranks, APauseOfAllNodesChangesNoTerm) {
     }
     return true;
   };
-  expect_caught("ownpause", play, with_round_trip(2ms));
+  expect_caught("ownpause", "a pause of all nodes caused an election", play, with_round_trip(2ms));
 }
 
 TEST(Ranks, NodesUnderACpuQuotaReachTheirTurn) {

@@ -172,7 +172,7 @@ TEST(StagedValues, EvictNothingUntilTheyAreComplete) {
   Swarm swarm = Script::swarm();
   swarm.memory_bytes_max = kLimit;
   swarm.when_full = WhenFull::kEvictOldest;
-  expect_caught("evict-for-staged", overwrite_in_a_cache, swarm);
+  expect_caught("evict-for-staged", "the old value was evicted", overwrite_in_a_cache, swarm);
 }
 
 // ---- dry runs ----
@@ -203,7 +203,7 @@ bool trim_and_fill_at_the_limit(Script& s) {
 TEST(DryRuns, AdmitOnlyWhatTheRemovedElementsMakeRoomFor) {
   Swarm swarm = Script::swarm();
   swarm.memory_bytes_max = kLimit;
-  expect_caught("memory-no-dry-run", trim_and_fill_at_the_limit, swarm);
+  expect_caught("memory-no-dry-run", "it is too large", trim_and_fill_at_the_limit, swarm);
 }
 
 // ---- timeouts that restart ----
@@ -231,7 +231,8 @@ bool deep_pipeline(Script& s) {
 TEST(DeepPipelines, TimeOutOnlyWithoutProgress) {
   Swarm swarm = Script::swarm();
   for (node::CoreLimits& limits : swarm.limits) limits.transactions_in_flight = 1;
-  expect_caught("writes-fixed-timeout", deep_pipeline, swarm);
+  expect_caught("writes-fixed-timeout", "a write timed out although others were applied",
+                deep_pipeline, swarm);
 }
 
 }  // namespace large_writes_play

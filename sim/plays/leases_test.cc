@@ -34,15 +34,15 @@ bool late_grant(Script& s) {
 }
 
 TEST(Leases, AGrantOfATermThatIsOver) {
-  expect_caught("grantold", late_grant);
+  expect_caught("grantold", kLeaseLacksEntry, late_grant);
 }
 
 TEST(Leases, EndWithTheirTerm) {
-  expect_caught("nodrop", late_grant);
+  expect_caught("nodrop", kLeaseLacksEntry, late_grant);
 }
 
 TEST(Leases, CountFromTheRequestAndNotFromTheGrant) {
-  expect_caught("recvtime", [](Script& s) {
+  expect_caught("recvtime", kLeaseLacksEntry, [](Script& s) {
     if (!s.found()) return false;
     Place& holder = s.other(0, {&s.leader()});
     s.keep([&](size_t, size_t to, const node::Frame& frame) {
@@ -57,7 +57,7 @@ TEST(Leases, CountFromTheRequestAndNotFromTheGrant) {
 }
 
 TEST(Leases, AllowForAFastClockAtTheLeader) {
-  expect_caught("drift", [](Script& s) {
+  expect_caught("drift", kLeaseLacksEntry, [](Script& s) {
     if (!s.found()) return false;
     s.leader().clock().set_drift_ppm(195'000);
     s.isolate(s.other(0, {&s.leader()}));
@@ -78,7 +78,7 @@ TEST(Leases, EndNoLaterThanTheLeadersOwn) {
   lease::Times times = swarm.times();
   times.drift_permille = 10;  // a wider margin would hide the bug
   swarm.lease_times = times;
-  expect_caught("unbounded", play, swarm);
+  expect_caught("unbounded", kLeaseLacksEntry, play, swarm);
 }
 
 TEST(Leases, AreNotGrantedToAMemberThatLacksAStableEntry) {
@@ -100,7 +100,7 @@ TEST(Leases, AreNotGrantedToAMemberThatLacksAStableEntry) {
   };
   Swarm swarm = Script::swarm();
   swarm.lease_times.reset();
-  expect_caught("regrant", play, swarm);
+  expect_caught("regrant", kLeaseLacksEntry, play, swarm);
 }
 
 // Who is about to leave gives its lease back, and then gets a grant of before.
@@ -122,7 +122,7 @@ bool grant_after_release(Script& s) {
 }
 
 TEST(Leases, AGrantOfBeforeARelease) {
-  expect_caught("norel", grant_after_release);
+  expect_caught("norel", kLeaseLacksEntry, grant_after_release);
 }
 
 // A new leader that knows of nothing stable beyond what a member has, and whose barrier nobody has,
@@ -156,7 +156,7 @@ bool holder_without_the_barrier(Script& s) {
 TEST(Leases, AGrantWithoutABarrier) {
   Swarm swarm = Script::swarm();
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 2'000;
-  expect_caught("nobarrier", holder_without_the_barrier, swarm);
+  expect_caught("nobarrier", kLeaseLacksEntry, holder_without_the_barrier, swarm);
 }
 
 // A member has an entry of the leader before, and the next has another in its place, which does not
@@ -200,8 +200,8 @@ bool holder_of_a_stale_entry(Script& s) {
 TEST(Leases, AnIndexOfAnotherTerm) {
   Swarm swarm = Script::swarm(5);
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 2'000;
-  expect_caught("keptv", holder_of_a_stale_entry, swarm);
-  expect_caught("lastindex", holder_of_a_stale_entry, swarm);
+  expect_caught("keptv", kLeaseLacksEntry, holder_of_a_stale_entry, swarm);
+  expect_caught("lastindex", kLeaseLacksEntry, holder_of_a_stale_entry, swarm);
 }
 
 // What is stable when a lease ends is so at once, though nobody says anything.
@@ -227,7 +227,8 @@ bool write_that_waits_for_a_lease(Script& s) {
 TEST(Leases, ALeaseThatEndsWhenNobodySaysAnything) {
   Swarm swarm = Script::swarm(1, 1);
   swarm.parameters.voters_max = 1;
-  expect_caught("notimer", write_that_waits_for_a_lease, swarm);
+  expect_caught("notimer", "a write waits for a lease that is over", write_that_waits_for_a_lease,
+                swarm);
 }
 
 // ---- a node that declines leases, in a cluster that has them ----
@@ -283,7 +284,7 @@ TEST(DeclinedLeases, ALeaderWaitsForEarlierLeasesAndGrantsNone) {
     for (size_t i = 0; i < 3; ++i) s.expect(!Script::has_lease(s.at(i)), "a node has a lease");
     return true;
   };
-  expect_caught("nowait", play, with_declining_joiner());
+  expect_caught("nowait", kLeaseLacksEntry, play, with_declining_joiner());
 }
 
 }  // namespace

@@ -143,7 +143,8 @@ bool only_one_founder_has_started(Script& s) {
   return true;
 }
 TEST(LifeCycle, AResumedInitialMemberIsNotReplaced) {
-  expect_caught("founderreplaced", only_one_founder_has_started, Script::durable());
+  expect_caught("founderreplaced", "the bootstrap was abandoned", only_one_founder_has_started,
+                Script::durable());
 }
 
 TEST(LifeCycle, ABootstrapBelowLevelThreeWritesNoData) {
@@ -181,7 +182,7 @@ bool damaged_copy_of_a_write(Script& s) {
   return true;
 }
 TEST(LifeCycle, ADamagedNodeDoesNotVoteAndIsRepaired) {
-  expect_caught("keepid", damaged_copy_of_a_write, Script::durable());
+  expect_caught("keepid", "that was committed in term", damaged_copy_of_a_write, Script::durable());
 }
 
 bool wiped_copy_of_a_write(Script& s) {
@@ -202,7 +203,8 @@ bool wiped_copy_of_a_write(Script& s) {
   return true;
 }
 TEST(LifeCycle, AWipedNodeDoesNotVoteAndIsRepaired) {
-  expect_caught("keepid", wiped_copy_of_a_write, Script::durable());
+  expect_caught("keepid", "the cluster does not come back", wiped_copy_of_a_write,
+                Script::durable());
 }
 
 bool removed_node_among_empty_ones(Script& s) {
@@ -229,7 +231,8 @@ bool removed_node_among_empty_ones(Script& s) {
   return true;
 }
 TEST(LifeCycle, ANodeWithDataIsNeverFresh) {
-  expect_caught("freshwithdata", removed_node_among_empty_ones, Script::durable());
+  expect_caught("freshwithdata", "starts an empty cluster", removed_node_among_empty_ones,
+                Script::durable());
 }
 
 TEST(LifeCycle, ANodeWhoseRepairIsCutShortOffersItsOldData) {
@@ -324,7 +327,8 @@ bool recovery_on_a_stalled_disk(Script& s) {
   return true;
 }
 TEST(LifeCycle, ARecoveryCountsOnlyOnceItIsSaved) {
-  expect_caught("recoverearly", recovery_on_a_stalled_disk, Script::durable());
+  expect_caught("recoverearly", "serves reads before its recovery is saved",
+                recovery_on_a_stalled_disk, Script::durable());
 }
 
 bool two_that_were_told_crash(Script& s) {
@@ -352,7 +356,8 @@ bool two_that_were_told_crash(Script& s) {
   return true;
 }
 TEST(LifeCycle, NodesRememberThatTheClusterWasRecovered) {
-  expect_caught("forgetheir", two_that_were_told_crash, Script::durable());
+  expect_caught("forgetheir", "the old cluster has formed again", two_that_were_told_crash,
+                Script::durable());
 }
 
 TEST(LifeCycle, AnOldMajorityThatRestartsWithTheRecoveredNodeJoinsIt) {

@@ -37,7 +37,7 @@ bool removal_of_a_holder(Script& s) {
 }
 
 TEST(Members, ARemovalWhileALeaseMayRun) {
-  expect_caught("rmnowait", removal_of_a_holder);
+  expect_caught("rmnowait", kLeaseLacksEntry, removal_of_a_holder);
 }
 
 // A leader whose barrier is not committed reads under its quorum lease. Its predecessor, which had
@@ -74,7 +74,7 @@ bool removed_leader(Script& s) {
 TEST(Members, ALeaderThatReadsBeforeItsBarrierIsCommitted) {
   Swarm swarm = Script::swarm();
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 2'000;
-  expect_caught("origleader", removed_leader, without_silence_marks(swarm));
+  expect_caught("origleader", kLeaseLacksEntry, removed_leader, without_silence_marks(swarm));
 }
 
 // The same, and it is a member that the new leader grants a lease: it has its barrier, nobody else.
@@ -132,8 +132,8 @@ TEST(Members, AGrantBeforeTheBarrierIsCommitted) {
   lease::Times times = swarm.times();
   times.backoff_min = 10s;
   swarm.lease_times = times;
-  expect_caught("barrieracked", removed_holder, swarm);
-  expect_caught("barrieracked", removed_holder, without_silence_marks(swarm));
+  expect_caught("barrieracked", kLeaseLacksEntry, removed_holder, swarm);
+  expect_caught("barrieracked", kLeaseLacksEntry, removed_holder, without_silence_marks(swarm));
 }
 
 // Who leads alone grants leases; then there are three, two of which can go on without the third.
@@ -150,7 +150,7 @@ bool holder_of_before_the_others(Script& s) {
 }
 
 TEST(Members, ALeaseOfWhoLedAlone) {
-  expect_caught("selfinf", holder_of_before_the_others, Script::swarm(1, 2));
+  expect_caught("selfinf", kLeaseLacksEntry, holder_of_before_the_others, Script::swarm(1, 2));
 }
 
 // A member that is added by a change of which only it and the leader know gets a lease.
@@ -176,7 +176,8 @@ bool member_of_an_uncommitted_change(Script& s) {
 }
 
 TEST(Members, AGrantToAMemberThatIsNotCommitted) {
-  expect_caught("uncommittedcfg", member_of_an_uncommitted_change, Script::swarm(3, 1));
+  expect_caught("uncommittedcfg", kLeaseLacksEntry, member_of_an_uncommitted_change,
+                Script::swarm(3, 1));
 }
 
 // Two crossing changes, each in the log of a leader alone, make majorities that share nobody.
@@ -217,9 +218,9 @@ TEST(Members, AChangeOfMembersBeforeTheBarrierIsCommitted) {
   Swarm swarm = Script::swarm(4);
   swarm.parameters.leases = false;
   swarm.lease_times.reset();
-  expect_caught("earlycfg", crossing_changes, swarm);
+  expect_caught("earlycfg", "that was committed in term", crossing_changes, swarm);
   swarm.levels.assign(swarm.places(), kLevelTwo);
-  expect_caught("earlycfg", crossing_changes, swarm);
+  expect_caught("earlycfg", "that was committed in term", crossing_changes, swarm);
 }
 
 bool is_well(const Place& place) {

@@ -40,7 +40,7 @@ bool reader_at_a_new_leader(Script& s) {
 }
 
 TEST(Reads, AQuestionToANewLeader) {
-  expect_caught("fallback", reader_at_a_new_leader);
+  expect_caught("fallback", "a read goes on without the entry", reader_at_a_new_leader);
 }
 
 // A read that waits for an entry goes on waiting when a state takes the place of the log.
@@ -81,8 +81,9 @@ TEST(Reads, AStateIsNoTruncationForReadsThatWait) {
   times.lease = 500ms;
   swarm.lease_times = times;
   for (node::CoreLimits& limits : swarm.limits) limits.log_entries = 4;
-  expect_caught("snapcut", read_across_a_state, swarm);
-  expect_caught("recsnap", read_across_a_state, swarm);
+  expect_caught("snapcut", "a read goes on without the entry that it waits for",
+                read_across_a_state, swarm);
+  expect_caught("recsnap", "claims to have all of a time before", read_across_a_state, swarm);
 }
 
 // An entry is acknowledged without a member that has no lease, and reaches it late; then it gets a
@@ -125,7 +126,8 @@ TEST(Reads, AReaderThatLooksAtItsLeaseLast) {
   times.lease = 500ms;
   times.backoff_min = times.backoff_max = Duration(0);
   swarm.lease_times = times;
-  expect_caught("pendingfirst", reader_of_one_that_was_behind, without_silence_marks(swarm));
+  expect_caught("pendingfirst", "a read finds nothing to wait for, and lacks an entry",
+                reader_of_one_that_was_behind, without_silence_marks(swarm));
 }
 
 // A message that comes late has an older entry of a key than the one that its readers wait for.
@@ -151,11 +153,11 @@ bool late_entries(Script& s) {
 }
 
 TEST(Reads, KeysOfAMessageThatChangesNothing) {
-  expect_caught("wirekeys", late_entries);
+  expect_caught("wirekeys", "a read finds nothing to wait for, and lacks an entry", late_entries);
 }
 
 TEST(Reads, AKeyIsPendingBeforeItsEntryIsAcknowledged) {
-  expect_caught("latestage", [](Script& s) {
+  expect_caught("latestage", "a read misses an acknowledged write", [](Script& s) {
     if (!s.found()) return false;
     Place& reader = s.other(0, {&s.leader()});
     const LogIndex before = reader.core().replica()->last();

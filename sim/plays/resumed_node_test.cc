@@ -117,7 +117,7 @@ TEST(ResumedNode, AssumesThatItHasJustAnsweredALeader) {
     restart(other);
     return s.pass_until([&] { return Script::has_lease(one); }) && s.written(one, "key", "value");
   };
-  expect_caught("forgetquiet", play, with_long_leases());
+  expect_caught("forgetquiet", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(ResumedNode, IgnoresAGrantFromBeforeTheReboot) {
@@ -141,7 +141,7 @@ TEST(ResumedNode, IgnoresAGrantFromBeforeTheReboot) {
     s.pass(10ms);
     return true;
   };
-  expect_caught("oldgrant", play, Script::durable());
+  expect_caught("oldgrant", kLeaseLacksEntry, play, Script::durable());
 }
 
 // The others do not wait for it, because they have its predecessor's crash notice.
@@ -159,7 +159,7 @@ TEST(ResumedNode, IsNotReadyAsLeaderUnderItsOldDescription) {
     s.isolate(node);
     return s.written(old, "key", "value");
   };
-  expect_caught("resumedready", play, with_watchdogs());
+  expect_caught("resumedready", kLeaseLacksEntry, play, with_watchdogs());
 }
 
 TEST(ResumedNode, ACrashNoticeEndsOnlyThePredecessorsLease) {
@@ -179,7 +179,7 @@ TEST(ResumedNode, ACrashNoticeEndsOnlyThePredecessorsLease) {
         [token](node::NodeCore& core, Instant now) { core.on_crash_notice(now, token); });
     return s.written(s.leader(), "key", "value");
   };
-  expect_caught("notename", play, with_watchdogs());
+  expect_caught("notename", kLeaseLacksEntry, play, with_watchdogs());
 }
 
 // ---- calls of the predecessor ----
@@ -198,7 +198,7 @@ TEST(ResumedNode, ALateRecordOfAClosedSessionIsNotAppliedAgain) {
     s.expect_value("key", "new");
     return true;
   };
-  expect_caught("oldsession", play, Script::durable());
+  expect_caught("oldsession", "lacks the value new of key", play, Script::durable());
 }
 
 TEST(ResumedNode, IgnoresTheAnswerToItsPredecessorsReadBarrier) {
@@ -355,7 +355,7 @@ TEST(ResumedNode, ACloneWaitsForTheLeaseOfAnOriginalThatIsCutOff) {
     s.expect(gives_up(s, original), "the original keeps the id");
     return s.written(clone, "key", "value");
   };
-  expect_caught("twin", play, with_long_leases());
+  expect_caught("twin", kLeaseLacksEntry, play, with_long_leases());
 }
 
 TEST(ResumedNode, GivesUpItsIdAfterARollback) {
@@ -400,7 +400,7 @@ TEST(ResumedNode, ALateRequestOfADeadIncarnationHarmsNobody) {
     s.expect(s.settle() && node.member() == member, "the living incarnation has lost its id");
     return true;
   };
-  expect_caught("laterollback", play, Script::durable());
+  expect_caught("laterollback", "the living incarnation has lost its id", play, Script::durable());
 }
 
 }  // namespace

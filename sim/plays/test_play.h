@@ -61,11 +61,15 @@ inline std::string outcome(const Swarm& swarm, const std::string& mistake, Play 
   return "never came to be";
 }
 
-inline void expect_caught(const std::string& mistake, Play play,
+// What the checker of leases (sim/checkers/claims.h) says of a node that could serve a stale read.
+inline constexpr const char* kLeaseLacksEntry = "has a lease, and has not the entry";
+
+// The play must pass without `mistake`. With it, it must fail with a message that has `failure`.
+inline void expect_caught(const std::string& mistake, const std::string& failure, Play play,
                           const Swarm& swarm = Script::swarm()) {
   EXPECT_EQ(outcome(swarm, "", play), "well");
   const std::string with = outcome(swarm, mistake, play);
-  EXPECT_TRUE(with != "well" && with != "never came to be") << mistake << ": " << with;
+  EXPECT_NE(with.find(failure), std::string::npos) << mistake << ": " << with;
 }
 
 }  // namespace ram::sim
