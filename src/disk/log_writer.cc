@@ -28,7 +28,7 @@ void LogWriter::reset(Inventory inventory) {
 }
 
 bool LogWriter::resume(uint64_t starts) {
-  if (!close_log()) return false;
+  if (!close_log() || !delete_removed_manifest()) return false;
   log_ = stored_.manifest;
   log_.starts = starts;
   std::vector<std::string> unused;
@@ -238,12 +238,13 @@ bool LogWriter::empty_manifest() {
   const std::error_code error = files_.rename(kManifestName, kRemovedManifestName);
   // Without a manifest, the directory is damaged already.
   if (error == std::errc::no_such_file_or_directory) return true;
-  if (!errors_.attempt(error, "rename", kManifestName)) return false;
+  // Some file systems need room even for that. Deleting the files is then the only way to get any.
+  if (!errors_.attempt(error, "rename", kManifestName)) return failure().ok();
   stored_.has_removed_manifest = true;
   return errors_.require(files_.sync_directory(), "sync", "");
 }
 
-// If it stayed, the loss of a later manifest would pass for a removal.
+// With a leftover manifest.removed, the loss of a later manifest would look like a removal.
 bool LogWriter::delete_removed_manifest() {
   return !std::exchange(stored_.has_removed_manifest, false) ||
          errors_.remove(files_, kRemovedManifestName);

@@ -30,6 +30,11 @@ std::error_code uninterrupted(Call call) {
   return {};
 }
 
+// A function of its own, so that cmake/tsan_suppressions.txt can name this one call.
+[[gnu::noinline]] void close_listing(DIR* stream) {
+  ::closedir(stream);
+}
+
 // Creates the directory and its parents, so that they survive a power loss.
 std::error_code make_directories(const std::string& path) {
   for (size_t end = 0; end != std::string::npos;) {
@@ -78,7 +83,7 @@ class PosixFileSystem final : public FileSystem {
       if (entry->d_name[0] != '.') names.emplace_back(entry->d_name);
     }
     const std::error_code error = last_error();
-    stream != nullptr ? ::closedir(stream) : ::close(own);
+    stream != nullptr ? close_listing(stream) : static_cast<void>(::close(own));
     spares_.refill(directory_);
     return error;
   }

@@ -12,7 +12,7 @@ bool holds(const std::vector<NodeId>& members, NodeId member) {
 }
 
 constexpr size_t kSamples = 64;
-// Makes every message that is still under way a late one.
+// Higher than any real epoch, so that messages which are still in flight are ignored.
 constexpr Epoch kLastEpoch{UINT64_MAX};
 
 }  // namespace

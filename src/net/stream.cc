@@ -383,7 +383,7 @@ void Stream::Inside::at_end() {
   // Of TLS there are two: within it, and of the wire.
   if (std::exchange(end_seen, true) && !finishing) return;
   if (finishing) {
-    if (shutdown_done) end("finished");
+    if (shutdown_done) end(kFinished);
   } else if (events.on_end) {
     events.on_end();
   } else {
@@ -640,7 +640,7 @@ void Stream::Inside::shutdown() {
         Inside& in = of(request);
         if (in.closed) return;
         in.shutdown_done = true;
-        if (status != 0 || in.end_seen) in.end("finished");
+        if (status != 0 || in.end_seen) in.end(kFinished);
       });
   if (error != 0) {
     write_error = error;

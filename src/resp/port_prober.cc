@@ -9,6 +9,7 @@
 #include "net/dialler.h"
 #include "net/resolver.h"
 #include "net/stream.h"
+#include "net/text.h"
 #include "net/timer.h"
 
 namespace ram::resp {
@@ -37,15 +38,15 @@ class PortProbe {
  private:
   void on_dialled(Result<std::unique_ptr<net::Stream>> dialled) {
     if (!dialled.ok()) {
-      const std::string& why = dialled.status().message();
-      const bool is_refused = why.ends_with("refused") || why.ends_with("reset by the peer");
+      const bool is_refused = net::is_refused_or_reset(dialled.status().message());
       return done_(is_refused ? PortState::kClosed : PortState::kSilent);
     }
     stream_ = std::move(*dialled);
     stream_->start({.on_data = [](std::string_view unread) { return unread.size(); },
                     .on_closed =
                         [this](std::string_view reason) {
-                          done_(reason == "finished" ? PortState::kAnswers : PortState::kClosed);
+                          done_(reason == net::kFinished ? PortState::kAnswers
+                                                         : PortState::kClosed);
                         }});
     stream_->finish(kProbeDialPatience);
   }

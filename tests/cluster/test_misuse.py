@@ -161,7 +161,8 @@ class HostAndPortFlags(OneLine):
         for command in self.COMMANDS:
             asked = nodes.run(*command.split(), "--help")
             self.assertEqual(asked[0], DONE)
-            self.assertEqual(nodes.run(*command.split(), "-h"), asked)
+            for word in ("-h", "-help"):
+                self.assertEqual(nodes.run(*command.split(), word), asked)
         self.assertEqual(nodes.run("status", "-h", "localhost", "--help")[0], DONE)
         for line in ("status -h --check", "-h status"):
             self.assertIn("write ram status --help", self.refusal(line))

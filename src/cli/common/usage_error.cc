@@ -50,7 +50,7 @@ std::optional<std::string> value_of_flag(const std::vector<std::string>& words,
                                          const std::string& short_flag,
                                          const std::string& long_flag, std::string& found) {
   for (auto word = words.begin(); word != words.end() && *word != "--"; ++word) {
-    const bool is_short = word->starts_with(short_flag);
+    const bool is_short = word->starts_with(short_flag) && *word != "-help";
     if (!is_short && *word != long_flag && !word->starts_with(long_flag + "=")) continue;
     found = is_short ? short_flag : long_flag;
     if (*word != found) return word->substr(found.size() + (is_short ? 0 : 1));

@@ -330,7 +330,7 @@ constexpr Metric kMetrics[] = {
     {.name = "reserved_ms", .measure = Measure::kCount,
      .help = "How long the reservations that this node has granted have held back other writes.",
      .of_node = field<&NodeStatus::reserved_ms>},
-    {.name = "level", .help = "The cluster version: 0 for ram 0.1, up to 3 for ram 0.4.",
+    {.name = "level", .help = "The cluster version: 0 for ram 0.1, up to 4 for ram 0.5.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
      .help = "What holds the cluster version back; empty: nothing.",

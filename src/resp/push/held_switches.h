@@ -43,10 +43,11 @@ SentinelLibrary sentinel_library_named(std::string_view name);
 
 class HeldSwitches {
  public:
-  // In calls of sweep(). A client without a library name may be ioredis before 5.8, and waits only
-  // for the first of these. The second applies after a node was lost. It covers the longest backoff
-  // of ioredis, and a Sentinel that times out.
+  // The delay after any change, in calls of sweep(). It also applies to a client without a library
+  // name, which may be ioredis before 5.8.
   static constexpr uint64_t kSweepsAfterChange = 1;
+  // The delay for ioredis after a node was lost. It covers the client's longest backoff, and a
+  // Sentinel that times out.
   static constexpr uint64_t kSweepsAfterLoss = 5;
   // For one client. The oldest are dropped.
   static constexpr size_t kMessagesMax = 256;

@@ -89,6 +89,8 @@ void Connection::pump() {
     cancel_blocked();
     if (closing_) return;
     answer_blocked_after_end();
+    // Another run could answer it, and nothing would then wait for the acknowledgement.
+    if (pipeline_.blocked() != nullptr) return update_reading();
   }
   pipeline_.run(/*may_parse=*/!holds_output());
   if (pipeline_.blocked() != nullptr && (ended_ || stopped_)) cancel_blocked();
@@ -120,7 +122,7 @@ void Connection::deliver_popped(const Waiting& pop) {
   undelivered_ = std::make_unique<UndeliveredPop>(UndeliveredPop{pop, output_.tail().size()});
 }
 
-// The commands behind a pop do not run until its reply is on its way.
+// The commands behind a pop do not run until the client has acknowledged its first byte.
 void Connection::answer_blocked_after_end() {
   pipeline_.run(/*may_parse=*/false);
   if (!undelivered_) return;
