@@ -72,6 +72,7 @@ foreach(directory IN ITEMS fuzz bench tests examples)
   add_subdirectory(${directory})
 endforeach()
 add_subdirectory(beam/c_src EXCLUDE_FROM_ALL)
+add_subdirectory(beam/test)
 
 file(GLOB ram_public_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/ram/*.h")
 ram_header_check(public ${ram_public_headers})

@@ -3,3 +3,6 @@
 foreach(directory IN ITEMS api cluster cost docs queues resp http)
   add_subdirectory(${directory})
 endforeach()
+
+ram_script_test(NAME test_runner COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_runner.py
+                LABELS quick)

@@ -57,8 +57,9 @@ step_variants() {
 
 step_protocol() {
   # None of these packages starts a daemon.
-  run_command scripts/install_packages --also ruby-sidekiq --also python3-celery --also python3-rq
-  if build_preset release all ram_step_timer; then
+  run_command scripts/install_packages --also ruby-sidekiq --also python3-celery --also celery \
+    --also python3-rq
+  if build_preset release all ram_nif ram_step_timer; then
     run_ctest build/release -L long -LE variants -E '^cluster_' -j "$jobs"
     grep '^longest step' build/release/Testing/Temporary/LastTest.log || true
   fi

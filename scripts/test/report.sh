@@ -75,11 +75,18 @@ logged() {
   return $code
 }
 
+# Notes the skips that scripts/test/skips.py finds with these arguments.
+note_skips() {
+  scripts/test/skips.py "$@" >"$logs/$step.skips" 2>&1 ||
+    count_failure "scripts/test/skips.py $*" <"$logs/$step.skips"
+  mapfile -t -O ${#skipped[@]} skipped <"$logs/$step.skips"
+}
+
 # Runs a command as one test. It is skipped if it succeeds and prints `SKIPPED: why`.
 run_command() {
   local code=0
   logged "$@" || code=$?
-  mapfile -t -O ${#skipped[@]} skipped < <(scripts/test/skips.py output "$1" "$out")
+  note_skips output "$1" "$out"
   if ((code)); then
     count_failure "$*" < <(tail -n 40 "$out")
   elif ! grep -q '^SKIPPED: ' "$out"; then
@@ -91,7 +98,8 @@ run_command() {
 run_counted() {
   local code=0
   logged "$@" || code=$?
-  if [[ $(tail -n 1 "$out") =~ ^([0-9]+)\ passed,\ [0-9]+\ failed$ ]]; then
+  note_skips output "$1" "$out"
+  if [[ $(tail -n 1 "$out") =~ ^([1-9][0-9]*)\ passed,\ [0-9]+\ failed$ ]]; then
     tests_passed=$((tests_passed + BASH_REMATCH[1]))
   else
     code=1
@@ -148,7 +156,7 @@ run_ctest() {
   fi
   [[ -f $junit ]] || return 0
   tests_passed=$((tests_passed + $(grep -c '<testcase [^>]*status="run"' "$junit" || true)))
-  mapfile -t -O ${#skipped[@]} skipped < <(scripts/test/skips.py junit "$junit")
+  note_skips junit "$junit"
 }
 
 # Runs the simulator of build directory $1, with the other arguments.

@@ -60,10 +60,7 @@ def main(arguments: list[str]) -> int:
         case ["output", test, path]:
             lines = [f"{test}: {reason}" for reason in reasons_in(read(path))]
         case ["junit", path]:
-            try:
-                lines = skips_in_junit(read(path))
-            except xml.etree.ElementTree.ParseError as error:
-                lines = [f"{path}: any test may have been skipped, as this is unreadable: {error}"]
+            lines = skips_in_junit(read(path))
         case ["unlisted"]:
             lines = unlisted(sys.stdin.read().splitlines(), ALLOWED.read_text())
             for line in lines:

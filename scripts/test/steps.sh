@@ -79,9 +79,11 @@ step_asan() {
 }
 
 # These miss the node's deadlines under the thread sanitizer.
-tests_of_large_data='^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
+tests_of_large_data='^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets|round_trip|'
+tests_of_large_data+='compact_forms|rdb_export)_'
 # These check replies, on the same threads as the other tests. The step sanitizers runs them.
 tests_of_replies='^resp_(transcripts|differential|newer_commands|migration|deadlines|roles|'
+tests_of_replies+='differential_newer|field_ttls|command_cases|geo|stream_deletions|'
 tests_of_replies+='field_expiry|redis_cluster|redis_cluster_failover|clients)_3_threads$'
 
 # No seeds: a simulated cluster is one thread.

@@ -1,4 +1,4 @@
-# Real job queue libraries against real nodes. `./test long --only queues` installs the libraries
+# Real job queue libraries against real nodes. `./test long --only protocol` installs the libraries
 # that come from Debian.
 if(NOT TARGET ram OR NOT RAM_TESTS)
   return()

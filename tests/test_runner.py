@@ -1,0 +1,80 @@
+"""The parts of ./test that decide what counts as a pass: skips, and injected bugs."""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(ROOT / "scripts" / "test"), str(ROOT / "sim")]
+
+import injected_bugs  # noqa: E402
+import skips  # noqa: E402
+
+SKIPPING_SUITE = """
+import unittest
+class Suite(unittest.TestCase):
+    def test(self):
+        self.skipTest("needs a moon")
+unittest.main(verbosity={})
+"""
+
+
+def output_of(program):
+    return subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
+                          check=True).stderr
+
+
+class Skips(unittest.TestCase):
+    def test_each_kind_is_found(self):
+        gtest = "a_test.cc:35: Skipped\nno large pages\n[  SKIPPED ] 1 test.\n"
+        for output, reasons in [(output_of(SKIPPING_SUITE.format(2)), ["needs a moon"]),
+                                (output_of(SKIPPING_SUITE.format(1)), ["a skip without a reason"]),
+                                (gtest, ["no large pages"]),
+                                ("[  SKIPPED ] 2 tests.\n", ["a skip without a reason"]),
+                                ("..SKIPPED IN PART: needs root\nOK\n", ["needs root"]),
+                                ("Ran 3 tests\n\nOK\n", [])]:
+            self.assertEqual(skips.reasons_in(output), reasons, output)
+
+    def test_a_test_that_did_not_run_is_a_skip(self):
+        report = '<testsuite><testcase name="a" status="notrun"/></testsuite>'
+        self.assertEqual(skips.skips_in_junit(report), ["a: it did not run"])
+
+    def test_only_an_unlisted_skip_fails_and_only_with_no_skips(self):
+        listed = next(line for line in skips.ALLOWED.read_text().splitlines()
+                      if line and not line.startswith("#"))
+        script = """. scripts/test/report.sh; logs=$1 no_skips=$2
+                    begin step; skipped=("$3"); end >/dev/null; cat "$logs/step.counts" """
+        for no_skips, skip, failures in [("true", "a: needs a moon", "1"), ("true", listed, "0"),
+                                         ("false", "a: needs a moon", "0")]:
+            with tempfile.TemporaryDirectory() as logs:
+                command = ["bash", "-euc", script, "-", logs, no_skips, skip]
+                counts = subprocess.check_output(command, cwd=ROOT, text=True)
+            self.assertEqual(counts.split()[1], failures, (no_skips, skip))
+
+
+class InjectedBugs(unittest.TestCase):
+    def caught_by(self, with_bug, without_bug=()):
+        """The seed that counts, if the simulator fails with these messages by seed."""
+        def first_failure(_program, flags, seeds):
+            failures = with_bug if "--mistake" in flags else dict(without_bug)
+            return next(((seed, failures[seed]) for seed in seeds if seed in failures), None)
+        (bug,) = injected_bugs.read_table("= stale read\nbug common 7 --disks\n")
+        with mock.patch.object(injected_bugs, "first_failure", first_failure):
+            return injected_bugs.catch("ram-sim", bug)[0]
+
+    def test_the_pinned_seed_comes_first(self):
+        self.assertEqual(self.caught_by({2: "a stale read", 7: "a stale read"}), 7)
+
+    def test_another_checker_does_not_count(self):
+        self.assertIsNone(self.caught_by({7: "died of signal 11"}))
+        self.assertEqual(self.caught_by({3: "no leader", 7: "no leader", 9: "a stale read"}), 9)
+
+    def test_a_seed_that_fails_anyway_does_not_count(self):
+        self.assertIsNone(self.caught_by({7: "a stale read"}, {7: "a stale read"}))
+
+
+if __name__ == "__main__":
+    unittest.main()
