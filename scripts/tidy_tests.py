@@ -36,7 +36,7 @@ RULES = [
                     rf"|\{{({TIMING}),|\b({TIMING}): *\d"),  # Erlang and Elixir settings
          "use the default, or give the reason: `tidy: timing: why`"),
     Rule("peer", re.compile(rf"""["'\s]--({PEER})\b|(?i:"SET"), "({PEER})"|config_set\("({PEER})"""
-                            r"|\bRedisServer\(.*\boptions="),
+                            rf"|(?i:config set) ({PEER})\b|\bRedisServer\(.*\boptions="),
          "start the peer with its defaults, or give the reason: `tidy: peer: why`"),
 ]
 

@@ -44,6 +44,8 @@ end() {
   ((failures == 0)) || mark='FAILED:'
   read_cpu_time
   printf '%-9s %s %s, %d s, CPU %d s\n' "$step" "$mark" "$said" $((SECONDS - step_start)) "$cpu"
+  awk -v step="$step" -v commit="$(git describe --always --dirty 2>/dev/null)" '
+    $1 == step { print "          budget " 60 * $2 " s; commit " commit }' <<<"${long_table:-}"
   ((${#skipped[@]} == 0)) || printf '          skipped: %s\n' "${skipped[@]}"
   if ((failures)); then
     printf '          reason (all of it: %s):\n' "$log"

@@ -43,6 +43,7 @@ foreach(part IN ITEMS
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(watchdog)
+ram_cluster_test(host_flags)
 add_library(broken_sync MODULE broken_sync.cc)
 ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 ram_cluster_test(faults_3_threads FILE faults

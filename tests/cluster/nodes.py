@@ -60,6 +60,14 @@ def wait_until(holds, what, patience=PATIENCE):
         time.sleep(0.02)
 
 
+def soon(holds):
+    """Whether `holds()` becomes true within two seconds, which is time enough for an election."""
+    try:
+        return bool(wait_until(holds, "", patience=2))
+    except AssertionError:
+        return False
+
+
 def has_thread_sanitizer():
     return sanitizer() == "thread"
 
@@ -301,24 +309,50 @@ def leader_of(nodes):
     return wait_until(find, "someone leads")
 
 
-def without_election(cluster, scenario, attempts=5):
+class Inconsistent(AssertionError):
+    """A write was lost or doubled. No election excuses that."""
+
+
+def require_count(actual, acknowledged):
+    if actual != acknowledged:
+        raise Inconsistent(f"{acknowledged} writes were acknowledged, and {actual} applied")
+
+
+def without_election(cluster, scenario, *, or_stall=False, confirm=False):
     """Returns `scenario(leader, *followers)`, whose checks hold only while that leader stays.
 
-    A stall of 225 ms causes an election, so a scenario that fails is repeated if the term has
-    changed meanwhile. Any other failure counts, and so does that of the last attempt. The scenario
-    must be repeatable, and leave no node paused."""
+    A stall of 225 ms causes an election, so a scenario that fails is repeated, at most four times,
+    if the term has changed meanwhile. It must be repeatable, and leave no node paused.
+
+    `or_stall`: it is also repeated if a node has logged a stall. `confirm`: after a repeat it must
+    pass twice, because it checks that it causes no election itself."""
     def leadership():
         status = leader_of(cluster).status()
         return status.get("role") == "leader" and (status["name"], status["term"])
 
-    for attempts_left in reversed(range(attempts)):
-        before = wait_until(leadership, "someone leads")
+    def stalls():
+        return sum(node.log().count("this node did not run for") for node in cluster)
+
+    def was_disturbed():
+        return (any(node.status().get("term", 0) > term for node in cluster if node.runs())
+                or (or_stall and stalls() > stalls_before))
+
+    repeats = passes = 0
+    while True:
+        name, term = wait_until(leadership, "someone leads")
+        stalls_before = stalls()
         try:
-            return scenario(*sorted(cluster, key=lambda node: node.name != before[0]))
+            result = scenario(*sorted(cluster, key=lambda node: node.name != name))
         except Exception as error:
-            if not attempts_left or wait_until(leadership, "someone leads") == before:
+            # The election may not have begun yet.
+            if isinstance(error, Inconsistent) or repeats == 4 or not soon(was_disturbed):
                 raise
+            repeats, passes = repeats + 1, 0
             print(f"repeated after an election: {error!r:.300}", file=sys.stderr)
+            continue
+        passes += 1
+        if passes == 2 or not (confirm and repeats):
+            return result
 
 
 def wait_equal_digests(nodes):

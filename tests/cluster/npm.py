@@ -1,6 +1,7 @@
 """Installs pinned npm packages below the build directory. Without Node.js or npm, the test prints
 SKIPPED and why, and exits. An installation that fails is a failure of the test."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -23,14 +24,16 @@ def install(source: pathlib.Path, name: str) -> pathlib.Path:
     modules = home / "node_modules"
     lock = (source / "package-lock.json").read_bytes()
     done = home / "installed"  # written last: an interrupted installation is begun again
-    if done.exists() and done.read_bytes() == lock:
-        return modules
-    if shutil.which("npm") is None:
-        skip("npm is not installed; scripts/install_packages, as root, installs it")
     home.mkdir(parents=True, exist_ok=True)
-    for file in ("package.json", "package-lock.json"):
-        shutil.copy(source / file, home)
-    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=home,
-                   stdin=subprocess.DEVNULL, timeout=300, check=True)
-    done.write_bytes(lock)
+    with open(home / "lock", "wb") as one_at_a_time:
+        fcntl.flock(one_at_a_time, fcntl.LOCK_EX)
+        if done.exists() and done.read_bytes() == lock:
+            return modules
+        if shutil.which("npm") is None:
+            skip("npm is not installed; scripts/install_packages, as root, installs it")
+        for file in ("package.json", "package-lock.json"):
+            shutil.copy(source / file, home)
+        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=home,
+                       stdin=subprocess.DEVNULL, timeout=300, check=True)
+        done.write_bytes(lock)
     return modules

@@ -13,7 +13,7 @@ import released
 import resp
 
 LEVEL = 4  # of this version
-# Enough for a failover on a busy machine, but not for a write that runs into its timeout of 5 s.
+# Enough for a failover on a busy machine. It includes a client's retries at other nodes.
 WAIT_SECONDS_MAX = 4
 # Between a client's calls. Clients at full speed would take the CPU from the upgrade itself.
 PAUSE_SECONDS = 0.01

@@ -270,6 +270,8 @@ class DepartedWorkers(unittest.TestCase):
             ("BLPOP K 0,BLPOP K 0", "*2 K a *2 K b", "c abc "),
             ("BLPOP K 0,BRPOP K 0,BZPOPMIN Z 0", "*2 K a *2 K c *3 Z a 1", "b bc "))
     EXPIRE_TIME = 2**42
+    NO_QUORUM_SECONDS = 2
+    round = 0
 
     def start(self, tls=False, durable=False):
         nodes = self.enterContext(Nodes())
@@ -313,10 +315,12 @@ class DepartedWorkers(unittest.TestCase):
         return b" ".join(b"".join(reply) for reply in replies).decode()
 
     def check(self, fault, freeze, then):
-        """The leader is frozen for `freeze` seconds, and `then` happens to it."""
+        """The leader is frozen for `freeze` seconds, and `then` happens to it. Returns False if
+        the machine was so slow that the node lost its quorum meanwhile, which fails the pops."""
         leader = leader_of(self.nodes)
         node, other = (each for each in self.nodes if each is not leader)
-        workers = [(f"{how}{number}:", how, *pop, self.connect(node))
+        self.round += 1
+        workers = [(f"{how}{self.round}-{number}:", how, *pop, self.connect(node))
                    for how in ("close", "reset", "half-close")
                    for number, pop in enumerate(self.POPS)]
         admin = self.enterContext(node.connect())
@@ -344,6 +348,9 @@ class DepartedWorkers(unittest.TestCase):
         for prefix, how, pops, replies, _, client in workers:
             if how == "half-close":
                 lines = client.makefile("rb").read().decode().replace(prefix, "").split()
+                if ({"-INDOUBT", "-CLUSTERDOWN"} & set(lines)
+                        and time.monotonic() > frozen_at + self.NO_QUORUM_SECONDS):
+                    return False
                 self.assertEqual(" ".join(line for line in lines if line[0] != "$"), replies,
                                  f"{pops} and {fault}")
         wait_until(lambda: blocked_clients(node) == 0, "the pops are answered")
@@ -354,16 +361,23 @@ class DepartedWorkers(unittest.TestCase):
                        f"{pops}, a {how} and {fault} leave {expected!r}", patience=20)
             if not expected.startswith(" "):
                 self.assertEqual(admin.call("PEXPIRETIME", f"{prefix}K"), self.EXPIRE_TIME)
-        if leader.runs():
-            leader.resume()
+        return True
 
     def check_all_faults(self):
         for name, freeze, then in (("a short freeze", 0.1, Node.resume),
                                    ("a failover", 0, lambda leader: None),
                                    ("a long freeze", 0.7, Node.resume),
                                    ("a crash", 0, Node.kill)):
-            wait_until(lambda: all(node.is_ok() for node in self.nodes), "all nodes are ok")
-            self.check(name, freeze, then)
+            self.assertTrue(any(self.heal() and self.check(name, freeze, then) for _ in range(3)),
+                            f"{name} has cost the quorum three times")
+
+    def heal(self):
+        for node in self.nodes:
+            if node.runs():
+                node.resume()
+            else:
+                node.start()
+        return wait_until(lambda: all(node.is_ok() for node in self.nodes), "all nodes are ok")
 
     def test_memory_only_nodes(self):
         self.start()

@@ -70,7 +70,7 @@ class Contention(unittest.TestCase):
             self.assertEqual([int(value) for value in client.call("MGET", *keys)], [3] * len(keys))
 
     def test_every_node_gets_its_share_of_a_hot_script(self):
-        nodes.without_election(self.cluster, self.check_shares)
+        nodes.without_election(self.cluster, self.check_shares, or_stall=True)
 
     def check_shares(self, leader, *_):
         leader.ask("FLUSHALL")
@@ -79,7 +79,7 @@ class Contention(unittest.TestCase):
         contention.run(scripts + writers, 2)
         self.assertEqual([error for load in scripts + writers for error in load.errors], [])
         commits = [len(load.latencies) for load in scripts]
-        self.assertEqual(int(self.cluster[0].ask("GET", "waiting")), sum(commits))
+        nodes.require_count(int(self.cluster[0].ask("GET", "waiting")), sum(commits))
         self.assertGreaterEqual(min(commits), sum(commits) / 5, commits)
 
     def test_scripts_go_on_while_the_leadership_moves(self):
@@ -119,7 +119,7 @@ class FrozenHolder(unittest.TestCase):
                 return after["reservations_expired"] > before["reservations_expired"]
 
             nodes.wait_until(freezes_in_a_reservation, "it was frozen in a reservation")
-        self.assertEqual(int(holder.ask("GET", "hits")), counts[0])
+        nodes.require_count(int(holder.ask("GET", "hits")), counts[0])
         # The shortest reservation lasts a sixth of --failover-after.
         self.assertGreaterEqual(leader.status()["reserved_ms"], 500 // 6)
         self.assertIn(b"ram_reservations_expired:", leader.ask("INFO"))
@@ -128,7 +128,7 @@ class FrozenHolder(unittest.TestCase):
 class LongScripts(unittest.TestCase):
     def test_one_commits_and_the_writers_that_wait_for_it_do_not_fail(self):
         with nodes.Nodes() as started:
-            nodes.without_election(started.cluster(3), self.check_long_script)
+            nodes.without_election(started.cluster(3), self.check_long_script, or_stall=True)
 
     def check_long_script(self, leader, holder, other):
         leader.ask("DEL", "hits")
@@ -137,7 +137,7 @@ class LongScripts(unittest.TestCase):
               writing([leader, leader, holder], "EVAL", add, 1, "hits") as scripted):
             # Longer than the writers' request timeout of 1.8 s.
             self.assertEqual(holder.ask("EVAL", SLOW, 1, "hits", 2), 1)
-        self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
+        nodes.require_count(int(holder.ask("GET", "hits")), sum(plain + scripted))
 
     def test_keys_that_it_reads_or_finds_absent_need_not_fit_into_a_transaction(self):
         source = """local long = string.rep('k', 60000)
@@ -195,7 +195,8 @@ class LongScripts(unittest.TestCase):
             with writing(cluster, "INCR", "hits"), self.assertRaisesRegex(
                     resp.NotApplied,
                     r"^TRYAGAIN .* at most 166 ms \(a third of --failover-after\)"):
-                cluster[0].ask("EVAL", SLOW, 1, "hits", 0.25)
+                for _ in range(20):  # it commits if the writer stalls
+                    cluster[0].ask("EVAL", SLOW, 1, "hits", 0.25)
 
 
 if __name__ == "__main__":

@@ -122,52 +122,6 @@ class CommandLine(OneLine):
         self.assertRegex(text, r"^ram \d+\.\d+\.\d+ ")
 
 
-class HostAndPortFlags(OneLine):
-    """The -h HOST and -p PORT of redis-cli."""
-
-    COMMANDS = ("status --check", "leave", "evict n2", "transfer", "raise", "recover", "bench",
-                "dump --output backup.ram", "load backup.ram", "shard init a", "shard split b",
-                "shard status", "shard repair", "shard", "serve", "version", "")
-
-    def refusal(self, line):
-        code, output, error = nodes.run(*line.split())
-        self.assertEqual((code, output), (WRONG_USAGE, ""), line)
-        self.assert_one_line(error)
-        return error
-
-    def test_every_subcommand_refuses_them_and_names_the_address(self):
-        (port,) = nodes.free_ports(1)
-        for command in self.COMMANDS:
-            for flags, address in ((f"-h localhost -p {port}", f"localhost:{port}"),
-                                   (f"-p{port} -hlocalhost", f"localhost:{port}"),
-                                   (f"--host=::1 --port {port}", f"[::1]:{port}"),
-                                   (f"-p {port}", f"127.0.0.1:{port}"),
-                                   ("-h 127.0.0.2", "127.0.0.2:6379")):
-                self.assertIn("takes no address" if command == "version" else f" {address}\n",
-                              self.refusal(f"{command} {flags}"))
-
-    def test_the_advice_works(self):
-        with nodes.Nodes() as all_nodes:
-            node, = all_nodes.cluster(1)
-            source = all_nodes.directory / "source"
-            source.write_text("INCR loaded\n")
-            flags = f"-h 127.0.0.1 -p {node.client_port}"
-            for line in (f"status {flags}", f"{flags} status", f"load {flags} {source}"):
-                advice = self.refusal(line).split("; write ram ")[1].replace("SOURCE", str(source))
-                self.assertEqual(nodes.run(*advice.split())[0], DONE, advice)
-            self.assertEqual(node.ask("GET", "loaded"), b"1")
-
-    def test_h_is_help_only_as_the_last_word(self):
-        for command in self.COMMANDS:
-            asked = nodes.run(*command.split(), "--help")
-            self.assertEqual(asked[0], DONE)
-            for word in ("-h", "-help"):
-                self.assertEqual(nodes.run(*command.split(), word), asked)
-        self.assertEqual(nodes.run("status", "-h", "localhost", "--help")[0], DONE)
-        for line in ("status -h --check", "-h status"):
-            self.assertIn("write ram status --help", self.refusal(line))
-
-
 class Addresses(OneLine):
     def test_a_port_in_use_is_named_and_its_owner_unharmed(self):
         with nodes.Nodes() as all_nodes:
@@ -276,7 +230,7 @@ class Status(OneLine):
     def rows(text):
         return {line.split()[0]: line for line in text.split("\n\n")[-1].splitlines()}
 
-    def wait_while_leading(self, leader, holds, what):
+    def wait_as_leader(self, leader, holds, what):
         def check():
             self.assertEqual(leader.status()["role"], "leader")
             return holds()
@@ -290,7 +244,7 @@ class Status(OneLine):
             self.assertEqual(code, DONE)
             report = json.loads(text)
             return report["members_from"] == leader.name and report["members"]
-        found = self.wait_while_leading(leader, members, f"{leader.name} says who is a member")
+        found = self.wait_as_leader(leader, members, f"{leader.name} says who is a member")
         return {member["name"]: member for member in found}
 
     def test_a_follower_shows_the_silence_of_another(self):
@@ -336,8 +290,8 @@ class Status(OneLine):
                 # The other follower can stall too, and is then rightly blamed.
                 return is_named and longer[stopped.name] > longer[other.name] and longer
 
-            longer = self.wait_while_leading(leader, delays_of_one_write,
-                                             "the leader says for whom a write waits")
+            longer = self.wait_as_leader(leader, delays_of_one_write,
+                                         "the leader says for whom a write waits")
             self.assertEqual(longer[leader.name], 0)
             self.assertEqual(leader.status()["delayed_by"], "")
             shown = self.members_as_leader_knows(leader, other)
@@ -360,10 +314,10 @@ class Status(OneLine):
             self.assertEqual(status["lease_reason"], "")
             stopped.pause()
             try:
-                self.wait_while_leading(leader, lambda: reason() == "silent", "the leader says why")
+                self.wait_as_leader(leader, lambda: reason() == "silent", "the leader says why")
             finally:
                 stopped.resume()
-            self.wait_while_leading(leader, lambda: reason() == "", "it holds a lease again")
+            self.wait_as_leader(leader, lambda: reason() == "", "it holds a lease again")
             return stopped
 
         with nodes.Nodes() as all_nodes:
@@ -552,7 +506,7 @@ def disturbs_nobody(test):
 
     @functools.wraps(test)
     def run(self):
-        nodes.without_election(self.cluster, functools.partial(scenario, self))
+        nodes.without_election(self.cluster, functools.partial(scenario, self), confirm=True)
     return run
 
 

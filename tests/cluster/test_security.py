@@ -143,11 +143,9 @@ class Peers(clients.Checks, unittest.TestCase):
             print(load.summary(), file=sys.stderr)
 
     def first_program(self):
-        """With RAM_RELEASED, the restart that adds the secret also upgrades from that version."""
-        if "RAM_RELEASED" not in os.environ:
-            return nodes.BINARY
+        """The restart that adds the secret also upgrades from a released version."""
         try:
-            return released.binary(os.environ["RAM_RELEASED"])
+            return released.binary(os.environ.get("RAM_RELEASED", released.LAST))
         except released.Missing as why:
             self.skipTest(f"the released version cannot be had here: {why}")
 

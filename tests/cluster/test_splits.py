@@ -4,6 +4,7 @@ side with a majority go on, does the other refuse, does all heal, and was every 
 Prints how long each took, a line of JSON for each fault.
 """
 
+import contextlib
 import os
 import random
 import re
@@ -15,6 +16,7 @@ import unittest
 import clients
 import netns
 import nodes
+import resp
 import probes
 from probes import FirstAnswer, Figures, is_answered, is_refused, milliseconds, outcome
 
@@ -226,21 +228,23 @@ class OneLink(UnderLoad):
     def test_follower_cut_from_the_leader_alone(self):
         for number in range(ROUNDS):
             nodes.without_election(self.cluster, lambda leader, *followers: self.cut_twice(
-                leader, followers[number % 2]))
+                leader, followers[number % 2]), confirm=True)
         self.finish()
 
     def cut_twice(self, leader, victim):
         """The link is cut a second time just after it has healed."""
         NETWORK.heal()
         term = leader.status()["term"]
-        for _ in range(2):
+        for size in 7_000_000, 7_000_001:
             for follower in self.cluster:
                 if follower is not leader:
                     self.wait_for_links(leader, follower)
             NETWORK.pair(leader.place, victim.place, lost=1)
             since = time.monotonic()
             # Lost on its way to the victim, and more than the slowest link carries in time.
-            self.assertEqual(leader.ask("SET", "long", "x" * 7_000_000), b"OK")
+            with contextlib.suppress(resp.Unknown):  # it can take longer than the request timeout
+                leader.ask("SET", "long", "x" * size)
+            nodes.wait_until(lambda: leader.ask("STRLEN", "long") == size, "the value is stored")
             self.check_goes_on(self.cluster, since)
             for node in self.cluster:
                 node.wait_ok()

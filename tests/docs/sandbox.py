@@ -14,7 +14,7 @@ import netns
 
 # Runs the command that follows as the first process of a sandbox, which must call furnish().
 PREFIX = ("setpriv", "--pdeathsig", "KILL",
-          "unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child")
+          "unshare", "--net", "--mount", "--pid", "--ipc", "--uts", "--mount-proc", "--kill-child")
 _SYS_MOUNT_SETATTR, _AT_FDCWD, _AT_RECURSIVE, _MOUNT_ATTR_RDONLY = 442, -100, 0x8000, 1
 
 
@@ -43,6 +43,7 @@ def furnish(scratch):
         if (folder / "ram").exists():  # hides an installed ram
             _mount("tmpfs", folder / "ram")
     _mount("tmpfs", "/dev/shm")
+    _mount("tmpfs", "/run")  # hides the sockets of systemd and Docker, which need no write access
 
 
 def _mount(kind, where, *options):

@@ -20,6 +20,7 @@ import scenes  # noqa: E402
 import terminal  # noqa: E402
 
 ATTEMPTS = 3
+DISTURBANCE = re.compile("this node leads, term|this node did not run for")
 CAUSES_ELECTIONS = re.compile(r"\b(kill|run|serve|recover|transfer|shard)\b")
 
 
@@ -27,7 +28,7 @@ CAUSES_ELECTIONS = re.compile(r"\b(kill|run|serve|recover|transfer|shard)\b")
 class Outcome:
     passed: int = 0  # the number of blocks; `error` is that of the next
     error: str = ""
-    saw_election: bool = False  # during the failed block, which does not cause any
+    was_disturbed: bool = False  # during the failed block, which does not cause any
     transcript: str = ""
     printed: str = ""
 
@@ -35,8 +36,8 @@ class Outcome:
 def run(session, mode, programs):
     """`programs` has the paths of other servers, by the name to type.
 
-    With the default timeouts a stall of the machine causes an election, in which `ram status` may
-    rightly fail. Only then is a failed session repeated."""
+    With the default timeouts a stall of the machine causes an election or a degraded health, in
+    which `ram status` may rightly fail. Only then is a failed session repeated."""
     repeats = ""
     for _ in range(ATTEMPTS):
         with tempfile.TemporaryDirectory(prefix="ram-manual-") as scratch:
@@ -48,9 +49,9 @@ def run(session, mode, programs):
             raise RuntimeError(f"the sandbox has failed:\n{done.stdout}{done.stderr}")
         printed, _, last = done.stdout.rstrip().rpartition("\n")
         outcome = Outcome(**json.loads(last) | {"printed": repeats + printed})
-        if not outcome.saw_election:
+        if not outcome.was_disturbed:
             break
-        repeats += f"repeated, after an election during: {outcome.error}\n"
+        repeats += f"repeated, after an election or a stall during: {outcome.error}\n"
     return outcome
 
 
@@ -93,8 +94,8 @@ def _type(block, scene):
             scene.type(command)
 
 
-def _count_elections(scene):
-    return sum(output.count("this node leads, term") for _, output in scene.terminal.outputs())
+def _count_disturbances(scene):
+    return sum(len(DISTURBANCE.findall(output)) for _, output in scene.terminal.outputs())
 
 
 def _play(session, scene, outcome):
@@ -102,12 +103,12 @@ def _play(session, scene, outcome):
     for block in session.blocks:
         for name, *arguments in block.before:
             steps[name](*arguments)
-        elections = _count_elections(scene)
+        before = _count_disturbances(scene)
         try:
             _type(block, scene)
         except AssertionError:
             if not CAUSES_ELECTIONS.search(block.text) and scene.mode not in block.failures:
-                outcome.saw_election = _sees_election(scene, elections)
+                outcome.was_disturbed = nodes.soon(lambda: _count_disturbances(scene) > before > 0)
             raise
         for name, *arguments in block.after:
             steps[name](*arguments)
@@ -118,14 +119,6 @@ def _play(session, scene, outcome):
             if any(nodes.SANITIZER_REPORT.search(text) for _, text in scene.terminal.outputs()):
                 raise AssertionError("a sanitizer has reported an error")
         outcome.passed += 1
-
-
-def _sees_election(scene, before):
-    """Waits briefly, because the election may not be over yet."""
-    try:
-        return bool(before) and nodes.wait_until(lambda: _count_elections(scene) > before, "", 2)
-    except AssertionError:
-        return False
 
 
 def _main(page, place, mode, programs, scratch):

@@ -130,6 +130,7 @@ class Sandbox(WithFolder):
             findmnt -no SOURCE /etc              # "overlay"
             findmnt -no SOURCE /var/lib          # "overlay"
             stat -fc %T ~                        # "tmpfs"
+            ls -A /run | grep -vcx mount         # exits 1
             test -w /usr                         # exits 1
             touch {self.folder}/new              # exits 1
             ip -o link | wc -l                   # "1"

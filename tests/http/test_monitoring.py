@@ -35,7 +35,7 @@ def unpack_prometheus():
             return
         with tempfile.TemporaryDirectory() as folder:
             apt = ["apt-get", "-qq", "-o", f"Dir::State::Lists={folder}", "-o",
-                   f"Dir::Cache={folder}"]
+                   f"Dir::Cache={folder}", "-o", "Acquire::Retries=3"]
             subprocess.run([*apt, "update"], check=True)
             subprocess.run([*apt, "download", "prometheus"], cwd=folder, check=True)
             subprocess.run(["dpkg", "-x", *pathlib.Path(folder).glob("*.deb"), UNPACKED],

@@ -108,9 +108,9 @@ class Differential(unittest.TestCase):
                 "CLIENT KILL FOO", "CLIENT REPLY x", "CLIENT LIST TYPE x", "CLIENT ID a",
                 "CONFIG", "CONFIG GET",
                 "CONFIG GET databases", "CONFIG GET maxmemory-policy", "CONFIG GET nosuch",
-                "CONFIG SET notify-keyspace-events ''", "CONFIG SET nosuch 1", "CONFIG SET save",
-                "CONFIG SET loglevel notice",
-                "CONFIG SET loglevel x", "CONFIG GET loglevel", "CONFIG SET save '' save ''",
+                "CONFIG SET notify-keyspace-events ''", "CONFIG SET nosuch 1",
+                "CONFIG SET loglevel notice", "CONFIG SET loglevel x", "CONFIG GET loglevel",
+                "CONFIG SET save", "CONFIG SET save '' save ''",  # tidy: peer: both are refused
                 "CONFIG GET latency-monitor-threshold", "CONFIG SET latency-monitor-threshold 0",
                 "COMMAND GETKEYS", "COMMAND GETKEYS GET", "COMMAND GETKEYS GET a b",
                 "COMMAND GETKEYS nosuch a", "COMMAND GETKEYS PING a",

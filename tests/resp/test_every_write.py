@@ -201,8 +201,7 @@ class EveryWrite(unittest.TestCase):
                 self.run_case((leader, *followers)[number % 3], kind, case, shape)
                 self.assertEqual(self.terms(), [term] * 3)
             with self.subTest(name):
-                # A case that causes an election does so in every attempt.
-                nodes.without_election(self.all, run)
+                nodes.without_election(self.all, run, confirm=True)
             with self.subTest(name):
                 self.check_steps(name, case)
         self.assertEqual(len({each["digest"] for each in nodes.wait_equal_digests(self.all)}), 1)

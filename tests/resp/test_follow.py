@@ -261,7 +261,7 @@ class CutOver(WithSource):
         self.assertIn("the cut-over is complete", self.load("--abort", code=1))
         self.assertIn("table 0 has keys", self.load("--follow", code=1))
         self.assert_refuses(self.source, b"NOREPLICAS", "SET k 2")
-        run(self.source, "CONFIG SET min-replicas-to-write 0")
+        run(self.source, "CONFIG SET min-replicas-to-write 0")  # tidy: peer: lifts ram's fence
         run(self.source, "SET k 9")
         self.assertIn("table 0 has keys", self.load("--cut-over", code=1))
         self.assertEqual(run(self.port, "INCR k"), 3)

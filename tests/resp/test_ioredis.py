@@ -143,9 +143,9 @@ class Failovers(unittest.TestCase):
             members = support.nodes.leader_of(self.cluster).members()
             return [(one["state"], one["role"]) for one in members] == [("up", "voter")] * 3
 
-        faults = [crash, stop, crash_and_restart, hand_over_and_crash] * 5 + [freeze_and_crash]
+        faults = [freeze_and_crash] + [crash, stop, crash_and_restart, hand_over_and_crash] * 5
         self.start_clients(10, [node.client_port for node in self.cluster])
-        for number in range(int(os.environ.get("RAM_FAILOVERS", 4))):
+        for number in range(int(os.environ.get("RAM_FAILOVERS", 5))):
             fault = faults[number % len(faults)]
             leader = support.nodes.leader_of(self.cluster)
             fault(leader)

@@ -8,7 +8,6 @@ import re
 import select
 import signal
 import subprocess
-import time
 import unittest
 
 import redis
@@ -24,7 +23,6 @@ import npm
 FLAG = ("--redis-cluster",)
 READS = 90  # as in cluster.cjs
 HOST = "127.0.0.1"
-ELECTION_SECONDS = 0.225  # the silence after which a node first acts
 logging.getLogger("redis.cluster").disabled = True  # it logs a traceback for each retry
 
 
@@ -259,25 +257,15 @@ class Members(unittest.TestCase):
 
     def during_a_handover(self, check):
         """Calls `check(leader, other)` while the leader stops but cannot hand over, because the
-        other node is paused. Returns that node once the leader has ended and is back.
-
-        The leader soon gives up on the paused node, so a failed check that was slow is repeated."""
-        for attempts_left in reversed(range(5)):
-            cluster = self.nodes.cluster(2, FLAG)
-            nodes.wait_until(lambda: cluster[0].status()["voters"] == 2, "both vote")
-            began = time.monotonic()
-            leader, (other,) = settled(cluster)
-            other.pause()
-            leader.process.terminate()
-            try:
-                nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
-                check(leader, other)
-                break
-            except Exception:
-                if not attempts_left or time.monotonic() - began < ELECTION_SECONDS:
-                    raise
-                for node in cluster:
-                    node.kill()
+        other node is paused. Returns that node once the leader has ended and is back."""
+        # tidy: timing: the test acts within one handover, which this stretches from 225 ms
+        cluster = self.nodes.cluster(2, (*FLAG, "--failover-after", "5s"))
+        nodes.wait_until(lambda: cluster[0].status()["voters"] == 2, "both vote")
+        leader, (other,) = settled(cluster)
+        other.pause()
+        leader.process.terminate()
+        nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
+        check(leader, other)
         other.resume()
         self.assertEqual(leader.process.wait(nodes.PATIENCE), 0)
         leader.start().wait_ok()

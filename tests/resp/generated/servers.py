@@ -47,6 +47,7 @@ class Server:
     def reset(self, with_events: bool) -> None:
         self.control.ask("FLUSHALL")
         # Without `new`, which Redis also sends when RENAME or COPY replace a key.
+        # tidy: peer: the events are compared too
         self.control.ask("CONFIG", "SET", "notify-keyspace-events", "EA" if with_events else "")
         self.events()
 

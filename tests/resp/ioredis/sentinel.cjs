@@ -24,8 +24,11 @@ async function connect() {
                                sentinelCommandTimeout: 2000 });
     client.on('error', (error) => console.log(`ioredis: ${error.message}`));
     client.on('end', () => assert.fail('ioredis has given up'));
-    client.connector.emitter = new EventEmitter();
-    await once(client.connector.emitter, 'failoverSubscribed');
+    if (signal === 'SIGSTOP') {
+      // Only +switch-master moves ioredis off a frozen node, and it subscribes after it connects.
+      client.connector.emitter = new EventEmitter();
+      await once(client.connector.emitter, 'failoverSubscribed');
+    }
     return client;
   }
   const { createSentinel } = require('@redis/client');
