@@ -111,7 +111,11 @@ run_counted() {
 
 # Configures preset $1, once in each run of ./test.
 configure_preset() {
-  [[ -f $logs/$1.configured ]] || { logged cmake --preset "$1" && : >"$logs/$1.configured"; }
+  local keep=()
+  [[ ! -f $logs/$1.configured ]] || return 0
+  # ./run builds without -Werror, and adding it would compile the whole server again.
+  ! grep -qsx 'RAM_WERROR:BOOL=OFF' "build/$1/CMakeCache.txt" || keep=(-DRAM_WERROR=OFF)
+  logged cmake --preset "$1" "${keep[@]}" && : >"$logs/$1.configured"
 }
 
 # Builds targets $2..., or all, of preset $1. Counts only a failure.
