@@ -38,7 +38,7 @@ class HostAndPortFlags(test_misuse.OneLine):
             source.write_text("INCR loaded\n")
             flags = f"-h 127.0.0.1 -p {node.client_port}"
             for line in (f"status {flags}", f"{flags} status", f"load {flags} {source}"):
-                advice = self.refusal(line).split("; write ram ")[1].replace("SOURCE", str(source))
+                advice = self.refusal(line).split(" write ram ")[1].replace("SOURCE", str(source))
                 self.assertEqual(nodes.run(*advice.split())[0], DONE, advice)
             self.assertEqual(node.ask("GET", "loaded"), b"1")
 

@@ -103,8 +103,9 @@ Result<int> dial(const std::string& address, steady_clock::time_point until) {
   if (fd >= 0) return fd;
   if (errno == ECONNREFUSED) {
     return Status::unavailable("nobody listens at " + address +
-                               "; start a node there (ram serve --listen " + address +
-                               "), or give the client address of a running node");
+                               "; give the client address of a running node, or start this one "
+                               "with its usual options (ram serve --listen " +
+                               address + " ...)");
   }
   return Status::unavailable("cannot reach " + address + ": " + std::strerror(errno) +
                              "; check the address and the network");

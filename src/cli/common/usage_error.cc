@@ -157,7 +157,7 @@ std::string explain_address_flags(const CLI::App& ram, const std::vector<std::st
       address_advice(app, meant_address(host.value_or("127.0.0.1"), has_port ? *port : "6379"));
   if (advice.empty())
     return flag + ": this subcommand takes no address; " + help + " shows the usage";
-  return flag + ": the host and the port are one argument; " + advice;
+  return flag + ": the host and the port are one argument; keep your other options, and " + advice;
 }
 
 std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
