@@ -157,6 +157,7 @@ class Import(unittest.TestCase):
         self.load(self.write(rdb(b"\x18", string(b"h"), struct.pack("<q", PAST), b"\2", *fields)))
         self.assertEqual(self.run_in_ram("HKEYS", "h"), [b"lasting"])
 
+    @unittest.skipIf(nodes.sanitizer(), "a sanitizer needs memory of its own")
     def test_a_huge_key_needs_no_more_memory_than_a_small_one(self):
         def peak_kib(fields):
             file = self.directory / "dump.rdb"

@@ -251,9 +251,12 @@ class Scripts(unittest.TestCase):
             self.assertRegex(raw.reply(), rb"^-ERR Script killed by user with SCRIPT KILL")
         self.assertEqual(self.ours.ask("EXISTS", "a"), b":0\r\n")
 
+    @unittest.skipIf(support.nodes.sanitizer(), "a sanitizer has longer timeouts")
+    def test_the_default_time_limit_is_that_of_redis(self):
+        self.assertIn(b"\n5000\r", self.ours.ask("CONFIG", "GET", "lua-time-limit"))
+
     def test_a_script_ends_at_its_limits(self):
         with support.nodes.Nodes() as nodes, Raw(nodes.cluster(1)[0].client_port) as hasty:
-            self.assertIn(b"\n5000\r", hasty.ask("CONFIG", "GET", "lua-time-limit"))
             # tidy: timing: the subject is how these two settings limit a script
             for name, value, limit in (("request-timeout", "9s", b"9s"),
                                        ("script-timeout", "200ms", b"200ms"),
@@ -285,6 +288,7 @@ class Scripts(unittest.TestCase):
                   "return cjson.encode(t)", "0")
 
 
+@unittest.skipIf(support.nodes.sanitizer(), "a sanitizer needs memory of its own")
 class SmallProcess(unittest.TestCase):
     def test_deep_recursion_does_not_depend_on_the_stack_limit(self):
         nodes = self.enterContext(support.nodes.Nodes())
@@ -309,9 +313,6 @@ class SmallProcess(unittest.TestCase):
         self.assertIn(b"memory", reply)
         self.assertIsNone(node.ask("GET", "a"))
 
-
-if support.nodes.sanitizer():
-    del SmallProcess  # a sanitizer cannot run within these limits
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
