@@ -19,13 +19,22 @@ step_unit() {
   end
 }
 
+# Further variants of tests that ./test has. The step `more` runs them, so that ./test stays short.
+more_tests='^((cluster|http)_.*_3_threads|docs_migration_(redis8|valkey9)|docs_manual_durable|'
+more_tests+='cluster_upgrade_0_4_MemoryOnly|resp_(generated|differential)_newer.*)$'
+
+# The arguments are ctest's. These tests wait more than they compute.
+run_process_tests() {
+  build_preset release all ram_nif &&
+    run_ctest build/release -L process -LE long -j $((3 * jobs)) "$@"
+}
+
 step_process() {
-  # They wait more than they compute.
-  build_preset release all ram_nif && run_ctest build/release -L process -LE long -j $((3 * jobs))
+  run_process_tests -E "$more_tests"
   end
 }
 
-# The simulator's modes: how many seeds ./test runs, and with which flags. `./test long` has more.
+# The simulator's modes: how many seeds CI runs, and with which flags. ./test runs a fifth of them.
 seed_modes=(
   '60 --from 1 --nodes 3 --seconds 30'
   '60 --from 1 --nodes 5 --seconds 30'
@@ -39,19 +48,27 @@ seed_modes=(
   '15 --from 20001 --shards --disks'
 )
 
+# Runs the seeds of each mode, but only one in $1.
+run_seed_modes() {
+  local seeds
+  for seeds in "${seed_modes[@]}"; do
+    # shellcheck disable=SC2086
+    run_seeds build/release ${seeds#* } --count $((${seeds%% *} / $1))
+  done
+}
+
 step_seeds() {
-  local seeds count
   if build_preset release ram-sim; then
     run_seeds build/release --replay-file sim/seeds.txt
-    for seeds in "${seed_modes[@]}"; do
-      count=${seeds%% *}
-      [[ $mode != quick ]] || count=5
-      # shellcheck disable=SC2086
-      run_seeds build/release ${seeds#* } --count "$count"
-    done
+    if [[ $mode == quick ]]; then run_seed_modes 15; else run_seed_modes 5; fi
     run_counted sim/injected_bugs.py common --jobs "$jobs"
   fi
   end 'injected bugs caught'
+}
+
+step_more() {
+  run_process_tests -R "$more_tests" && run_seed_modes 1
+  end
 }
 
 # Long runs of simulated clusters and disks, whose code the sanitized seeds below run too. CI runs
