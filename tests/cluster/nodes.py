@@ -68,10 +68,6 @@ def soon(holds):
         return False
 
 
-def has_thread_sanitizer():
-    return sanitizer() == "thread"
-
-
 def free_ports(count):
     return [ports.take() for _ in range(count)]
 
