@@ -55,6 +55,16 @@ struct ServerStatus {
   uint64_t clients = 0;
 };
 
+// Which of the options that are fixed at bootstrap the user has set. The others are neither adopted
+// (NodeOptions::adopt_options) nor reported if the cluster has another value.
+struct GivenOptions {
+  bool failover_after = true;
+  bool owner_timeout = true;
+  bool voters_max = true;
+  bool leases = true;
+  bool clock_drift = true;
+};
+
 struct NodeOptions {
   // What people call the node; a restarted node with the same name takes the old one's place.
   // Empty: the advertised address. At most 255 bytes, no spaces.
@@ -172,6 +182,19 @@ struct NodeOptions {
   // Called once, on the node's thread, if the node stops by itself; must not block. kUnavailable:
   // an I/O error in `data_dir`; kInvalid: its data or its cluster is of a newer version.
   std::function<void(const Status&)> on_failure;
+
+  // With an empty `data_dir`, the node waits for a cluster and does not bootstrap one. Set it after
+  // the first start, so that missing volumes do not become a new, empty cluster.
+  bool no_bootstrap = false;
+  // `data_dir` may belong to a node of another name. The node resumes, and then takes `name`.
+  bool rename = false;
+  // While this node leads a durable cluster, unreachable voters lose their votes only while more
+  // than this many remain. 3 to voters_max.
+  size_t keep_voters = 3;
+  // If this node resumes as the only member of its cluster, the cluster takes this node's
+  // failover_after, owner_timeout, voters_max, leases and clock_drift.
+  bool adopt_options = false;
+  GivenOptions given;
 };
 
 class Owner;

@@ -102,6 +102,12 @@ struct CoreOptions {
   std::string shard = {};
   // Peer addresses of the shard that this node copies. Its DNS names are in `names`, too.
   std::vector<std::string> split_from = {};
+  // As in NodeOptions.
+  bool no_bootstrap = false;
+  bool rename = false;
+  size_t keep_voters = 3;
+  bool adopt_options = false;
+  GivenOptions given = {};
 };
 
 // Who sent a frame: authenticated by the link it came on.

@@ -198,6 +198,16 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.voters_max >= 1 && options.voters_max <= kVotersMax;
      }},
+    {"keep-voters", kCluster, &NodeOptions::keep_voters, "N",
+     "Unreachable voters with disks lose their votes only while\n"
+     "more than N remain. With 5, five nodes always survive the\n"
+     "loss of any two. The leader's value applies",
+     "from 3 to --max-voters",
+     [](const ServeOptions& options) {
+       const size_t least = NodeOptions().keep_voters;
+       return options.keep_voters >= least &&
+              options.keep_voters <= std::max(least, options.voters_max);
+     }},
     {"failover-after", kCluster, &NodeOptions::failover_after, "",
      "The election timeout: how long followers wait for an\n"
      "unreachable leader. Fixed at bootstrap",
@@ -256,6 +266,19 @@ constexpr OptionRow kRows[] = {
      "Keep a log and snapshots in this directory, so that\n"
      "acknowledged writes survive a power loss of all nodes.\n"
      "Each node needs its own. Default: memory only",
+     ""},
+    {"no-bootstrap", kPersistence, &NodeOptions::no_bootstrap, "",
+     "With an empty --data-dir, wait for a cluster and do not\n"
+     "bootstrap one. Set it after the first start, so that\n"
+     "missing volumes do not become a new, empty cluster",
+     ""},
+    {"rename", kPersistence, &NodeOptions::rename, "",
+     "Resume although --data-dir belongs to a node of another\n"
+     "name, and then take --name",
+     ""},
+    {"adopt-options", kPersistence, &NodeOptions::adopt_options, "",
+     "If this node resumes as its cluster's only member, the\n"
+     "cluster takes the given options that are fixed at bootstrap",
      ""},
     {"count-downtime", kPersistence, &NodeOptions::count_downtime, "",
      "TTLs also count the time for which the whole cluster was\n"
