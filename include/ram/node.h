@@ -116,6 +116,7 @@ struct DiskInfo {
   bool last_save_failed = false;
   int64_t last_save_ms = 0;  // wall clock; the node's start until it has saved one
   uint64_t changes_since_save = 0;
+  uint64_t free_bytes = 0;  // of its file system
 };
 
 // Which nodes have synced a write to disk.
@@ -123,6 +124,54 @@ struct SyncedNodes {
   bool local = false;
   size_t others = 0;
 };
+
+// The verdict on a node: the worst severity among its reasons.
+enum class Health : uint8_t {
+  kOk,
+  kDegraded,  // this node serves, but something needs attention
+  kDown,      // this node does not serve
+};
+RAM_EXPORT std::string_view health_name(Health health);  // "ok" "degraded" "down"
+
+// docs/operating/monitoring.md says what each code means. Later versions may append codes.
+enum class HealthCode : uint8_t {
+  // Down.
+  kLoading,
+  kJoining,
+  kNoQuorum,
+  kLeaving,
+  kCopy,
+  kWrongCluster,
+  kShardUnserved,
+  // Degraded.
+  kElecting,
+  kVoterUnreachable,
+  kMemberImpaired,
+  kMemoryFull,
+  kDiskFull,
+  kNotDurable,
+  kShardNew,
+  kDiskSlow,
+  // Notes, which leave the health ok.
+  kShardCopy,
+  kOtherCluster,
+  kFewVoters,
+  kDiskLow,
+  kNoJoin,
+  kSameName,
+  kOptionsIgnored,
+};
+// "loading", "no-quorum", "voter-unreachable" and so on.
+RAM_EXPORT std::string_view health_code_name(HealthCode code);
+
+struct HealthReason {
+  HealthCode code = HealthCode::kJoining;
+  Health severity = Health::kOk;  // kOk: a note
+  std::string text;               // one line for people: what is wrong, and what to do
+  std::string summary;            // the start of `text`, which only says what is wrong
+};
+// The `health_reason` of RAM.STATUS: the summaries of all reasons but notes, joined by "; ".
+RAM_EXPORT std::string health_reason(std::span<const HealthReason> reasons);
 
 struct NodeStatus {
   std::string name;
@@ -195,6 +244,10 @@ struct NodeStatus {
   bool durable = false;  // a majority of the voters has the data on disk
   DiskInfo disk;
   uint64_t expired_fields = 0;  // hash fields that were removed here because their TTL ran out
+  Health health = Health::kDown;
+  std::vector<HealthReason> reasons;  // notes come last; a code can occur more than once
+  // How many more voters may fail: the reachable ones minus a majority. 0 without a quorum.
+  uint64_t failures_survived = 0;
 };
 
 enum class MemberState : uint8_t {
@@ -236,6 +289,9 @@ struct Member {
   // What it last reported (NodeOptions::server_status). Nothing: it has no server, or runs 0.2.
   std::optional<ServerStatus> server;
   DiskState disk = DiskState::kOff;
+  // Its DiskInfo::bytes and free_bytes, as it last reported them. Both 0: not known.
+  uint64_t disk_bytes = 0;
+  uint64_t disk_free_bytes = 0;
 };
 
 struct Digest {
