@@ -52,6 +52,10 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
     case RecordKind::kSetShard:
       apply_set_shard(index, record);
       break;
+    case RecordKind::kSetOptions:
+      parameters_.take_options_of(decode_set_options(record));
+      publish(index);
+      break;
     case RecordKind::kTransactions:
       apply_transactions(index, reader, header.origin == mine ? sink : nullptr, changes);
       break;

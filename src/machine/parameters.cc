@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 
 #include "base/fields.h"
 #include "base/limits.h"
@@ -39,7 +40,20 @@ void fields(auto io, Is<Parameters> auto& parameters, uint8_t& version) {
   if (version >= kVersion) io.fixed(parameters.order);
 }
 
+auto options_in(Is<Parameters> auto& parameters) {
+  return std::tie(parameters.failover_after, parameters.voters_max, parameters.leases,
+                  parameters.clock_drift_permille, parameters.owner_timeout);
+}
+
 }  // namespace
+
+void Parameters::take_options_of(const Parameters& other) {
+  options_in(*this) = options_in(other);
+}
+
+bool Parameters::has_options_of(const Parameters& other) const {
+  return options_in(*this) == options_in(other);
+}
 
 void Parameters::found_anew(ClusterId id) {
   ancestors.insert(ancestors.begin(), cluster);

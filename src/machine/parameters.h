@@ -3,7 +3,7 @@
 // A node whose flags differ takes the cluster's (docs/internals/read-leases.md A4). Everything else
 // about leases and heartbeats follows from these.
 //
-// They change only with the level: it rises when a record says so.
+// Records change them: one raises the level, and one replaces the options of an only member.
 //
 //   parameters = version:u8  cluster.high:u64  cluster.low:u64
 //                ancestors:u8 (high:u64 low:u64)*  failover_after:u64 (ns)
@@ -50,6 +50,9 @@ struct Parameters {
   // From now on this is another cluster, recovered from what it was.
   void found_anew(ClusterId id);
   bool goes_on_from(ClusterId id) const;
+  // The options are failover_after, voters_max, leases, clock_drift_permille and owner_timeout.
+  void take_options_of(const Parameters& other);
+  bool has_options_of(const Parameters& other) const;
   bool operator==(const Parameters&) const = default;
 };
 

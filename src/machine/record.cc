@@ -52,6 +52,12 @@ void stamp(char* record, size_t size, WallMs time, ElapsedMs elapsed) {
   return reader.finished();
 }
 
+[[gnu::noinline]] bool are_parameters(std::string_view bytes) {
+  Reader reader(bytes);
+  decode_parameters(reader);
+  return reader.finished();
+}
+
 }  // namespace
 
 RecordWriter::RecordWriter(NodeId origin, Sequence first, Sequence floor, Level level)
@@ -115,6 +121,21 @@ SetShard decode_set_shard(std::string_view record) {
   return decode_shard_change(reader);
 }
 
+std::string encode_set_options(NodeId origin, Parameters parameters) {
+  std::string bytes =
+      header_of(RecordKind::kSetOptions, origin, Sequence(), Sequence(), kLevelFour);
+  parameters.ancestors.clear();
+  parameters.order = 0;
+  Writer writer(bytes);
+  encode(writer, parameters);
+  return bytes;
+}
+
+Parameters decode_set_options(std::string_view record) {
+  Reader reader(record.substr(kRecordHeaderBytesMax));
+  return decode_parameters(reader);
+}
+
 void stamp_record(std::string& record, WallMs time, ElapsedMs elapsed) {
   stamp(record.data(), record.size(), time, elapsed);
 }
@@ -166,6 +187,10 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
     case RecordKind::kSetShard:
       good = good && is_bare && header.level >= kLevelThree &&
              is_shard_change(reader_.raw(reader_.rest().size()));
+      break;
+    case RecordKind::kSetOptions:
+      good = good && is_bare && header.level >= kLevelFour &&
+             are_parameters(reader_.raw(reader_.rest().size()));
       break;
     default:
       good = false;

@@ -5,7 +5,7 @@
 //   record = version:u8  kind:u8  origin:u64  first:u64  floor:u64  time:i64  [elapsed:i64]
 //            [level:u8]  count:u32  rest
 //            version 1 is of level 0, and has no elapsed; version 2 is of level 1; version 3 is of
-//            kinds 1, 4 and 5, and names its level, which is at least 2
+//            kinds 1 and 4 to 6, and names its level, which is at least 2
 //            kind 1, transactions: of `origin`, numbered first, first+1, ...; `floor`: all replies
 //              at or below this number are no longer needed. count >= 1.
 //              rest = transaction:bytes * count (value/transaction_codec.h)
@@ -17,9 +17,11 @@
 //              is empty. In version 3 alone.
 //            kind 5, set shard: writes the table `shards`. first, floor and count are 0.
 //              rest = a SetShard (base/shard_rows.h). From level 3 on.
+//            kind 6, set options: replaces the options among the cluster's parameters. first, floor
+//              and count are 0. rest = parameters (parameters.h). From level 4 on.
 //            `time`, `elapsed`: the leader's (stamp_record).
 //
-// Decoders are total and, but for kind 5, allocate nothing: what they hand out are views into the
+// Decoders are total and, but for kinds 5 and 6, allocate nothing: they hand out views into the
 // input. They enforce the limits of base/limits.h. Not thread-safe.
 #pragma once
 
@@ -37,6 +39,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/shard_rows.h"
+#include "machine/parameters.h"
 #include "ram/status.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
@@ -49,7 +52,8 @@ enum class RecordKind : uint8_t {
   kCloseSession = 2,
   kRaise = 3,
   kSilence = 4,
-  kSetShard = 5
+  kSetShard = 5,
+  kSetOptions = 6
 };
 
 struct RecordHeader {
@@ -117,6 +121,10 @@ std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_
 std::string encode_set_shard(NodeId origin, const SetShard& change);
 // Requires: `record` is of that kind, and check_record() accepts it.
 SetShard decode_set_shard(std::string_view record);
+// `origin` is the leader and only member. Requires: the cluster has level 4.
+std::string encode_set_options(NodeId origin, Parameters parameters);
+// Only the options of the result count. Requires: as decode_set_shard().
+Parameters decode_set_options(std::string_view record);
 // Looks only at the kind.
 inline bool is_set_shard(std::string_view record) {
   return record.size() > 1 && record[1] == static_cast<char>(RecordKind::kSetShard);

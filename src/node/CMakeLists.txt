@@ -10,7 +10,7 @@ ram_layer(NAME node
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
           membership/crash_notices.cc membership/description_changes.cc
-          membership/failover.cc membership/incarnations.cc
+          membership/failover.cc membership/fixed_options.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc

@@ -107,6 +107,7 @@ void NodeCore::apply_up_to(LogIndex visible) {
         follow_served_slots();
         if (on_shard_record(index, entry.term, before)) visible = index;
       }
+      if (header.kind == machine::RecordKind::kSetOptions) follow_fixed_options();
       silence_marks_.on_applied(header, node_.clock());
       failover_.on_applied(index, header);
     } else {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "node/membership/fixed_options.h"
 #include "node/node_core.h"
 
 namespace ram::node {
@@ -20,7 +21,10 @@ void NodeCore::start_from_disk(Instant now) {
   node_.set_applied(node_.machine().applied(), loaded.applied_term);
   node_.raise_stable(std::max(node_.applied(), loaded.raft.token.index));
   gate_.publish_applied(node_.applied());
-  become_member(node_.machine().parameters());
+  const Found& found = persistence_->found();
+  const bool is_alone = node_.starts() != 0 && found.members.servers.size() == 1 &&
+                        found.members.find(node_.id()) != nullptr;
+  become_member(parameters_to_resume_with(node_, loaded.raft, is_alone));
   forget_above(node_.applied());  // of an earlier incarnation in this process
   node_.leader_watch().restart(now);
   node_.replica().restart(now, std::move(loaded.raft),

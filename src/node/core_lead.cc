@@ -56,6 +56,7 @@ void NodeCore::follow_leadership(Instant now) {
   snapshots_.report_transfers(now);
   // The time that the previous leader announced must reach the log of this term.
   if (begins) log_time(now, {});
+  if (begins && !waits_for_disk()) log_adopted_options(now);
 }
 
 void NodeCore::heartbeat(Instant now) {
@@ -103,6 +104,7 @@ void NodeCore::heartbeat(Instant now) {
   tell_time();
   if (waits_for_disk()) return;
   log_time(now, ClusterClock::kStampEvery);
+  log_adopted_options(now);
   close_sessions(now);
 }
 

@@ -1,19 +1,23 @@
 // How a NodeCore takes on a cluster's state: by a bootstrap, from a snapshot, or in a recovery.
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/check.h"
 #include "base/codec.h"
 #include "machine/parameters.h"
+#include "node/membership/fixed_options.h"
 #include "node/node_core.h"
 
 namespace ram::node {
 
 EphemeralKeys::Rules NodeCore::ephemeral_rules() const {
-  const Duration timeout = node_.machine().parameters().owner_timeout;
+  // The two differ only while this node adopts options.
+  const auto [least, timeout] =
+      std::minmax(node_.parameters().owner_timeout, node_.machine().parameters().owner_timeout);
   // Before others may take their keys, timers and the word to clients take their time.
-  const Duration lease = node_.leases().times().shrunk(timeout) - node_.timeouts().owner_notice;
+  const Duration lease = node_.leases().times().shrunk(least) - node_.timeouts().owner_notice;
   return {.timeout = timeout, .lease = lease, .ask_every = node_.timeouts().heartbeat};
 }
 
@@ -21,6 +25,7 @@ EphemeralKeys::Rules NodeCore::ephemeral_rules() const {
 void NodeCore::become_member(const machine::Parameters& parameters) {
   RAM_CHECK(node_.has_machine());
   node_.enter(parameters, *this, *this, gate_);
+  log_fixed_options(node_);
   membership_.enter(parameters);
   snapshots_.enter();
   failover_.restart();
@@ -29,6 +34,22 @@ void NodeCore::become_member(const machine::Parameters& parameters) {
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
   listeners_.enter(node_.cluster(), node_.machine().revision());
   follow_served_slots();
+}
+
+// Requires: this node leads.
+void NodeCore::log_adopted_options(Instant now) {
+  std::optional<std::string> bytes = adoption_record(node_);
+  if (!bytes) return;
+  SharedBytes record(std::move(*bytes));
+  submit_record(now, record);
+}
+
+// A record or a snapshot may have replaced the options in the state machine.
+void NodeCore::follow_fixed_options() {
+  ephemeral_.enter(ephemeral_rules());
+  if (has_outdated_options(node_) && !membership_.spent()) {
+    membership_.on_refused("the cluster has adopted other options while this node was joining");
+  }
 }
 
 void NodeCore::follow_served_slots() {
@@ -84,6 +105,7 @@ void NodeCore::install_snapshot(Instant now) {
     answer_from_sessions();
     listeners_.on_state(node_.cluster(), node_.machine().revision());
     follow_served_slots();
+    follow_fixed_options();
     node_.log().info("caught up with a snapshot as of log index " +
                      std::to_string(node_.applied().value));
     on_shard_snapshot();

@@ -108,6 +108,8 @@ struct CoreOptions {
   size_t keep_voters = 3;
   bool adopt_options = false;
   GivenOptions given = {};
+  // Told the parameters that this node runs with, whenever it enters a cluster. May be null.
+  std::function<void(const machine::Parameters&)> on_enter = nullptr;
 };
 
 // Who sent a frame: authenticated by the link it came on.

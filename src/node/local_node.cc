@@ -11,35 +11,6 @@
 #include "node/shards/copies.h"
 
 namespace ram::node {
-namespace {
-
-// Names the options in which the cluster differs from this node. An option at its default counts
-// as not set, and is no reason for a warning.
-void log_adopted_options(const machine::Parameters& own, const machine::Parameters& cluster,
-                         Log& log) {
-  machine::Parameters defaults;
-  defaults.owner_timeout =
-      std::max(defaults.owner_timeout, Timeouts(own.failover_after).owner_timeout_min);
-  std::string overridden;
-  std::string adopted;
-  const auto compare = [&](std::string_view flag, auto field) {
-    if (own.*field == cluster.*field) return;
-    std::string& flags = own.*field == defaults.*field ? adopted : overridden;
-    flags.append(flags.empty() ? "" : ", ").append(flag);
-  };
-  compare("--failover-after", &machine::Parameters::failover_after);
-  compare("--owner-timeout", &machine::Parameters::owner_timeout);
-  compare("--max-voters", &machine::Parameters::voters_max);
-  compare("--leases", &machine::Parameters::leases);
-  compare("--clock-drift", &machine::Parameters::clock_drift_permille);
-  if (!overridden.empty()) {
-    log.warning("ignoring " + overridden +
-                ": the cluster was bootstrapped with other settings, and those apply");
-  }
-  if (!adopted.empty()) log.info("using the cluster's " + adopted + " instead of the default");
-}
-
-}  // namespace
 
 LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock,
                      Network& network, Log& log)
@@ -66,12 +37,11 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
   timeouts_ = Timeouts(parameters.failover_after);
-  machine::Parameters own = options_.parameters;
+  parameters_ = parameters;
+  if (options_.on_enter) options_.on_enter(parameters);
   if (options_.declines_leases) {
-    own.leases = parameters.leases;
     log_.info("read leases are off on this platform: this node neither holds nor grants one");
   }
-  log_adopted_options(own, parameters, log_);
   replica_ = std::make_unique<consensus::Replica>(
       id_, replica_options(), static_cast<uint32_t>(random_.next()), transport, listener);
   peers_.enter(cluster_, *replica_, timeouts_.silence);

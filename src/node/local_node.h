@@ -118,6 +118,8 @@ class LocalNode {
 
   consensus::Replica& replica() const { return *replica_; }
   machine::Machine& machine() const { return *machine_; }
+  // As given to enter(). Its options are those that this node runs with.
+  const machine::Parameters& parameters() const { return parameters_; }
   Leases& leases() const { return *leases_; }
   Context context(Instant now) { return {now, timeouts_, *replica_, peers_, log_}; }
   // For how long no leader was heard.
@@ -173,6 +175,7 @@ class LocalNode {
   bool again_ = false;
 
   ClusterId cluster_;
+  machine::Parameters parameters_;
   Timeouts timeouts_;
   std::unique_ptr<machine::Machine> machine_;
   std::unique_ptr<consensus::Replica> replica_;

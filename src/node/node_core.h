@@ -317,6 +317,8 @@ class NodeCore final : consensus::Transport,
   // ---- taking on a cluster's state (core_membership.cc) ----
   EphemeralKeys::Rules ephemeral_rules() const;
   void become_member(const machine::Parameters& parameters);
+  void log_adopted_options(Instant now);
+  void follow_fixed_options();
   void start_founded(Instant now);
   void install_snapshot(Instant now);
   void answer_from_sessions();

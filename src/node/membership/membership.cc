@@ -10,6 +10,7 @@
 
 #include "base/codec.h"
 #include "machine/parameters.h"
+#include "node/membership/fixed_options.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
@@ -337,6 +338,9 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
                  memory_.limit().bytes);
              node_.leads() && !why.empty()) {
     answer = {JoinAnswer::Kind::kRefused, "", std::move(why)};
+  } else if (node_.leads() && is_adopting(node_)) {
+    answer = {JoinAnswer::Kind::kRefused, "",
+              "the leader is adopting new options, and admits nodes after that"};
   } else if (node_.leads()) {
     set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());
