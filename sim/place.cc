@@ -64,6 +64,8 @@ Place::Place(World& world, SimNetwork& network, const Swarm& swarm, Setup setup,
 Place::~Place() = default;
 
 void Place::start() {
+  if (!is_enabled_) return;
+  network_.bind(number(), address());
   join_ = life_ == 0 ? setup_.join : setup_.rejoin;
   former_ = {};
   level_ = next_level_;
@@ -119,6 +121,9 @@ void Place::live() {
   process_->has_watchdog = swarm_.watchdogs.contains(number());
   if (process_->has_watchdog) options.token_hash = plain_hash(token());
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
+  options.rename = disk_.was_renamed();
+  options.keep_voters = swarm_.keep_voters;
+  if (configure_) configure_(options);
   world_.line(name(), " starts as ", process_->id.value, ", of level ",
               static_cast<unsigned>(level_));
   world_.trace().note(process_->id.value);

@@ -61,6 +61,14 @@ class Place {
   // These apply from the next start on.
   void use_disk(bool uses) { uses_disk_ = uses; }
   void set_join(const std::vector<std::string>& join) { setup_.join = setup_.rejoin = join; }
+  // Has the last word on the options of each incarnation. Null: none.
+  using Configure = std::function<void(node::CoreOptions& options)>;
+  void set_options(Configure configure) { configure_ = std::move(configure); }
+  // While its service is disabled, start() does nothing. A running process is not affected.
+  void set_enabled(bool enabled) { is_enabled_ = enabled; }
+  // Require: !lives(). The name moves with the disk, and is given with --rename from now on.
+  void set_name(std::string name) { disk_.rename_node(std::move(name)); }
+  void set_address(std::string address) { setup_.address = std::move(address); }
   // Its watchdog, if it has one, reports a crash, but the process keeps running.
   void revoke();
   // Requires: lives().
@@ -80,6 +88,7 @@ class Place {
   void replace();
 
   bool lives() const { return process_ != nullptr; }
+  bool is_enabled() const { return is_enabled_; }
   bool paused() const { return world_.now() < paused_until_; }
   // When the process that lives here ran again after its latest pause, or after a crash.
   WorldTime resumed_at() const { return resumed_at_; }
@@ -90,6 +99,8 @@ class Place {
   size_t number() const { return setup_.number; }
   const std::string& name() const { return disk_.node_name(); }
   const std::string& address() const { return setup_.address; }
+  // The --join list of the process that was started last.
+  const std::vector<std::string>& join() const { return join_; }
   SimClock& clock() { return clock_; }
   const SimClock& clock() const { return clock_; }
   SimDisk& disk() { return disk_; }
@@ -103,6 +114,7 @@ class Place {
   const node::NodeCore& core() const { return *process_->core; }
   NodeId id() const { return process_->id; }  // the incarnation
   NodeId member() const;
+  NodeStatus status() const { return core().status(clock_.now()); }
   node::DiskStatus disk_status() const { return node::disk_status_of(core().node(), clock_.now()); }
   const store::StoreSlot& slot() const { return process_->slot; }
   const node::ReadGate& gate() const { return process_->gate; }
@@ -167,6 +179,8 @@ class Place {
   SimDisk disk_;
   bool uses_disk_;
   bool has_disk_ = false;
+  bool is_enabled_ = true;
+  Configure configure_;
   Status exit_status_;
 
   std::unique_ptr<Process> process_;

@@ -63,7 +63,8 @@ void SimDisk::start(disk::Worker worker, Callback work, Callback done) {
 void SimDisk::later(void (SimDisk::*step)(Job&), Job& job) {
   const uint64_t span = random_.between(static_cast<uint64_t>(swarm_.job_min.count()),
                                         static_cast<uint64_t>(swarm_.job_max.count()));
-  world_.after(Duration(static_cast<int64_t>(span / 2)), [this, step, &job, closes = closes_] {
+  const Duration half = (Duration(static_cast<int64_t>(span)) + slowdown_) / 2;
+  world_.after(half, [this, step, &job, closes = closes_] {
     if (closes == closes_) (this->*step)(job);
   });
 }
@@ -95,6 +96,11 @@ void SimDisk::note_member(ClusterId of_cluster, NodeId id) {
   image_.cluster = of_cluster;
   image_.member = id;
   image_.was_harmed = false;
+}
+
+void SimDisk::rename_node(std::string name) {
+  image_.node_name = std::move(name);
+  image_.was_renamed = true;
 }
 
 void SimDisk::unstall() {

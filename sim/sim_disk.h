@@ -31,6 +31,7 @@ struct DiskImage {
   ClusterId cluster;  // none: no node has reported data in it
   NodeId member;      // none: no node must be able to resume from it
   bool was_harmed = false;
+  bool was_renamed = false;
 };
 
 class SimDisk final : private disk::Jobs {
@@ -57,11 +58,15 @@ class SimDisk final : private disk::Jobs {
   NodeId member() const { return image_.member; }
   ClusterId cluster() const { return image_.cluster; }
   const std::string& node_name() const { return image_.node_name; }
+  void rename_node(std::string name);
+  bool was_renamed() const { return image_.was_renamed; }
 
   // ---- faults of a running disk ----
 
   void stall() { is_stalled_ = true; }
   void unstall();
+  // A throttled volume: each job takes this much longer. heal() does not end that.
+  void set_slowdown(Duration slowdown) { slowdown_ = slowdown; }
   // Others take all free space, and whatever the node frees.
   void fill();
   void make_room();
@@ -117,6 +122,7 @@ class SimDisk final : private disk::Jobs {
   std::unique_ptr<disk::Directory> directory_;
   std::array<Job, 2> jobs_;  // by worker
   uint64_t closes_ = 0;
+  Duration slowdown_{};
   bool is_stalled_ = false;
   bool is_full_ = false;
   bool was_told_to_fail_ = false;

@@ -37,11 +37,21 @@ SimNetwork::SimNetwork(World& world, bool ordered, std::vector<std::string> addr
       ordered_(ordered),
       addresses_(std::move(addresses)),
       places_(addresses_.size()),
+      moves_(places_),
       deliver_(std::move(deliver)),
       link_up_(std::move(link_up)),
       lives_(std::move(lives)),
       pairs_(places_ * places_) {
   for (size_t i = 0; i < places_; ++i) by_address_[addresses_[i]] = i;
+}
+
+void SimNetwork::bind(size_t place, const std::string& address) {
+  if (addresses_[place] != address) {
+    const auto before = by_address_.find(std::exchange(addresses_[place], address));
+    if (before != by_address_.end() && before->second == place) by_address_.erase(before);
+    ++moves_[place];
+  }
+  by_address_[address] = place;
 }
 
 void SimNetwork::send(size_t from, NodeId source, const std::string& address, Lane lane,
@@ -133,9 +143,8 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
   if (weather_.replay > 0 && frame_kind(frame) == weather_.replay_kind &&
       random_.chance(weather_.replay)) {
     ++counters_.replayed;
-    world_.after(random_duration(random_, milliseconds(1), weather_.replay_max), [=, this] {
-      deliver_(to, {source, addresses_[from]}, frame);
-    });
+    const Duration late = random_duration(random_, milliseconds(1), weather_.replay_max);
+    deliver_at(world_.now() + late, from, to, source, frame);
   }
   size_t copies = 1;
   while (copies < 4 && weather_.repeat > 0 && random_.chance(weather_.repeat)) ++copies;
@@ -148,8 +157,16 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
       // Who is late by accident holds up nobody.
       if (arrival <= world_.now() + weather_.delay_max) stream.last_arrival = arrival;
     }
-    world_.at(arrival, [=, this] { deliver_(to, {source, addresses_[from]}, frame); });
+    deliver_at(arrival, from, to, source, frame);
   }
+}
+
+// The frame is lost if either end changes its address meanwhile.
+void SimNetwork::deliver_at(WorldTime time, size_t from, size_t to, NodeId source,
+                            const SharedBytes& frame) {
+  world_.at(time, [=, this, moves = moves_[from] + moves_[to]] {
+    if (moves == moves_[from] + moves_[to]) deliver_(to, {source, addresses_[from]}, frame);
+  });
 }
 
 void SimNetwork::send_ordered(size_t from, size_t to, size_t lane, NodeId source,

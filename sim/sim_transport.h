@@ -53,6 +53,8 @@ class SimNetwork {
 
   void send(size_t from, NodeId source, const std::string& address, Lane lane, node::Pieces pieces);
 
+  // The next process at `place` listens at `address`, which it may take over from another place.
+  void bind(size_t place, const std::string& address);
   // What is sent to `address` goes to `place`, too.
   void add_address(const std::string& address, size_t place) { by_address_[address] = place; }
   // What is sent to `name` goes to any of these addresses.
@@ -115,6 +117,7 @@ class SimNetwork {
   Duration delay(size_t bytes);
   void transmit(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_loose(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
+  void deliver_at(WorldTime time, size_t from, size_t to, NodeId source, const SharedBytes& frame);
   void send_ordered(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void break_stream(size_t from, size_t to, size_t lane);
   void dial_later(size_t from, size_t to, size_t lane);
@@ -122,8 +125,9 @@ class SimNetwork {
   World& world_;
   Random random_, resolver_;
   const bool ordered_;
-  const std::vector<std::string> addresses_;
+  std::vector<std::string> addresses_;
   const size_t places_;
+  std::vector<uint64_t> moves_;  // by place: how often its address has changed
   std::map<std::string, size_t, std::less<>> by_address_;
   std::map<std::string, std::vector<std::string>> behind_;
   const Deliver deliver_;

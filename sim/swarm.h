@@ -91,6 +91,7 @@ struct Swarm {
   std::optional<lease::Times> lease_times;
   Duration request_timeout = std::chrono::seconds(5);
   Duration evict_after = std::chrono::minutes(5);
+  size_t keep_voters = 3;
   bool count_downtime = false;
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;

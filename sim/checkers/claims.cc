@@ -103,7 +103,8 @@ void Claims::check_counted(const Place& leader) {
     const consensus::Replica& replica = *place->core().replica();
     if (replica.term() != counts.term()) continue;
     if (place->core().cluster() != leader.core().cluster()) continue;
-    if (place->member() == copied_ && !is_only_incarnation(*place, counts, places_)) continue;
+    if (copied_.contains(place->member()) && !is_only_incarnation(*place, counts, places_))
+      continue;
     const LogIndex match = counts.match(place->member());
     const Term here = replica.term_at(match), there = counts.term_at(match);
     if (match <= replica.last() && (!here || !there || here == there)) continue;

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,7 +33,7 @@ class Claims {
   void look(WorldTime now, Tick tick, const Place& place);
   // A clone or an old copy of `member` may lack what that has acknowledged. Leases are still
   // checked.
-  void allow_copy_of(NodeId member) { copied_ = member; }
+  void allow_copy_of(NodeId member) { copied_.insert(member); }
 
   // What a recovery from `survivors` must keep: all that is visible at one of them, or was when it
   // says that it had everything. Requires: there is one, and all have a replica of one cluster.
@@ -59,7 +60,7 @@ class Claims {
 
   const Places& places_;
   const Fail fail_;
-  NodeId copied_;
+  std::set<NodeId> copied_;
   std::map<ClusterId, std::vector<Visible>> visible_;  // whenever more of it was, anywhere
 };
 
