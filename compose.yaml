@@ -18,9 +18,9 @@ x-node: &node
   depends_on:
     keys: {condition: service_completed_successfully}
   environment:
-    RAM_LISTEN: 0.0.0.0:6379
-    RAM_CLUSTER_LISTEN: 0.0.0.0:7379
-    RAM_HTTP_LISTEN: 0.0.0.0:8080
+    RAM_LISTEN: "[::]:6379"
+    RAM_CLUSTER_LISTEN: "[::]:7379"
+    RAM_HTTP_LISTEN: "[::]:8080"
     RAM_JOIN: n1:7379,n2:7379,n3:7379
     RAM_CLUSTER_SECRET_FILE: /run/ram/secret
     RAM_PASSWORD_FILE: /run/ram/password

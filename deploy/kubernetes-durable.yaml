@@ -63,10 +63,10 @@ spec:
           image: ram:local
           command: [ram, serve, --name, "$(POD)",
                     --cluster-secret-file, /run/ram/secret,
-                    --listen, "0.0.0.0:6379", --advertise-client, "$(POD).ram:6379",
-                    --cluster-listen, "0.0.0.0:7379", --advertise, "$(POD).ram:7379",
+                    --listen, "[::]:6379", --advertise-client, "$(POD).ram:6379",
+                    --cluster-listen, "[::]:7379", --advertise, "$(POD).ram:7379",
                     --join, "ram-0.ram:7379,ram-1.ram:7379,ram-2.ram:7379",
-                    --http-listen, "0.0.0.0:8080",
+                    --http-listen, "[::]:8080",
                     --max-memory, 512MiB,
                     --data-dir, /data]
           env:

@@ -54,12 +54,12 @@ spec:
           image: ram:local
           command: [ram, serve, --name, "$(POD)", --shard, "SHARD",
                     --cluster-secret-file, /run/ram/secret,
-                    --listen, "0.0.0.0:6379", --advertise-client, "$(POD).ram-SHARD:6379",
-                    --cluster-listen, "0.0.0.0:7379", --advertise, "$(POD).ram-SHARD:7379",
+                    --listen, "[::]:6379", --advertise-client, "$(POD).ram-SHARD:6379",
+                    --cluster-listen, "[::]:7379", --advertise, "$(POD).ram-SHARD:7379",
                     --join, "ram-SHARD-0.ram-SHARD:7379,ram-SHARD-1.ram-SHARD:7379",
                     --join, "ram-SHARD-2.ram-SHARD:7379",
                     --split-from, "PARENT-0.PARENT:7379,PARENT-1.PARENT:7379,PARENT-2.PARENT:7379",
-                    --http-listen, "0.0.0.0:8080",
+                    --http-listen, "[::]:8080",
                     --max-memory, 512MiB,
                     --evict-after, 1m, --leave-timeout, 3m]
           env:

@@ -23,4 +23,4 @@ RUN groupadd --system --gid 999 ram && \
 USER 999:999
 EXPOSE 6379 7379 8080
 ENTRYPOINT ["ram"]
-CMD ["serve", "--listen", "0.0.0.0:6379"]
+CMD ["serve", "--listen", "[::]:6379"]
