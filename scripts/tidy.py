@@ -69,7 +69,7 @@ SHARED_HEADERS = {
     # A pure function over types of `base`, which the simulator runs too.
     ("cli", "node/shards/repair_plan.h"),
     # All that the server needs of a node beyond include/ram.
-    *((layer, "api/server_port.h") for layer in ("resp", "http", "server")),
+    *((layer, "api/server_port.h") for layer in ("resp", "http", "server", "cli")),
 }
 
 # The folders of a layer, and which of its other folders each may include. Tests may include all.

@@ -27,7 +27,7 @@ enum class RedisRoles : uint8_t {
 // - server_status is replaced by the server's own.
 struct ServerOptions : NodeOptions {
   // HOST:PORT for Redis clients, `ram status` and `ram dump`. Port 0 picks a free one, which the
-  // other members do not learn.
+  // other members do not learn. Here and in the other two, commas separate several addresses.
   std::string listen = "127.0.0.1:6379";
   // The same with TLS; empty: none.
   std::string tls_listen;

@@ -135,6 +135,14 @@ class RAM_EXPORT StagedParts {
   static std::vector<Batch> batches(const Attempt& attempt, Batch& cleanup);
 };
 
+// ---- options ----
+
+// The errors of start_shard_node() that do not depend on what else runs. It writes nothing.
+RAM_EXPORT Status check_node_options(const NodeOptions& options, const ShardFlags& shard);
+
+// Sets the options that are fixed at bootstrap to the cluster's values, once the node has them.
+RAM_EXPORT void copy_fixed_options(const Node& node, NodeOptions& options);
+
 // ---- shards ----
 
 // As Node::start().

@@ -12,6 +12,14 @@ Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags s
   return TableAccess::start_node(std::move(options), std::move(shard));
 }
 
+Status check_node_options(const NodeOptions& options, const ShardFlags& shard) {
+  return node::Runtime::check(options, shard);
+}
+
+void copy_fixed_options(const Node& node, NodeOptions& options) {
+  TableAccess::inside(node).runtime->copy_fixed_options(options);
+}
+
 void ask_shard_report(const Node& node, const std::function<void(Result<ShardReport>)>& done) {
   const auto& inside = TableAccess::inside(node);
   inside.runtime->shard_report(inside.deadline({}), done);

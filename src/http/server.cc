@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/address_list.h"
 #include "base/callback_log.h"
 #include "base/host.h"
 #include "base/named_thread.h"
@@ -173,9 +174,12 @@ struct Server::Inside {
 };
 
 Status Server::check(const ServerOptions& options) {
-  const Result<net::Address> address = net::Address::parse(options.listen);
-  if (!address.ok())
-    return Status::invalid(std::string(kOption) + ": " + address.status().message());
+  for (const std::string& one : addresses_in(options.listen)) {
+    const Result<net::Address> address = net::Address::parse(one);
+    if (!address.ok()) {
+      return Status::invalid(std::string(kOption) + ": " + address.status().message());
+    }
+  }
   if (options.advertise.empty()) return {};
   const Result<net::Address> advertised = net::Address::parse(options.advertise);
   if (!advertised.ok())
@@ -189,17 +193,20 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, resp::Server& front,
                                               const ServerOptions& options) {
   if (Status status = check(options); !status.ok()) return status;
   auto inside = std::make_unique<Inside>(node, front, options);
-  net::Address address = *net::Address::parse(options.listen);
-  Result<std::vector<net::ListeningSocket>> sockets = net::listen_at(inside->log, address, kOption);
-  if (!sockets.ok()) return sockets.status();
-  address.port = sockets->front().endpoint().port();
-  inside->address = address.text();
   inside->advertised = options.advertise;
-  for (net::ListeningSocket& socket : *sockets) {
-    inside->doors.push_back(std::make_unique<Door>(inside->site, inside->log));
-    if (inside->doors.back()->open(std::move(socket))) continue;
-    return Status::unavailable(std::string(kOption) + ": " + inside->address +
-                               " cannot be served; --log-level debug says why");
+  for (const std::string& one : addresses_in(options.listen)) {
+    net::Address address = *net::Address::parse(one);
+    Result<std::vector<net::ListeningSocket>> sockets =
+        net::listen_at(inside->log, address, kOption);
+    if (!sockets.ok()) return sockets.status();
+    address.port = sockets->front().endpoint().port();
+    if (inside->address.empty()) inside->address = address.text();
+    for (net::ListeningSocket& socket : *sockets) {
+      inside->doors.push_back(std::make_unique<Door>(inside->site, inside->log));
+      if (inside->doors.back()->open(std::move(socket))) continue;
+      return Status::unavailable(std::string(kOption) + ": " + address.text() +
+                                 " cannot be served; --log-level debug says why");
+    }
   }
   inside->log.info("page, metrics and probes at http://" + inside->address);
   return std::unique_ptr<Server>(new Server(std::move(inside)));

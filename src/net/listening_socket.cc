@@ -1,5 +1,6 @@
 #include "net/listening_socket.h"
 
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -8,6 +9,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/host.h"
 #include "base/platform.h"
 #include "net/resolver.h"
 #include "net/text.h"
@@ -23,6 +25,11 @@ int bind_and_listen(int fd, const Endpoint& endpoint) {
   const int yes = 1;
   // Else a node that comes back finds its port taken by its own past connections.
   if (::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0) return errno;
+  // So that [::] serves IPv4 too, whatever the system's default is.
+  const int no = 0;
+  if (endpoint.raw().sa_family == AF_INET6) {
+    (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+  }
   if (::bind(fd, &endpoint.raw(), endpoint.raw_size()) != 0) return errno;
   return ::listen(fd, kBacklog) == 0 ? 0 : errno;
 }
@@ -92,6 +99,9 @@ Result<std::vector<ListeningSocket>> listen_at(Log& log, const Address& address,
     // A name may have an IPv6 address where IPv6 is off: the others serve.
     if (error != EADDRNOTAVAIL && error != EAFNOSUPPORT) return status;
     missing = status;
+  }
+  if (sockets.empty() && is_wildcard(address.host) && address.host.find(':') != std::string::npos) {
+    return listen_at(log, {.host = "0.0.0.0", .port = address.port}, option);  // IPv6 is off
   }
   if (sockets.empty()) return missing;
   const bool here_only = std::ranges::all_of(

@@ -105,7 +105,9 @@ constexpr OptionRow kRows[] = {
      "three numbers, as in 7.4.0",
      [](const ServeOptions& options) { return is_version_number(options.redis_version); }},
 
-    {"listen", kAddresses, ListenField{&ServeOptions::listen}, "", "The address for Redis clients",
+    {"listen", kAddresses, ListenField{&ServeOptions::listen}, "",
+     "The addresses for Redis clients. [::] is every interface,\n"
+     "with IPv4 and IPv6",
      ""},
     {"tls-listen", kAddresses, ListenField{&ServeOptions::tls_listen}, "",
      "The address for Redis clients with TLS; needs --tls-cert", ""},

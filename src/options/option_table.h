@@ -31,7 +31,7 @@ using SomeNumberField = std::optional<unsigned> ServeOptions::*;
 using TimeField = std::chrono::nanoseconds ServeOptions::*;
 using ShareField = double ServeOptions::*;
 using SwitchField = bool ServeOptions::*;  // its flag alone turns it on
-struct ListenField {                       // HOST:PORT where this process serves something
+struct ListenField {                       // where this process listens (base/address_list.h)
   std::string ServeOptions::*address;
 };
 struct SizeField {
@@ -55,6 +55,12 @@ struct OptionRow {
   // Null: it takes more than a range to say (runtime/node_options.cc).
   bool (*in_range)(const ServeOptions& options) = nullptr;
 };
+
+// Whether its value may have several items.
+inline bool takes_list(const OptionRow& row) {
+  return std::holds_alternative<ListField>(row.field) ||
+         std::holds_alternative<ListenField>(row.field);
+}
 
 // In the order of the help.
 std::span<const OptionRow> option_table();

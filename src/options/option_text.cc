@@ -88,7 +88,12 @@ struct OptionReader {
     return text(options.*field, "is empty; write a value, or leave it out");
   }
   std::string operator()(const ListenField& field) const {
-    return text(options.*field.address, "is empty; write for example 127.0.0.1:6379");
+    std::string all;
+    std::string bad = text(all, "is empty; write for example 127.0.0.1:6379");
+    if (!bad.empty()) return bad;
+    const std::vector<std::string> items = split_list(all);
+    options.*field.address = joined(std::vector<std::string_view>(items.begin(), items.end()), ",");
+    return bad;
   }
   std::string operator()(ListField field) const {
     std::string all;
@@ -177,7 +182,7 @@ struct OptionWriter {
 
 struct Namer {
   std::string operator()(TextField) const { return "TEXT"; }
-  std::string operator()(const ListenField&) const { return "HOST:PORT"; }
+  std::string operator()(const ListenField&) const { return "HOST:PORT,..."; }
   std::string operator()(ListField) const { return "TEXT,..."; }
   std::string operator()(NumberField) const { return "N"; }
   std::string operator()(SomeNumberField) const { return "N"; }

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/address_list.h"
 #include "base/callback_log.h"
 #include "base/check.h"
 #include "net/address.h"
@@ -41,9 +42,12 @@ uint64_t random_first_client_id() {
   return (uint64_t{1} << 40U) + word % (uint64_t{1} << 46U);
 }
 
-Status check_address(const std::string& address, const std::string& option) {
-  const Result<net::Address> parsed = net::Address::parse(address);
-  return parsed.ok() ? Status() : Status::invalid(option + ": " + parsed.status().message());
+Status check_address(const std::string& list, const std::string& option) {
+  for (const std::string& address : addresses_in(list)) {
+    const Result<net::Address> parsed = net::Address::parse(address);
+    if (!parsed.ok()) return Status::invalid(option + ": " + parsed.status().message());
+  }
+  return {};
 }
 
 }  // namespace
@@ -67,9 +71,8 @@ struct Server::Inside {
 
   IoThread& add_thread();
   Front& front() const { return threads.front()->front(); }
-  Result<std::unique_ptr<net::Listener>> open(const std::string& address, std::string_view option,
-                                              bool with_tls);
-  void accept(net::AcceptedSocket socket, bool with_tls);
+  Status open(const std::string& list, std::string_view option, bool with_tls);
+  void accept(net::AcceptedSocket socket, const std::string& at, bool with_tls);
   IoThread& choose_thread();
   void reject(std::unique_ptr<net::Stream> stream, size_t clients_max);
   void sweep();
@@ -93,8 +96,8 @@ struct Server::Inside {
   const Node* node = nullptr;
   std::unique_ptr<ServerState> state;
   std::shared_ptr<Redirect> redirect;  // that of `state`, which stop() destroys
-  std::unique_ptr<net::Listener> listener, tls_listener;
-  std::string local_address, tls_address;
+  std::vector<std::unique_ptr<net::Listener>> listeners;
+  std::string local_address, tls_address;  // the first of each kind
   std::optional<tls::LiveContext> tls_context;
   net::Timer sweep_timer;
   std::vector<std::unique_ptr<net::Stream>> rejected;
@@ -111,7 +114,7 @@ IoThread& Server::Inside::add_thread() {
   return *threads.emplace_back(std::make_unique<IoThread>(threads.size(), on_tls_failure));
 }
 
-void Server::Inside::accept(net::AcceptedSocket socket, bool with_tls) {
+void Server::Inside::accept(net::AcceptedSocket socket, const std::string& at, bool with_tls) {
   size_t clients = 0;
   for (const auto& thread : threads) clients += thread->connection_count();
   // The published limit, because this thread may not have adopted a CONFIG SET yet.
@@ -120,7 +123,7 @@ void Server::Inside::accept(net::AcceptedSocket socket, bool with_tls) {
   Client client;
   client.id = state->next_client_id();
   client.address = socket.peer().text();
-  client.local_address = with_tls ? tls_address : local_address;
+  client.local_address = at;
   if (with_tls != advertises_tls) client.unadvertised_address = client.local_address;
   client.is_trusted = insecure || socket.peer().is_loopback();
   choose_thread().add({.socket = std::move(socket),
@@ -181,7 +184,7 @@ void Server::Inside::look_at_certificates() {
 
 // While `default` has no password. `address`: what was made of `listen`.
 void Server::Inside::warn_of_strangers(const std::string& listen, const std::string& address) {
-  if (net::Address::parse(listen)->is_loopback()) return;
+  if (is_on_loopback(main_address(listen))) return;
   if (!state->users()->lets_anybody_in()) return;
   log.warning(insecure ? "--insecure: whoever reaches " + address +
                              " may read and change everything; --password-file asks for a password"
@@ -203,12 +206,19 @@ Status Server::check(const ServerOptions& options) {
   return check_address(options.tls_listen, "--tls-listen");
 }
 
-Result<std::unique_ptr<net::Listener>> Server::Inside::open(const std::string& address,
-                                                            std::string_view option,
-                                                            bool with_tls) {
-  return net::Listener::open_unattached(
-      loop, log, *net::Address::parse(address), option,
-      [this, with_tls](net::AcceptedSocket socket) { accept(std::move(socket), with_tls); });
+Status Server::Inside::open(const std::string& list, std::string_view option, bool with_tls) {
+  for (const std::string& address : addresses_in(list)) {
+    const auto on_socket = [this, index = listeners.size(), with_tls](net::AcceptedSocket socket) {
+      accept(std::move(socket), listeners[index]->endpoints().front().text(), with_tls);
+    };
+    Result<std::unique_ptr<net::Listener>> listener =
+        net::Listener::open_unattached(loop, log, *net::Address::parse(address), option, on_socket);
+    if (!listener.ok()) return listener.status();
+    std::string& first = with_tls ? tls_address : local_address;
+    if (first.empty()) first = (*listener)->endpoints().front().text();
+    listeners.push_back(std::move(*listener));
+  }
+  return {};
 }
 
 Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options) {
@@ -225,12 +235,9 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     if (Status status = net::Loop::check_room(); !status.ok()) return status;
     in->add_thread();
   }
-  Result<std::unique_ptr<net::Listener>> listener = in->open(listen, "--listen", false);
-  if (!listener.ok()) return listener.status();
-  in->listener = std::move(*listener);
+  if (Status status = in->open(listen, "--listen", false); !status.ok()) return status;
   in->limits.first_client_id = random_first_client_id();
-  in->limits.port = in->listener->port();
-  in->local_address = in->listener->endpoints().front().text();
+  in->limits.port = in->listeners.front()->port();
   if (!files.certificate.empty()) {
     Result<tls::LiveContext> context = tls::LiveContext::open(
         files, tls::Context::for_clients, tells_of_files ? static_cast<Log&>(in->log) : in->no_log);
@@ -238,19 +245,16 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     in->tls_context.emplace(std::move(*context));
   }
   if (!tls_listen.empty()) {
-    Result<std::unique_ptr<net::Listener>> sealed = in->open(tls_listen, "--tls-listen", true);
-    if (!sealed.ok()) return sealed.status();
-    in->tls_listener = std::move(*sealed);
-    in->tls_address = in->tls_listener->endpoints().front().text();
+    if (Status status = in->open(tls_listen, "--tls-listen", true); !status.ok()) return status;
   }
   in->state = std::make_unique<ServerState>(node, in->loop.clock(), in->log, in->limits);
   in->node = &node;
   in->redirect = in->state->redirect();
   in->sweep_timer.start(IoThread::kSweepEvery, [in] { in->sweep(); });
   in->log.info("clients at " + in->local_address +
-               (in->tls_listener ? ", with TLS at " + in->tls_address : ""));
+               (tls_listen.empty() ? "" : ", with TLS at " + in->tls_address));
   in->warn_of_strangers(listen, in->local_address);
-  if (in->tls_listener) in->warn_of_strangers(tls_listen, in->tls_address);
+  if (!tls_listen.empty()) in->warn_of_strangers(tls_listen, in->tls_address);
   // The first thread starts last, because it hands connections to the others.
   for (size_t i = in->threads.size(); i > 0; --i) in->threads[i - 1]->start(*in->state);
   return std::unique_ptr<Server>(new Server(std::move(inside)));
@@ -278,8 +282,7 @@ void Server::stop(Duration patience) {
     }
     std::latch drained(std::ssize(inside_->threads));
     inside_->loop.post([in = inside_.get(), patience, &drained] {
-      in->listener.reset();
-      in->tls_listener.reset();
+      in->listeners.clear();
       for (const auto& thread : in->threads) {
         thread->drain(patience, [&drained] { drained.count_down(); });
       }
@@ -312,6 +315,10 @@ void Server::on_wrong_password(std::string user, std::string address) {
     in->state->acl_log().on_wrong_password(user, address, "addr=" + address + " cmd=http",
                                            in->loop.now());
   });
+}
+
+bool Server::is_bootstrapped() const {
+  return inside_->state->serves();
 }
 
 uint16_t Server::port() const {

@@ -30,7 +30,7 @@ struct FrontReport;
 inline constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
 
 struct ServerOptions {
-  // HOST:PORT for clients. Port 0 picks a free one.
+  // HOST:PORT for clients, or several (base/address_list.h). Port 0 picks a free one.
   std::string listen = "127.0.0.1:6379";
   // HOST:PORT for clients that speak TLS; empty: none.
   std::string tls_listen;
@@ -82,6 +82,9 @@ class Server {
   // Somebody at `address` showed a wrong password elsewhere than here, over HTTP say: it is told as
   // if a client had done so.
   void on_wrong_password(std::string user, std::string address);
+
+  // False while the cluster is being bootstrapped from a dump. Requires: stop() was not called.
+  bool is_bootstrapped() const;
 
   uint16_t port() const;
   // HOST:PORT that clients reach this server at.

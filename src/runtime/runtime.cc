@@ -104,6 +104,25 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
   return runtime;
 }
 
+Status Runtime::check(const NodeOptions& options, const ShardFlags& shard) {
+  if (Status status = check_options(options); !status.ok()) return status;
+  if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
+  if (Status status = net::Loop::check_room(); !status.ok()) return status;
+  const std::unique_ptr<Log> log = make_log(options);
+  net::Loop loop;
+  return net::PeerSecurity::open(loop, *log, security_of(options)).status();
+}
+
+void Runtime::copy_fixed_options(NodeOptions& options) const {
+  const std::lock_guard lock(parameters_mutex_);
+  if (!parameters_) return;
+  options.failover_after = parameters_->failover_after;
+  options.owner_timeout = parameters_->owner_timeout;
+  options.voters_max = parameters_->voters_max;
+  options.leases = parameters_->leases;
+  options.clock_drift = parameters_->clock_drift_permille / 1000.0;
+}
+
 Runtime::Runtime(NodeOptions options, ReadClocks read_clocks)
     : options_(std::move(options)),
       read_clocks_(std::move(read_clocks)),
@@ -310,10 +329,19 @@ void Runtime::make_core() {
   core.non_voting = options_.non_voting;
   if (data_) core.disk = &data_->directory();
   core.count_downtime = options_.count_downtime;
+  core.no_bootstrap = options_.no_bootstrap;
+  core.rename = options_.rename;
+  core.keep_voters = options_.keep_voters;
+  core.adopt_options = options_.adopt_options;
+  core.given = options_.given;
   // Who has little memory for data has little for the log, too; a record always fits.
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
+  core.on_enter = [this](const machine::Parameters& parameters) {
+    const std::lock_guard lock(parameters_mutex_);
+    parameters_ = parameters;
+  };
   core.owners = owners_;
   core.server_status = options_.server_status;
   core.cpu_time = net::thread_cpu_time;

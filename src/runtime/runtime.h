@@ -95,6 +95,9 @@ class Runtime {
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks,
                                                 ShardFlags shard = {});
 
+  // What start() would refuse, apart from addresses and a directory that are in use.
+  static Status check(const NodeOptions& options, const ShardFlags& shard);
+
   ~Runtime();
   // Leaves the cluster, within leave_timeout; then ends calls under way, kUnknownOutcome where a
   // write was sent, else kUnavailable, and the thread. Later calls fail with kUnavailable. Not from
@@ -142,6 +145,9 @@ class Runtime {
   void wake_at(Instant when, FenceDone done);
   // For `look`: what the core says, and why others do not talk to this node.
   NodeStatus status(Instant now) const;
+
+  // As in api/server_port.h.
+  void copy_fixed_options(NodeOptions& options) const;
 
   Instant now() const;
   // A deadline `timeout` from now.
@@ -232,6 +238,9 @@ class Runtime {
   bool leaves_ = false;                       // even with a disk; written before leave_until_
   std::atomic<size_t> listeners_taken_{0};
   std::atomic<uint64_t> reservations_{0};
+
+  mutable std::mutex parameters_mutex_;
+  std::optional<machine::Parameters> parameters_;  // under it; those of the latest cluster
 
   std::mutex telling_;
   bool tells_no_more_ = false;  // under it

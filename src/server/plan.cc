@@ -10,7 +10,8 @@
 #include <system_error>
 #include <utility>
 
-#include "base/host.h"
+#include "api/server_port.h"
+#include "base/address_list.h"
 #include "base/memory_room.h"
 #include "base/stderr_log.h"
 #include "base/timeouts.h"
@@ -24,21 +25,17 @@ namespace {
 
 using LogFunction = decltype(NodeOptions::log);
 
-bool is_on_loopback(std::string_view address) {
-  const auto parts = split_host_port(address);
-  return parts && is_loopback(parts->host);
-}
-
 // Whether other machines can reach this node in no other way.
 bool only_with_tls(const ServerOptions& options) {
-  return !options.tls_listen.empty() && is_on_loopback(options.listen) &&
-         !is_on_loopback(options.tls_listen);
+  return !options.tls_listen.empty() && is_on_loopback(main_address(options.listen)) &&
+         !is_on_loopback(main_address(options.tls_listen));
 }
 
 // Whether what others are told of this node speaks TLS.
 bool advertises_tls(const ServerOptions& options) {
   if (options.tls_listen.empty()) return false;
-  const auto port = [](const std::string& address) {
+  const auto port = [](const std::string& list) {
+    const std::string address = main_address(list);
     return address.substr(address.rfind(':') + 1);
   };
   const std::string tls_port = port(options.tls_listen);
@@ -121,13 +118,14 @@ resp::ServerOptions front_of(const ServerOptions& options) {
 }
 
 http::ServerOptions page_of(const ServerOptions& options) {
-  return {
-      .listen = options.http_listen,
-      .site = {.hosts = {options.http_listen, options.listen, options.advertise,
-                         options.advertise_client, options.advertise_http, options.cluster_listen},
-               .insecure = options.insecure,
-               .shares_data = options.http_data},
-      .advertise = options.advertise_http};
+  std::vector<std::string> hosts = {options.advertise, options.advertise_client,
+                                    options.advertise_http};
+  for (Listening& part : listeners_of(options)) hosts.push_back(std::move(part.address));
+  return {.listen = options.http_listen,
+          .site = {.hosts = std::move(hosts),
+                   .insecure = options.insecure,
+                   .shares_data = options.http_data},
+          .advertise = options.advertise_http};
 }
 
 // The RESP server reads these files only after the node has joined its cluster.
@@ -156,12 +154,7 @@ Status check_parts(const Plan& plan) {
   if (!plan.page.listen.empty()) {
     if (Status bad = http::Server::check(plan.page); !bad.ok()) return bad;
   }
-  const std::vector<Listening> parts = listeners_of(plan.options);
-  if (Status same = check_ports_differ(parts); !same.ok()) return same;
-  for (const Listening& part : parts) {
-    if (Status taken = check_port_is_free(part); !taken.ok()) return taken;
-  }
-  return {};
+  return check_ports_differ(listeners_of(plan.options));
 }
 
 }  // namespace
@@ -175,7 +168,8 @@ Result<Plan> make_plan(ServerOptions options) {
   const ClientShare clients = client_share(resources.descriptors, options.io_threads);
   options.clients_max = std::min(clients.taken, options.clients_max);
   if (options.advertise_client.empty()) {
-    options.advertise_client = only_with_tls(options) ? options.tls_listen : options.listen;
+    options.advertise_client =
+        main_address(only_with_tls(options) ? options.tls_listen : options.listen);
   }
   Result<std::shared_ptr<PasswordFile>> passwords =
       PasswordFile::open(options.password_file, options.log);
@@ -191,11 +185,20 @@ Result<Plan> make_plan(ServerOptions options) {
   return plan;
 }
 
+Status check_node(const Plan& plan) {
+  return check_node_options(plan.options, plan.shard);
+}
+
 std::vector<Listening> listeners_of(const ServerOptions& options) {
-  return {{"cluster-listen", options.cluster_listen},
-          {"listen", options.listen},
-          {"tls-listen", options.tls_listen},
-          {"http-listen", options.http_listen}};
+  std::vector<Listening> parts = {{"cluster-listen", options.cluster_listen}};
+  for (const Listening& list :
+       {Listening{"listen", options.listen}, Listening{"tls-listen", options.tls_listen},
+        Listening{"http-listen", options.http_listen}}) {
+    for (std::string& address : addresses_in(list.address)) {
+      parts.push_back({list.option, std::move(address)});
+    }
+  }
+  return parts;
 }
 
 }  // namespace ram::server

@@ -23,9 +23,12 @@ struct Plan {
   ShardFlags shard;
 };
 
-// Reads the password and TLS files, and tries the ports. The node checks its own options when it
-// starts. Errors: kInvalid; kUnavailable, a port is taken.
+// Reads the password and TLS files. The node checks its own options when it starts.
+// Errors: kInvalid.
 Result<Plan> make_plan(ServerOptions options);
+
+// Those checks of the node, without starting it. It writes and locks nothing.
+Status check_node(const Plan& plan);
 
 std::vector<Listening> listeners_of(const ServerOptions& options);
 

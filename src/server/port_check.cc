@@ -26,9 +26,14 @@ AddressInfo look_up(std::string_view host, std::string_view port) {
   return {error == 0 ? found : nullptr, freeaddrinfo};
 }
 
+// 0.0.0.0 is every interface, but only with IPv4.
+bool covers(const HostPort& wide, const HostPort& other) {
+  return is_wildcard(wide.host) && (wide.bracketed || !other.bracketed);
+}
+
 // Whether whoever listens at the one is in the way of who listens at the other, on the same port.
 bool overlap(const HostPort& a, const HostPort& b) {
-  if (a.host == b.host || is_wildcard(a.host) || is_wildcard(b.host)) return true;
+  if (a.host == b.host || covers(a, b) || covers(b, a)) return true;
   const AddressInfo all_a = look_up(a.host, a.port);
   const AddressInfo all_b = look_up(b.host, b.port);
   for (const addrinfo* one = all_a.get(); one != nullptr; one = one->ai_next) {
@@ -65,9 +70,10 @@ Status check_ports_differ(const std::vector<Listening>& parts) {
   for (auto part = parts.begin(); part != parts.end(); ++part) {
     for (auto first = parts.begin(); first != part; ++first) {
       if (!is_one_port(part->address, first->address)) continue;
-      return Status::invalid("--" + std::string(part->option) + ": " + part->address +
-                             " is taken by --" + std::string(first->option) + " (" +
-                             first->address + "); give each its own port");
+      return Status::invalid(
+          "--" + std::string(part->option) + ": " + part->address + " is taken by --" +
+          std::string(first->option) + " (" + first->address + "); " +
+          (part->option == first->option ? "list only one of the two" : "give each its own port"));
     }
   }
   return {};
@@ -75,7 +81,7 @@ Status check_ports_differ(const std::vector<Listening>& parts) {
 
 Status check_address_is_here(const Listening& part) {
   const std::optional<HostPort> at = split_host_port(part.address);
-  if (!at || is_loopback(at->host)) return {};
+  if (!at || is_loopback(at->host) || is_wildcard(at->host)) return {};
   const std::string where = "--" + std::string(part.option) + ": " + part.address;
   const AddressInfo found = look_up(at->host, at->port);
   if (found == nullptr) {

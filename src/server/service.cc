@@ -10,6 +10,9 @@
 namespace ram::server {
 
 Result<std::unique_ptr<Service>> Service::start(Plan plan) {
+  for (const Listening& part : listeners_of(plan.options)) {
+    if (Status taken = check_port_is_free(part); !taken.ok()) return taken;
+  }
   const auto status = std::make_shared<SharedServerStatus>();  // shared: with both threads
   plan.options.server_status = [status] { return status->get(); };
   const auto passwords = plan.options.password_file.empty() ? nullptr : plan.passwords;

@@ -22,8 +22,8 @@ std::string fault_of(const std::string& address) {
 
 Status check_client_address(const std::string& typed) {
   const std::string fault = fault_of(typed);
-  if (fault.empty()) return {};
-  if (is_several_addresses(typed)) {
+  if (fault.empty() && typed.find(',') == std::string::npos) return {};
+  if (fault.empty() || is_several_addresses(typed)) {
     return Status::invalid("'" + typed + "' is more than one address; write one of them");
   }
   const std::string meant = meant_address(typed, kUsualPort);

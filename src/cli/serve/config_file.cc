@@ -198,7 +198,7 @@ Status set_option(const OptionRow& row, const toml::node& node, const std::strin
   const bool is_text = std::holds_alternative<TextField>(row.field);
   const bool is_list = std::holds_alternative<ListField>(row.field);
   std::optional<std::string> value = typed(node);
-  if (is_list && node.is_array()) value = typed(*node.as_array());
+  if (takes_list(row) && node.is_array()) value = typed(*node.as_array());
   // 1.10 and 1.1 are the same number, and two names.
   if (!value || (is_text && !node.is_string())) {
     return Status::invalid(by + ": it must be " + (is_list ? "a list of strings" : "a string") +

@@ -128,6 +128,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
           takes_part_ ? "the cluster was bootstrapped from a dump; the log of the node that loaded "
                         "it says which"
                       : "the cluster already exists, so " + options_.file.path + " is not loaded");
+      if (!takes_part_) options_.on_unused();
       return Step::kOver;
     }
   }
@@ -249,6 +250,7 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
                               options_.file.path +
                               ", so the dump is not loaded; use ram load, or stop all nodes and "
                               "start them again without data");
+  options_.on_unused();
   Batch away;
   away.erase(kBootstrapTable, kBootstrapKey);
   return commit(away, revision) == Committed::kFailed ? Committed::kFailed : Committed::kChanged;

@@ -54,6 +54,8 @@ class DumpBootstrap {
     std::function<void(Severity, std::string_view)> log;
     // Called once, with the reason, if the dump cannot be loaded here. The node is unusable then.
     std::function<void(std::string_view why)> give_up;
+    // Called if the cluster has data that is not from a dump of this bootstrap.
+    std::function<void()> on_unused = [] {};
   };
 
   // `node` outlives this.

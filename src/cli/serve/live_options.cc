@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "api/server_port.h"
 #include "cli/serve/log_lines.h"
 #include "options/option_text.h"
 #include "resp/session/options.h"
@@ -34,12 +35,20 @@ constexpr Live kLive[] = {
 
 }  // namespace
 
-std::vector<std::pair<std::string, std::string>> LiveOptions::all() const {
+std::vector<std::pair<std::string, std::string>> LiveOptions::all(const Node& node) const {
+  ServeOptions in_effect = options_;
+  copy_fixed_options(node, in_effect);
   std::vector<std::pair<std::string, std::string>> texts;
   for (const OptionRow& row : option_table()) {
-    texts.emplace_back(row.name, option_text(row, options_));
+    texts.emplace_back(row.name, option_text(row, in_effect));
   }
   return texts;
+}
+
+std::string LiveOptions::ignored() const {
+  if (!is_found_from_unused_) return "";
+  return "ignoring --found-from: the cluster already has data; drop the flag at the next start, or "
+         "to restore the dump, stop all nodes and start them with empty data directories or none";
 }
 
 Status LiveOptions::change(const std::map<std::string, std::string>& values,

@@ -1,6 +1,7 @@
 // The options of a running `ram serve`. CONFIG GET shows all of them, and CONFIG SET changes some.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <string>
@@ -18,13 +19,17 @@ class LiveOptions final : public resp::ProgramOptions {
   LiveOptions(ServeOptions options, size_t clients_room)
       : options_(std::move(options)), clients_room_(clients_room) {}
 
-  std::vector<std::pair<std::string, std::string>> all() const override;
+  std::vector<std::pair<std::string, std::string>> all(const Node& node) const override;
+  std::string ignored() const override;
+  // The node has found that it will not load the file of --found-from. Thread-safe.
+  void on_found_from_unused() { is_found_from_unused_ = true; }
   Status change(const std::map<std::string, std::string>& values,
                 resp::FrontOptions& front) override;
 
  private:
   ServeOptions options_;
   const size_t clients_room_;
+  std::atomic<bool> is_found_from_unused_ = false;
 };
 
 }  // namespace ram::cli

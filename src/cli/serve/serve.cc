@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -13,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/address_list.h"
 #include "base/followed_files.h"
 #include "base/line_writer.h"
 #include "base/log_format.h"
@@ -67,8 +69,10 @@ Status check(const ServeOptions& options) {
   for (const OptionRow& row : option_table()) {
     const auto* field = std::get_if<ListenField>(&row.field);
     if (field == nullptr || (options.*field->address).empty()) continue;
-    if (Status bad = check_client_address(options.*field->address); !bad.ok()) {
-      return Status::invalid("--" + std::string(row.name) + ": " + bad.message());
+    for (const std::string& address : addresses_in(options.*field->address)) {
+      if (Status bad = check_client_address(address); !bad.ok()) {
+        return Status::invalid("--" + std::string(row.name) + ": " + bad.message());
+      }
     }
   }
   if (options.shard.empty() && !options.split_from.empty()) {
@@ -77,6 +81,11 @@ Status check(const ServeOptions& options) {
   if (!options.shard.empty() && !options.found_from.empty()) {
     return Status::invalid(
         "found-from: a shard cannot bootstrap from a file; run ram shard init, and then ram load");
+  }
+  if (options.data_dir.empty() && (options.rename || options.adopt_options)) {
+    return Status::invalid(
+        std::string(options.rename ? "rename" : "adopt-options") +
+        ": it applies only to a node that resumes from its disk; add --data-dir");
   }
   return check_ranges(options);
 }
@@ -92,6 +101,11 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
     options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,
                                                 options.memory_bytes_max_is_set, room, options.log);
   }
+  options.given = {.failover_after = sources.is_set("failover-after"),
+                   .owner_timeout = sources.is_set("owner-timeout"),
+                   .voters_max = sources.is_set("max-voters"),
+                   .leases = sources.is_set("leases"),
+                   .clock_drift = sources.is_set("clock-drift")};
   if (sources.is_set("request-timeout")) options.client_timeout = options.request_timeout;
   if (sources.is_set("script-timeout")) options.script_timeout = options.script_limit;
   return options;
@@ -152,7 +166,7 @@ bool follows_files(const ServeOptions& options) {
 
 // Null: the cluster is not to be founded from a dump. `give_up` is called if that fails.
 std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& options,
-                                               const BootstrapFile& file,
+                                               const BootstrapFile& file, LiveOptions& live,
                                                const std::function<void()>& give_up) {
   const std::string& path = options.found_from;
   if (path.empty()) return nullptr;
@@ -161,7 +175,10 @@ std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& o
     give_up();
   };
   return std::make_unique<DumpBootstrap>(
-      node, DumpBootstrap::Options{.file = file, .log = options.log, .give_up = tell});
+      node, DumpBootstrap::Options{
+                .file = file, .log = options.log, .give_up = tell, .on_unused = [&live] {
+                  live.on_found_from_unused();
+                }});
 }
 
 // Tells people where this node is.
@@ -174,6 +191,40 @@ void announce(const Node& node, const resp::Server& front, const ServeOptions& o
   if (!write_within(kLogFlushMax, STDOUT_FILENO, log_line(Severity::kInfo, banner))) {
     options.log(Severity::kInfo, banner);
   }
+}
+
+void warn_of_unknown_variables(const std::vector<std::string>& unknown,
+                               const ServeOptions& options) {
+  if (unknown.empty()) return;
+  options.log(Severity::kWarning,
+              "ignored unknown environment variables: " + CLI::detail::join(unknown, ", ") +
+                  "; they are named after the flags, as RAM_MAX_MEMORY is after --max-memory");
+}
+
+// Those of this machine that the node cannot listen on. `with_peers`: the peer address too.
+Status check_addresses_are_here(const ServeOptions& options, bool with_peers) {
+  for (const server::Listening& part : server::listeners_of(options)) {
+    if (part.option == "cluster-listen" && !with_peers) continue;
+    if (Status missing = server::check_address_is_here(part); !missing.ok()) return missing;
+  }
+  return {};
+}
+
+// --check-config. A node may be running with these options, so its ports and its directory are in
+// use.
+int check_config(const OptionSources& sources, const std::vector<std::string>& unknown) {
+  set_log_level(std::max(sources.options().log_from, Severity::kWarning));
+  const ServeOptions options = fit_to_machine(sources, memory_room());
+  warn_of_unknown_variables(unknown, options);
+  Status status = check_found_from(options).status();
+  if (status.ok()) {
+    const Result<server::Plan> plan = plan_of(options, "");
+    status = plan.ok() ? server::check_node(*plan) : plan.status();
+  }
+  if (status.ok()) status = check_addresses_are_here(options, /*with_peers=*/true);
+  if (!status.ok()) return fail_to_start(status, sources);
+  flush_stderr();
+  return finish("serve", "the configuration is valid\n");
 }
 
 // What those are told who asked this node to leave.
@@ -201,6 +252,7 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   plan.front.limits.leave = [&leave_requests](Callback<Status> left) {
     leave_requests.add(std::move(left));
   };
+  const auto live = std::static_pointer_cast<LiveOptions>(plan.front.limits.program);
   if (follows_files(options)) signals.on_read_again(FollowedFiles::read_again);
   const Result<std::unique_ptr<server::Service>> service = server::Service::start(std::move(plan));
   if (!service.ok()) return fail_to_start(service.status(), sources);
@@ -209,20 +261,17 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
 
   std::atomic<bool> gave_up = false;
   std::unique_ptr<DumpBootstrap> founding =
-      found_from_dump(node, options, file, [&gave_up, &signals] {
+      found_from_dump(node, options, file, *live, [&gave_up, &signals] {
         gave_up = true;
         signals.stop("reason=--found-from");
       });
 
   announce(node, front, options);
-  // Not only once the node has a quorum: the other nodes may be started after this one.
+  warn_of_unknown_variables(unknown, options);
+  // A node with a list does not wait: the other nodes may be started after this one.
+  if (options.join.empty() && has_service_manager()) wait_until_serving(node, front, signals);
   if (const Status sent = notify_systemd("READY=1"); !sent.ok()) {
     options.log(Severity::kWarning, sent.message());
-  }
-  if (!unknown.empty()) {
-    options.log(Severity::kWarning,
-                "ignored unknown environment variables: " + CLI::detail::join(unknown, ", ") +
-                    "; they are named after the flags, as RAM_MAX_MEMORY is after --max-memory");
   }
 
   const std::string reason = signals.wait();
@@ -267,11 +316,9 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   if (!dump.ok()) return fail_to_start(dump.status(), sources);
   Result<server::Plan> plan = plan_of(options, allocator);
   if (!plan.ok()) return fail_to_start(plan.status(), sources);
-  for (const server::Listening& part : server::listeners_of(options)) {
-    // The node checks its own address, after its other options and before it joins.
-    if (part.option == "cluster-listen" && !is_systemd_service()) continue;
-    const Status missing = server::check_address_is_here(part);
-    if (missing.ok()) continue;
+  // The node checks its own address, after its other options and before it joins.
+  if (const Status missing = check_addresses_are_here(options, is_systemd_service());
+      !missing.ok()) {
     return fail_within(is_systemd_service() ? kTryAgain : kFailed,
                        sources.attributed(missing.message()));
   }
@@ -279,7 +326,7 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
 }
 
 // What flags say is in `sources`.
-int run_with_all_options(OptionSources& sources) {
+int run_with_all_options(OptionSources& sources, bool only_checks) {
   std::vector<std::string> unknown;
   Status status = read_environment(environ, sources, unknown);
   if (const std::string& file = sources.options().config; status.ok() && !file.empty()) {
@@ -288,6 +335,7 @@ int run_with_all_options(OptionSources& sources) {
   if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
   if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
+  if (only_checks) return check_config(sources, unknown);
   const int code = run_serve(sources, unknown);
   watchdog::dismiss();
   return code;
@@ -300,7 +348,14 @@ Verb add_serve(CLI::App& ram) {
   auto sources =
       std::make_shared<OptionSources>();  // shared: with the function that reads it later
   add_serve_flags(*app, *sources);
-  return {app, [sources] { return run_with_all_options(*sources); }};
+  const std::string help =
+      "Check the flags, the environment and the files, and exit.\n"
+      "A node that is running is not disturbed";
+  const CLI::Option* const only_checks = app->add_flag("--check-config", help);
+  return {app, [sources, only_checks] {
+            return run_with_all_options(*sources,
+                                        only_checks->count() > 0 && only_checks->as<bool>());
+          }};
 }
 
 }  // namespace ram::cli

@@ -50,7 +50,7 @@ void add(CLI::App& serve, const OptionRow& row, OptionSources& sources) {
     return missing.empty() ? read_option(row, word, unused) : missing;
   });
   // However often it is given.
-  if (std::holds_alternative<ListField>(row.field)) {
+  if (takes_list(row)) {
     added->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   }
   if (!row.group.empty()) added->group(std::string(row.group));

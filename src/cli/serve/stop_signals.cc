@@ -62,6 +62,11 @@ std::string StopSignals::wait() {
   return reason_;
 }
 
+bool StopSignals::wait_for(std::chrono::nanoseconds time) {
+  std::unique_lock lock(mutex_);
+  return stopped_.wait_for(lock, time, [this] { return !reason_.empty(); });
+}
+
 void StopSignals::stop(std::string_view reason) {
   {
     const std::lock_guard lock(mutex_);

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <csignal>
 #include <functional>
@@ -35,6 +36,8 @@ class StopSignals {
 
   // Blocks until the process should stop, and returns the reason for the log.
   std::string wait();
+  // The same, but at most for `time`. Returns whether the process should stop.
+  bool wait_for(std::chrono::nanoseconds time);
   // Registers `read` to be called for each reload, on the signal thread.
   void on_read_again(std::function<void()> read);
   // Requests a stop without a signal. The first signal after that counts as the same request.

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <chrono>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -12,6 +13,11 @@
 
 namespace ram::cli {
 namespace {
+
+constexpr std::chrono::milliseconds kReadyPollInterval{20};
+// A node that has loaded its data, and does not serve this much later, needs other nodes or a
+// command. Neither may be ordered after its unit.
+constexpr std::chrono::seconds kReadyPatience{5};
 
 std::string_view environment_value(const char* name) {
   const char* const value = std::getenv(name);
@@ -48,9 +54,31 @@ Status notify_systemd(std::string_view state) {
                              std::strerror(error) + "; check NOTIFY_SOCKET, or unset it");
 }
 
+bool has_service_manager() {
+  return !environment_value("NOTIFY_SOCKET").empty();
+}
+
+void wait_until_serving(const Node& node, const resp::Server& front, StopSignals& signals) {
+  using Clock = std::chrono::steady_clock;
+  Clock::time_point last_work = Clock::now();
+  Clock::time_point extended = last_work;
+  do {
+    const Result<NodeStatus> status = node.status();
+    const bool is_ok = status.ok() && status->state == NodeState::kOk;
+    if (is_ok && front.is_bootstrapped()) return;
+    const Clock::time_point now = Clock::now();
+    // A node that is applying a long log does not report at all.
+    if (is_ok || !status.ok() || status->disk.loading) last_work = now;
+    if (now - last_work >= kReadyPatience) return;
+    if (now - extended >= kReadyPatience) {
+      (void)notify_systemd("EXTEND_TIMEOUT_USEC=60000000");
+      extended = now;
+    }
+  } while (!signals.wait_for(kReadyPollInterval));
+}
+
 bool is_systemd_service() {
-  return !environment_value("NOTIFY_SOCKET").empty() &&
-         environment_value("SYSTEMD_EXEC_PID") == std::to_string(getpid());
+  return has_service_manager() && environment_value("SYSTEMD_EXEC_PID") == std::to_string(getpid());
 }
 
 }  // namespace ram::cli

@@ -65,7 +65,7 @@ void ServerState::publish_options(FunctionRef<void(FrontOptions&)> change) {
 std::vector<std::pair<std::string, std::string>> ServerState::program_options() const {
   const std::lock_guard lock(mutex_);
   if (options_->program == nullptr) return {};
-  return options_->program->all();
+  return options_->program->all(node_);
 }
 
 // ---- fronts and clients ----

@@ -1,0 +1,38 @@
+// The addresses of a listener: HOST:PORT, or several separated by commas.
+//
+// Pure functions.
+#pragma once
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/host.h"
+
+namespace ram {
+
+inline bool is_on_loopback(std::string_view address) {
+  const auto parts = split_host_port(address);
+  return parts && is_loopback(parts->host);
+}
+
+// At least one item, none of them checked. Those on loopback come last, so that the first is the
+// one to tell others.
+inline std::vector<std::string> addresses_in(std::string_view list) {
+  std::vector<std::string> addresses;
+  for (size_t begin = 0; begin <= list.size();) {
+    const size_t end = std::min(list.find(',', begin), list.size());
+    addresses.emplace_back(list.substr(begin, end - begin));
+    begin = end + 1;
+  }
+  std::ranges::stable_partition(addresses,
+                                [](const std::string& one) { return !is_on_loopback(one); });
+  return addresses;
+}
+
+inline std::string main_address(std::string_view list) {
+  return addresses_in(list).front();
+}
+
+}  // namespace ram
