@@ -163,6 +163,9 @@ enum class HealthCode : uint8_t {
 };
 // "loading", "no-quorum", "voter-unreachable" and so on.
 RAM_EXPORT std::string_view health_code_name(HealthCode code);
+RAM_EXPORT Health health_severity(HealthCode code);  // kOk: a note
+// All codes, in the order in which reasons are listed.
+RAM_EXPORT std::vector<HealthCode> health_codes();
 
 struct HealthReason {
   HealthCode code = HealthCode::kJoining;
@@ -249,6 +252,11 @@ struct NodeStatus {
   // How many more voters may fail: the reachable ones minus a majority. 0 without a quorum.
   uint64_t failures_survived = 0;
 };
+
+// Adds a reason to `status`, and lowers its health to match. For a server around a node, which has
+// conditions of its own. The reason's text is `summary`, "; " and `advice`.
+RAM_EXPORT void add_health_reason(NodeStatus& status, HealthCode code, std::string_view summary,
+                                  std::string_view advice);
 
 enum class MemberState : uint8_t {
   kUp,

@@ -1,9 +1,7 @@
 // The words of include/ram/node.h, as people and programs read them.
 
-#include <string>
 #include <string_view>
 
-#include "node/report/health_codes.h"
 #include "ram/node.h"
 
 namespace ram {
@@ -20,31 +18,6 @@ std::string_view state_name(NodeState state) {
       return "leaving";
   }
   return "unknown";
-}
-
-std::string_view health_name(Health health) {
-  switch (health) {
-    case Health::kOk:
-      return "ok";
-    case Health::kDegraded:
-      return "degraded";
-    case Health::kDown:
-      return "down";
-  }
-  return "unknown";
-}
-
-std::string_view health_code_name(HealthCode code) {
-  return node::row_of(code).name;
-}
-
-std::string health_reason(std::span<const HealthReason> reasons) {
-  std::string line;
-  for (const HealthReason& reason : reasons) {
-    if (reason.severity == Health::kOk) continue;
-    line.append(line.empty() ? "" : "; ").append(reason.summary);
-  }
-  return line;
 }
 
 std::string_view disk_state_name(DiskState state) {

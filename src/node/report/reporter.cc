@@ -68,7 +68,15 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
 
 }  // namespace
 
-NodeStatus Reporter::status(Instant now) const {
+NodeStatus Reporter::status(Instant now, bool) const {
+  NodeStatus status = figures(now);
+  judge(status, {});
+  return status;
+}
+
+void Reporter::on_message(Instant, const Peer&, const Heading&, const ResourceReport&) {}
+
+NodeStatus Reporter::figures(Instant now) const {
   NodeStatus status;
   status.name = node_.options().name;
   status.id = node_.id().value;

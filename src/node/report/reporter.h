@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,7 +15,9 @@
 #include "node/reads/waiting_reads.h"
 #include "node/report/cluster_view.h"
 #include "node/report/memory_pressure.h"
+#include "node/report/resource_view.h"
 #include "node/report/state_times.h"
+#include "node/report/verdict.h"
 #include "node/writes/reservation_grants.h"
 
 namespace ram::node {
@@ -37,7 +40,8 @@ class Reporter {
         grants_(grants),
         memory_(memory) {}
 
-  NodeStatus status(Instant now) const;
+  // `is_called_as_shard`: another shard has sent this node a hint.
+  NodeStatus status(Instant now, bool is_called_as_shard = false) const;
   std::vector<Member> members(Instant now) const;
   Digest digest() const;
   bool is_reachable(NodeId member) const { return !view_.unreachable_since(member); }
@@ -54,8 +58,15 @@ class Reporter {
   }
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const StatusReport& report);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ResourceReport& report);
 
  private:
+  // The status without its verdict.
+  NodeStatus figures(Instant now) const;
+  std::vector<Finding> findings(Instant now, const NodeStatus& status,
+                                bool is_called_as_shard) const;
+  std::optional<Resources> own_resources(Instant now) const;
   void add_candidates(Instant now, std::vector<Member>& members) const;
   NoLease why_no_lease(Instant now) const;
   NoLease why_no_lease(Instant now, NodeId member) const;
@@ -81,6 +92,7 @@ class Reporter {
   StateTimes state_times_;
   ClusterView view_;
   MemoryPressure memory_pressure_;
+  ResourceView resources_;
   Instant started_{};
   uint64_t writes_done_ = 0;
   // This node has been a member with no promotion to wait for. It stays `ok` during a later one.
