@@ -35,7 +35,7 @@ ram_test(NAME sim
           plays/catching_up_test.cc plays/deadlines_test.cc plays/failover_test.cc
           plays/half_alive_test.cc plays/downtime_test.cc plays/durable_voters_test.cc
           plays/resumed_node_test.cc
-          plays/life_cycle_test.cc
+          plays/life_cycle_test.cc plays/fixed_options_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc
   DEPENDS sim)

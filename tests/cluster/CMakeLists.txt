@@ -44,6 +44,7 @@ foreach(part IN ITEMS
 endforeach()
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)
+ram_cluster_test(configuring)
 add_library(broken_sync MODULE broken_sync.cc)
 ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 ram_cluster_test(faults_3_threads FILE faults

@@ -1,8 +1,10 @@
-"""`./run --shards 2`. Its ports are fixed, so it runs in a network of its own."""
+"""`./run`. Its ports are fixed, so it runs in a network of its own."""
 
 import os
 import pathlib
+import re
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -33,7 +35,7 @@ class Run(unittest.TestCase):
         log = self.tree / "log"
         with log.open("w") as output:
             run = self.enterContext(subprocess.Popen(
-                ["./run", "--data-dir", "data", *flags], cwd=self.tree, stdout=output,
+                ["./run", *flags], cwd=self.tree, stdout=output,
                 stderr=output, stdin=subprocess.DEVNULL,
                 env={**nodes.ENVIRONMENT, "PATH": f"{self.tree}/bin:{os.environ['PATH']}"}))
         self.addCleanup(run.terminate)
@@ -43,7 +45,7 @@ class Run(unittest.TestCase):
 
     def test_two_shards_serve_and_return_with_their_data(self):
         for command, reply in ((("SET", "green"), "OK"), (("GET",), "green")):
-            run, output = self.start("--shards", "2")
+            run, output = self.start("--data-dir", "data", "--shards", "2")
             self.assertIn("redis-cli -c -p 6371", output)
             for port, key in ((6371, "foo"), (6376, "bar")):  # each is the other shard's
                 nodes.wait_until(lambda: cli(port, command[0], key, *command[1:]) == reply, reply)
@@ -51,7 +53,18 @@ class Run(unittest.TestCase):
                 nodes.wait_until(lambda: cli(port, "KEYS", "*") == key, f"{port} has only {key}")
             run.terminate()
             self.assertEqual(run.wait(nodes.PATIENCE), 0)
-        self.assertIn("use --shards 2", self.start()[1])
+        self.assertIn("use --shards 2", self.start("--data-dir", "data")[1])
+
+    def test_the_nodes_stop_without_complaints_after_one_was_killed(self):
+        run, output = self.start()
+        os.kill(int(re.search(r"kill -9 (\d+)", output)[1]), signal.SIGKILL)
+        log = self.tree / "log"
+        nodes.wait_until(lambda: "to start it again" in log.read_text(), "./run has noticed")
+        run.terminate()
+        self.assertEqual(run.wait(nodes.PATIENCE), 0)
+        after = log.read_text().partition("stopping 2 nodes\n")[2]
+        self.assertRegex(after, r"\A(n\d \| .*\n)*stopped\n\Z")
+        self.assertNotIn("leaving", after)
 
 
 if __name__ == "__main__":

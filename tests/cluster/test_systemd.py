@@ -42,6 +42,23 @@ class Service(unittest.TestCase):
             self.assertEqual(node.kill(signal.SIGTERM), 0)
             self.assertEqual(manager.recv(100), b"STOPPING=1")
 
+    def test_a_single_node_is_ready_once_it_serves(self):
+        manager = self.listen(str(self.nodes.directory / "notify"))
+        flags = ("--data-dir", str(self.nodes.directory / "data"))
+        node = self.nodes.add("n1", *nodes.free_ports(2), (), flags)
+        for start in range(1, 3):
+            node.start()
+            while manager.recv(100) != b"READY=1":
+                pass
+            with node.connect() as client:
+                self.assertEqual(client.call("INCR", "starts"), start)
+                client.call("SETRANGE", "slow to load", 30 << 20, "x")
+            self.assertEqual(node.kill(signal.SIGTERM), 0)
+
+    def test_the_unit_is_confined(self):
+        subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=25", UNIT],
+                       check=True, capture_output=True)
+
     def test_reload_rereads_the_files_and_warns_of_a_password_that_is_a_comment(self):
         passwords = self.nodes.directory / "passwords"
         passwords.write_text("#new\nold\n")

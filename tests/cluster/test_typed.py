@@ -27,7 +27,8 @@ class Lines(unittest.TestCase):
                      "127.1:6379": "four numbers",
                      "": "write for example 127.0.0.1:6379"}
         for address, word in addresses.items():
-            self.assert_says(["serve", "--listen", address], "serve: --listen: ", word)
+            if address != "a:1,b:2":  # a list, which --listen takes
+                self.assert_says(["serve", "--listen", address], "serve: --listen: ", word)
             for verb in (["status"], ["leave"], ["transfer"], ["recover"], ["evict", "n2"]):
                 self.assert_says([*verb, address], f"ram {verb[0]}: ", word)
 

@@ -70,7 +70,9 @@ Status check(const ServeOptions& options) {
     const auto* field = std::get_if<ListenField>(&row.field);
     if (field == nullptr || (options.*field->address).empty()) continue;
     for (const std::string& address : addresses_in(options.*field->address)) {
-      if (Status bad = check_client_address(address); !bad.ok()) {
+      // With an empty item, the message shows the list as it was probably meant.
+      const std::string& typed = address.empty() ? options.*field->address : address;
+      if (Status bad = check_client_address(typed); !bad.ok()) {
         return Status::invalid("--" + std::string(row.name) + ": " + bad.message());
       }
     }
