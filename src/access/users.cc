@@ -5,6 +5,7 @@
 
 #include "access/password.h"
 #include "base/ascii.h"
+#include "base/reason.h"
 
 namespace ram::access {
 
@@ -22,6 +23,11 @@ bool User::may_run(std::string_view command, const Catalogue& catalogue) const {
 
 bool accepts(const User& user, std::string_view password) {
   return user.rules.needs_no_password || is_one_of(hash_of(password), user.rules.passwords);
+}
+
+bool are_users_known(const Status& barrier, bool has_state) {
+  return barrier.ok() || barrier.code() == Code::kUnavailable ||
+         (has_state && reason_of(barrier) == Reason::kNotJoined);
 }
 
 Account Account::read(std::string_view text) {

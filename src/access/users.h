@@ -30,14 +30,13 @@
 #include "access/catalogue.h"
 #include "access/rights.h"
 #include "access/rules.h"
-#include "base/table_name.h"
+#include "base/users_table.h"
 #include "ram/moment.h"
 #include "ram/node.h"
 
 namespace ram::access {
 
-inline constexpr auto kUsersTableBytes = system_table_name("users");
-inline constexpr std::string_view kUsersTable(kUsersTableBytes.data(), kUsersTableBytes.size());
+using ram::kUsersTable;
 inline constexpr std::string_view kDefaultUser = "default";
 // Beyond, ACL SETUSER makes no new ones.
 inline constexpr size_t kUsersMax = 10'000;
@@ -107,6 +106,11 @@ class Users {
   std::vector<std::string> passwords_;  // under mutex_
   std::atomic<uint64_t> passwords_version_{1};
 };
+
+// Whether a node that may still be starting knows enough about its users to show data or accept an
+// administrator. `barrier` is the result of a read barrier. Without a quorum, the node cannot learn
+// more than it has stored.
+bool are_users_known(const Status& barrier, bool has_state);
 
 // Whether `password` is one of the user's, or any will do.
 bool accepts(const User& user, std::string_view password);

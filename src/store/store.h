@@ -35,6 +35,7 @@
 #include "store/hash.h"
 #include "store/key_usage.h"
 #include "store/limbo.h"
+#include "store/logged_users.h"
 #include "store/table.h"
 #include "store/table_directory.h"
 #include "store/trees.h"
@@ -133,6 +134,8 @@ class Store {
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
   const ChangeStamps& marks() const { return marks_; }
+  LoggedUsers& logged_users() { return logged_users_; }
+  const LoggedUsers& logged_users() const { return logged_users_; }
   // For eviction. It is off until its owner turns it on.
   KeyUsage& usage() { return usage_; }
   const KeyUsage& usage() const { return usage_; }
@@ -263,6 +266,7 @@ class Store {
   std::atomic<uint64_t> applied_{0};
   std::atomic<Level> level_{kLevelZero};
   std::atomic<ServedSlots> served_slots_{ServedSlots()};
+  LoggedUsers logged_users_;
   alignas(kNoSharing) ChangeStamps marks_;
 
   // The loop's own.

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 
-#include "base/reason.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/client_line.h"
@@ -180,9 +179,8 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     const Status* const ended = front_.calls().fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
     const bool passed = ended->ok();
-    const bool cannot_learn_more = needs_barrier && !asks_others(command) &&
-                                   (ended->code() == Code::kUnavailable ||
-                                    (!may_lack_state && reason_of(*ended) == Reason::kNotJoined));
+    const bool cannot_learn_more =
+        needs_barrier && !asks_others(command) && access::are_users_known(*ended, !may_lack_state);
     if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.calls().leave_fence(std::exchange(fence_, 0));
     if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
