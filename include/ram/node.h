@@ -10,8 +10,9 @@
 // Every node holds all the data, in memory. A write survives while a majority of the voters keeps
 // running, or has it on disk (NodeOptions::data_dir). docs/concepts has the whole contract.
 //
-// Thread-safe. The destructor stops the member as stop() does; no call may be under way, and no
-// Moment alive, when it runs. Not from a callback.
+// Thread-safe. The destructor stops the member as stop() does, and must not run in a callback, or
+// during another call of this object. Every handle may outlive the Node: its calls then fail with
+// kUnavailable.
 //
 // A node stays in the process that started it. In one that forked from there every call fails at
 // once, with kUnavailable, a Moment shows what there was at the fork, and the destructor does
@@ -116,7 +117,8 @@ struct DiskInfo {
   bool last_save_failed = false;
   int64_t last_save_ms = 0;  // wall clock; the node's start until it has saved one
   uint64_t changes_since_save = 0;
-  uint64_t free_bytes = 0;  // of its file system
+  uint64_t free_bytes = 0;     // of its file system; 0 while loading
+  uint64_t damaged_files = 0;  // found deleted, replaced or damaged since the start
 };
 
 // Which nodes have synced a write to disk.
@@ -325,7 +327,7 @@ class RAM_EXPORT Node {
   // afterwards (wait_until_ok).
   //
   // Errors: kInvalid, an option is out of range or the data directory is unusable; kUnavailable,
-  // the address is taken or not ours.
+  // the address is taken or not ours, or the process may start no more threads.
   static Result<std::unique_ptr<Node>> start(NodeOptions options);
 
   ~Node();
@@ -398,10 +400,10 @@ class RAM_EXPORT Node {
   // this node holds a lease.
   //
   // `program` runs in the calling thread (the callback form: on the node's thread), once or more:
-  // all that it does but through its Attempt has to bear that. It may leave by an exception, and
-  // nothing was applied (the callback form: must not). It may call this node's other functions,
-  // which see nothing of its edits; their own effects last, whatever becomes of this. While it
-  // runs, memory that writers give up is kept.
+  // all that it does but through its Attempt has to bear that. If it throws, nothing is applied,
+  // and the exception reaches the caller (the callback form: kInvalid). It may call this node's
+  // other functions, which see nothing of its edits; their own effects last, whatever becomes of
+  // this. While it runs, memory that writers give up is kept.
   //
   // Blocks; not to be called from a callback. Cost: as commit(), for each attempt.
   // Not applied: kInvalid, it read or edited more than a batch may have; kUnavailable, also if
@@ -597,7 +599,7 @@ class RAM_EXPORT Node {
   friend class TableAccess;
   struct Inside;
   explicit Node(std::unique_ptr<Inside> inside);
-  std::unique_ptr<Inside> inside_;
+  std::shared_ptr<Inside> inside_;  // shared with the handles
 };
 
 }  // namespace ram
