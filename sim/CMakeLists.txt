@@ -19,6 +19,10 @@ ram_layer(NAME sim
           shards/cluster_clients.cc shards/deployment.cc shards/shard_disasters.cc
           shards/shard_operator.cc shards/shard_run.cc shards/slot_history.cc
           shards/split_strikes.cc
+          checkers/false_alarms.cc
+          operator/advice.cc operator/fleet.cc operator/mistakes_of_disks.cc
+          operator/mistakes_of_nodes.cc operator/operator.cc operator/operator_run.cc
+          operator/safety.cc operator/tallies.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 # mutate.py changes this file. Outside the batches, it leaves them to the compiler cache.
 target_sources(ram_sim PRIVATE mistakes.cc)

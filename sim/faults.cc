@@ -438,7 +438,7 @@ bool Faults::goes(const Place& place) const {
   return going != going_.end() && going->second > world_.now();
 }
 
-bool Faults::goes_on_without(const Victims& victims, bool strict) const {
+bool Faults::goes_on_without(const Victims& victims, bool strict, ClusterId cluster) const {
   std::vector<const Configuration*> asked;
   std::set<NodeId> going;
   for (const auto& [id, until] : doomed_) {
@@ -447,6 +447,7 @@ bool Faults::goes_on_without(const Victims& victims, bool strict) const {
   LogIndex newest;
   for (const auto& place : places_) {
     if (!place->lives() || place->core().replica() == nullptr) continue;
+    if (cluster && place->core().cluster() != cluster) continue;
     const consensus::Replica& replica = *place->core().replica();
     if (replica.committed_configuration_index() >= newest) {
       newest = replica.committed_configuration_index();

@@ -71,6 +71,9 @@ class Faults {
   bool may_crash(const Place& victim, bool strict) const;
   // Whether the cluster continues if these never return under their member ids.
   bool may_lose(const Victims& victims, bool strict) const;
+  // Whether a majority of the voters lives without `victims`, even after the pending removals.
+  // With a `cluster`, nodes of other clusters are ignored.
+  bool goes_on_without(const Victims& victims, bool strict, ClusterId cluster = {}) const;
   // Replaces the rule of may_lose(), which knows only one cluster.
   void set_loss_rule(std::function<bool(const Victims&)> rule) { loss_rule_ = std::move(rule); }
   // It restarts after a while.
@@ -105,8 +108,6 @@ class Faults {
   void crash_some();
   void drift();
   int64_t edge_rate();  // one that leases just allow for
-  // `victims` dead, a majority of voters lives, also if all are taken out who may be.
-  bool goes_on_without(const Victims& victims, bool strict) const;
   void end(Place& place);
   void calm_links();
   void come_back(Place& place, Duration delay);

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "node/peer/member_description.h"
+#include "sim/checkers/false_alarms.h"
 #include "sim/checkers/votes.h"
 #include "store/reading.h"
 #include "value/transaction_codec.h"
@@ -550,6 +551,10 @@ void Finale::last_looks() {
                 });
     wait_for_calls();
   }
+}
+
+void Finale::last_verdict() {
+  expect_no_false_alarm(world_, places_);
 }
 
 void Finale::check_histories(RunCounters& counters) {

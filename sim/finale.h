@@ -50,6 +50,7 @@ class Finale {
   void last_owner();
   void last_ends();
   void last_looks();
+  void last_verdict();
   void check_histories(RunCounters& counters);
 
   Duration heal_time() const { return heal_time_; }

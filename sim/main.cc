@@ -18,11 +18,12 @@ namespace {
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--single-tries] [--no-trace | --frames]
+               [--single-tries] [--operator] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--single-tries] [--jobs J] [--budget SECONDS] [--stop-at-first]
+               [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
+               [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -37,6 +38,8 @@ constexpr const char* kHelp =
                   and slow, full and damaged disks
   --shards        splits the cluster twice, with --nodes in each shard; the
                   network is healed as soon as that is done
+  --operator      an operator makes one to three mistakes, most of which need
+                  --disks, and then does only what the health codes advise
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -114,6 +117,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.shards = true;
       continue;
     }
+    if (flag == "--operator") {
+      options.has_operator = true;
+      continue;
+    }
     if (flag == "--twice") {
       arguments.job.twice = true;
       continue;
@@ -157,6 +164,9 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     } else {
       return flag + " is unknown";
     }
+  }
+  if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
+    return "--operator excludes --shards, --collections, --single-tries and --delay-stable";
   }
   return {};
 }

@@ -65,6 +65,7 @@ Place::~Place() = default;
 
 void Place::start() {
   if (!is_enabled_) return;
+  ++processes_;
   network_.bind(number(), address());
   join_ = life_ == 0 ? setup_.join : setup_.rejoin;
   former_ = {};

@@ -94,6 +94,8 @@ class Place {
   WorldTime resumed_at() const { return resumed_at_; }
   // Counts the incarnations that have lived here.
   uint64_t life() const { return life_; }
+  // Counts the processes. Each has one incarnation or more.
+  uint64_t processes() const { return processes_; }
   // What the process understands that was started last.
   Level level() const { return level_; }
   size_t number() const { return setup_.number; }
@@ -187,6 +189,7 @@ class Place {
   std::vector<std::string> join_;  // as that process has it
   node::Former former_;            // the same
   uint64_t life_ = 0;
+  uint64_t processes_ = 0;
   Level next_level_, level_;
   int pauses_left_ = 0;  // of a CPU quota
   WorldTime paused_until_{};

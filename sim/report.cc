@@ -22,6 +22,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.delay_stable) line += " --delay-stable";
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
+  if (options.has_operator) line += " --operator";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -73,6 +74,10 @@ std::string describe(const RunCounters& c) {
     text << "splits " << c.splits << " (" << c.splits_cancelled << " cancelled, " << c.split_faults
          << " faults aimed at them), redirects " << c.redirects << ", shards emptied "
          << c.shards_emptied << ", repairs " << c.shard_repairs << "\n";
+  }
+  if (c.mistakes != 0) {
+    text << "operator's mistakes " << c.mistakes << ", steps of advice " << c.advice_steps
+         << ", tests of failures_survived " << c.survival_tests << "\n";
   }
   if (c.file_operations != 0) {
     text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages

@@ -16,6 +16,7 @@
 #include "sim/finale.h"
 #include "sim/levels.h"
 #include "sim/loss.h"
+#include "sim/operator/operator_run.h"
 #include "sim/place.h"
 #include "sim/shards/shard_run.h"
 #include "sim/sim_transport.h"
@@ -105,6 +106,7 @@ class Run {
     finale_.last_owner();
     finale_.last_ends();
     finale_.last_looks();
+    finale_.last_verdict();
     RunResult result;
     finale_.check_histories(result.counters);
     collect(result.counters);
@@ -348,6 +350,7 @@ void count_basics(const World& world, const SimNetwork& network, const History& 
 }
 
 RunResult run(const RunOptions& options) {
+  if (options.has_operator) return run_with_operator(options);
   return options.shards ? run_shards(options) : Run(options).go();
 }
 

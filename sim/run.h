@@ -26,7 +26,8 @@ struct RunOptions {
   bool disks = false;         // nodes have data directories, and all of them may crash at once
   std::ostream* trace = nullptr;  // null: none
   bool trace_frames = false;
-  bool shards = false;  // one cluster splits into three; `nodes` is the size of each
+  bool shards = false;        // one cluster splits into three; `nodes` is the size of each
+  bool has_operator = false;  // who makes mistakes, and then follows ram's advice
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -51,6 +52,7 @@ struct RunCounters {
   uint64_t disk_stalls = 0, full_disks = 0, damaged_disks = 0, moved_disks = 0;
   uint64_t splits = 0, splits_cancelled = 0, split_faults = 0, redirects = 0;
   uint64_t shards_emptied = 0, shard_repairs = 0;
+  uint64_t mistakes = 0, advice_steps = 0, survival_tests = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[20] = {};
 

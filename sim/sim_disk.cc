@@ -70,8 +70,8 @@ void SimDisk::later(void (SimDisk::*step)(Job&), Job& job) {
 }
 
 void SimDisk::run(Job& job) {
-  job.is_stalled = is_stalled_;
-  if (is_stalled_) return;
+  job.is_stalled = is_stalled_ || is_hung_;
+  if (job.is_stalled) return;
   const uint64_t closes = closes_;
   if (before_job_) before_job_();
   if (closes != closes_) return;
@@ -93,6 +93,7 @@ void SimDisk::run_completions() {
 }
 
 void SimDisk::note_member(ClusterId of_cluster, NodeId id) {
+  if (is_in_repair_) return;
   image_.cluster = of_cluster;
   image_.member = id;
   image_.was_harmed = false;
@@ -110,6 +111,16 @@ void SimDisk::unstall() {
   }
 }
 
+void SimDisk::set_hung(bool is_hung) {
+  is_hung_ = is_hung;
+  if (!is_stalled_) unstall();
+}
+
+void SimDisk::set_volume_bytes(uint64_t bytes) {
+  volume_bytes_ = bytes;
+  if (!is_full_) make_room();
+}
+
 void SimDisk::fill() {
   is_full_ = true;
   image_.files.set_capacity(0);
@@ -117,7 +128,7 @@ void SimDisk::fill() {
 
 void SimDisk::make_room() {
   is_full_ = false;
-  image_.files.set_capacity(SimulatedFileSystem::kUnlimited);
+  image_.files.set_capacity(volume_bytes_);
 }
 
 void SimDisk::fail_next_sync() {
@@ -174,7 +185,24 @@ void SimDisk::remove(const std::string& name) {
   image_.files.erase(name);
 }
 
+void SimDisk::replace_by_copy(const std::string& name) {
+  note_harm(name + " is replaced by a copy");
+  image_.files.set_content(name, image_.files.content(name));
+}
+
+void SimDisk::begin_repair() {
+  is_in_repair_ = true;
+  forget_member();
+}
+
+void SimDisk::remove_all() {
+  begin_repair();
+  was_told_to_fail_ = true;
+  for (const std::string& name : files()) remove(name);
+}
+
 void SimDisk::wipe() {
+  end_repair();
   world_.line("WIPE the disk of ", node_name());
   close();
   image_.files.wipe();

@@ -67,13 +67,18 @@ class SimDisk final : private disk::Jobs {
   void unstall();
   // A throttled volume: each job takes this much longer. heal() does not end that.
   void set_slowdown(Duration slowdown) { slowdown_ = slowdown; }
+  // A frozen volume, and a small one. heal() ends neither.
+  void set_hung(bool is_hung);
+  bool is_hung() const { return is_hung_; }
+  void set_volume_bytes(uint64_t bytes);
+  bool is_small() const { return volume_bytes_ != disk::SimulatedFileSystem::kUnlimited; }
   // Others take all free space, and whatever the node frees.
   void fill();
   void make_room();
   void fail_next_sync();
   // Ends all three.
   void heal();
-  bool is_healthy() const { return !is_stalled_ && !is_full_; }
+  bool is_healthy() const { return !is_stalled_ && !is_full_ && !is_hung_; }
   bool was_told_to_fail() const { return was_told_to_fail_; }
   // Those that change or sync something.
   uint64_t operations() const { return image_.files.operations(); }
@@ -90,9 +95,17 @@ class SimDisk final : private disk::Jobs {
   uint64_t size(const std::string& name) const { return image_.files.content(name).size(); }
   // Up to the last byte that is not zero.
   uint64_t used_bytes(const std::string& name) const;
+  uint64_t used_bytes() const { return image_.files.used_bytes(); }
   void flip_bit(const std::string& name, uint64_t offset);
   void truncate(const std::string& name, uint64_t bytes);
   void remove(const std::string& name);
+  // As `cp` and `mv` do.
+  void replace_by_copy(const std::string& name);
+  // Between these two, the running node has to repair the harm, and need not be able to resume.
+  void begin_repair();
+  void end_repair() { is_in_repair_ = false; }
+  // Under a running node, which then has to exit.
+  void remove_all();
   void wipe();
   bool was_harmed() const { return image_.was_harmed; }
   DiskImage copy() const { return image_; }
@@ -124,7 +137,10 @@ class SimDisk final : private disk::Jobs {
   uint64_t closes_ = 0;
   Duration slowdown_{};
   bool is_stalled_ = false;
+  bool is_hung_ = false;
   bool is_full_ = false;
+  uint64_t volume_bytes_ = disk::SimulatedFileSystem::kUnlimited;
+  bool is_in_repair_ = false;
   bool was_told_to_fail_ = false;
   Callback before_job_;
   Callback on_cut_;

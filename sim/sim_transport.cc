@@ -259,6 +259,13 @@ void SimNetwork::mend_all() {
   }
 }
 
+bool SimNetwork::is_refused(size_t from, const std::string& address) const {
+  const auto found = by_address_.find(address);
+  if (!refuses_ || found == by_address_.end()) return false;
+  const size_t to = found->second;
+  return !lives_(to) && !is_cut(from, to) && !is_cut(to, from);
+}
+
 void SimNetwork::on_crash(size_t place) {
   if (!ordered_) return;
   for (size_t other = 0; other < places_; ++other) {

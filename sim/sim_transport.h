@@ -79,6 +79,9 @@ class SimNetwork {
   void mend(size_t from, size_t to);
   void mend_all();
   bool is_cut(size_t from, size_t to) const { return pairs_[from * places_ + to].cut; }
+  // Whether a machine without a process refuses connections. Otherwise it is silent.
+  void set_refuses(bool refuses) { refuses_ = refuses; }
+  bool is_refused(size_t from, const std::string& address) const;
   // The process at `place` is gone, and its streams with it.
   void on_crash(size_t place);
   // Breaks the streams from one to the other.
@@ -134,6 +137,7 @@ class SimNetwork {
   const LinkUp link_up_;
   const Lives lives_;
   Tap tap_;
+  bool refuses_ = false;
   NetworkWeather weather_;
   std::vector<Pair> pairs_;
   Counters counters_;
@@ -147,6 +151,9 @@ class SimTransport final : public node::Network {
 
   void send(const std::string& address, Lane lane, node::Pieces frame) override {
     network_.send(place_, self_, address, lane, std::move(frame));
+  }
+  bool is_refused(const std::string& address) const override {
+    return network_.is_refused(place_, address);
   }
   void forget(const std::string&) override {}
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {

@@ -39,6 +39,7 @@ Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
                 [address](node::NodeCore& core, Instant now) { core.link_up(now, address); });
           },
           [this](size_t place) { return places_[place]->lives(); }) {
+  network_.set_refuses(swarm.refuses_connections);
   const std::vector<std::string> all = addresses(swarm);
   std::vector<std::string> list(all.begin(),
                                 all.begin() + static_cast<std::ptrdiff_t>(swarm.founders));

@@ -82,6 +82,7 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       random.one_in(3) ? milliseconds(1) : draw(random, milliseconds(50), seconds(4));
 
   swarm.ordered = random.one_in(2);
+  swarm.refuses_connections = world.stream("refusals").one_in(2);
   swarm.calm.delay_min = draw(random, microseconds(20), microseconds(500));
   swarm.calm.delay_max = swarm.calm.delay_min + draw(random, microseconds(50), milliseconds(4));
   if (random.one_in(4)) swarm.calm.delay_max += milliseconds(20);

@@ -78,7 +78,8 @@ struct Swarm {
   Duration fault_every{};      // on average
   Duration outage_max{};       // how long a crashed node stays away
 
-  bool ordered = false;  // the network
+  bool ordered = false;              // the network
+  bool refuses_connections = false;  // a machine without a process does
   NetworkWeather calm;
   NetworkWeather rough;
 

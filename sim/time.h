@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/clock.h"
+#include "base/random.h"
 
 namespace ram::sim {
 
@@ -16,5 +17,9 @@ struct WorldClock {
 };
 
 using WorldTime = WorldClock::time_point;
+
+inline Duration duration_up_to(Random& random, Duration most) {
+  return Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(most.count()) + 1)));
+}
 
 }  // namespace ram::sim

@@ -19,7 +19,7 @@ bool has_disk_majority(const consensus::Configuration& members) {
 }
 
 // Judges the uncommitted change that `leader` has made.
-std::string check_role_change(const Place& leader) {
+std::string check_role_change(const Place& leader, size_t keep_voters) {
   const consensus::Configuration& before = leader.core().replica()->committed();
   const consensus::Configuration& after = leader.core().replica()->latest();
   for (const consensus::Server& server : after.servers) {
@@ -40,6 +40,11 @@ std::string check_role_change(const Place& leader) {
         disks_with(consensus::Role::kVoter, after) < std::min<size_t>(3, after.voters())) {
       return " demotes one of three voters with disks, and no standby can take over";
     }
+    const size_t kept = disks_with(consensus::Role::kVoter, after);
+    if (!promotes && kept == after.voters() && described->disk && kept < keep_voters &&
+        disks_with(consensus::Role::kStandby, before) == 0) {
+      return " leaves fewer voters than --keep-voters, and no standby can take over";
+    }
   }
   return {};
 }
@@ -55,7 +60,7 @@ std::string Votes::look(const Place& place) {
   const consensus::Replica* replica = place.core().replica();
   if (replica != nullptr && !swarm_.disks.empty() && replica->barrier_committed() &&
       replica->changing() && place.core().level() >= kLevelThree) {
-    if (const std::string wrong = check_role_change(place); !wrong.empty())
+    if (const std::string wrong = check_role_change(place, swarm_.keep_voters); !wrong.empty())
       return place.name() + wrong;
   }
   if (replica == nullptr || !swarm_.non_voting.contains(place.number())) return {};

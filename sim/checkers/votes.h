@@ -1,7 +1,7 @@
 // Checks that a non-voting node has no vote in any configuration that it holds, unless it has
 // recovered the cluster. The finale checks that it gives that vote up again.
 //
-// Also checks that no promotion or demotion endangers a durable cluster.
+// Also checks that no promotion or demotion endangers a durable cluster, or passes --keep-voters.
 #pragma once
 
 #include <cstddef>

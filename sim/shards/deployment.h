@@ -106,8 +106,4 @@ class Deployment {
   bool allows_overlap_ = false;
 };
 
-inline Duration duration_up_to(Random& random, Duration most) {
-  return Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(most.count()) + 1)));
-}
-
 }  // namespace ram::sim

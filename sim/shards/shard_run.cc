@@ -4,6 +4,7 @@
 #include <string>
 
 #include "sim/checkers/claims.h"
+#include "sim/checkers/false_alarms.h"
 #include "sim/disk_faults.h"
 #include "sim/shards/shard_disasters.h"
 
@@ -110,6 +111,7 @@ class ShardRun {
     clients_.stop();
     end_calls();
     check_final_state();
+    expect_no_false_alarm(world_, stage_.places());
     RunResult result;
     clients_.check_histories(result.counters);
     count(result.counters);

@@ -1,0 +1,128 @@
+// The machines of an operator: what each one is for, and what the operator can do to it.
+//
+// The *servers* are meant to form one cluster, the *real* one. The calls that wait run the world,
+// so no event may make them.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sim/faults.h"
+#include "sim/stage.h"
+
+namespace ram::sim {
+
+enum class Purpose : uint8_t {
+  kNone,  // not used yet, or retired
+  kServer,
+  kCopy,      // runs on a copy of a server's directory
+  kStranger,  // an unrelated cluster of one node
+};
+
+// What the operator has changed at one machine.
+struct Machine {
+  Purpose purpose = Purpose::kNone;
+  std::optional<machine::Parameters> options = {};  // nothing: those of the real cluster
+  bool adopts_options = false;
+  bool may_recover = false;                   // `ram recover` may have changed its cluster
+  std::optional<DiskImage> left_volume = {};  // that was not mounted
+};
+
+class Fleet {
+ public:
+  using Group = std::vector<Place*>;
+
+  // The founders are the servers. The other places are spare machines.
+  Fleet(World& world, const Swarm& swarm, Stage& stage, Faults& faults);
+
+  World& world() const { return world_; }
+  const Swarm& swarm() const { return swarm_; }
+  Faults& faults() const { return faults_; }
+  bool is_durable() const { return !swarm_.disks.empty(); }
+
+  // ---- machines ----
+
+  Machine& at(const Place& place) { return machines_[place.number()]; }
+  const Machine& at(const Place& place) const { return machines_[place.number()]; }
+  Group all(Purpose purpose) const;
+  Group servers() const { return all(Purpose::kServer); }
+  Group running_servers() const;
+  Group running() const;
+  // Requires: one is left.
+  Place& take_spare(Purpose purpose);
+  std::string new_address();
+  // The addresses of all servers.
+  std::vector<std::string> server_list() const;
+  // Nothing passes between `place` and the others. Null: no firewall.
+  void set_firewall(const Place* place) { firewalled_ = place; }
+
+  // ---- the real cluster ----
+
+  ClusterId cluster() const { return cluster_; }
+  void set_cluster(ClusterId cluster);
+  // Also true for a cluster from which it was recovered.
+  bool is_real(ClusterId cluster) const { return real_.contains(cluster); }
+  const machine::Parameters& options() const { return options_; }
+  void set_options(const machine::Parameters& options) { options_ = options; }
+  Duration election() const { return options_.failover_after; }
+  void set_no_bootstrap() { no_bootstrap_ = true; }
+  bool has_no_bootstrap() const { return no_bootstrap_; }
+  // Null: none.
+  Place* leader() const;
+  // All voters are running servers, and all running servers are members that could restart.
+  bool is_whole() const;
+  // Whether the real cluster keeps its data and its quorum if `victims` lose theirs.
+  bool may_lose(const Faults::Victims& victims) const;
+  // The operator has destroyed the data of a majority, so writes may be lost.
+  void note_lost_majority() { has_lost_majority_ = true; }
+  bool has_lost_majority() const { return has_lost_majority_; }
+
+  // ---- actions ----
+
+  // Ends all faults. No new one begins before resume_faults().
+  void calm();
+  void resume_faults() { faults_.hold(false); }
+  void start(Place& place);
+  // They stay down until start(). Like a service manager, stop() kills those that take too long.
+  void stop(const Group& group);
+  void kill(Place& place);
+  void restart(Place& place);
+  // `ram recover --others-are-dead`. Returns whether it has succeeded.
+  bool recover(Place& place);
+
+  // ---- time ----
+
+  void wait(Duration span) { world_.run_until(world_.now() + span); }
+  bool wait_until(const std::function<bool()>& holds, Duration at_most);
+  // Fails the run unless `holds` becomes true in time.
+  void expect(const std::function<bool()>& holds, Duration at_most, const std::string& otherwise);
+  // Adds what each node reports.
+  void fail(const std::string& why);
+
+ private:
+  void configure(const Place& place, node::CoreOptions& options) const;
+
+  World& world_;
+  const Swarm& swarm_;
+  Places& places_;
+  Faults& faults_;
+  std::vector<Machine> machines_;  // by place
+  size_t next_spare_;
+  size_t addresses_made_ = 0;
+  const Place* firewalled_ = nullptr;
+  ClusterId cluster_;
+  std::set<ClusterId> real_;
+  machine::Parameters options_;
+  bool no_bootstrap_ = false;
+  bool has_lost_majority_ = false;
+};
+
+// Whether the process at `place` runs, and has `code` among its reasons.
+bool reports(const Place& place, HealthCode code);
+// Whether it runs, and is not down.
+bool serves(const Place& place);
+
+}  // namespace ram::sim

@@ -1,0 +1,270 @@
+// The operator's mistakes with data directories and volumes.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "disk/manifest.h"
+#include "sim/operator/operator.h"
+
+namespace ram::sim {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+namespace {
+
+// A running node has found and replaced a missing or damaged file within this time.
+constexpr Duration kFileRepairMax = seconds(25);
+constexpr size_t kFillerBytes = 2'000;
+
+Edit filler(value::OperationKind kind, size_t number) {
+  const bool has_value = kind == value::OperationKind::kPut;
+  return {.kind = kind,
+          .key = {"filler", std::to_string(number)},
+          .value = std::string(has_value ? kFillerBytes : 0, 'f')};
+}
+
+}  // namespace
+
+// ---- copies ----
+
+// Of the running node, or of the stopped one. It has the original's list, its own, or none.
+Place& Operator::make_copy(Place& original) {
+  safety_.allow_copy_of(original);
+  const bool is_stopped = random_.one_in(2);
+  if (is_stopped) fleet_.stop({&original});
+  Place& copy = fleet_.take_spare(Purpose::kCopy);
+  copy.disk().restore(original.disk().copy());
+  const std::vector<std::string> lists[] = {original.join(), {copy.address()}, {}};
+  copy.set_join(lists[random_.below(std::size(lists))]);
+  fleet_.start(original);
+  if (random_.one_in(2)) {
+    fleet_.resume_faults();
+    wait_up_to(seconds(4));
+  }
+  return copy;
+}
+
+void Operator::start_copy() {
+  Place& original = any_server();
+  Place& copy = make_copy(original);
+  if (!make_whole() || !original.lives()) return;
+  fleet_.start(copy);
+  const uint64_t life = copy.life();
+  fleet_.expect([&] { return copy.life() > life; }, seconds(20), "a copy keeps its member id");
+  const auto is_server = [&](const std::string& address) { return address != copy.address(); };
+  if (std::ranges::any_of(copy.join(), is_server) || random_.one_in(3)) return;
+  fleet_.expect([&] { return reports(copy, HealthCode::kCopy); }, seconds(20),
+                "a copy runs beside its original, and does not report that");
+  // A restart of the original is the copy's chance.
+  fleet_.kill(original);
+  fleet_.resume_faults();
+  wait_up_to(seconds(5));
+  fleet_.start(original);
+}
+
+// Somebody tries a backup where it cannot reach the cluster, and runs the advised `ram recover`.
+void Operator::recover_copy() {
+  Place& copy = make_copy(any_server());
+  fleet_.calm();
+  fleet_.set_firewall(&copy);
+  fleet_.at(copy).may_recover = true;
+  fleet_.start(copy);
+  fleet_.expect([&] { return reports(copy, HealthCode::kNoQuorum); }, seconds(30),
+                "a copy without peers does not report no-quorum");
+  if (!fleet_.recover(copy)) return fleet_.fail("a copy without peers cannot be recovered");
+  Fleet::Group stopped;
+  if (random_.one_in(2) && make_whole()) stopped = fleet_.running_servers();
+  fleet_.stop(stopped);
+  fleet_.set_firewall(nullptr);
+  fleet_.resume_faults();
+  for (Place* place : stopped) {
+    wait_up_to(seconds(2));
+    fleet_.start(*place);
+  }
+}
+
+// ---- volumes ----
+
+// Two nodes get each other's volumes, and keep their names with --rename.
+void Operator::trade_volumes() {
+  Place& one = any_server();
+  Place& other = any_server();
+  if (&one == &other) return;
+  fleet_.stop({&one, &other});
+  const DiskImage first = one.disk().copy();
+  const DiskImage second = other.disk().copy();
+  one.disk().restore(second);
+  one.set_name(first.node_name);
+  other.disk().restore(first);
+  other.set_name(second.node_name);
+  fleet_.resume_faults();
+  fleet_.start(one);
+  wait_up_to(seconds(2));
+  fleet_.start(other);
+}
+
+// Without --no-bootstrap, a start of all nodes without their volumes looks like a first start.
+void Operator::omit_volumes() {
+  const size_t most = fleet_.running_servers().size() - (fleet_.has_no_bootstrap() ? 0 : 1);
+  if (most == 0) return;
+  const Fleet::Group group = some_servers(most);
+  for (Place* place : group) {
+    fleet_.kill(*place);
+    fleet_.at(*place).left_volume = place->disk().copy();
+    place->disk().wipe();
+  }
+  fleet_.resume_faults();
+  for (Place* place : group) fleet_.start(*place);
+}
+
+// ---- files ----
+
+// The nodes must repair their directories from memory, in time or before a clean stop.
+void Operator::harm_files() {
+  const Fleet::Group group = random_.one_in(2) ? fleet_.running_servers() : some_servers(SIZE_MAX);
+  for (Place* place : group) {
+    if (random_.one_in(3)) continue;
+    place->deliver([](node::NodeCore& core, Instant) { core.save([](const Status&) {}); });
+  }
+  wait_up_to(seconds(2));
+  const bool stops = random_.one_in(3);
+  if (!fleet_.is_whole()) return;
+  std::map<size_t, NodeId> members;  // by place
+  for (Place* place : group) {
+    members[place->number()] = place->member();
+    place->disk().begin_repair();
+  }
+  for (Place* place : group) harm_file(*place, /*may_flip=*/!stops);
+  if (stops) {
+    fleet_.stop(group);
+  } else {
+    fleet_.resume_faults();
+    wait_up_to(seconds(4));
+    fleet_.calm();
+    fleet_.wait(kFileRepairMax);
+  }
+  for (Place* place : group) {
+    place->disk().end_repair();
+    place->disk().note_member(fleet_.cluster(), members[place->number()]);
+    fleet_.start(*place);
+  }
+  cut_power();
+  expect_writes("files were harmed while their nodes ran, and the cluster does not restart");
+}
+
+void Operator::harm_file(Place& place, bool may_flip) {
+  SimDisk& disk = place.disk();
+  DiskImage image = disk.copy();
+  const Result<disk::Manifest> manifest = disk::read_manifest(image.files);
+  if (!manifest.ok()) return fleet_.fail(place.name() + " has no manifest");
+  const std::vector<std::string> files = manifest->file_names();
+  const std::string& file = files[random_.below(files.size())];
+  switch (random_.below(may_flip ? 5 : 3)) {
+    case 0:
+      return disk.remove(file);
+    case 1:
+      return disk.replace_by_copy(file);
+    case 2:
+      // A clean-up job.
+      for (const std::string& name : files) disk.remove(name);
+      return;
+    default:
+      if (disk.used_bytes(file) > 0) disk.flip_bit(file, random_.below(disk.used_bytes(file)));
+  }
+}
+
+// Scripts delete the directory and then restart the node, so it must not write its files again.
+void Operator::wipe_running_node() {
+  Place& place = any_server();
+  if (!fleet_.may_lose({&place})) return;
+  place.set_enabled(false);
+  place.disk().remove_all();
+  fleet_.expect([&] { return !place.lives(); }, seconds(20),
+                "the directory of " + place.name() + " was deleted, and the node does not exit");
+  const std::vector<std::string> files = place.disk().files();
+  if (std::ranges::count(files, "manifest") > 0) {
+    fleet_.fail("the directory of " + place.name() + " was deleted, and the node writes it again");
+  }
+  place.disk().wipe();
+  fleet_.start(place);
+}
+
+// ---- slow disks ----
+
+// Each sync takes longer than an election timeout.
+void Operator::throttle_disks() {
+  const Duration slowdown = fleet_.election() + duration_up_to(random_, 2 * fleet_.election());
+  for (Place* place : fleet_.servers()) place->disk().set_slowdown(slowdown);
+  cut_power();
+  const WorldTime since = world_.now();
+  const auto has_read = [&](const Place* place) { return tallies_.has_read(*place, since); };
+  fleet_.expect([&] { return std::ranges::any_of(fleet_.servers(), has_read); }, 60 * slowdown,
+                "with slow disks, no leader is elected");
+  for (Place* place : fleet_.servers()) place->disk().set_slowdown({});
+}
+
+void Operator::hang_disk() {
+  any_server().disk().set_hung(true);
+  // Until then a slow disk is no reason.
+  fleet_.wait(seconds(7) + 2 * fleet_.election());
+  test_failures_survived();
+}
+
+// ---- full disks ----
+
+// Leaves them room for a few more segments. Returns them.
+Fleet::Group Operator::shrink_volumes() {
+  Fleet::Group group = random_.one_in(2) ? fleet_.running_servers() : some_servers(SIZE_MAX);
+  const uint64_t segment = fleet_.swarm().disk.sizes.segment_bytes;
+  const uint64_t room = segment + random_.below(3 * segment);
+  for (Place* place : group) place->disk().set_volume_bytes(place->disk().used_bytes() + room);
+  return group;
+}
+
+Status Operator::submit(Place& place, const Edit& edit) {
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  const std::string bytes = encode({.conditions = {}, .edits = {edit}});
+  place.deliver([bytes, outcome](node::NodeCore& core, Instant now) {
+    core.submit(now, bytes, now + seconds(5),
+                [outcome](const Status& status, const value::Reply*) { *outcome = status; });
+  });
+  fleet_.wait_until([&] { return outcome->has_value(); }, seconds(10));
+  return outcome->value_or(Status::unavailable("no answer"));
+}
+
+// One key is overwritten until the log has filled the volumes several times. The nodes must make
+// room by themselves.
+void Operator::fill_with_log() {
+  shrink_volumes();
+  const size_t writes = 8 * fleet_.swarm().disk.sizes.segment_bytes / kFillerBytes;
+  for (size_t i = 0; i < writes && !world_.failed(); ++i) {
+    const auto is_written = [this] {
+      return submit(any_server(), filler(value::OperationKind::kPut, 0)).ok();
+    };
+    fleet_.expect(is_written, seconds(30), "a disk that the log has filled stays full");
+  }
+}
+
+// Clients must be able to delete the data, and then to write again.
+void Operator::fill_with_data() {
+  shrink_volumes();
+  const size_t most = 16 * fleet_.swarm().disk.sizes.segment_bytes / kFillerBytes;
+  size_t keys = 0;
+  for (int refusals = 0; refusals < 8 && keys < most && !world_.failed(); ++keys) {
+    if (submit(any_server(), filler(value::OperationKind::kPut, keys)).ok()) continue;
+    ++refusals;
+    fleet_.wait(milliseconds(300));
+  }
+  if (random_.one_in(3)) return;  // it is left to the advice
+  for (size_t key = 0; key < keys && !world_.failed(); ++key) {
+    const auto is_erased = [&] {
+      return submit(any_server(), filler(value::OperationKind::kErase, key)).ok();
+    };
+    fleet_.expect(is_erased, seconds(30), "data has filled the disks, and cannot be deleted");
+  }
+  expect_writes("the data that filled the disks is deleted, and writes do not resume");
+}
+
+}  // namespace ram::sim

@@ -1,0 +1,94 @@
+// An operator who makes ordinary mistakes, each of which ram must survive and report.
+//
+// Most begin while the cluster is whole and the faults rest, and the faults resume as early as
+// possible. That excludes what no cluster can detect, such as an old copy of a directory that
+// starts while its original is unreachable. mistakes_of_nodes.cc has the mistakes with names,
+// addresses and flags, and mistakes_of_disks.cc those with directories.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "sim/operator/advice.h"
+#include "sim/operator/fleet.h"
+#include "sim/operator/safety.h"
+#include "sim/operator/tallies.h"
+
+namespace ram::sim {
+
+class Operator {
+ public:
+  struct Mistake {
+    const char* name;
+    void (Operator::*make)();  // null: it is made at the first start
+    size_t spares = 0;         // the machines that it needs
+    bool needs_disks = false;
+    bool needs_peers = false;
+  };
+  using Plan = std::vector<Mistake>;
+
+  // One to three mistakes of different kinds.
+  static Plan draw_plan(Random& random, const Swarm& swarm);
+
+  Operator(Fleet& fleet, Advice& advice, Safety& safety, Tallies& tallies);
+
+  // The first start of the servers. `is_alone`: each runs without --join at first.
+  void bootstrap(bool is_alone);
+  // False: the cluster is in no state for it.
+  bool make(const Mistake& mistake);
+  // If all nodes stay ok, kills as many voters as they claim to survive, and expects writes.
+  // Returns whether it did.
+  bool test_failures_survived();
+  // Requires: the faults rest.
+  void expect_writes(const std::string& otherwise);
+  // All servers that run lose power, and start again.
+  void cut_power();
+
+ private:
+  // ---- operator.cc ----
+  bool make_whole();
+  void start_alone_then_together();
+  Place& any_server();
+  // Between one and `most` of the running servers.
+  Fleet::Group some_servers(size_t most);
+  void wait_up_to(Duration most) { fleet_.wait(duration_up_to(random_, most)); }
+  // Restarts them one after the other, as long as that risks no data.
+  void restart_each(const Fleet::Group& group);
+
+  // ---- mistakes_of_nodes.cc ----
+  void rename_nodes();
+  void move_nodes();
+  void reuse_address();
+  void drop_join();
+  void stop_too_many();
+  void replace_all();
+  void change_options();
+  void adopt_options(const machine::Parameters& options);
+
+  // ---- mistakes_of_disks.cc ----
+  Place& make_copy(Place& original);
+  void start_copy();
+  void recover_copy();
+  void trade_volumes();
+  void omit_volumes();
+  void harm_files();
+  void harm_file(Place& place, bool may_flip);
+  void wipe_running_node();
+  void throttle_disks();
+  void hang_disk();
+  void fill_with_log();
+  void fill_with_data();
+  Fleet::Group shrink_volumes();
+  // Waits for the outcome.
+  Status submit(Place& place, const Edit& edit);
+
+  Fleet& fleet_;
+  World& world_;
+  Advice& advice_;
+  Safety& safety_;
+  Tallies& tallies_;
+  Random random_;
+};
+
+}  // namespace ram::sim
