@@ -1,6 +1,7 @@
 ram_layer(NAME disk
   SOURCES directory.cc format.cc loader.cc log_queue.cc log_reader.cc log_writer.cc manifest.cc
-          posix_file_system.cc segment.cc snapshot_file.cc thread_jobs.cc
+          posix_file_system.cc scrubber.cc segment.cc snapshot_file.cc thread_jobs.cc
+          read_only_file_system.cc rescue_reader.cc
   DEPENDS base PRIVATE_THIRD_PARTY xxhash)
 ram_test(NAME disk
   SOURCES damage_test.cc directory_test.cc real_files_test.cc
