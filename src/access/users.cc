@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/password.h"
+#include "api/server_port.h"
 #include "base/ascii.h"
 #include "base/reason.h"
 
@@ -53,7 +54,7 @@ std::optional<Account> Users::account(std::string_view name,
 }
 
 std::optional<Account> Users::account(const Moment& moment, std::string_view name) const {
-  return account(name, moment.get(kUsersTable, name));
+  return account(name, find_user_row(moment, name));
 }
 
 std::shared_ptr<const User> Users::user(std::string_view name,

@@ -8,6 +8,7 @@
 #include "consensus/configuration_codec.h"
 #include "machine/record.h"
 #include "machine/state_items.h"
+#include "node/persistence/logged_users.h"
 #include "node/persistence/stored_values.h"
 #include "node/shards/copies.h"
 
@@ -37,6 +38,31 @@ bool is_fork_record(const consensus::LogEntry& entry, const machine::Machine& ma
 }
 
 }  // namespace
+
+std::unique_ptr<machine::Machine> bootstrap_machine(store::Store& store, const FoundingNote& step) {
+  Reader reader(step.proposal.parameters);
+  const machine::Parameters parameters = machine::decode_parameters(reader);
+  if (!reader.finished()) return nullptr;
+  auto machine = std::make_unique<machine::Machine>(store, parameters);
+  machine->take_order();
+  machine->apply_barrier(LogIndex(1));
+  return machine;
+}
+
+bool is_of_later_version(std::string_view record, Level level) {
+  return machine::RecordReader(record).header().level > level ||
+         !machine::check_record(record).ok();
+}
+
+void replay_entry(machine::Machine& machine, const consensus::LogEntry& entry) {
+  const LogIndex index = machine.applied().next();
+  if (entry.kind == consensus::EntryKind::kRecord) {
+    machine.apply_checked(index, entry.payload.view(), nullptr, NodeId(), nullptr);
+  } else {
+    if (is_fork_record(entry, machine)) machine.fork();
+    machine.apply_barrier(index);
+  }
+}
 
 Replay::Replay(LocalNode& node, Remains& remains, Found& found)
     : node_(node), remains_(remains), found_(found) {
@@ -115,15 +141,11 @@ void Replay::read_bootstrap(std::string_view note) {
   if (!step) return on_damage(kAnySegment, "a bootstrap step is invalid");
   found_.bootstrap = step;
   state_.raft.token = {LogIndex(1), Term(1), step->proposal.members, LogIndex(1)};
-  if (step->phase != Phase::kMember) return;
+  if (step->phase != Phase::kMember || is_too_new_) return;
 
-  Reader reader(step->proposal.parameters);
-  const machine::Parameters parameters = machine::decode_parameters(reader);
-  is_too_new_ |= !reader.finished();
+  std::unique_ptr<machine::Machine> machine = bootstrap_machine(*state_.store, *step);
+  is_too_new_ = machine == nullptr;
   if (is_too_new_) return;
-  auto machine = std::make_unique<machine::Machine>(*state_.store, parameters);
-  machine->take_order();
-  machine->apply_barrier(LogIndex(1));
   state_.applied_term = Term(1);
   set_machine(std::move(machine));
 }
@@ -161,10 +183,8 @@ bool Replay::check(const consensus::LogEntry& entry) {
   if (entry.kind == consensus::EntryKind::kChange) return !members_in(entry).servers.empty();
   if (entry.kind != consensus::EntryKind::kRecord)
     return entry.kind == consensus::EntryKind::kBarrier;
-  // The checksums were right, so a record that cannot be decoded is a later version's.
   const machine::RecordHeader header = machine::RecordReader(entry.payload.view()).header();
-  is_too_new_ |=
-      header.level > node_.options().level || !machine::check_record(entry.payload.view()).ok();
+  is_too_new_ |= is_of_later_version(entry.payload.view(), node_.options().level);
   found_.last_write = std::max(found_.last_write, header.time);
   return !is_too_new_;
 }
@@ -193,12 +213,7 @@ size_t Replay::apply_next() {
   }
   const consensus::LogEntry& entry = log.at(index);
   const size_t work = kReplayedEntryBytes + entry.payload.size();
-  if (entry.kind == consensus::EntryKind::kRecord) {
-    state_.machine->apply_checked(index, entry.payload.view(), nullptr, NodeId(), nullptr);
-  } else {
-    if (is_fork_record(entry, *state_.machine)) state_.machine->fork();
-    state_.machine->apply_barrier(index);
-  }
+  replay_entry(*state_.machine, entry);
   state_.applied_term = entry.term;
   state_.raft.advance_to(index);
   log.forget_up_to(std::min(index, log.start_of_newest(limits.log_entries, limits.log_bytes)));
@@ -256,6 +271,7 @@ void Replay::finish() {
     const consensus::LogEntry& entry = raft.log.at(index);
     if (entry.kind == consensus::EntryKind::kChange) found_.members = members_in(entry);
   }
+  note_logged_users(raft.log, *state_.machine, state_.store->logged_users());
   raft.advance_to(committed_);
 }
 

@@ -32,6 +32,13 @@ struct LoadedState {
   consensus::SavedState raft;
 };
 
+// The state of a new cluster after entry 1. Null: its parameters are those of a later version.
+std::unique_ptr<machine::Machine> bootstrap_machine(store::Store& store, const FoundingNote& step);
+// Whether a node of `level` cannot apply a record whose checksums are right.
+bool is_of_later_version(std::string_view record, Level level);
+// Applies the entry that follows the machine's last. Requires: it is of no later version.
+void replay_entry(machine::Machine& machine, const consensus::LogEntry& entry);
+
 class Replay {
  public:
   // Fills in `found`. All references outlive this object.

@@ -3,6 +3,8 @@
 #include <span>
 #include <utility>
 
+#include "api/server_port.h"
+
 namespace ram::resp {
 namespace {
 
@@ -24,7 +26,7 @@ void AclCache::look(CachedUser& cached) {
   // The first state may have come since `default` was looked for in this turn.
   if (revision_ == 0 && &cached != default_user_.get()) default_user_->turn = 0;
   revision_ = moment.revision();
-  const std::optional<Found> found = moment.get(access::kUsersTable, cached.name);
+  const std::optional<Found> found = find_user_row(moment, cached.name);
   const uint64_t revision = found ? found->revision : 0;
   const uint64_t passwords = users_->passwords_version();
   if (cached.changes != 0 && cached.revision == revision && cached.passwords == passwords) {
@@ -42,7 +44,7 @@ std::shared_ptr<CachedUser> AclCache::find(std::string_view name) {
   if (known != cached_users_.end()) {
     cached = known->second;
   } else {
-    if (!node_.moment().get(access::kUsersTable, name)) return nullptr;
+    if (!find_user_row(node_.moment(), name)) return nullptr;
     cached = std::make_shared<CachedUser>();
     cached->name = name;
     cached_users_.emplace(cached->name, cached);
