@@ -32,9 +32,9 @@ std::string title_of_part(const ShardSelf& shard) {
 // Joins whole dumps into one. It has the time, the functions and the users of the first.
 class DumpJoiner {
  public:
-  Status add(const ShardSelf& shard, RespClient& node, const DumpOutput& output) {
+  Status add(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output) {
     Part part{.shard = shard, .is_first = commands_ == 0};
-    Status read = read_dump(node, [&](std::string piece) {
+    Status read = source([&](std::string piece) {
       return take_piece(part, piece) ? output(std::exchange(text_, {})) : unreadable_part();
     });
     if (!read.ok()) return read;
@@ -220,11 +220,20 @@ Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& outp
     if (is_typed) known.self = self;
     for (const ShardRow& row : started->part.map) merge_row(known.map, row);
     if (!stale && self.range.first != slot) continue;  // it is started again in its turn
-    if (Status added = joiner.add(self, started->node, output); !added.ok())
+    const auto source = [&](const DumpOutput& part) { return read_dump(started->node, part); };
+    if (Status added = joiner.add(self, source, output); !added.ok())
       return about_shard(self.name, added);
     slot = stale ? kSlotCount : self.range.end;
   }
   if (stale) note("dump", "with --stale, this dump has only shard " + title_of_part(known.self));
+  return output(joiner.finish());
+}
+
+Status dump_one_shard(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output) {
+  DumpJoiner joiner;
+  if (Status added = joiner.add(shard, source, output); !added.ok()) return added;
+  note("dump", "this dump has only shard " + title_of_part(shard) +
+                   "; dump a directory of each other shard too");
   return output(joiner.finish());
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/function_ref.h"
+#include "base/shard_rows.h"
 #include "cli/client/resp_client.h"
 #include "cli/client/shard_client.h"
 #include "ram/status.h"
@@ -19,11 +20,17 @@ namespace ram::cli {
 // Gets whole commands, or an empty string while none is ready.
 using DumpOutput = FunctionRef<Status(std::string commands)>;
 
+// Passes a whole dump to its argument.
+using DumpSource = FunctionRef<Status(const DumpOutput& output)>;
+
 // Reads the rest of the dump that `node` has started.
 Status read_dump(RespClient& node, const DumpOutput& output);
 
 // With `stale` it reads only the typed node's shard, in whatever state that is. The output has its
 // tail only if the result is OK.
 Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output);
+
+// Marks the dump of `source` as that of one shard, and tells the user so.
+Status dump_one_shard(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output);
 
 }  // namespace ram::cli

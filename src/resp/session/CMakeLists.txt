@@ -1,5 +1,5 @@
 ram_folder(
-  SOURCES acl_cache.cc connection.cc connection_push.cc dump_keys.cc
+  SOURCES acl_cache.cc connection.cc connection_push.cc dump_keys.cc dump_rows.cc
           direct_reads.cc
           dump_stream.cc execution.cc front.cc login.cc node_calls.cc output_budget.cc pipeline.cc
           pipeline_replies.cc pipeline_requests.cc pipeline_transactions.cc redirect.cc

@@ -34,24 +34,24 @@ auto place_in_dump(const std::string& table) {
 
 }  // namespace
 
-struct DumpKeys::Shared {
-  void choose_tables(value::FrozenKeys& frozen, bool with_users) {
-    std::vector<std::string> tables = frozen.tables();
-    const auto has = [&](std::string_view name) { return std::ranges::count(tables, name) > 0; };
-    fetched.has_more_than_strings =
-        frozen.has_collections() || has(value::kLibrariesTable) || has(value::kKeyOrdersTable);
-    fetched.has_users = has(access::kUsersTable);
-    fetched.served = frozen.served_slots();
-    fetched.shards = frozen.shard_table();
-    std::erase_if(tables, [&](std::string_view name) {
-      if (name == access::kUsersTable) return !with_users;
-      return is_system_table(name) && name != value::kLibrariesTable &&
-             name != value::kKeyOrdersTable && !value::is_owned_table(name);
-    });
-    std::ranges::sort(tables, {}, place_in_dump);
-    frozen.choose(tables);
-  }
+void DumpKeys::choose_tables(value::FrozenKeys& frozen, bool with_users, Fetched& fetched) {
+  std::vector<std::string> tables = frozen.tables();
+  const auto has = [&](std::string_view name) { return std::ranges::count(tables, name) > 0; };
+  fetched.has_more_than_strings =
+      frozen.has_collections() || has(value::kLibrariesTable) || has(value::kKeyOrdersTable);
+  fetched.has_users = has(access::kUsersTable);
+  fetched.served = frozen.served_slots();
+  fetched.shards = frozen.shard_table();
+  std::erase_if(tables, [&](std::string_view name) {
+    if (name == access::kUsersTable) return !with_users;
+    return is_system_table(name) && name != value::kLibrariesTable &&
+           name != value::kKeyOrdersTable && !value::is_owned_table(name);
+  });
+  std::ranges::sort(tables, {}, place_in_dump);
+  frozen.choose(tables);
+}
 
+struct DumpKeys::Shared {
   // True: the batch is complete.
   bool read(value::FrozenKeys& frozen) {
     if (visits++ == 0) {
@@ -83,7 +83,7 @@ DumpKeys::DumpKeys(Node& node, bool with_users) : node_(node), shared_(std::make
       [shared = shared_, with_users](const Status& status, value::FrozenKeys* frozen) {
         const std::lock_guard lock(shared->mutex);
         if (status.ok()) {
-          shared->choose_tables(*frozen, with_users);
+          choose_tables(*frozen, with_users, shared->fetched);
         } else {
           shared->fetched.status = status;
         }

@@ -30,6 +30,9 @@ class DumpKeys {
     ShardTable shards;
   };
 
+  // Restricts `frozen` to the tables of a dump, in their order, and describes them in `fetched`.
+  static void choose_tables(value::FrozenKeys& frozen, bool with_users, Fetched& fetched);
+
   // Freezes the keys before the node takes any later call. It keeps them while this lives, or a
   // fetch is under way. `node` outlives this.
   DumpKeys(Node& node, bool with_users);

@@ -2,30 +2,15 @@
 
 #include <algorithm>
 #include <atomic>
-#include <string_view>
-#include <unordered_map>
 #include <utility>
 
-#include "access/users.h"
 #include "base/level.h"
 #include "ram/detail.h"
 #include "resp/protocol/dump_part.h"
-#include "resp/rdb/dump_text.h"
-#include "resp/rdb/view_export.h"
 #include "resp/session/dump_keys.h"
-#include "value/collections/views.h"
-#include "value/tables/function_tables.h"
-#include "value/tables/ordered_tables.h"
-#include "value/tables/owned_rows.h"
+#include "resp/session/dump_rows.h"
 
 namespace ram::resp {
-namespace {
-
-// What cluster time may fall behind the wall clock before an end is counted anew: it stands still
-// while nobody leads.
-constexpr int64_t kStoodStillMs = 1'000;
-
-}  // namespace
 
 // The memory figures that the node's thread reports.
 struct DumpStream::Memory {
@@ -58,7 +43,7 @@ class DumpStream::Running {
     }
     return batch_.status;
   }
-  bool is_complete() const { return text_ && batch_.is_last && written_ == batch_.keys.size(); }
+  bool is_complete() const { return rows_ && batch_.is_last && written_ == batch_.keys.size(); }
 
   std::string write(size_t bytes) {
     if (batch_.keys.empty() && !batch_.is_last) return {};
@@ -68,83 +53,26 @@ class DumpStream::Running {
       slots_ = part.self.range;
       return encode_dump_part(part);
     }
-    if (!text_) {
-      text_.emplace(
+    if (!rows_) {
+      const auto now = [this] {
+        return DumpRows::Now{clock_.wall(), Detail::cluster_time_ms(node_.moment())};
+      };
+      rows_.emplace(
           DumpText::Head{.has_checksum = Level{Detail::level(node_.moment())} >= kLevelThree,
                          .has_more_than_strings = batch_.has_more_than_strings,
                          .omits_users = batch_.has_users && !options_.with_users,
-                         .time_ms = static_cast<int64_t>(began_)});
+                         .time_ms = static_cast<int64_t>(began_)},
+          DumpRows::Options{slots_, options_.has_password_file, now});
     }
-    while (written_ < batch_.keys.size() && text_->bytes() < bytes) {
-      if (write_row(batch_.keys[written_], *text_, bytes)) ++written_;
+    DumpText& text = rows_->text();
+    while (written_ < batch_.keys.size() && text.bytes() < bytes) {
+      if (rows_->write(batch_.keys[written_], bytes)) ++written_;
     }
-    if (is_complete()) text_->tail();
-    return text_->take();
+    if (is_complete()) text.tail();
+    return text.take();
   }
 
  private:
-  // False: a collection has more than fits into `bytes`.
-  bool write_row(const value::FrozenKey& row, DumpText& text, size_t bytes) {
-    if (value::is_owned_table(row.table)) {
-      Revision& newest = ephemeral_[row.key];
-      newest = std::max(newest, row.revision);
-    } else if (row.table == value::kKeyOrdersTable) {
-      text.declare_ordered(row.key);
-    } else if (row.table == value::kLibrariesTable) {
-      text.function_library(row.bytes());
-    } else if (row.table == access::kUsersTable) {
-      text.user(row.key, rules_of(row));
-    } else if (slots_.has_key(row.key) && !is_ephemeral(row)) {
-      if (std::exchange(table_, row.table) != row.table) text.table(row.table);
-      if (row.kind != Kind::kString) return write_collection(row, text, bytes);
-      std::string pages;
-      if (!row.tree.empty()) value::Views::of(row.kind, row.tree).append_to(pages);
-      text.string(row.key, row.tree.empty() ? row.bytes() : pages, deadline_of(row));
-    }
-    return true;
-  }
-
-  bool write_collection(const value::FrozenKey& key, DumpText& text, size_t bytes) {
-    if (sink_ == nullptr) sink_ = &text.begin_collection(key.key);
-    const View view = key.tree.empty() ? value::Views::of(key.kind, key.bytes())
-                                       : value::Views::of(key.kind, key.tree);
-    export_.wall_time_of = [this](const End& end) { return deadline_of(end); };
-    if (!export_.advance(view, *sink_, [&] { return text.bytes() < bytes; })) return false;
-    text.end_collection(deadline_of(key));
-    sink_ = nullptr;
-    export_ = {};
-    return true;
-  }
-
-  // Such a key has no owner where the dump is loaded, so a lock would stay for ever.
-  bool is_ephemeral(const value::FrozenKey& key) const {
-    if (ephemeral_.empty()) return false;
-    const auto row = ephemeral_.find(value::owned_row(key.table, key.key));
-    return row != ephemeral_.end() && row->second == key.revision;
-  }
-
-  // By the wall clock. As it was asked for; later if less of its time has passed than that says.
-  DumpText::Deadline deadline_of(const value::FrozenKey& key) const {
-    return key.end ? DumpText::Deadline(deadline_of(*key.end)) : std::nullopt;
-  }
-  int64_t deadline_of(const End& end) const {
-    const auto at = static_cast<int64_t>(end.wall);
-    const auto now = static_cast<int64_t>(clock_.wall());
-    const int64_t left = static_cast<int64_t>(end.at) - Detail::cluster_time_ms(node_.moment());
-    const int64_t left_until = now + std::clamp<int64_t>(left, 1, INT64_MAX - now);
-    return left_until - kStoodStillMs > at ? left_until : at;
-  }
-
-  std::string rules_of(const value::FrozenKey& user) const {
-    access::Rules stored = access::Account::read(user.bytes()).rules;
-    // The file's passwords stay out: once restored as rules, editing the file would not revoke
-    // them.
-    if (user.key == access::kDefaultUser && options_.has_password_file) {
-      stored.needs_no_password = false;
-    }
-    return stored.text();
-  }
-
   Node& node_;
   const Clock& clock_;
   const Options options_;
@@ -156,13 +84,7 @@ class DumpStream::Running {
   SlotRange slots_ = kAllSlots;
   DumpKeys::Fetched batch_;
   size_t written_ = 0;  // of its keys
-  std::optional<DumpText> text_;
-  std::optional<std::string_view> table_;  // of the last key
-  // The collection that is being written; null: none.
-  rdb::ElementSink* sink_ = nullptr;
-  rdb::ViewExport export_;
-  // When each key was last given an owner, by value::owned_row(). It has none if it changed since.
-  std::unordered_map<std::string, Revision> ephemeral_;
+  std::optional<DumpRows> rows_;
 };
 
 DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
