@@ -30,8 +30,8 @@ set(ram_may_link_node base tree store value machine changes channels owners leas
 set(ram_may_link_options base)
 set(ram_may_link_runtime
   options node net tls base tree store value machine changes channels owners lease consensus disk)
-set(ram_may_link_api runtime node machine value store tree changes channels owners base)
-set(ram_may_link_access api base)
+set(ram_may_link_api runtime options node machine value store tree changes channels owners base)
+set(ram_may_link_access api tls base)
 set(ram_may_link_script base)
 set(ram_may_link_resp access api script net tls value tree base)
 # What the tests of resp have in the place of a node.
