@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/reason.h"
 #include "base/text.h"
 
 namespace ram::net {
@@ -45,6 +46,7 @@ std::string Link::name() const {
 
 void Link::attempt() {
   attempt_started_ = loop_.now();
+  was_refused_ = false;
   if (std::vector<Endpoint> literal = Endpoint::literal(options_.to); !literal.empty()) {
     return dial(std::move(literal));
   }
@@ -77,6 +79,7 @@ void Link::connect(const std::vector<Endpoint>& to) {
   state_ = State::kDialling;
   timer_.cancel();
   dialler_.dial(to, options_.connect_timeout, [this](Result<std::unique_ptr<Stream>> connected) {
+    was_refused_ = reason_of(connected.status()) == Reason::kNobodyListens;
     if (!connected.ok()) return attempt_failed(connected.status().message());
     stream_ = std::move(*connected);
     greet();

@@ -95,6 +95,8 @@ class Link {
   const std::string& trouble() const { return trouble_; }
   // The same, if somebody answers there, and it came to nothing; else empty.
   std::string refusal() const { return was_met_ && !up() ? trouble_ : std::string(); }
+  // It waits for the next attempt, and nothing listened at the last.
+  bool is_refused() const { return state_ == State::kWaiting && was_refused_; }
   size_t queued_bytes() const {
     return stream_ != nullptr ? stream_->queued_bytes() : early_bytes_;
   }
@@ -154,7 +156,8 @@ class Link {
   Duration delay_;
   std::string trouble_;
   bool was_met_ = false;  // whose it is
-  std::string told_;      // of trouble_, to the log
+  bool was_refused_ = false;
+  std::string told_;  // of trouble_, to the log
   std::string break_reason_;
   Deferred break_later_;
 };

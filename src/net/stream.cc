@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/own_descriptors.h"
 #include "base/platform.h"
 #include "base/reason.h"
 #include "net/loop.h"
@@ -165,6 +166,9 @@ Result<std::unique_ptr<Stream>> Stream::dial(Loop& loop, const Endpoint& to,
       &in->connect_request, &in->tcp, &to.raw(),
       [](uv_connect_t* request, int status) { Inside::of(request).connected(status); });
   if (connect_error != 0) return cannot(connect_error);
+  if (int fd = -1; uv_fileno(reinterpret_cast<uv_handle_t*>(&in->tcp), &fd) == 0) {
+    close_in_children(fd);
+  }
   in->connecting = true;
   return stream;
 }

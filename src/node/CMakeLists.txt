@@ -13,13 +13,15 @@ ram_layer(NAME node
           membership/failover.cc membership/fixed_options.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
+          membership/meetings.cc membership/membership_identity.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/peer_message.cc peer/peers.cc
           persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
-          persistence/replay.cc persistence/snapshot_saver.cc persistence/stored_values.cc
+          persistence/replay.cc persistence/snapshot_saver.cc persistence/snapshot_schedule.cc
+          persistence/stored_values.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
           progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
@@ -41,7 +43,7 @@ ram_test(NAME node
           core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
-          core_split_test.cc outbox_test.cc
+          core_identity_test.cc core_split_test.cc outbox_test.cc
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc
@@ -56,4 +58,5 @@ ram_test(NAME node
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
           writes/own_records_test.cc writes/replication_waits_test.cc writes/work_estimate_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
+            ../disk/testing/simulated_file_system.cc
   DEPENDS node TIMEOUT 180)

@@ -248,13 +248,14 @@ TEST_F(NodeCoreMembers, WhoComesBackAsAClusterOfItsOwnIsToldAndSoAreTheOthers) {
   const size_t leader = village.leader(), lost = follower();
   village.kill(lost);
   village.start_alone(lost);
+  const auto meetings = [&] { return village.lines_with("belongs to another cluster"); };
   const auto is_said_of = [&](size_t at) {
-    return village.lines_with("the node at n" + std::to_string(at) + ":1 is of another cluster");
+    return village.lines_with("the node at n" + std::to_string(at) + ":1 belongs to another") > 0;
   };
-  EXPECT_TRUE(village.until([&] { return is_said_of(leader) > 0; }));
-  EXPECT_TRUE(village.until([&] { return is_said_of(lost) > 0; }));
-  village.run(10s);
-  EXPECT_LE(is_said_of(lost), 2u) << "once by each, in a minute";
+  EXPECT_TRUE(village.until([&] { return is_said_of(leader); }));
+  EXPECT_TRUE(village.until([&] { return is_said_of(lost); }));
+  village.run(20s);
+  EXPECT_EQ(meetings(), 3u) << "once by each node";
 }
 
 TEST_F(NodeCoreMembers, AStrangersWordMovesNobody) {
@@ -269,7 +270,7 @@ TEST_F(NodeCoreMembers, AStrangersWordMovesNobody) {
     village.run(50ms);
     EXPECT_EQ(village.id(lost), before);
   }
-  EXPECT_EQ(village.lines_with("the node at nowhere:1 is of another cluster"), 1u);
+  EXPECT_EQ(village.lines_with("another cluster"), 0u);
 }
 
 // One of an old configuration must answer a candidate that it does not know (F15), whatever else

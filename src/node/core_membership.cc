@@ -75,6 +75,12 @@ void NodeCore::start_founded(Instant now) {
   node_.log().info(
       "the cluster is bootstrapped; members: " + std::to_string(proposal.members.servers.size()) +
       ", voters: " + std::to_string(proposal.members.voters()));
+  if (const disk::Directory* disk = node_.options().disk; disk != nullptr && disk->was_created()) {
+    node_.log().warning(
+        "the data directory " + disk->path() +
+        " did not exist, so the cluster is new and empty; if this is not its first start, stop it "
+        "and check the volumes. After the first start, --no-bootstrap prevents this");
+  }
 }
 
 void NodeCore::install_snapshot(Instant now) {

@@ -148,7 +148,11 @@ void NodeCore::apply_phase(Instant now) {
   // What follows from the applied entries.
   forwarding_.turn();
   if (are_shards_due_) turn_shards(now);
-  if (!node_.is_described()) incarnations_.check_own(now);
+  if (!node_.is_described()) {
+    incarnations_.check_own(now);
+    // The removal of the previous process's ephemeral keys goes ahead of this one's first write.
+    turn_ephemeral(now);
+  }
   node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
   node_.wake_if(may_start_reservation());
   node_.slot().set_time(time_known());

@@ -24,8 +24,8 @@ Term term_of(const consensus::Message& message) {
 }
 
 // The sender of these is neither a member nor a survivor of this cluster.
-bool is_between_shards(const PeerMessage& message) {
-  return std::holds_alternative<ShardHint>(message) ||
+bool is_between_clusters(const PeerMessage& message) {
+  return std::holds_alternative<Refounded>(message) || std::holds_alternative<ShardHint>(message) ||
          std::holds_alternative<SplitQuestion>(message) ||
          std::holds_alternative<SplitAnswer>(message) ||
          std::holds_alternative<ShardProbe>(message) ||
@@ -50,8 +50,10 @@ concept Handles = requires(Part part, Peer from, Heading heading, Message messag
 // Each kind of message belongs to the one part that has an overload of on_message() for it.
 template <class Message>
 void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Message&& message) {
-  if constexpr (std::is_same_v<Message, MembershipQuery>) {
+  if constexpr (std::is_same_v<Message, MembershipQuery> || std::is_same_v<Message, JoinRequest>) {
     recovery_.answer_if_left_behind(now, from, heading.cluster);
+  } else if constexpr (std::is_same_v<Message, Standing>) {
+    recovery_.on_standing(from, message);
   }
   if constexpr (Handles<Membership, Message>) {
     membership_.on_message(now, from, heading, message);
@@ -95,10 +97,8 @@ void NodeCore::receive(Instant now, const Peer& from, SharedBytes bytes) {
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
   if (!frame || frame->heading.sender() != from.id || crashes_.has_crashed(from.id)) return;
-  Restart& restart = membership_.restart();
-  if (!restart.is_over() && restart.consume(now, from.address, *frame)) return;
-  if (is_frozen()) return;
-  if (is_between_shards(frame->message)) return take(now, from, std::move(*frame));
+  if (membership_.consume(now, from.address, *frame) || is_frozen()) return;
+  if (is_between_clusters(frame->message)) return take(now, from, std::move(*frame));
   // A link knows the incarnation. From here on a peer goes by its member id.
   std::optional<Peer> resumed;
   if (incarnations_.concerns(frame->heading)) {
@@ -106,7 +106,6 @@ void NodeCore::receive(Instant now, const Peer& from, SharedBytes bytes) {
     resumed = Peer{frame->heading.source, from.address, from.on_own_link};
   }
   const Peer& member = resumed ? *resumed : from;
-  recovery_.meet(now, member, *frame);  // also what is for somebody who lived here before
   if (frame->heading.destination && frame->heading.destination != node_.id()) return;
   node_.peers().on_message(now, member, frame->message);
   take(now, member, std::move(*frame));

@@ -105,12 +105,12 @@ TEST_F(NodeCoreRecovery, WhoWasLeftBehindJoinsWhatWentOn) {
   }));
   EXPECT_EQ(village.read(left_behind, "k"), "w");
   EXPECT_EQ(village.core(left_behind).cluster(), village.core(survivor).cluster());
-  EXPECT_EQ(village.lines_with("was recovered; it joins by itself"), 1u);
-  EXPECT_EQ(village.lines_with("there are two clusters;"), 1u) << "as a case, in the same line";
+  EXPECT_EQ(village.lines_with("the cluster was recovered elsewhere"), 1u);
+  EXPECT_EQ(village.lines_with("another cluster"), 0u);
 }
 
 // The operator was wrong: the others were not dead.
-TEST_F(NodeCoreRecovery, WhereThereAreTwoClustersBothSaySoOnceAMinute) {
+TEST_F(NodeCoreRecovery, WhereThereAreTwoClustersBothSaySoOnce) {
   const std::string leader = "n" + std::to_string(village.leader()) + ":1";
   survivor = follower();
   village.cut_off(survivor, true);
@@ -120,19 +120,16 @@ TEST_F(NodeCoreRecovery, WhereThereAreTwoClustersBothSaySoOnceAMinute) {
   const std::string after = status(survivor).cluster;
   village.cut_off(survivor, false);
   const auto told_here = [&] {
-    return village.lines_with("the node at " + leader + " is of cluster " + before +
-                              ", from which this one, " + after);
+    return village.lines_with("the node at " + leader + " belongs to another cluster, " + before +
+                              ", from which this one was recovered");
   };
   const auto told_there = [&] {
-    return village.lines_with("was recovered from this cluster, " + before + ", as " + after);
+    return village.lines_with(after + ", which was recovered from this one");
   };
   ASSERT_TRUE(village.until([&] { return told_here() == 1 && told_there() >= 1; }));
   village.run(50s);
   EXPECT_EQ(told_here(), 1u);
-  EXPECT_LE(told_there(), 2u) << "by two";
-  village.run(20s);
-  EXPECT_EQ(told_here(), 2u);
-  EXPECT_GT(told_there(), 1u);
+  EXPECT_EQ(told_there(), 2u) << "by two";
   EXPECT_EQ(status(survivor).cluster, after) << "a word moves nobody who has a majority";
   EXPECT_EQ(status((survivor + 1) % 3).cluster, before);
 }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include "base/random.h"
@@ -42,7 +43,13 @@ class LocalNode {
   LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock, Network& network,
             Log& log);
 
+  // Their `name` is the current one, which is the stored one until a rename.
   const CoreOptions& options() const { return options_; }
+  // Without --name, a node goes by its address, or by whatever name it has stored.
+  bool has_default_name() const { return given_name_ == options_.address && !options_.rename; }
+  const std::string& wanted_name() const {
+    return has_default_name() ? options_.name : given_name_;
+  }
   // The member id, by which Raft and the peers know this node. It outlives the process if the node
   // has a disk. The incarnation is new for each core, and is the origin of its records.
   NodeId id() const { return id_; }
@@ -113,6 +120,9 @@ class LocalNode {
   // The other members that have reported a full disk, and until when that counts.
   std::map<NodeId, Instant>& full_until() { return full_until_; }
   const std::map<NodeId, Instant>& full_until() const { return full_until_; }
+  // The same for slow disks, including this node's.
+  std::map<NodeId, Instant>& slow_until() { return slow_until_; }
+  const std::map<NodeId, Instant>& slow_until() const { return slow_until_; }
 
   // ---- these require has_replica() ----
 
@@ -137,6 +147,7 @@ class LocalNode {
   // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
   // process's start counter, is above 0, and is synced before enter().
   void resume_as(NodeId member, uint64_t starts);
+  void set_name(std::string name) { options_.name = std::move(name); }
   void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
   void set_joins_parent(bool joins) { joins_parent_ = joins; }
@@ -160,7 +171,8 @@ class LocalNode {
  private:
   consensus::ReplicaOptions replica_options() const;
 
-  const CoreOptions options_;
+  CoreOptions options_;
+  const std::string given_name_ = options_.name;
   NodeId id_ = options_.id;
   uint64_t starts_ = 0;
   bool has_disk_ = false;
@@ -188,6 +200,7 @@ class LocalNode {
   RoundTrips round_trips_;
   Persistence* persistence_ = nullptr;
   std::map<NodeId, Instant> full_until_;
+  std::map<NodeId, Instant> slow_until_;
 };
 
 }  // namespace ram::node

@@ -37,6 +37,8 @@ class Network {
   virtual std::optional<uint64_t> bytes_received(NodeId /*source*/, Lane /*lane*/) const {
     return std::nullopt;
   }
+  // The last attempt to connect to `address` was refused: its host is up, and nothing listens.
+  virtual bool is_refused(const std::string& /*address*/) const { return false; }
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

@@ -180,9 +180,10 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
   if (!node_.has_replica()) return;
   const lease::ClockFinding found = node_.leases().look_at_clocks(reading);
   if (found.kind == lease::ClockFinding::Kind::kNone) return;
-  if (found.doubt()) ephemeral_.lose_all("the clock may have stood still");
+  if (found.doubt()) ephemeral_.on_uncounted_time(reading.after, found.uncounted);
   node_.wake();
-  clock_report_.say(reading.after, found, node_.leases().times().lease, node_.log());
+  const Duration lease = std::min(node_.leases().times().lease, node_.pace().lease);
+  clock_report_.say(reading.after, found, lease, node_.log());
 }
 
 // ---- ports ----

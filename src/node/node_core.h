@@ -154,7 +154,7 @@ class NodeCore final : consensus::Transport,
 
   // ---- queries ----
 
-  NodeStatus status(Instant now) const { return reporter_.status(now); }
+  NodeStatus status(Instant now) const { return reporter_.status(now, !hints_.callers().empty()); }
   // Only the leader knows the callers and the copies.
   ShardReport shard_report(Instant now) const;
   std::vector<TableInfo> tables() const;

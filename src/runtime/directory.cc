@@ -10,8 +10,6 @@
 namespace ram::node {
 namespace {
 
-constexpr std::chrono::seconds kAskEvery{1};
-
 net::Address address_of(const std::string& text) {
   const Result<net::Address> address = net::Address::parse(text);
   RAM_CHECK(address.ok());  // check_options
@@ -51,7 +49,7 @@ std::vector<std::string> Directory::hosts(const std::string& name,
 
 void Directory::ask(Entry& entry) {
   // A name server that is cut off takes its time; the question is under way until then.
-  entry.timer.start(loop_.now() + kAskEvery, [this, &entry] { ask(entry); });
+  entry.timer.start(loop_.now() + interval_, [this, &entry] { ask(entry); });
   if (entry.resolver.asking()) return;
   entry.resolver.ask(address_of(entry.name),
                      [this, &entry](const Result<std::vector<net::Endpoint>>& answer) {

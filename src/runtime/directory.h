@@ -6,11 +6,13 @@
 // Loop thread only. Destroyed before its Loop, also from its answer.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <list>
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "net/address.h"
 #include "net/resolver.h"
 #include "net/timer.h"
@@ -25,6 +27,9 @@ class Directory {
 
   // Asks now, and every second; of answers that are errors nothing is said.
   Directory(net::Loop& loop, const std::vector<std::string>& names, Answer answer);
+
+  // From now on asks every five seconds, which is enough for a member.
+  void slow_down() { interval_ = std::chrono::seconds(5); }
 
   // Those of `list` that are no IP addresses. Requires: each is HOST:PORT.
   static std::vector<std::string> names_in(const std::vector<std::string>& list);
@@ -44,6 +49,7 @@ class Directory {
 
   net::Loop& loop_;
   const Answer answer_;
+  Duration interval_ = std::chrono::seconds(1);
   std::list<Entry> entries_;
 };
 

@@ -122,6 +122,12 @@ net::Link* PeerLinks::link_to(const std::string& address, Lane lane) {
   return to.link.get();
 }
 
+bool PeerLinks::is_refused(const std::string& address) const {
+  const ByAddress& links = links_[static_cast<size_t>(Lane::kControl)];
+  const auto found = links.find(address);
+  return found != links.end() && found->second.link != nullptr && found->second.link->is_refused();
+}
+
 void PeerLinks::forget(const std::string& address) {
   for (ByAddress& links : links_) links.erase(address);
 }
@@ -181,6 +187,7 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
     const auto found = lane_of(lane).find(address);
     if (found == lane_of(lane).end()) continue;
     Outbound& to = found->second;
+    if (to.link != nullptr && to.link->is_refused()) to.link->hurry();
     if (!to.peer || to.peer == peer) continue;
     to.peer = NodeId();
     if (to.carrier.empty() && (to.link == nullptr || !to.link->up())) continue;

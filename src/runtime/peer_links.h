@@ -78,6 +78,7 @@ class PeerLinks final : public Network {
   void answer(const std::string& address, Pieces frame) override;
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
+  bool is_refused(const std::string& address) const override;
   void forget(const std::string& address) override;
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return inbound_.bytes_received(source, lane);

@@ -2,17 +2,19 @@
 
 #include <cstdint>
 #include <set>
+#include <utility>
 
 #include "base/level.h"
 #include "base/limits.h"
 #include "node/peer/peer_message.h"
+#include "node/persistence/persistence.h"
 #include "ram/version.h"
 
 namespace ram::node {
 namespace {
 
 // An incarnation may add its token's hash and its disk, and a later start may change everything but
-// the name. So a late request undoes nothing.
+// the name. So a late request undoes nothing but a rename, which the member then asks for again.
 bool is_allowed_change(const std::string& current, const std::string& wanted, Level level) {
   std::optional<MemberDescription> before = decode_description(current);
   const std::optional<MemberDescription> after = decode_description(wanted);
@@ -20,6 +22,7 @@ bool is_allowed_change(const std::string& current, const std::string& wanted, Le
   if (after->incarnation != before->incarnation) {
     return after->starts > before->starts && after->name == before->name && after->level >= level;
   }
+  if (level >= kLevelFour) before->name = after->name;
   if (before->token_hash.empty()) before->token_hash = after->token_hash;
   before->disk = before->disk || after->disk;
   if (before->disk) before->disk_pending = false;
@@ -66,18 +69,42 @@ MemberDescription own_description(const LocalNode& node) {
 
 // ---- as a member ----
 
+void DescriptionChanges::take_name() {
+  if (!node_.is_described() || !node_.is_member()) return;
+  const std::string& name = node_.options().name;
+  if (name != node_.wanted_name()) {
+    if (node_.machine().level() >= kLevelFour) {
+      node_.log().info("this node is renamed from " + name + " to " + node_.wanted_name());
+      node_.set_name(node_.wanted_name());
+    } else if (!std::exchange(has_warned_of_name_, true)) {
+      node_.log().warning("this node keeps the name " + name +
+                          " until the cluster has level 4; upgrade all nodes, start them without "
+                          "--hold-level, and run `ram raise`");
+    }
+  }
+  const Persistence* const disk = node_.persistence();
+  if (disk != nullptr && disk->is_logging()) node_.options().disk->set_name(name);
+}
+
 void DescriptionChanges::ask(Instant now) {
   const std::string& hash = node_.options().token_hash;
   if (!node_.has_replica() || (hash.empty() && !node_.has_disk())) return;
+  take_name();
   const consensus::Replica& replica = node_.replica();
+  const consensus::Server* const self = replica.latest().find(node_.id());
+  const auto current = self != nullptr ? decode_description(self->description) : std::nullopt;
   MemberDescription wanted = own_description(node_);
   wanted.token_hash = hash;
+  // The log and the manifest differ if the previous process ended during a rename.
+  const bool may_rename = node_.is_described() && node_.machine().level() >= kLevelFour;
+  if (current && !may_rename) wanted.name = current->name;
   if (node_.is_described()) {
-    const consensus::Server* const self = replica.latest().find(node_.id());
-    if (self == nullptr || !node_.is_member() || node_.machine().level() < kLevelThree) return;
-    const std::optional<MemberDescription> current = decode_description(self->description);
-    if (!current || (current->token_hash == hash && (current->disk || !wanted.disk))) return;
+    if (!current || !node_.is_member() || node_.machine().level() < kLevelThree) return;
     wanted.disk = wanted.disk || current->disk;
+    if (current->token_hash == hash && current->disk == wanted.disk &&
+        current->name == wanted.name) {
+      return;
+    }
   }
   const DescriptionRequest request{encode_description(wanted), replica.term(), replica.last()};
   if (node_.leads()) {
@@ -91,11 +118,7 @@ void DescriptionChanges::ask(Instant now) {
 
 // Any address may have changed, this node's too.
 void DescriptionChanges::announce(const DescriptionRequest& request) {
-  std::set<std::string> addresses(node_.options().join.begin(), node_.options().join.end());
-  for (const auto& [name, behind] : resolved_) {
-    addresses.erase(name);
-    addresses.insert(behind.begin(), behind.end());
-  }
+  std::set<std::string> addresses = list_.addresses();
   for (const auto& [member, told] : told_) addresses.insert(told.begin(), told.end());
   for (const consensus::Server& server : node_.replica().latest().servers) {
     addresses.insert(node_.peers().address_of(server.id));
@@ -103,11 +126,6 @@ void DescriptionChanges::announce(const DescriptionRequest& request) {
   addresses.erase(node_.options().address);
   addresses.erase("");
   for (const std::string& address : addresses) node_.peers().post(address, NodeId(), request);
-}
-
-void DescriptionChanges::on_resolved(const std::string& name,
-                                     const std::vector<std::string>& addresses) {
-  if (!addresses.empty() && node_.options().names.contains(name)) resolved_[name] = addresses;
 }
 
 void DescriptionChanges::on_addresses(NodeId member, const std::vector<std::string>& addresses) {

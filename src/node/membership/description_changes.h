@@ -3,7 +3,8 @@
 // A node bootstraps or joins with a description that every version parses. As a member it asks the
 // leader for its full description until its log has that. A node that has resumed from its disk
 // replaces its predecessor's description in the same way. The leader makes one configuration change
-// for each request that it allows, and a new leader is simply asked again.
+// for each request that it allows, and a new leader is simply asked again. From level 4 on, a
+// member asks for another name in the same way.
 //
 // One thread.
 #pragma once
@@ -17,6 +18,7 @@
 #include "base/ids.h"
 #include "consensus/configuration.h"
 #include "node/local_node.h"
+#include "node/membership/join_list.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -26,15 +28,14 @@ MemberDescription own_description(const LocalNode& node);
 
 class DescriptionChanges {
  public:
-  // `node` outlives this object.
-  explicit DescriptionChanges(LocalNode& node) : node_(node) {}
+  // Both outlive this object.
+  DescriptionChanges(LocalNode& node, const JoinList& list) : node_(node), list_(list) {}
 
   // With each heartbeat: asks for this node's full description, if the log lacks it.
   void ask(Instant now);
-  // Where else a resumed node looks for its leader: a later join list, the addresses behind a name
-  // of the list, or those that a member has told it.
-  void suggest(const std::vector<std::string>& addresses) { resolved_[""] = addresses; }
-  void on_resolved(const std::string& name, const std::vector<std::string>& addresses);
+  // A member goes by its wanted name from level 4 on, and stores it. Requires: a replica.
+  void take_name();
+  // Where else a resumed node looks for its leader.
   void on_addresses(NodeId member, const std::vector<std::string>& addresses);
 
   // Requires: `member` is in the latest configuration.
@@ -54,8 +55,9 @@ class DescriptionChanges {
   bool may_change();
 
   LocalNode& node_;
+  const JoinList& list_;
+  bool has_warned_of_name_ = false;
   std::map<NodeId, std::string> requests_;
-  std::map<std::string, std::vector<std::string>> resolved_;
   std::map<NodeId, std::vector<std::string>> told_;
 };
 

@@ -222,7 +222,7 @@ bool Founding::resolved() const {
 
 void Founding::propose_if_all_fresh(Instant now) {
   if (phase_ != Phase::kFresh || has_data_ || !may_vote(self_.description)) return;
-  if (!self_.may_bootstrap || !resolved() || unheard(now)) return;
+  if (!may_bootstrap() || !resolved() || unheard(now)) return;
   std::optional<consensus::Configuration> members;
   if (self_.expect != 0) {
     members = expected_founders();
@@ -325,7 +325,7 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
   if (members.find(source) == nullptr) return;
   if (phase_ == Phase::kFresh) {
     const consensus::Server* self = members.find(self_.id);
-    if (self == nullptr || has_data_ || !self_.may_bootstrap) return;
+    if (self == nullptr || has_data_ || !may_bootstrap()) return;
     if (self->description != as_founder_at(common_level(members), self_.description)) return;
     if (!may_vote(self_.description)) return;  // ram 0.2 proposes it like any other node
     std::vector<std::string> addresses;

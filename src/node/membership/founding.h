@@ -75,6 +75,7 @@ class Founding {
     // Null without a disk. Queues a step for the disk; on_saved() follows.
     std::function<void(const FoundingNote&)> save = nullptr;
     bool may_bootstrap = true;
+    bool no_bootstrap = false;  // the flag, which overrides set_may_bootstrap()
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;
@@ -158,6 +159,7 @@ class Founding {
   // It said lately that it is a member of a cluster.
   bool is_member(const Answer& answer, Instant now) const;
   void propose_if_all_fresh(Instant now);
+  bool may_bootstrap() const { return self_.may_bootstrap && !self_.no_bootstrap; }
   bool alone() const;
   // True: somebody who may be of a cluster has neither answered lately nor been silent for long.
   bool unheard(Instant now) const;

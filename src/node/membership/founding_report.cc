@@ -173,9 +173,12 @@ std::string Founding::waiting_for(Instant now) const {
   if (const std::string twice = name_taken_twice(); !twice.empty()) {
     return twice + "; give each its own --name";
   }
-  if (!may_vote(self_.description)) {
+  if (!may_vote(self_.description) || self_.no_bootstrap) {
     return "a cluster to join" + (self_.list.empty() ? "" : " at " + as_line(self_.list)) +
-           ": this node is non-voting, and does not bootstrap one";
+           (may_vote(self_.description)
+                ? ": this node has no data, and --no-bootstrap forbids a new cluster; restart it "
+                  "on its data directory, or without that flag to start empty"
+                : ": this node is non-voting, and does not bootstrap one");
   }
   for (const auto& [address, answer] : answers_) {
     if (answer.phase != Phase::kWithdrawn || !has_disk(answer.description)) continue;

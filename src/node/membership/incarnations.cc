@@ -186,6 +186,7 @@ void Incarnations::check_own(Instant now) {
     return;
   }
   node_.set_described();
+  membership_.on_described();
   node_.leases().on_described(now);
   node_.log().info("the cluster has registered this node's restart; it serves clients again");
   node_.wake();

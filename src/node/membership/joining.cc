@@ -24,6 +24,13 @@ void Joining::on_answer(Instant now, ClusterId cluster, const std::string& from,
   get_acquainted(answer.address);
   leader_ = answer.kind == JoinAnswer::Kind::kAsk ? answer.address : from;
   if (answer.kind == JoinAnswer::Kind::kFetch) refusal_.clear();
+  if (answer.kind != JoinAnswer::Kind::kAsk) name_in_use_until_ = Instant::min();
+}
+
+Duration Joining::on_name_in_use(Instant now, const Timeouts& timeouts) {
+  if (now >= name_in_use_until_) name_in_use_since_ = now;
+  name_in_use_until_ = now + timeouts.membership_request_lifetime;
+  return now - name_in_use_since_;
 }
 
 void Joining::on_leader(ClusterId cluster, std::string leader) {

@@ -37,6 +37,9 @@ class Joining {
   // A member of the cluster that we want to join lives at `address`.
   void get_acquainted(const std::string& address);
 
+  // The leader has said that this node's name is in use elsewhere. Returns for how long it has.
+  Duration on_name_in_use(Instant now, const Timeouts& timeouts);
+
   // ---- asking ----
 
   struct Whom {
@@ -68,6 +71,8 @@ class Joining {
   uint64_t attempts_ = 0;
   std::string refusal_;
   Instant refused_{};  // when
+  Instant name_in_use_since_{};
+  Instant name_in_use_until_ = Instant::min();  // unless the leader repeats it
   Instant next_complaint_ = Instant::min();
 };
 

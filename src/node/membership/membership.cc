@@ -68,7 +68,10 @@ void Membership::enter(const machine::Parameters& parameters) {
        .timeouts = node_.timeouts(),
        .evict_after = options.evict_after,
        .owner_timeout = parameters.owner_timeout,
-       .demote_after = node_.timeouts().demotion(options.limits.timeouts_before_demotion)});
+       .demote_after = node_.timeouts().demotion(options.limits.timeouts_before_demotion),
+       // The cluster's --max-voters may be below this node's.
+       .disk_voters_kept =
+           std::max(kDiskVotersMin, std::min<size_t>(options.keep_voters, parameters.voters_max))});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
@@ -85,6 +88,10 @@ bool Membership::turn_disk(Instant now) {
   Persistence& disk = *node_.persistence();
   if (founding_.is_saving() && disk.is_synced()) founding_.on_saved();
   const bool starts_replica = !spent() && !restart_.is_over() && restart_.turn(now);
+  if (starts_replica && restart_.is_over()) {
+    const std::string note = no_join_note(disk.found().members);
+    if (!note.empty()) node_.log().warning(note);
+  }
   if (restart_.own_cluster() && disk.found().is_copy && !spent()) {
     discard_data("the shard that this node has copied was recovered");
   }
@@ -136,6 +143,7 @@ Founding::Self Membership::founding_self() const {
     if (std::ranges::count(self.list, parent) == 0) self.names.erase(parent);
   }
   self.may_bootstrap = node_.options().split_from.empty();
+  self.no_bootstrap = node_.options().no_bootstrap;
   self.expect = node_.options().expect;
   self.known = node_.options().former.members;
   self.parameters = [parameters = node_.options().parameters, order = node_.options().hash_seed](
@@ -163,14 +171,15 @@ Founding::Self Membership::founding_self() const {
 void Membership::resolved(Instant now, const std::string& name,
                           std::vector<std::string> addresses) {
   if (spent()) return;
-  descriptions_.on_resolved(name, addresses);
+  list_.on_resolved(name, addresses);
   parent_search_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));
   node_.wake();
 }
 
 void Membership::suggest_addresses(const std::vector<std::string>& addresses) {
-  descriptions_.suggest(addresses);
+  list_.replace(addresses);
+  if (restart_.is_withheld_copy()) departure_.expel();  // the next incarnation tries again
   const bool resumes_bootstrap = node_.starts() != 0 && !node_.has_replica();
   if (!restart_.is_over() || resumes_bootstrap) founding_.add_known(addresses);
 }
@@ -372,6 +381,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     return;
   }
   joining_.on_answer(now, heading.cluster, from.address, answer, node_.log());
+  if (answer.kind == JoinAnswer::Kind::kRefused) on_join_refusal(now, answer.reason);
   if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;
   if (node_.has_replica() || snapshots_.is_fetching() || founding_.phase() != Phase::kFresh) return;
   if (!founding_.two_clusters(now).empty()) return;  // the other was not heard when we asked

@@ -1,13 +1,14 @@
 // Membership (docs/internals/membership.md sections 1 to 5).
 //
 // membership.cc has the bootstrap and joining of this node, membership_leaving.cc its leaving and
-// removal, and membership_changes.cc what it does as the leader: membership changes and leadership
-// transfer.
+// removal, membership_identity.cc its name, and membership_changes.cc what it does as the leader:
+// membership changes and leadership transfer.
 //
 // One thread.
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -17,7 +18,9 @@
 #include "node/membership/description_changes.h"
 #include "node/membership/founding.h"
 #include "node/membership/hand_over.h"
+#include "node/membership/join_list.h"
 #include "node/membership/joining.h"
+#include "node/membership/meetings.h"
 #include "node/membership/removal.h"
 #include "node/membership/restart.h"
 #include "node/membership/silence_marks.h"
@@ -45,6 +48,17 @@ class Membership {
   const Admission& admission() const { return admission_; }
   Restart& restart() { return restart_; }
   const Restart& restart() const { return restart_; }
+  const JoinList& join_list() const { return list_; }
+  Meetings& meetings() { return meetings_; }
+  // The reasons copy, wrong-cluster, other-cluster, no-join and same-name, with their texts.
+  std::vector<std::pair<HealthCode, std::string>> identity_reasons(Instant now) const;
+
+  // Sees each frame that comes from `address`, and may change it. True: no other part may see it.
+  bool consume(Instant now, const std::string& address, Frame& frame) {
+    if (restart_.is_withheld_copy()) return true;
+    if (meetings_.concerns(frame) && !meetings_.admit(now, address, frame)) return true;
+    return !restart_.is_over() && restart_.consume(now, address, frame);
+  }
 
   // ---- bootstrap and joining ----
 
@@ -55,6 +69,7 @@ class Membership {
   bool turn_disk(Instant now);
   void on_time(Instant now) { founding_.on_time(now); }
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  // Replaces the list of a running node.
   void suggest_addresses(const std::vector<std::string>& addresses);
   // With each heartbeat. `waiting_for` describes the node's state for the log.
   void beat(Instant now, FunctionRef<std::string()> waiting_for);
@@ -65,6 +80,7 @@ class Membership {
   // The node has entered a cluster; for on_joined(), by its first snapshot.
   void enter(const machine::Parameters& parameters);
   void on_joined() { founding_.joined(); }
+  void on_described() { descriptions_.take_name(); }
   // This node's entry in the Raft configuration.
   std::string description() const;
   bool uncommitted() const {
@@ -152,6 +168,8 @@ class Membership {
   Founding::Self founding_self() const;
   void seek_membership(Instant now);
   void seek_parent(Instant now);
+  void on_join_refusal(Instant now, const std::string& refusal);
+  std::string no_join_note(const consensus::Configuration& members) const;
   bool is_outside_own_shard(const std::string& description) const;
   bool may_join(ClusterId cluster) const;
   // Addresses, not our own, of members of our cluster; and those of the list as well.
@@ -187,16 +205,18 @@ class Membership {
   const OwnRecords& own_;
   const MemoryBudget& memory_;
 
+  JoinList list_{node_.options().join};
+  Meetings meetings_{node_, list_};
   Founding founding_;
   Joining joining_;
   ParentSearch parent_search_{node_};
   bool has_discarded_ = false;
   Departure departure_;
-  Restart restart_{node_, founding_, joining_, departure_};
+  Restart restart_{node_, founding_, joining_, departure_, list_, meetings_};
   bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;
   Removal removal_;
-  DescriptionChanges descriptions_{node_};
+  DescriptionChanges descriptions_{node_, list_};
   HandOver hand_over_;
   ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };

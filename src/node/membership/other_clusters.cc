@@ -10,8 +10,6 @@ using consensus::Server;
 
 namespace {
 
-// How often it is said of one node that it is of another cluster.
-constexpr Duration kMetEvery = std::chrono::minutes(1);
 // In heartbeats: an election timeout, and later on some hundred.
 constexpr uint64_t kCallsOften = 10, kCallsSeldom = 5'000, kOftenUntil = 2'000;
 // As long as a survey lasts: a survivor learns of the recovery before it could make its own.
@@ -61,11 +59,6 @@ void OtherClusters::on_link_up(const std::string& address, Tell tell) const {
   for (const LeftBehind& left : left_behind_) {
     if (left.node.address == address) tell(left.node, left.cluster);
   }
-}
-
-bool OtherClusters::may_tell_of(Instant now, const std::string& address) {
-  std::erase_if(met_, [&](const auto& met) { return now - met.second >= kMetEvery; });
-  return met_.size() < kMembersMax && met_.emplace(address, now).second;
 }
 
 }  // namespace ram::node

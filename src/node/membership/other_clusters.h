@@ -1,5 +1,4 @@
-// Nodes of other clusters: those that this node left behind when it went on alone (recovery.h), and
-// any that it meets.
+// The nodes that this node left behind when it went on alone (recovery.h).
 //
 // One of those left behind may live without knowing that this node exists: it joined while that one
 // was cut off. So they are called, one after the other, for as long as nobody of ours lives there.
@@ -8,11 +7,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <string>
 #include <vector>
 
-#include "base/clock.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
 #include "consensus/configuration.h"
@@ -36,9 +33,6 @@ class OtherClusters {
   void beat(const consensus::Configuration& members, const Peers& peers, Tell tell);
   void on_link_up(const std::string& address, Tell tell) const;
 
-  // False: people have just been told of the node at `address`.
-  bool may_tell_of(Instant now, const std::string& address);
-
  private:
   struct LeftBehind {
     ClusterId cluster;
@@ -49,9 +43,8 @@ class OtherClusters {
 
   Revision inherited_;
   std::vector<LeftBehind> left_behind_;
-  std::vector<LeftBehind> survivors_;   // told with each heartbeat at first
-  uint64_t beats_ = 0;                  // since then
-  std::map<std::string, Instant> met_;  // by address: when people were told
+  std::vector<LeftBehind> survivors_;  // told with each heartbeat at first
+  uint64_t beats_ = 0;                 // since then
 };
 
 }  // namespace ram::node

@@ -270,38 +270,8 @@ void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& headin
   end_recovery(recovery_->relay(result.ok, result.text));
 }
 
-// What comes from another cluster is dropped, and people are told; who says Refounded is told of
-// where that is taken in.
-void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
-  if (const auto* standing = recovery_ ? std::get_if<Standing>(&frame.message) : nullptr;
-      standing != nullptr && recovery_ && standing->answer == recovery_->nonce()) {
-    recovery_->on_starting(from.address);
-  }
-  const ClusterId other = frame.heading.cluster;
-  if (!node_.is_member() || !other || other == node_.cluster()) return;
-  if (std::holds_alternative<Refounded>(frame.message)) return;
-  // Parent and child meet in each split. Hints detect two clusters with the same slots.
-  const bool is_shard = !node_.options().shard.empty() && node_.machine().served().is_shard();
-  if (is_shard && !node_.machine().parameters().goes_on_from(other)) return;
-  if (!others_.may_tell_of(now, from.address)) return;
-  if (!node_.machine().parameters().goes_on_from(other)) {
-    node_.log().warning("the node at " + from.address + " is of another cluster, " +
-                        text_of(other) + ", and not of this one, " + text_of(node_.cluster()) +
-                        "; each may have data that the other lacks: ram status shows how much. To "
-                        "discard one, stop its nodes, and start them again with --join naming a "
-                        "node of the other; else correct the addresses in --join" +
-                        (node_.has_disk() ? ". Only an empty data directory can join" : ""));
-    // So that it says so as well. It has no other reason to call.
-    node_.peers().post(from.address, from.id, membership_.founding().standing(Nonce(), ""));
-    return;
-  }
-  node_.log().warning("the node at " + from.address + " is of cluster " + text_of(other) +
-                      ", from which this one, " + text_of(node_.cluster()) +
-                      ", was recovered; it joins by itself, unless a majority of that cluster is "
-                      "running: then there are two clusters; stop the nodes of one, and start them "
-                      "again with --join naming a node of the other" +
-                      (node_.has_disk() ? ", and with empty data directories" : ""));
-  tell_refounded(now, from, other);
+void QuorumRecovery::on_standing(const Peer& from, const Standing& standing) {
+  if (recovery_ && standing.answer == recovery_->nonce()) recovery_->on_starting(from.address);
 }
 
 void QuorumRecovery::on_link_up(Instant now, const std::string& address) {
@@ -320,22 +290,14 @@ void QuorumRecovery::tell_refounded(Instant now, const Peer& to, ClusterId ances
   node_.peers().post(to.address, to.id, Refounded{ancestor});
 }
 
+// Requires: Meetings has admitted it.
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
                                 const Refounded& refounded) {
   // Also one that has the state, and that nobody can let in any more.
   if (!node_.has_replica() || heading.destination != node_.id()) return;
   // Who has a quorum is the cluster, whatever somebody far away was told.
   if (refounded.ancestor != node_.cluster() || heading.cluster == node_.cluster()) return;
-  if (!is_cluster_lost(node_, membership_, now)) {
-    if (!others_.may_tell_of(now, from.address)) return;
-    node_.log().warning(
-        "the node at " + from.address + " was recovered from this cluster, " +
-        text_of(node_.cluster()) + ", as " + text_of(heading.cluster) +
-        ", though a majority of this one is running: there are two clusters; stop the nodes of "
-        "one, and start them again with --join naming a node of the other" +
-        (node_.has_disk() ? ", and with empty data directories" : ""));
-    return;
-  }
+  if (!is_cluster_lost(node_, membership_, now)) return;
   node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +
                       "; this node discards its data and joins it");
   if (recovery_) {

@@ -33,10 +33,10 @@ class QuorumRecovery {
   void stop();
   Revision inherited() const { return others_.inherited(); }
 
-  // Sees each message, to notice nodes of other clusters.
-  void meet(Instant now, const Peer& from, const Frame& frame);
+  // A node that is starting from its disk answers a survey with a Standing.
+  void on_standing(const Peer& from, const Standing& standing);
   void on_link_up(Instant now, const std::string& address);
-  // `from`, a node of `cluster`, has asked whether it is still a member.
+  // `from`, a node of `cluster`, has asked to join, or whether it is still a member.
   void answer_if_left_behind(Instant now, const Peer& from, ClusterId cluster);
 
   void on_message(Instant now, const Peer& from, const Heading& heading,

@@ -6,7 +6,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/limits.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
 #include "node/report/text.h"
@@ -16,8 +15,12 @@ namespace {
 
 // How long a node waits for silent addresses, one of which may have a recovered cluster.
 constexpr Duration kRestartPatience = std::chrono::seconds(5);
+// An only member waits this long after the last answer of another cluster.
+constexpr Duration kConflictLifetime = std::chrono::seconds(5);
 // Tells these questions from those of the bootstrap, which count up from 1.
 constexpr uint64_t kRestartQuestionBit = uint64_t{1} << 62U;
+
+}  // namespace
 
 std::vector<std::string> stored_addresses(const Found& found) {
   std::vector<std::string> addresses = found.heir.members;
@@ -29,8 +32,6 @@ std::vector<std::string> stored_addresses(const Found& found) {
   }
   return addresses;
 }
-
-}  // namespace
 
 const Found& Restart::found() const {
   return node_.persistence()->found();
@@ -53,7 +54,9 @@ bool Restart::lacks_quorum(Instant now) const {
 
 bool Restart::turn(Instant now) {
   if (stage_ == Stage::kLoading && !node_.persistence()->is_loading()) on_loaded(now);
-  if (stage_ == Stage::kAsking && has_asked_enough(now)) decide();
+  if (stage_ == Stage::kWrongCluster || (stage_ == Stage::kAsking && has_asked_enough(now))) {
+    decide(now);
+  }
   if (stage_ == Stage::kSyncing && node_.persistence()->is_synced()) return act(now);
   const bool has_joined = stage_ == Stage::kJoining && node_.has_replica();
   if (has_joined || (is_survivor() && node_.cluster() != found().cluster)) stage_ = Stage::kOver;
@@ -70,6 +73,8 @@ void Restart::on_loaded(Instant now) {
     founding_.start(now);
     return;
   }
+  // A joiner takes the place of the member that has its name.
+  if (const std::string& name = node_.options().disk->name(); !name.empty()) node_.set_name(name);
   founding_.add_known(stored_addresses(found()));
   if (!keeps_id()) {
     node_.log().warning(why_not_resumed() +
@@ -84,12 +89,49 @@ bool Restart::has_asked_enough(Instant now) const {
   if (!found().has_state || !way_in_.empty() || questions_.empty()) return true;
   // After a restart of all nodes, the intact ones need time for an election.
   if (!keeps_id() && now - heard_ < node_.timeouts().no_quorum) return false;
-  const bool all_answered = std::ranges::all_of(
-      questions_, [](const auto& question) { return question.second.is_answered; });
-  return (all_answered && founding_.resolved()) || now - heard_ >= kRestartPatience;
+  if (now - heard_ >= kRestartPatience) return true;
+  // Nodes that are started together need a moment to listen.
+  const bool counts_refusals = now - heard_ >= node_.timeouts().silence;
+  const auto is_answered = [&](const std::string& address) {
+    const auto question = questions_.find(address);
+    return (question != questions_.end() && question->second.answered_by) ||
+           (counts_refusals && node_.peers().is_refused(address));
+  };
+  return founding_.resolved() && std::ranges::all_of(addresses_to_ask(), is_answered);
 }
 
-void Restart::decide() {
+// A list may have this node under a DNS name or an alias, at which it has answered itself.
+bool Restart::names_this_node(const std::vector<std::string>& list) const {
+  return std::ranges::any_of(list_.addresses_of(list), [&](const std::string& address) {
+    const auto question = questions_.find(address);
+    return address == node_.options().address ||
+           (question != questions_.end() && question->second.answered_by == node_.id());
+  });
+}
+
+// Describes the cluster that an only member's --join means instead of its own; empty: none.
+std::string Restart::conflict(Instant now) const {
+  if (!keeps_id() || found().members.servers.size() != 1) return "";
+  if (!node_.options().shard.empty() || list_.is_replaced()) return "";
+  for (const auto& [address, question] : questions_) {
+    if (now >= question.conflict_until) continue;
+    // Otherwise an unrelated cluster has been given an address that this one used to have.
+    if (names_this_node(question.list) || !names_this_node(list_.entries())) {
+      return question.other_cluster;
+    }
+  }
+  return "";
+}
+
+void Restart::decide(Instant now) {
+  if (const std::string other = conflict(now); !other.empty()) {
+    withheld_for_ =
+        found().directory + " holds a cluster of one, but --join leads elsewhere: " + other;
+    if (std::exchange(stage_, Stage::kWrongCluster) == Stage::kAsking) {
+      node_.log().error(why_withheld().second);
+    }
+    return;
+  }
   stage_ = Stage::kSyncing;
   if (keeps_id()) node_.persistence()->resume();
 }
@@ -114,11 +156,11 @@ bool Restart::act(Instant now) {
 }
 
 void Restart::beat(Instant now, bool is_fetching) {
-  if (stage_ == Stage::kLoading || stage_ == Stage::kSyncing) return;
+  if (stage_ == Stage::kLoading || stage_ == Stage::kSyncing || is_withheld_copy()) return;
   if (stage_ == Stage::kJoining && (is_fetching || node_.has_replica())) heard_ = now;
   ask();
   if (lacks_quorum(now)) {
-    if (!std::exchange(has_advised_, true)) node_.log().error(advice());
+    if (!std::exchange(has_advised_, true)) node_.log().error(advice(now));
   } else if (stage_ == Stage::kJoining && now - heard_ >= node_.timeouts().no_quorum) {
     node_.log().warning("the cluster has no leader that could admit this node; loading " +
                         found().directory + " again, in case a recovery needs its data");
@@ -126,9 +168,28 @@ void Restart::beat(Instant now, bool is_fetching) {
   }
 }
 
+// ---- copies ----
+
+bool Restart::may_be_copy(Instant now) const {
+  if (stage_ != Stage::kJoining || node_.has_replica() || now < listed_leader_until_) return false;
+  const consensus::Server* const stored = found().members.find(found().member);
+  const auto self = stored != nullptr ? decode_description(stored->description) : std::nullopt;
+  return !self || self->address != node_.options().address;
+}
+
+// Nothing is stored, because the refused node may be the original.
+void Restart::withhold_copy(const std::string& original) {
+  stage_ = Stage::kCopy;
+  withheld_for_ =
+      found().directory + " is a copy of " + node_.options().name + ", which runs at " + original;
+  node_.log().error(why_withheld().second);
+  founding_.joined();  // so that it asks nobody
+  for (const auto& [address, question] : questions_) node_.peers().forget(address);
+}
+
 // ---- questions and answers ----
 
-void Restart::ask() {
+std::set<std::string> Restart::addresses_to_ask() const {
   std::set<std::string> addresses = founding_.addresses_to_ask();
   if (is_survivor()) {
     // Members may return at other addresses.
@@ -136,6 +197,11 @@ void Restart::ask() {
     for (std::string& one : node_.peers().addresses_of_members()) addresses.insert(std::move(one));
   }
   addresses.erase(node_.options().address);
+  return addresses;
+}
+
+void Restart::ask() {
+  const std::set<std::string> addresses = addresses_to_ask();
   std::erase_if(questions_, [&](const auto& asked) { return !addresses.contains(asked.first); });
   Standing standing = founding_.standing(Nonce(), "");
   for (const std::string& address : addresses) {
@@ -150,7 +216,7 @@ bool Restart::consume(Instant now, const std::string& address, const Frame& fram
   const Heading& heading = frame.heading;
   const bool is_loaded = stage_ != Stage::kLoading;
   if (const auto* standing = std::get_if<Standing>(&frame.message)) {
-    if (take_answer(now, address, heading.cluster, *standing)) return true;
+    if (take_answer(now, address, heading, *standing)) return true;
     if (standing->question && is_starting()) answer(address, heading, standing->question);
   } else if (node_.has_replica()) {
     return false;
@@ -182,28 +248,26 @@ void Restart::answer(const std::string& address, const Heading& heading, Nonce q
 }
 
 // False: it answers no question of this part.
-bool Restart::take_answer(Instant now, const std::string& address, ClusterId cluster,
+bool Restart::take_answer(Instant now, const std::string& address, const Heading& heading,
                           const Standing& standing) {
+  const ClusterId cluster = heading.cluster;
   const auto asked = std::ranges::find_if(
       questions_, [&](const auto& question) { return question.second.nonce == standing.answer; });
   if (asked == questions_.end()) return false;
   if (standing.phase == Phase::kMember && !cluster) return true;
-  asked->second.is_answered = true;
+  Question& question = asked->second;
+  question.answered_by = heading.source;
+  question.answered = now;
+  question.list = standing.list;
   node_.wake();
-  if (cluster && found().cluster && cluster != found().cluster) {
-    const bool is_ancestor = std::ranges::count(found().ancestors, cluster) > 0;
-    // A founder may meet a copy that has not forked, and the other way round.
-    if (!node_.options().split_from.empty()) return true;
-    if (!is_ancestor && unrelated_.size() < kMembersMax && unrelated_.insert(cluster).second) {
-      node_.log().warning("the node at " + address + " is of cluster " + text_of(cluster) +
-                          ", but " + found().directory + " has the data of cluster " +
-                          text_of(found().cluster) +
-                          "; this node keeps its files, and does not join. Only a node with an "
-                          "empty data directory can join another cluster");
-    }
-    return true;
+  const bool is_listed = list_.addresses().contains(asked->first);
+  if (meetings_.on_answer(now, address, cluster, standing) && is_listed) {
+    question.other_cluster = meetings_.describe(address, cluster);
+    question.conflict_until = now + kConflictLifetime;
   }
+  if (cluster && found().cluster && cluster != found().cluster) return true;
   if (standing.leader.empty()) return true;
+  if (is_listed) listed_leader_until_ = now + node_.timeouts().no_quorum;
   way_in_ = standing.leader;
   heard_ = now;
   if (found().cluster && !keeps_id()) joining_.turn_to(way_in_);
@@ -235,8 +299,35 @@ std::string Restart::why_not_resumed() const {
                                 : directory + " is damaged (" + found().damage + ")";
 }
 
-std::string Restart::advice() const {
+std::pair<HealthCode, std::string> Restart::why_withheld() const {
+  if (!is_withheld_copy()) {
+    return {HealthCode::kWrongCluster,
+            withheld_for_ + "; correct --join, or " + std::string(kKeepOneCluster)};
+  }
+  return {HealthCode::kCopy,
+          withheld_for_ +
+              "; stop this node, and read the copy with `ram dump --data-dir`. If this "
+              "node is the original, stop the other one, and then restart this one"};
+}
+
+// Only a node that has resumed answers under its member id.
+bool Restart::hears_majority(Instant now) const {
+  const auto answers = [&](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter &&
+           std::ranges::any_of(questions_, [&](const auto& asked) {
+             return asked.second.answered_by == server.id &&
+                    now - asked.second.answered < node_.timeouts().no_quorum;
+           });
+  };
+  const consensus::Configuration& members = found().members;
+  return static_cast<size_t>(std::ranges::count_if(members.servers, answers)) >= members.majority();
+}
+
+std::string Restart::advice(Instant now) const {
   const std::string cause = why_not_resumed() + ", and there is no leader to repair it from. ";
+  if (hears_majority(now)) {
+    return cause + "A majority of the voters is running, so wait for its election";
+  }
   const std::string& client = node_.options().client;
   const std::string command =
       "`ram recover " + (client.empty() ? "" : client + " ") + "--others-are-dead`";
@@ -260,11 +351,12 @@ std::string Restart::waiting_for(Instant now) const {
   if (stage_ == Stage::kSyncing) {
     return (node_.persistence()->is_full() ? "room in " : "a write to ") + found().directory;
   }
-  if (lacks_quorum(now)) return "a leader: " + advice();
+  if (lacks_quorum(now)) return "a leader: " + advice(now);
+  if (is_withheld()) return "an operator: " + withheld_for_;
   if (stage_ != Stage::kAsking) return "";
   std::vector<std::string> silent;
   for (const auto& [address, question] : questions_) {
-    if (!question.is_answered) silent.push_back(address);
+    if (!question.answered_by) silent.push_back(address);
   }
   return silent.empty() ? "a leader" : "other members; no answer from " + as_line(silent);
 }

@@ -8,6 +8,10 @@
 // - Otherwise it waits, and offers its readable data to `ram recover`.
 //
 // To change between the last two, the incarnation ends and the next one loads the directory again.
+//
+// Two mistakes withhold the start (docs/internals/identity.md): the directory is a copy of a
+// running node's, or this node is an only member and its list means another cluster.
+//
 // A node that has data, or does not know yet, never answers a bootstrap as fresh.
 //
 // One thread.
@@ -17,29 +21,44 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "node/local_node.h"
 #include "node/membership/departure.h"
 #include "node/membership/founding.h"
+#include "node/membership/join_list.h"
 #include "node/membership/joining.h"
+#include "node/membership/meetings.h"
 
 namespace ram::node {
 
 struct Found;
 
+// Where the other members were, and those of a cluster that was recovered from them.
+std::vector<std::string> stored_addresses(const Found& found);
+
 class Restart {
  public:
   // All references outlive this object.
-  Restart(LocalNode& node, Founding& founding, Joining& joining, Departure& departure)
+  Restart(LocalNode& node, Founding& founding, Joining& joining, Departure& departure,
+          const JoinList& list, Meetings& meetings)
       : node_(node),
         founding_(founding),
         joining_(joining),
         departure_(departure),
+        list_(list),
+        meetings_(meetings),
         stage_(node.options().disk != nullptr ? Stage::kLoading : Stage::kOver) {}
 
   bool is_over() const { return stage_ == Stage::kOver; }
   // The node has not yet acted on what it found.
   bool is_starting() const { return stage_ <= Stage::kSyncing; }
+  // It is starting, and waits for an operator.
+  bool is_withheld() const { return stage_ == Stage::kWrongCluster || is_withheld_copy(); }
+  bool is_withheld_copy() const { return stage_ == Stage::kCopy; }
+  // Requires: is_withheld().
+  std::pair<HealthCode, std::string> why_withheld() const;
   bool is_survivor() const { return stage_ == Stage::kSurviving; }
   // The node cannot resume, and has found no leader to admit it.
   bool lacks_quorum(Instant now) const;
@@ -47,6 +66,11 @@ class Restart {
   ClusterId own_cluster() const;
   // For the status. Empty: the node waits like any other.
   std::string waiting_for(Instant now) const;
+
+  // The node has lost its id and has moved, and its list does not lead to its cluster's leader.
+  bool may_be_copy(Instant now) const;
+  // This incarnation calls and answers nobody from now on. Requires: may_be_copy().
+  void withhold_copy(const std::string& original);
 
   // These require !is_over().
   // In each pass. True: the caller must start a replica from the loaded data.
@@ -56,36 +80,57 @@ class Restart {
   bool consume(Instant now, const std::string& address, const Frame& frame);
 
  private:
-  enum class Stage : uint8_t { kLoading, kAsking, kSyncing, kJoining, kSurviving, kOver };
+  enum class Stage : uint8_t {
+    kLoading,
+    kAsking,
+    kWrongCluster,
+    kCopy,
+    kSyncing,
+    kJoining,
+    kSurviving,
+    kOver
+  };
 
   struct Question {
     Nonce nonce;
-    bool is_answered = false;
+    // The rest is of the latest answer.
+    NodeId answered_by;  // none: there was none
+    Instant answered{};
+    std::vector<std::string> list;
+    std::string other_cluster;  // describes the last answer of one
+    Instant conflict_until = Instant::min();
   };
 
   const Found& found() const;
   bool keeps_id() const;
   void on_loaded(Instant now);
+  std::set<std::string> addresses_to_ask() const;
   void ask();
   bool has_asked_enough(Instant now) const;
-  void decide();
+  bool names_this_node(const std::vector<std::string>& list) const;
+  std::string conflict(Instant now) const;
+  void decide(Instant now);
   bool act(Instant now);
   void answer(const std::string& address, const Heading& heading, Nonce question);
-  bool take_answer(Instant now, const std::string& address, ClusterId cluster,
+  bool take_answer(Instant now, const std::string& address, const Heading& heading,
                    const Standing& standing);
   void on_recovered(Instant now, const std::string& address, ClusterId heir);
   std::string why_not_resumed() const;
-  std::string advice() const;
+  bool hears_majority(Instant now) const;
+  std::string advice(Instant now) const;
 
   LocalNode& node_;
   Founding& founding_;
   Joining& joining_;
   Departure& departure_;
+  const JoinList& list_;
+  Meetings& meetings_;
   Stage stage_;
-  std::map<std::string, Question> questions_;  // by address
-  std::set<ClusterId> unrelated_;              // that the log has named
-  std::string way_in_;                         // the address of a leader, or of a recovered node
-  Instant heard_{};                            // when that was last confirmed, or the load ended
+  std::map<std::string, Question> questions_;     // by address
+  std::string way_in_;                            // the address of a leader, or of a recovered node
+  Instant heard_{};                               // when that was last confirmed, or the load ended
+  Instant listed_leader_until_ = Instant::min();  // a listed node has named a leader
+  std::string withheld_for_;                      // what is wrong
   bool was_recovered_elsewhere_ = false;
   bool has_advised_ = false;
 };

@@ -418,7 +418,8 @@ void fields(auto io, Is<SyncQuery> auto& m) {
 }
 
 void fields(auto io, Is<DiskReport> auto& m) {
-  io(m.synced, m.is_full);
+  io(m.synced);
+  io.choice(m.state, DiskReport::State::kSlow);
 }
 
 void fields(auto io, Is<ShardHint> auto& m) {
@@ -454,6 +455,16 @@ void fields(auto io, Is<ShardPublish> auto& m) {
 }
 
 void fields(auto /*io*/, Is<StableDemand> auto& /*m*/) {}
+
+void fields(auto io, Is<ResourceReport> auto& m) {
+  io.list(m.members, kMembersMax, [&](auto& one) {
+    io(one.member);
+    io.number(one.resident_bytes, INT64_MAX);
+    io.number(one.cpu_percent, INT64_MAX);
+    io.number(one.disk_bytes, INT64_MAX);
+    io.number(one.disk_free_bytes, INT64_MAX);
+  });
+}
 
 // ---- the frame ----
 

@@ -37,6 +37,7 @@
 #include "node/peer/progress_messages.h"
 #include "node/peer/shard_messages.h"
 #include "node/peer/status_report.h"
+#include "node/report/resource_report.h"
 #include "store/key_usage.h"
 
 namespace ram::node {
@@ -494,11 +495,13 @@ struct SyncQuery {
 };
 
 // The answer. With `synced` 0, it goes to all members with each heartbeat while the sender's disk
-// is full. From level 3 on.
+// is full, delayed or slow. From level 3 on.
 struct DiskReport {
   static constexpr uint8_t kKind = 52;
+  // The last two say that a write has waited for Timeouts::disk_delay or disk_slow. From level 4.
+  enum class State : uint8_t { kOk, kFull, kDelayed, kSlow };
   LogIndex synced;
-  bool is_full = false;
+  State state = State::kOk;
 };
 
 // Kinds 53 to 58: shard_messages.h.
@@ -509,17 +512,21 @@ struct StableDemand {
   static constexpr uint8_t kKind = 59;
 };
 
+// Kind 60: report/resource_report.h.
+
 // In the order of their kinds.
-using PeerMessage = std::variant<
-    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
-    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
-    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
-    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
-    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
-    DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
-    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
-    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand>;
+using PeerMessage =
+    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
+                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
+                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
+                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
+                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
+                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
+                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink, ProgressQuery,
+                 ProgressAnswer, ImpairmentReport, RelayLoss, KeyTouches, IncarnationRefused,
+                 MemberAddresses, SyncQuery, DiskReport, ShardHint, SplitQuestion, SplitAnswer,
+                 ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand, ResourceReport>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

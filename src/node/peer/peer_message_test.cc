@@ -155,14 +155,15 @@ std::vector<PeerMessage> all_kinds() {
           IncarnationRefused{IncarnationRefused::Reason::kClone},
           MemberAddresses{{"a:1", "b:2"}},
           SyncQuery{LogIndex(9), Term(3)},
-          DiskReport{LogIndex(9), true},
+          DiskReport{LogIndex(9), DiskReport::State::kFull},
           ShardHint{{1, 2}, true, shard, {shard}},
           SplitQuestion{{1, 2}, "a", shard, Revision(300), true},
           SplitAnswer{{1, 2}, Revision(300), true},
           ShardProbe{"b"},
           ShardProbeAnswer{"b", true},
           ShardPublish{{1, 2}, 9, "c", "hi"},
-          StableDemand{}};
+          StableDemand{},
+          ResourceReport{{{NodeId(2), 300, 4, 5, 6}}}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -311,7 +312,8 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "38 0162",
       "39 0162 01",
       "3a" + id + "09 0163 026869",
-      "3b"};
+      "3b",
+      "3c 01 0200000000000000 ac02 04 05 06"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
   EXPECT_EQ(kinds.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";

@@ -164,6 +164,11 @@ void Peers::post_as(ClusterId cluster, const std::string& address, NodeId to,
   network_.send(address, lane_of(message), encode_frame(heading_to(cluster, to), message));
 }
 
+void Peers::post_as_stranger(const std::string& address, const PeerMessage& message) {
+  const Heading heading{ClusterId(), resumed_incarnation_ ? resumed_incarnation_ : self_, NodeId()};
+  network_.send(address, lane_of(message), encode_frame(heading, message));
+}
+
 void Peers::reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
                      const PeerMessage& message) {
   Heading back = heading_to(cluster, heading.source);

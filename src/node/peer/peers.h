@@ -63,6 +63,8 @@ class Peers {
   // The same, as one of `cluster`.
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
+  // As a node without a cluster or a member id, which no receiver takes for one of its members.
+  void post_as_stranger(const std::string& address, const PeerMessage& message);
   // To the very incarnation that sent a frame with `heading`, although another may be heard.
   void reply(const std::string& address, const Heading& heading, const PeerMessage& message) {
     reply_as(cluster_, address, heading, message);
@@ -83,6 +85,7 @@ class Peers {
   // Opens the links that this node would need after an election, so that no handshake delays it.
   void connect_voters();
   void connect(const std::string& address, Lane lane) { network_.connect(address, lane); }
+  void forget(const std::string& address) { network_.forget(address); }
 
   // ---- what is known ----
 
@@ -94,6 +97,7 @@ class Peers {
   std::optional<Instant> last_heard(NodeId member) const;
   // Whether `address` is that of `member`, or of the carrier that relays to it.
   bool is_routed_via(NodeId member, const std::string& address) const;
+  bool is_refused(const std::string& address) const { return network_.is_refused(address); }
   bool heard_directly(Instant now, NodeId member) const;
 
  private:

@@ -21,7 +21,7 @@ struct Resources {
 
 // A member sends its own figures to the leader, which sends those of all to all. From level 4 on.
 struct ResourceReport {
-  static constexpr uint8_t kKind = 70;
+  static constexpr uint8_t kKind = 60;
   std::vector<Resources> members;
 };
 

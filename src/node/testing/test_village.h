@@ -138,6 +138,7 @@ class Village {
   void run(Duration time) {
     const Instant end = now_ + time;
     for (; now_ < end; now_ += 1ms) {
+      if (before_step_) before_step_();
       while (!letters_.empty() && letters_.begin()->first <= now_) {
         const Letter letter = std::move(letters_.begin()->second);
         letters_.erase(letters_.begin());
@@ -265,6 +266,10 @@ class Village {
   void configure(std::function<void(size_t at, CoreOptions&)> edit) {
     configure_ = std::move(edit);
   }
+  // Runs in each millisecond.
+  void before_each_step(std::function<void()> hook) { before_step_ = std::move(hook); }
+  // What is sent to `name` goes to `at`, as with a DNS name.
+  void add_alias(const std::string& name, size_t at) { aliases_[name] = list_[at]; }
   // All three from the next process on.
   void set_memory(size_t at, size_t bytes_max, WhenFull when_full = WhenFull::kRefuse) {
     houses_[at].memory_bytes_max = bytes_max;
@@ -320,8 +325,10 @@ class Village {
   struct Wire final : Network {
     Village* village = nullptr;
     size_t at = 0;
-    void send(const std::string& address, Lane lane, Pieces frame) override {
+    void send(const std::string& name, Lane lane, Pieces frame) override {
       if (village->houses_[at].cut_off) return;
+      const auto alias = village->aliases_.find(name);
+      const std::string& address = alias == village->aliases_.end() ? name : alias->second;
       SharedBytes bytes = joined(frame);
       const std::optional<Frame> sent = decode_frame(bytes);
       if (sent && std::holds_alternative<StateRequest>(sent->message)) {
@@ -336,6 +343,13 @@ class Village {
       village->letters_.emplace(
           std::max(village->arrival(at, address, lane, bytes.size()), village->resumes_at(at)),
           Letter{{village->houses_[at].id, village->list_[at]}, address, std::move(bytes)});
+    }
+    bool is_refused(const std::string& address) const override {
+      for (size_t i = 0; i < village->list_.size(); ++i) {
+        const House& house = village->houses_[i];
+        if (village->list_[i] == address) return !house.core && !house.cut_off;
+      }
+      return false;
     }
     void forget(const std::string&) override {}
   };
@@ -391,6 +405,8 @@ class Village {
 
   const CoreLimits limits_;
   std::function<void(size_t, CoreOptions&)> configure_;
+  std::function<void()> before_step_;
+  std::map<std::string, std::string> aliases_;
   uint64_t last_seed_ = 0;
   std::vector<std::string> list_;
   std::set<std::pair<std::string, std::string>> cuts_;
