@@ -27,7 +27,8 @@ ram_layer(NAME node
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
-          report/reporter.cc report/text.cc report/verdict.cc shards/repair_plan.cc
+          report/findings.cc report/reporter.cc report/text.cc report/verdict.cc
+          shards/repair_plan.cc
           shards/slot_sweep.cc
           shards/copies.cc shards/hints.cc shards/parent_search.cc shards/publish_forwarding.cc
           shards/shard_log.cc shards/shard_requests.cc shards/split.cc

@@ -47,34 +47,18 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
                  .saving = own.is_saving,
                  .last_save_failed = own.has_last_save_failed,
                  .last_save_ms = static_cast<int64_t>(own.last_save),
-                 .changes_since_save = own.changes_since_save};
-  if (!node.has_replica()) return;
-  bool is_wanted = false;
-  for (const consensus::Server& server : node.replica().latest().servers) {
-    if (server.role != consensus::Role::kVoter) continue;
-    const DiskState state = disk_state_of(node, server, now);
-    is_wanted = is_wanted || state != DiskState::kOff;
-    if (state != DiskState::kFull) continue;
-    if (const auto description = decode_description(server.description)) {
-      status.impairments.push_back(std::string(kDiskFullOn) + description->name);
-    }
-  }
-  if (!is_wanted || own.is_durable) return;
-  status.impairments.emplace_back(
-      node.machine().level() < kLevelThree
-          ? "the cluster is not durable until the upgrade is finalized"
-          : "the cluster is not durable, because no majority of the voters has its data on disk");
+                 .changes_since_save = own.changes_since_save,
+                 .free_bytes = own.free_bytes,
+                 .damaged_files = own.damaged_files};
 }
 
 }  // namespace
 
-NodeStatus Reporter::status(Instant now, bool) const {
+NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
   NodeStatus status = figures(now);
-  judge(status, {});
+  judge(status, findings(now, status, is_called_as_shard));
   return status;
 }
-
-void Reporter::on_message(Instant, const Peer&, const Heading&, const ResourceReport&) {}
 
 NodeStatus Reporter::figures(Instant now) const {
   NodeStatus status;
@@ -99,9 +83,10 @@ NodeStatus Reporter::figures(Instant now) const {
     const std::vector<std::string> seen = membership_.founding().members_seen(now);
     if (membership_.joining().refusal().empty() && !seen.empty() &&
         membership_.founding().two_clusters(now).empty()) {
-      status.waiting_for = "the cluster of " + seen.front() +
-                           " to let this node in; if that node is in state no-quorum, run "
-                           "`ram recover` there first (docs/operating/quorum-loss.md)";
+      status.waiting_for =
+          "the cluster of " + seen.front() +
+          " to let this node in; if that node is in state no-quorum, `ram status` there "
+          "says what to do (docs/operating/quorum-loss.md)";
     }
     if (membership_.joining().refusal().empty() && seen.empty() && !membership_.may_bootstrap()) {
       status.waiting_for =
@@ -334,6 +319,7 @@ void Reporter::report_health(NodeStatus& status) const {
 }
 
 std::string Reporter::why_no_quorum(Instant now) const {
+  if (std::string why = availability_.why_no_leader(now); !why.empty()) return why;
   std::string missing;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     // Who is there asks for votes in each two election timeouts, or is asked.
@@ -378,11 +364,47 @@ void Reporter::look_at_members(Instant now) {
     }
     states.emplace(server.id, state_of(now, server));
   }
+  if (resources_.take_turn(now)) share_resources(now);
   const bool changed = state_times_.look(now, states);
   if (node_.leader_watch().leads(node_.replica())) {
     view_.report(node_.context(now), changed, [&] { return member_statuses(now); });
   } else if (!node_.leader() || node_.silence(now) >= node_.timeouts().silence) {
     view_.probe(node_.context(now), self_reported(node_.id()));
+  }
+}
+
+// A node without a server measures nothing, but as the leader it passes on what the others tell it.
+void Reporter::share_resources(Instant now) {
+  if (node_.options().server_status) {
+    const ServerStatus server = node_.options().server_status();
+    const DiskStatus disk = disk_status_of(node_, now);
+    resources_.update(now, {node_.id(), server.clients * 0, 0, disk.bytes, disk.free_bytes});
+  }
+  if (node_.machine().level() < kLevelFour) return;
+  const std::vector<consensus::Server>& servers = node_.replica().latest().servers;
+  ResourceReport report;
+  for (const consensus::Server& server : servers) {
+    const Resources* const known = resources_.of(server.id);
+    if (known != nullptr && (node_.leads() || server.id == node_.id())) {
+      report.members.push_back(*known);
+    }
+  }
+  if (report.members.empty()) return;
+  for (const consensus::Server& server : servers) {
+    if (server.id != node_.id() && (node_.leads() || server.id == node_.leader())) {
+      node_.peers().post_to(server.id, report);
+    }
+  }
+}
+
+void Reporter::on_message(Instant now, const Peer& from, const Heading& heading,
+                          const ResourceReport& report) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  for (const Resources& told : report.members) {
+    // Only the leader speaks for others.
+    if (told.member == node_.id() || (told.member != from.id && from.id != node_.leader()))
+      continue;
+    if (node_.replica().latest().find(told.member) != nullptr) resources_.update(now, told);
   }
 }
 
@@ -449,6 +471,11 @@ std::vector<Member> Reporter::members(Instant now) const {
       member.delayed_ms = reported->delayed_ms;
     }
     member.server = self_reported(server.id).server;
+    if (const Resources* const used = resources_.of(server.id);
+        used != nullptr && member.server && member.state != MemberState::kSilent) {
+      member.disk_bytes = used->disk_bytes;
+      member.disk_free_bytes = used->disk_free_bytes;
+    }
     members.push_back(std::move(member));
   }
   if (node_.leads()) add_candidates(now, members);

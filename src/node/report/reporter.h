@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -66,7 +65,7 @@ class Reporter {
   NodeStatus figures(Instant now) const;
   std::vector<Finding> findings(Instant now, const NodeStatus& status,
                                 bool is_called_as_shard) const;
-  std::optional<Resources> own_resources(Instant now) const;
+  void share_resources(Instant now);
   void add_candidates(Instant now, std::vector<Member>& members) const;
   NoLease why_no_lease(Instant now) const;
   NoLease why_no_lease(Instant now, NodeId member) const;

@@ -150,10 +150,15 @@ void add_health_reason(NodeStatus& status, HealthCode code, std::string_view sum
 void node::judge(NodeStatus& status, std::span<const Finding> findings) {
   status.health = Health::kOk;
   const std::vector<std::string> impairments = std::exchange(status.impairments, {});
+  judge_state(status, /*is_explained=*/std::ranges::any_of(findings, [](const Finding& found) {
+                return found.code == HealthCode::kCopy || found.code == HealthCode::kWrongCluster;
+              }));
+  const bool is_up = status.health != Health::kDown;
   for (const Finding& found : findings) {
+    // A node that is not current may only lack the table of its shard so far.
+    if (found.code == HealthCode::kShardUnserved && !is_up) continue;
     add_health_reason(status, found.code, found.summary, found.advice);
   }
-  judge_state(status, /*is_explained=*/status.health == Health::kDown);
   judge_voters(status);
   for (const std::string& impairment : impairments) {
     add_health_reason(status, HealthCode::kMemberImpaired, impairment,

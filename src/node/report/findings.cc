@@ -1,0 +1,103 @@
+// The conditions that the parts of a node find, for the verdict (verdict.h).
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/membership/fixed_options.h"
+#include "node/peer/member_description.h"
+#include "node/persistence/disk_reports.h"
+#include "node/persistence/persistence.h"
+#include "node/report/reporter.h"
+
+namespace ram::node {
+namespace {
+
+constexpr size_t kVotersForOneFailure = 3;
+
+// `text` is "WHAT IS WRONG; WHAT TO DO", or empty if nothing is wrong.
+void add_finding(std::vector<Finding>& found, HealthCode code, const std::string& text) {
+  if (text.empty()) return;
+  const size_t end = text.find("; ");
+  found.push_back(
+      {code, text.substr(0, end), end == std::string::npos ? "" : text.substr(end + 2)});
+}
+
+void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
+                       std::vector<Finding>& found) {
+  bool is_wanted = false;
+  for (const consensus::Server& server : node.replica().latest().servers) {
+    if (server.role != consensus::Role::kVoter) continue;
+    const DiskState state = disk_state_of(node, server, now);
+    is_wanted = is_wanted || state != DiskState::kOff;
+    if (state != DiskState::kFull) continue;
+    if (const auto description = decode_description(server.description)) {
+      found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + description->name,
+                       "delete keys, or free some space there"});
+    }
+  }
+  if (!is_wanted || is_durable) return;
+  add_finding(found, HealthCode::kNotDurable,
+              node.machine().level() < kLevelThree
+                  ? "the cluster is not durable until the upgrade is finalized; upgrade all nodes, "
+                    "and run `ram raise`"
+                  : "the cluster is not durable, because no majority of the voters has its data on "
+                    "disk; restart each voter that has no --data-dir with one, one at a time");
+}
+
+void find_few_voters(const LocalNode& node, const std::vector<std::string>& list,
+                     std::vector<Finding>& found) {
+  const consensus::Configuration& members = node.replica().latest();
+  if (members.voters() >= kVotersForOneFailure ||
+      node.machine().parameters().voters_max < kVotersForOneFailure) {
+    return;
+  }
+  std::set<std::string> listed(list.begin(), list.end());
+  for (const consensus::Server& server : members.servers) {
+    if (may_vote(server.description)) continue;
+    if (const auto description = decode_description(server.description)) {
+      listed.erase(description->address);
+    }
+  }
+  const size_t named = std::max(listed.size(), node.options().expect);
+  if (named < kVotersForOneFailure) return;
+  found.push_back({HealthCode::kFewVoters,
+                   std::string(members.voters() == 1 ? "there is only one voter"
+                                                     : "there are only two voters") +
+                       " of the " + std::to_string(named) +
+                       " nodes that were configured, so one failure stops the cluster",
+                   "start the missing nodes, or correct --join and --expect if they are gone for "
+                   "good"});
+}
+
+}  // namespace
+
+std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
+                                        bool is_called_as_shard) const {
+  std::vector<Finding> found;
+  for (const auto& [code, text] : membership_.identity_reasons(now)) add_finding(found, code, text);
+  for (const std::string& text : slow_disk_reasons(node_, now)) {
+    add_finding(found, HealthCode::kDiskSlow, text);
+  }
+  if (const Persistence* const disk = node_.persistence()) {
+    add_finding(found, HealthCode::kDiskLow, disk->low_space());
+  }
+  if (!node_.has_replica()) return found;
+  find_disk_trouble(node_, now, status.durable, found);
+  find_few_voters(node_, membership_.join_list().entries(), found);
+  add_finding(found, HealthCode::kOptionsIgnored, ignored_options_note(node_));
+  // The server finds every other state of a shard in its table, which this one has lost.
+  const bool is_known_to_parent =
+      !node_.options().split_from.empty() && membership_.may_bootstrap();
+  if (!node_.options().shard.empty() && !node_.machine().shards().self &&
+      (is_called_as_shard || is_known_to_parent)) {
+    found.push_back({HealthCode::kShardUnserved, "this shard is in doubt, and serves no keys",
+                     "it has lost its data, so run `ram shard repair --accept-loss`, and then load "
+                     "a dump"});
+  }
+  return found;
+}
+
+}  // namespace ram::node
