@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <chrono>
 #include <optional>
 #include <set>
 #include <string>
@@ -24,7 +23,6 @@ constexpr size_t kTablesListed = 1000;
 constexpr size_t kKeysListed = 100;
 // A request visits at most so many keys in search of a prefix, since probes share its thread.
 constexpr size_t kKeysVisited = 50'000;
-constexpr std::chrono::milliseconds kBarrierTimeout{500};
 // The cursor of an ordered table is this character and the last key that was visited.
 constexpr char kAfterKey = '>';
 
@@ -62,12 +60,10 @@ void add_empty_ordered_tables(const Moment& moment, std::vector<TableInfo>& with
 class DataRequest {
  public:
   DataRequest(Node& node, const access::User& user, const access::Catalogue& catalogue,
-              const Query& query)
-      : node_(node), user_(user), catalogue_(catalogue), query_(query) {}
+              const Query& query, bool is_stale)
+      : node_(node), user_(user), catalogue_(catalogue), query_(query), is_stale_(is_stale) {}
 
   Answer answer() {
-    // Without a quorum the data is still worth a look, so a failure only marks the answer.
-    is_stale_ = !node_.fence({.timeout = kBarrierTimeout}).ok();
     if (!query_.contains("table")) return tables();
     table_ = text("table");
     if (table_.size() > kTableNameBytesMax) return one_line(400, "the table name is too long");
@@ -237,14 +233,14 @@ class DataRequest {
   const access::Catalogue& catalogue_;
   const Query& query_;
   std::string_view table_;
-  bool is_stale_ = false;
+  const bool is_stale_;
 };
 
 }  // namespace
 
 Answer view_data(Node& node, const access::User& user, const access::Catalogue& catalogue,
-                 const Query& query) {
-  return DataRequest(node, user, catalogue, query).answer();
+                 const Query& query, bool is_stale) {
+  return DataRequest(node, user, catalogue, query, is_stale).answer();
 }
 
 }  // namespace ram::http

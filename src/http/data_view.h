@@ -7,7 +7,7 @@
 // It shows a user what commands would: listing keys needs SCAN, and a value needs the command that
 // reads its type. Unlike SCAN, the list leaves out the keys that the user may not read.
 //
-// Any thread. Blocks for half a second at most.
+// Any thread.
 #pragma once
 
 #include "access/catalogue.h"
@@ -18,7 +18,8 @@
 
 namespace ram::http {
 
+// `is_stale`: the read barrier has failed, which the answer then says.
 Answer view_data(Node& node, const access::User& user, const access::Catalogue& catalogue,
-                 const Query& query);
+                 const Query& query, bool is_stale);
 
 }  // namespace ram::http

@@ -102,10 +102,13 @@ void write_node(const NodeStatus& node, Writer& out) {
     out.sample({{"state", state_name(state)}}, uint64_t{node.state == state});
   }
   out.family(families::kHealth);
-  for (const resp::ClusterHealth health :
-       {resp::ClusterHealth::kOk, resp::ClusterHealth::kDegraded, resp::ClusterHealth::kDown}) {
-    out.sample({{"health", resp::cluster_health_name(health)}},
-               uint64_t{resp::cluster_health_of(node) == health});
+  for (const Health health : {Health::kOk, Health::kDegraded, Health::kDown}) {
+    out.sample({{"health", health_name(health)}}, uint64_t{node.health == health});
+  }
+  out.family(families::kHealthCode);
+  for (const HealthCode code : health_codes()) {
+    out.sample({{"code", health_code_name(code)}, {"severity", resp::severity_name(code)}},
+               uint64_t{resp::has_reason(node, code)});
   }
   out.family(families::kRole);
   for (const NodeRole role :
@@ -200,12 +203,17 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   std::string text;
   Writer out(text);
   write_node(snapshot.node, out);
-  for (const StatusSnapshot::Sample& sample : snapshot.metrics) write_metric(sample, out);
+  const DiskInfo& disk = snapshot.node.disk;
+  for (const StatusSnapshot::Sample& sample : snapshot.metrics) {
+    // A zero would look like a full disk.
+    const bool is_unknown = disk.state == DiskState::kOff || disk.loading;
+    if (!is_unknown || sample.metric->name != "disk_free_bytes") write_metric(sample, out);
+  }
   out.family(families::kKeys);
   out.sample({}, snapshot.keys);
   out.family(families::kTables);
   out.sample({}, snapshot.tables);
-  write_disk(snapshot.node.disk, out);
+  write_disk(disk, out);
   out.family(families::kShardState);
   const resp::ShardView& shard = snapshot.shard;
   out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}},

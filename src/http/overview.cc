@@ -5,6 +5,9 @@
 #include <variant>
 
 #include "base/json_writer.h"
+#include "base/text.h"
+#include "resp/admin/health.h"
+#include "resp/registry/access_request.h"
 
 namespace ram::http {
 namespace {
@@ -44,9 +47,33 @@ void write_shard(const resp::ShardView::Listed& shard, const std::vector<Member>
   });
 }
 
+void write_reason(const HealthReason& reason, JsonWriter& json) {
+  json.object([&] {
+    json.key("code").value(health_code_name(reason.code));
+    json.key("severity").value(resp::severity_name(reason.code));
+    json.key("text").value(reason.text);
+  });
+}
+
+void write_slow(const resp::SlowLog::Entry& entry, SlowLogAccess access, JsonWriter& json) {
+  const std::vector<std::string>& words = entry.words;
+  const bool has_subcommand = words.size() > 1 && resp::catalogue().find(words[0] + "|" + words[1]);
+  const size_t name_words = has_subcommand ? 2 : 1;
+  std::string line;
+  for (size_t i = 0; i < (access == SlowLogAccess::kKeys ? words.size() : name_words); ++i) {
+    line.append(i == 0 ? "" : " ").append(printable(words[i]));
+  }
+  json.object([&] {
+    json.key("id").value(entry.id).key("at_ms").value(entry.at * 1000);
+    json.key("microseconds").value(entry.microseconds);
+    json.key("command").value(line).key("client").value(entry.address);
+  });
+}
+
 }  // namespace
 
-std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events) {
+std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events,
+                          SlowLogAccess access) {
   JsonWriter json;
   json.object([&] {
     json.key("at_ms").value(static_cast<int64_t>(snapshot.wall));
@@ -57,6 +84,14 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
       json.key("keys").value(snapshot.keys);
       json.key("tables").value(snapshot.tables);
     });
+    json.key("reasons").array([&] {
+      for (const HealthReason& reason : snapshot.node.reasons) write_reason(reason, json);
+    });
+    if (access != SlowLogAccess::kNone) {
+      json.key("slow").array([&] {
+        for (const resp::SlowLog::Entry& entry : snapshot.slowest) write_slow(entry, access, json);
+      });
+    }
     json.key("members").array([&] {
       for (const Member& member : snapshot.members) {
         json.object([&] {

@@ -4,6 +4,7 @@
 // Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,10 @@
 
 namespace ram::http {
 
-std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events);
+// What the viewer may see of the slow commands.
+enum class SlowLogAccess : uint8_t { kNone, kCommands, kKeys };
+
+std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events,
+                          SlowLogAccess access);
 
 }  // namespace ram::http

@@ -1,6 +1,7 @@
 #include "http/site.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <random>
 #include <utility>
@@ -15,6 +16,8 @@
 
 namespace ram::http {
 namespace {
+
+constexpr std::chrono::milliseconds kBarrierTimeout{500};
 
 // The host of HOST:PORT, or of a HOST alone; in one way of several to write it. Empty: neither.
 std::string host_of(std::string_view text) {
@@ -61,6 +64,20 @@ bool Site::is_own(std::string_view host) const {
          std::ranges::find(hosts_, bare) != hosts_.end();
 }
 
+bool Site::shows_data(const Request& request) const {
+  return shares_data_ || is_local(request);
+}
+
+// SLOWLOG does not say in which table a key is, so keys are for users who may read them all.
+SlowLogAccess Site::slow_log_access(const Visit& visit) const {
+  const access::Catalogue& catalogue = users_->catalogue();
+  if (!visit.user->may_run("slowlog|get", catalogue)) return SlowLogAccess::kNone;
+  const access::Request all_keys{
+      .command = catalogue.find("slowlog|get").value_or(0), .all_tables = true, .all_keys = true};
+  const bool may_read = visit.user->rights.check(all_keys).denial == access::Denial::kNone;
+  return may_read && shows_data(visit.request) ? SlowLogAccess::kKeys : SlowLogAccess::kCommands;
+}
+
 std::span<const Site::Page> Site::pages() {
   static constexpr Page kPages[] = {
       {"/", false, &Site::page},
@@ -90,12 +107,20 @@ Answer Site::page(const Visit& visit) {
 }
 
 Answer Site::data(const Visit& visit) {
-  if (!shares_data_ && !is_local(visit.request)) {
+  if (!shows_data(visit.request)) {
     return one_line(403,
                     "keys and values are shown only on this node's own machine, at a loopback "
                     "address; start the node with --http-data to show them elsewhere");
   }
-  return view_data(node_, *visit.user, users_->catalogue(), visit.request.query);
+  const Status barrier = node_.fence({.timeout = kBarrierTimeout});
+  if (!access::are_users_known(barrier, node_.moment().revision() != 0)) {
+    return one_line(503, barrier.message());
+  }
+  // The node may have loaded its users since the first check.
+  Visit current{visit.request, nullptr};
+  if (std::optional<Answer> refusal = refuse_stranger(current)) return *std::move(refusal);
+  // Without a quorum the data is still worth a look, so a failure only marks the answer.
+  return view_data(node_, *current.user, users_->catalogue(), visit.request.query, !barrier.ok());
 }
 
 Answer Site::metrics(const Visit&) {
@@ -104,10 +129,11 @@ Answer Site::metrics(const Visit&) {
   return {.type = kMetricsType, .body = metrics_text(**snapshot)};
 }
 
-Answer Site::overview(const Visit&) {
+Answer Site::overview(const Visit& visit) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, snapshot.status().message());
-  return {.type = "application/json", .body = overview_json(**snapshot, events_->latest())};
+  return {.type = "application/json",
+          .body = overview_json(**snapshot, events_->latest(), slow_log_access(visit))};
 }
 
 Answer Site::health(const Visit&) {
@@ -120,11 +146,9 @@ Answer Site::readiness(const Visit&) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, "no answer");
   const NodeStatus& node = (*snapshot)->node;
-  const bool serves = resp::health_of(node) == resp::Health::kServes;
-  if (const resp::ShardView& shard = (*snapshot)->shard; serves && !shard.why_unserved().ok()) {
-    return one_line(503, std::string(shard.state_name(node)));
-  }
-  return one_line(serves ? 200 : 503, std::string(state_name(node.state)));
+  if (resp::serves_keys(node)) return one_line(200, state_name(node.state));
+  return one_line(503,
+                  resp::is_up(node) ? (*snapshot)->shard.state_name(node) : state_name(node.state));
 }
 
 std::optional<Answer> Site::refuse_stranger(Visit& visit) const {
@@ -162,14 +186,20 @@ std::optional<Answer> Site::refuse_stranger(Visit& visit) const {
 }
 
 Answer Site::answer(const Request& request) {
-  if (request.method != "GET" && request.method != "HEAD") {
+  const auto page = std::ranges::find(pages(), request.path, &Page::path);
+  const bool is_probe = page != pages().end() && page->is_for_anybody;
+  // HAProxy's health checks send OPTIONS by default.
+  if (request.method != "GET" && request.method != "HEAD" &&
+      !(is_probe && request.method == "OPTIONS")) {
     Answer answer = one_line(405, "only GET and HEAD: nothing can be changed here");
-    answer.headers["Allow"] = "GET, HEAD";
+    answer.headers["Allow"] = is_probe ? "GET, HEAD, OPTIONS" : "GET, HEAD";
     return answer;
   }
-  const auto page = std::ranges::find(pages(), request.path, &Page::path);
+  if (request.lacks_tls && !is_probe) {
+    return one_line(403, "this node has --https-only; use https:// with the same address");
+  }
   Visit visit{request, nullptr};
-  if (page == pages().end() || !page->is_for_anybody) {
+  if (!is_probe) {
     if (std::optional<Answer> refusal = refuse_stranger(visit)) return *std::move(refusal);
   }
   if (page != pages().end()) return (this->*page->get)(visit);

@@ -5,9 +5,9 @@
 //   /metrics     for Prometheus
 //   /data        the data view, and /data.json what it shows (data_view.h)
 //
-// Nothing here changes anything: GET and HEAD are all there is. /health and /ready tell everybody
-// the state, and no more. The rest is for who may run INFO, which says as much: a user with his
-// password, or, while nobody is asked for one, whoever is on this machine.
+// Nothing here changes anything: GET and HEAD are all there is. /health and /ready also take
+// OPTIONS, and tell everybody the state, and no more. The rest is for who may run INFO, which says
+// as much: a user with his password, or, while nobody is asked for one, whoever is on this machine.
 //
 // A page of a stranger must not read that through the browser of somebody who may: browsers keep it
 // from that as long as it comes from another host, so who showed no password is refused a host that
@@ -26,6 +26,7 @@
 #include "access/users.h"
 #include "http/answer.h"
 #include "http/event_log.h"
+#include "http/overview.h"
 #include "http/query.h"
 #include "http/status_snapshot.h"
 #include "ram/node.h"
@@ -42,6 +43,7 @@ struct Request {
   std::string address;             // whose it is
   bool is_forwarded = false;       // has a header that proxies add
   Query query = {};
+  bool lacks_tls = false;  // it came as plain HTTP, although the node has --https-only
 };
 
 struct SiteOptions {
@@ -87,6 +89,8 @@ class Site {
   // Sets the visit's user, or returns the refusal.
   std::optional<Answer> refuse_stranger(Visit& visit) const;
   bool is_own(std::string_view host) const;
+  bool shows_data(const Request& request) const;
+  SlowLogAccess slow_log_access(const Visit& visit) const;
 
   Node& node_;
   resp::Server& front_;

@@ -73,6 +73,15 @@ TEST_F(SiteTest, ChangesNothing) {
   EXPECT_EQ(site_->answer({.method = "HEAD", .path = "/", .host = ""}).code, 200);
 }
 
+TEST_F(SiteTest, ProbesAnswerOptionsAndNeedNoTls) {
+  for (const Site::Page& page : Site::pages()) {
+    EXPECT_EQ(site_->answer({.method = "OPTIONS", .path = page.path}).code,
+              page.is_for_anybody ? 200 : 405);
+    EXPECT_EQ(site_->answer({.method = "GET", .path = page.path, .lacks_tls = true}).code,
+              page.is_for_anybody ? 200 : 403);
+  }
+}
+
 // Else a page of a stranger reads what is here, under a name of its own that leads to this node.
 TEST_F(SiteTest, IsThereForHostsOfItsOwnAlone) {
   for (const std::string_view host :

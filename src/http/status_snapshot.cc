@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <tuple>
 #include <utility>
 
@@ -17,6 +18,9 @@ constexpr Duration kPatience = std::chrono::seconds(2);
 // often.
 constexpr Duration kPauseForEachTable = std::chrono::milliseconds(1);
 constexpr size_t kLargestTables = 20;
+// The slowest of the latest entries of the slow log.
+constexpr size_t kSlowCommandsRead = 128;
+constexpr size_t kSlowCommandsShown = 10;
 
 Status no_answer() {
   return Status::unavailable("this node has not answered within two seconds");
@@ -98,6 +102,10 @@ void StatusCollector::ask_front() {
       if (counts.called()) next_->commands.push_back({&command, counts});
     }
     next_->rates = front.server().rate_history().samples();
+    std::vector<resp::SlowLog::Entry>& slowest = next_->slowest;
+    slowest = front.server().slow_log().latest(kSlowCommandsRead);
+    std::ranges::stable_sort(slowest, std::greater(), &resp::SlowLog::Entry::microseconds);
+    slowest.resize(std::min(slowest.size(), kSlowCommandsShown));
     end({});
   });
 }

@@ -18,6 +18,7 @@
 #include "resp/stats/command_stats.h"
 #include "resp/stats/import_status.h"
 #include "resp/stats/rate_history.h"
+#include "resp/stats/slow_log.h"
 
 namespace ram::http {
 
@@ -38,8 +39,9 @@ struct StatusSnapshot {
   resp::ImportStatus import_status;
   std::vector<Member> members;
   std::vector<Sample> metrics;
-  std::vector<Counted> commands;        // those that were called
-  std::vector<resp::RateSample> rates;  // the oldest first
+  std::vector<Counted> commands;              // those that were called
+  std::vector<resp::RateSample> rates;        // the oldest first
+  std::vector<resp::SlowLog::Entry> slowest;  // a few recent commands, the slowest first
   uint64_t tables = 0;
   uint64_t keys = 0;
   std::vector<TableInfo> largest_tables;  // a few, the largest first

@@ -161,6 +161,16 @@ Result<std::string> attempt_init(const ShardClient& client, const ShardReport& r
   return shard_slots_line(*report.table.self) + lines;
 }
 
+void warn_of_embedded_members(const ShardRow& cluster) {
+  for (const auto& member : cluster.members) {
+    if (!member.client.empty()) continue;
+    note("shard init",
+         "warning: the member at " + member.address +
+             " has no client port, so it seems to be part of a program. A program cannot embed a "
+             "node of a shard: stop it before a split, and let it use a Redis client");
+  }
+}
+
 Result<std::string> repair_outcome(const ShardSelf& self) {
   if (self.state == ShardState::kServing) return shard_slots_line(self);
   return "shard " + self.name + " is not in doubt, but a split is open; see ram shard status\n";
@@ -213,7 +223,9 @@ Result<std::string> attempt_repair(const ShardClient& client, const ShardReport&
 }  // namespace
 
 int run_shard_init(const ShardClient& client, const ShardArguments& arguments) {
+  bool has_looked = false;
   return drive_shard("shard init", client, arguments.timeout, [&](const ShardReport& report) {
+    if (!std::exchange(has_looked, true)) warn_of_embedded_members(report.own);
     return attempt_init(client, report, arguments);
   });
 }

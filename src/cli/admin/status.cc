@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include "base/text.h"
 #include "cli/admin/status_report.h"
@@ -28,6 +29,7 @@ struct StatusFlags {
   bool wait = false;
   bool allow_degraded = false;
   bool allow_full = false;
+  std::vector<std::string> fail_on;
   std::string timeout = "1m";
   CredentialFlags credentials;
 };
@@ -99,17 +101,35 @@ Result<StatusReport> ask_node(const StatusFlags& flags, const Credentials& crede
   return report;
 }
 
+bool fails_on(const StatusFlags& flags, const std::string& code) {
+  return std::ranges::count(flags.fail_on, code) > 0;
+}
+
 int health_exit_code(const StatusFlags& flags, const StatusReport& report) {
-  switch (report.health()) {
-    case resp::ClusterHealth::kOk:
-      return kDone;
-    case resp::ClusterHealth::kDegraded:
-      if (flags.allow_full && report.allows_restart()) return kDone;
-      return flags.allow_degraded && report.serves() ? int{kDone} : kExitDegraded;
-    case resp::ClusterHealth::kDown:
-      break;
+  // This includes a shard in doubt, which is down: scripts wait for it, and then repair it.
+  const bool is_allowed =
+      (flags.allow_degraded && report.serves()) || (flags.allow_full && report.allows_restart());
+  const bool is_refused = std::ranges::any_of(
+      report.codes(), [&flags](const std::string& code) { return fails_on(flags, code); });
+  if ((report.health() == Health::kOk || is_allowed) && !is_refused) return kDone;
+  return report.health() == Health::kDown ? kExitDown : kExitDegraded;
+}
+
+// Scripts compare the output with a line of health, so the advice goes to standard error.
+int print_check(const StatusFlags& flags, const StatusReport& report) {
+  const int code = health_exit_code(flags, report);
+  std::string out = printable(report.health_line()) + "\n";
+  std::vector<std::string> advice;
+  for (const StatusReport::Advice& one : report.advice()) {
+    const std::string line = one.code + ": " + one.text;
+    if (!one.is_note) advice.push_back(line);
+    if (one.is_note && fails_on(flags, one.code)) out += printable(line) + "\n";
   }
-  return kExitDown;
+  const int written = finish("status", flags.json ? report.json() : out);
+  if (code != kDone && !flags.json) {
+    for (const std::string& line : advice) note("status", line);
+  }
+  return written == kDone ? code : written;
 }
 
 // Waiting cures neither a malformed address nor wrong credentials.
@@ -159,6 +179,9 @@ int run_status(const StatusFlags& flags) {
   if (flags.allow_full && !flags.check && !flags.wait) {
     return fail(kWrongUsage, "status", "--allow-full needs --check or --wait");
   }
+  if (!flags.fail_on.empty() && !flags.check && !flags.wait) {
+    return fail(kWrongUsage, "status", "--fail-on needs --check or --wait");
+  }
   if (flags.wait && flags.address.find(':') == std::string::npos && parse_duration(flags.address)) {
     return fail(kWrongUsage, "status",
                 "--wait takes no value; write --wait --timeout " + flags.address);
@@ -171,9 +194,21 @@ int run_status(const StatusFlags& flags) {
   if (!flags.check && !flags.wait) {
     return finish("status", flags.json ? report->json() : report->table());
   }
-  const int written =
-      finish("status", flags.json ? report->json() : printable(report->health_line()) + "\n");
-  return written == kDone ? health_exit_code(flags, *report) : written;
+  if (!flags.fail_on.empty() && !report->reports_codes()) {
+    return fail(kFailed, "status",
+                "--fail-on needs health codes, which " + flags.address +
+                    " does not report because it is older than ram 0.5; omit the flag there");
+  }
+  return print_check(flags, *report);
+}
+
+std::string check_health_code(const std::string& word) {
+  if (find_health_code(word)) return "";
+  std::string all;
+  for (const HealthCode code : health_codes()) {
+    all.append(all.empty() ? "" : ", ").append(health_code_name(code));
+  }
+  return "'" + word + "' is not a health code; these are: " + all;
 }
 
 std::string check_timeout(const std::string& word) {
@@ -211,6 +246,13 @@ Verb add_status(CLI::App& ram) {
                 "With --check or --wait: succeed if the only faults are full\n"
                 "memory, or that the cluster is not durable. Use it in a\n"
                 "rolling restart");
+  app->add_option("--fail-on", flags->fail_on,
+                  "With --check or --wait: fail while the node reports one of\n"
+                  "these health codes, even a note, whatever else is allowed")
+      ->type_name("CODE,...")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(check_health_code);
   add_credentials(*app, flags->credentials);
   app->footer(
       "Examples:\n"
@@ -219,7 +261,8 @@ Verb add_status(CLI::App& ram) {
       "  ram status --wait --timeout 5m  after a restart\n"
       "  ram status --json | jq .status.health\n\n"
       "Exit codes with --check or --wait: 0 ok, 1 the node could not be asked, 2 wrong usage,\n"
-      "3 degraded, 4 down. Without them the code is 0 whenever the node answers.");
+      "3 degraded or a code of --fail-on, 4 down. Without them the code is 0 whenever the node\n"
+      "answers.");
   return {app, [flags] { return run_status(*flags); }};
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "options/units.h"
+#include "resp/admin/health.h"
 #include "resp/admin/metrics.h"
 
 namespace ram::cli {
@@ -58,7 +59,34 @@ std::string in_brackets(const std::string& text) {
   return text.empty() ? "" : " (" + text + ")";
 }
 
+std::vector<std::string> parts_of(const std::string& line, std::string_view separator) {
+  std::vector<std::string> parts;
+  for (size_t begin = 0; begin < line.size();) {
+    const size_t end = std::min(line.find(separator, begin), line.size());
+    parts.push_back(line.substr(begin, end - begin));
+    begin = end + separator.size();
+  }
+  return parts;
+}
+
+// A code of a later version counts as a fault.
+bool is_note(std::string_view name) {
+  const std::optional<HealthCode> code = find_health_code(name);
+  return code && health_severity(*code) == Health::kOk;
+}
+
 }  // namespace
+
+std::optional<HealthCode> find_health_code(std::string_view name) {
+  for (const HealthCode code : health_codes()) {
+    if (health_code_name(code) == name) return code;
+  }
+  return std::nullopt;
+}
+
+bool StatusReport::Fields::has(std::string_view name) const {
+  return std::ranges::count(fields_, name, &std::pair<std::string, RespValue>::first) > 0;
+}
 
 StatusReport::Fields::Fields(const RespValue& map) {
   for (size_t i = 0; i + 1 < map.items.size(); i += 2) {
@@ -117,36 +145,68 @@ void StatusReport::complete_health() {
     status_.set("health", serves() ? "ok" : "down");
     status_.set("health_reason", serves() ? "" : "this node is in state " + state);
   }
-  std::vector<std::string> unreachable;
+  std::string names;
+  size_t unreachable = 0;
   for (const Fields& member : members_) {
-    if (member.text("role") == "voter" && member.text("state") == "silent") {
-      unreachable.push_back(member.text("name"));
-    }
+    if (member.text("role") != "voter" || member.text("state") != "silent") continue;
+    names.append(unreachable++ == 0 ? "" : ", ").append(member.text("name"));
   }
   const bool is_minor = allows_restart();
-  if (unreachable.empty() || (health() != resp::ClusterHealth::kOk && !is_minor)) return;
+  if (unreachable == 0 || (health() != Health::kOk && !is_minor)) return;
+  const auto prepend = [this](std::string_view field, const std::string& first, const char* then) {
+    const std::string rest = status_.text(field);
+    status_.set(field, rest.empty() ? first : first + then + rest);
+  };
   status_.set("health", "degraded");
-  status_.set("health_reason", resp::unreachable_reason(unreachable) +
-                                   (is_minor ? "; " + status_.text("health_reason") : ""));
+  prepend("health_reason",
+          unreachable == 1 ? "voter " + names + " is unreachable"
+                           : "voters " + names + " are unreachable",
+          "; ");
+  if (reports_codes()) prepend("health_codes", "voter-unreachable", ",");
 }
 
-resp::ClusterHealth StatusReport::health() const {
-  for (const auto health : {resp::ClusterHealth::kOk, resp::ClusterHealth::kDegraded}) {
-    if (status_.text("health") == resp::cluster_health_name(health)) return health;
+Health StatusReport::health() const {
+  for (const Health health : {Health::kOk, Health::kDegraded}) {
+    if (status_.text("health") == health_name(health)) return health;
   }
-  return resp::ClusterHealth::kDown;
+  return Health::kDown;
+}
+
+std::vector<std::string> StatusReport::codes() const {
+  return parts_of(status_.text("health_codes"), ",");
+}
+
+std::vector<StatusReport::Advice> StatusReport::advice() const {
+  std::vector<Advice> all;
+  const std::vector<std::string> known = codes();
+  for (const std::string& part : parts_of(status_.text("health_advice"), resp::kAdviceSeparator)) {
+    const std::string code = part.substr(0, part.find(": "));
+    if (code != part && std::ranges::count(known, code) > 0) {
+      all.push_back({code, part.substr(code.size() + 2), is_note(code)});
+    } else if (!all.empty()) {  // a path may contain the separator
+      all.back().text.append(resp::kAdviceSeparator).append(part);
+    }
+  }
+  return all;
 }
 
 bool StatusReport::allows_restart() const {
+  if (reports_codes()) {
+    return health() == Health::kDegraded &&
+           std::ranges::all_of(codes(), [](const std::string& code) {
+             return code == "memory-full" || code == "not-durable" || is_note(code);
+           });
+  }
+  constexpr std::string_view kMemoryIsFull = "memory is full";
   const std::string reasons = status_.text("health_reason");
-  if (!reasons.starts_with("the cluster is not durable")) return reasons == resp::kMemoryIsFull;
+  if (!reasons.starts_with("the cluster is not durable")) return reasons == kMemoryIsFull;
   const size_t next = reasons.find("; ");
-  return next == std::string::npos || reasons.substr(next + 2) == resp::kMemoryIsFull;
+  return next == std::string::npos || reasons.substr(next + 2) == kMemoryIsFull;
 }
 
 std::string StatusReport::health_line() const {
   const std::string reason = status_.text("health_reason");
-  return std::string(resp::cluster_health_name(health())) + (reason.empty() ? "" : ": " + reason);
+  return std::string(health_name(health())) + (reason.empty() ? "" : ": " + reason);
 }
 
 std::optional<StatusReport::Leader> StatusReport::leader() const {
@@ -215,6 +275,11 @@ std::string StatusReport::summary() const {
   row("node", status_.text("name") + ", version " + status_.text("version") + ", up " +
                   duration_of(status_.number("uptime_ms")));
   if (!status_.text("health").empty()) row("health", health_line());
+  for (const Advice& one : advice()) {
+    // The line `waiting` is often long, and appears below.
+    if (!waiting_for().empty() && one.text.ends_with("; waiting: " + waiting_for())) continue;
+    row(one.is_note ? "note" : "reason", one.code + ": " + one.text);
+  }
   // A node that joins does so in both.
   const std::string state = status_.text("state");
   const std::string role = status_.text("role");
@@ -312,6 +377,9 @@ bool StatusReport::uses_disks() const {
 std::string StatusReport::disk_line() const {
   std::string line = or_dash(status_.text("disk"));
   if (const int64_t bytes = status_.number("disk_bytes"); bytes > 0) line += ", " + size_of(bytes);
+  if (const int64_t free = status_.number("disk_free_bytes"); free > 0) {
+    line += ", " + size_of(free) + " free";
+  }
   if (status_.text("cluster").empty()) return line;
   return line + "; the cluster is " + (status_.number("durable") != 0 ? "durable" : "not durable");
 }

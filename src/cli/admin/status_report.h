@@ -15,14 +15,17 @@
 #include "base/json_writer.h"
 #include "cli/admin/table_sizes.h"
 #include "cli/client/resp_client.h"
+#include "ram/node.h"
 #include "ram/status.h"
-#include "resp/admin/health.h"
 
 namespace ram::cli {
 
 // Columns as wide as their widest cell, two spaces between; the first row is the heading. What is
 // in them came from other machines.
 std::string aligned(std::vector<std::vector<std::string>> rows);
+
+// Nothing: this version has no such code.
+std::optional<HealthCode> find_health_code(std::string_view name);
 
 class StatusReport {
  public:
@@ -45,7 +48,17 @@ class StatusReport {
 
   void set_tables(TableSizes tables) { tables_ = std::move(tables); }
 
-  resp::ClusterHealth health() const;
+  Health health() const;
+  // Nodes before 0.5 report none.
+  bool reports_codes() const { return status_.has("health_codes"); }
+  // Those of all reasons and notes.
+  std::vector<std::string> codes() const;
+  struct Advice {
+    std::string code;
+    std::string text;
+    bool is_note = false;
+  };
+  std::vector<Advice> advice() const;
   // The only faults are full memory, or that the cluster is not durable.
   bool allows_restart() const;
   // "ok", or such as "degraded: voter n3 is unreachable".
@@ -65,6 +78,7 @@ class StatusReport {
   class Fields {
    public:
     explicit Fields(const RespValue& map);
+    bool has(std::string_view name) const;
     // Empty and 0 if there is no such field.
     std::string text(std::string_view name) const;
     int64_t number(std::string_view name) const;

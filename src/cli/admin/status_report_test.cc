@@ -284,7 +284,29 @@ TEST(StatusReport, TheHealthOfAnOlderNodeComesFromItsStateAndTheLeadersMembers) 
   EXPECT_EQ(report.health_line(), "degraded: voter n3 is unreachable");
   EXPECT_THAT(report.json(), HasSubstr("\"health\": \"degraded\""));
   EXPECT_EQ(StatusReport(array({text("state"), text("no-quorum")}), array({dead})).health(),
-            resp::ClusterHealth::kDown);
+            Health::kDown);
+}
+
+TEST(StatusReport, ARestartIsAllowedByCodes) {
+  const auto allows = [](const char* codes) {
+    return StatusReport(array({text("health"), text("degraded"), text("health_reason"),
+                               text("memory is full"), text("health_codes"), text(codes)}),
+                        array({}))
+        .allows_restart();
+  };
+  EXPECT_TRUE(allows("memory-full"));
+  EXPECT_TRUE(allows("not-durable,memory-full,few-voters"));
+  EXPECT_FALSE(allows("not-durable,disk-slow"));
+  EXPECT_FALSE(allows("memory-full,of-a-later-version"));
+}
+
+TEST(StatusReport, ListsEachReasonAndNoteAsText) {
+  const StatusReport report(
+      array({text("health"), text("down"), text("health_codes"), text("copy,no-join"),
+             text("health_advice"), text("copy: /a | b: c\x1b is a copy; stop | no-join: add one")}),
+      array({}));
+  EXPECT_THAT(report.table(), HasSubstr("\nreason  copy: /a | b: c\\x1b is a copy; stop\n"
+                                        "note    no-join: add one\n"));
 }
 
 TEST(TableSizes, AreReadFromInfoKeyspace) {

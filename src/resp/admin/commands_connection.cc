@@ -166,7 +166,7 @@ void hello(ControlCall& call, Reply& reply) {
   };
   if (!call.front().options().roles_follow_leader) return greet(true, reply);
   TopologyQuery::for_roles(call).reply(call.later(), [greet](const Topology& topology, Reply& to) {
-    greet(health_of(topology.status) == Health::kServes && topology.other_master() == nullptr, to);
+    greet(is_up(topology.status) && topology.other_master() == nullptr, to);
   });
 }
 

@@ -52,7 +52,7 @@ class WatchedCluster {
       if (!unadvertised_address.empty())
         members_.back().client = with_host(unadvertised_address, member.client);
     }
-    if (health_of(status) != Health::kServes) return;
+    if (!resp::is_up(status)) return;
     const auto leads = [](const Member& member) { return member.leader && is_up(member); };
     auto master = std::ranges::find_if(members_, leads);
     if (master == members_.end()) master = std::ranges::find(members_, self_, &Member::id);

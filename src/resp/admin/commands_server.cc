@@ -64,8 +64,8 @@ void write_role(const Topology& topology, Reply& reply) {
     return as_replica(master->host, master->port, "connected");
   }
   // As a replica that has lost its master (server_info.cc).
-  if (const Health health = health_of(topology.status); health != Health::kServes) {
-    return as_replica(kNoMaster, 0, health == Health::kLoads ? "sync" : "connect");
+  if (!is_up(topology.status)) {
+    return as_replica(kNoMaster, 0, is_loading(topology.status) ? "sync" : "connect");
   }
   const std::vector<ShardNode> replicas = topology.own_replicas();
   reply.array(3);

@@ -1,48 +1,35 @@
-// Two summaries of a node's status.
-//
-// Health says whether this node serves. PING, ROLE, INFO and /ready go by it, and so do the load
-// balancers and pools that read them. ClusterHealth is the field `health` of RAM.STATUS.
+// What the verdict on a node (NodeStatus::reasons) means for its Redis clients.
 //
 // Pure functions.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "ram/node.h"
 #include "ram/status.h"
 
 namespace ram::resp {
 
-enum class Health : uint8_t {
-  kServes,
-  kLoads,   // it is not a member yet, or lacks some of the data
-  kCutOff,  // it has no quorum
-  kLeaves,  // it takes no more writes; without a quorum, it stays in this state
-};
+bool has_reason(const NodeStatus& status, HealthCode code);
+// "down", "degraded" or "note".
+std::string_view severity_name(HealthCode code);
 
-Health health_of(const NodeStatus& status);
+// For PING, ROLE and INFO: the health is not down. A shard in doubt is the exception, because
+// scripts wait for its PONG before they repair it.
+bool is_up(const NodeStatus& status);
+// For /ready and CLUSTER INFO: the health is not down, and the node's shard, if any, has slots.
+bool serves_keys(const NodeStatus& status);
+// The node is not a member yet, or lacks some of the data.
+bool is_loading(const NodeStatus& status);
 
-// Ok if the node serves; otherwise the error that its commands get.
+// Ok if the node is up; otherwise the error that its commands get.
 Status why_unwell(const NodeStatus& status);
 
-enum class ClusterHealth : uint8_t {
-  kOk,
-  kDegraded,  // this node serves, but something needs attention
-  kDown,      // this node does not serve
-};
-// "ok", "degraded", "down"
-std::string_view cluster_health_name(ClusterHealth health);
-
-ClusterHealth cluster_health_of(const NodeStatus& status);
-// One readable line that says why the health is not kOk; empty if it is.
-std::string cluster_health_reason(const NodeStatus& status);
-// "voter n3 is unreachable". Requires: at least one name.
-std::string unreachable_reason(const std::vector<std::string>& voters);
-
-// One of the reasons of cluster_health_reason().
-inline constexpr std::string_view kMemoryIsFull = "memory is full";
+// The field `health_codes`: each code once, separated by commas.
+std::string health_codes_line(const NodeStatus& status);
+// The field `health_advice`: "CODE: TEXT" for each reason, with this between them.
+inline constexpr std::string_view kAdviceSeparator = " | ";
+std::string health_advice_line(const NodeStatus& status);
 
 }  // namespace ram::resp

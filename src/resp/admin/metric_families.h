@@ -24,6 +24,9 @@ inline constexpr MetricFamily kState{"ram_state", "gauge", "state",
                                      "1 for the state that this node is in."};
 inline constexpr MetricFamily kHealth{"ram_health", "gauge", "health",
                                       "1 for the cluster's health as this node sees it."};
+inline constexpr MetricFamily kHealthCode{
+    "ram_health_code", "gauge", "code severity",
+    "1 while this node reports that health code, otherwise 0. Severities: down, degraded, note."};
 inline constexpr MetricFamily kRole{"ram_role", "gauge", "role ram_role",
                                     "1 for the role that this node has."};
 inline constexpr MetricFamily kKeys{"ram_keys", "gauge", "", "Keys in all tables."};
@@ -59,10 +62,10 @@ inline constexpr MetricFamily kImport{
     "ram_import_info", "gauge", "tables",
     "1 in import mode, otherwise 0. The label has the names of up to 20 of its tables."};
 
-inline constexpr std::array kAll{kInfo,       kState,    kHealth,    kRole,         kKeys,
-                                 kTables,     kMemberUp, kMemberLag, kMemberDelay,  kFailures,
-                                 kRejections, kDuration, kDisk,      kSyncDuration, kShardState,
-                                 kMigration,  kImport};
+inline constexpr std::array kAll{kInfo,       kState,      kHealth,   kHealthCode, kRole,
+                                 kKeys,       kTables,     kMemberUp, kMemberLag,  kMemberDelay,
+                                 kFailures,   kRejections, kDuration, kDisk,       kSyncDuration,
+                                 kShardState, kMigration,  kImport};
 
 }  // namespace metric_families
 }  // namespace ram::resp

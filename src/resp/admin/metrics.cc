@@ -30,6 +30,9 @@ Value value_of(int64_t number) {
 Value value_of(bool holds) {
   return uint64_t{holds};
 }
+Value value_of(Health health) {
+  return std::string(health_name(health));
+}
 Value value_of(NodeRole role) {
   return std::string(role_name(role));
 }
@@ -111,10 +114,6 @@ Value fragmentation(const MetricSource& source) {
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
   return with_two_decimals(ratio);
-}
-
-Value cluster_health(const MetricSource& source) {
-  return std::string(cluster_health_name(cluster_health_of(source.node)));
 }
 
 Value shard_name(const MetricSource& source) {
@@ -365,11 +364,21 @@ constexpr Metric kMetrics[] = {
     // ---- health ----
     {.name = "health", .measure = Measure::kText,
      .help = "ok, degraded, down: the cluster's health as this node sees it.",
-     .of_server = cluster_health},
+     .of_node = field<&NodeStatus::health>},
     {.name = "health_reason", .measure = Measure::kText,
      .help = "Why the health is not ok, as one line; empty: it is.",
      .of_server =
-         [](const MetricSource& source) -> Value { return cluster_health_reason(source.node); }},
+         [](const MetricSource& source) -> Value { return health_reason(source.node.reasons); }},
+    {.name = "health_codes", .measure = Measure::kText,
+     .help = "The codes of all reasons, also of notes, separated by commas.",
+     .of_node = [](const NodeStatus& node) -> Value { return health_codes_line(node); }},
+    {.name = "health_advice", .measure = Measure::kText,
+     .help = "For people: each reason and note with its code, and what to do.",
+     .of_server =
+         [](const MetricSource& source) -> Value { return health_advice_line(source.node); }},
+    {.name = "failures_survived",
+     .help = "How many more voters may fail: the reachable ones minus a majority.",
+     .of_node = field<&NodeStatus::failures_survived>},
     {.name = "unreachable_voters", .help = "Voters that are unreachable.",
      .of_node =
          [](const NodeStatus& node) -> Value { return uint64_t{node.unreachable_voters.size()}; }},
@@ -403,6 +412,12 @@ constexpr Metric kMetrics[] = {
     {.name = "disk_bytes", .section = Section::kPersistence, .measure = Measure::kBytes,
      .help = "The size of the files in the data directory.",
      .of_node = disk_field<&DiskInfo::bytes>},
+    {.name = "disk_free_bytes", .section = Section::kPersistence, .measure = Measure::kBytes,
+     .help = "The free space on the data directory's file system; 0 if it is not known.",
+     .of_node = disk_field<&DiskInfo::free_bytes>},
+    {.name = "disk_damaged_files", .section = Section::kPersistence, .measure = Measure::kCount,
+     .help = "Files of the data directory that were found deleted, replaced or damaged.",
+     .of_node = disk_field<&DiskInfo::damaged_files>},
     {.name = "disk_syncs", .section = Section::kPersistence, .measure = Measure::kCount,
      .help = "Syncs of the log.", .of_node = disk_field<&DiskInfo::syncs>},
 
@@ -545,6 +560,8 @@ constexpr MemberField kMemberFields[] = {
     {"commands_per_second", server_figure<&ServerStatus::commands_per_second>},
     {"clients", server_figure<&ServerStatus::clients>},
     {"disk", [](const Member& member) { return value_of(member.disk); }},
+    {"disk_bytes", [](const Member& member) -> Value { return member.disk_bytes; }},
+    {"disk_free_bytes", [](const Member& member) -> Value { return member.disk_free_bytes; }},
 };
 // clang-format on
 

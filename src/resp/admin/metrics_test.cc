@@ -8,7 +8,6 @@
 #include <sstream>
 #include <string>
 
-#include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
 #include "resp/testing/test_support.h"
 
@@ -128,25 +127,40 @@ TEST_F(MetricTable, WhatWasToldOnceIsToldForEver) {
 
 TEST_F(MetricTable, HealthHasItsReasons) {
   NodeStatus& node = fake_node().status;
-  const auto health = [&] {
-    return std::string(cluster_health_name(cluster_health_of(node))) + ": " +
-           cluster_health_reason(node);
+  const auto field = [this](const std::string& name) {
+    const std::string info = ask("INFO ram");
+    const size_t begin = info.find(':', info.find("\nram_" + name + ":")) + 1;
+    return info.substr(begin, info.find('\r', begin) - begin);
   };
+  const auto health = [&] { return field("health") + ": " + field("health_reason"); };
   node.state = NodeState::kOk;
   node.role = NodeRole::kFollower;
+  node.voters = 3;
   EXPECT_EQ(health(), "ok: ");
+  EXPECT_EQ(field("failures_survived"), "1");
   node.memory_full = true;
   EXPECT_EQ(health(), "degraded: memory is full");
   node.unreachable_voters = {"n3"};
   EXPECT_EQ(health(), "degraded: voter n3 is unreachable; memory is full");
+  EXPECT_EQ(field("failures_survived"), "0");
+  node.impairments = {"n1 has no read lease", "n2 has no read lease"};
+  EXPECT_EQ(health(),
+            "degraded: voter n3 is unreachable; n1 has no read lease; n2 has no read lease; memory "
+            "is full");
+  EXPECT_EQ(field("health_codes"), "voter-unreachable,member-impaired,memory-full");
+  EXPECT_EQ(field("impairments"), "2");
+  node.impairments.clear();
   node.memory_full = false;
   node.state = NodeState::kJoining;
   node.leader = "";
   EXPECT_EQ(health(), "degraded: an election is in progress; voter n3 is unreachable");
+  node.role = NodeRole::kStandby;
+  EXPECT_EQ(health(), "down: an election is in progress; voter n3 is unreachable");
   node.state = NodeState::kNoQuorum;
   node.unreachable_voters = {"n2", "n3"};
   EXPECT_EQ(health(), "down: no quorum; voters n2, n3 are unreachable");
-  EXPECT_NE(ask("INFO ram").find("\r\nram_health:down\r\n"), std::string::npos);
+  EXPECT_EQ(field("failures_survived"), "0");
+  EXPECT_EQ(field("health_advice").find("ram evict"), std::string::npos) << "it needs a quorum";
 }
 
 TEST_F(MetricTable, KeyspaceListsTheLargestNamedTablesAndSumsTheRest) {

@@ -70,7 +70,7 @@ void server(const Told& told, Lines lines) {
 
 // `loading` is how clients learn whether to wait, also for a memory-only node.
 void persistence(const Told& told, Lines lines) {
-  const bool loading = health_of(told.source.node) == Health::kLoads;
+  const bool loading = is_loading(told.source.node);
   lines.add("loading", uint64_t{loading});
   if (loading) lines.add("loading_eta_seconds", 1);
   const DiskInfo& disk = told.source.node.disk;
@@ -91,7 +91,6 @@ void persistence(const Told& told, Lines lines) {
 // a replica that has lost its master: nobody writes there, and monitors raise the alarm.
 void replication(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
-  const Health health = health_of(node);
   if (const ShardNode* const master = told.topology.other_master()) {  // --redis-roles leader
     lines.add("role", "slave")
         .add("master_host", master->host)
@@ -102,7 +101,7 @@ void replication(const Told& told, Lines lines) {
         .add("slave_repl_offset", node.applied)
         .add("slave_priority", 100)
         .add("slave_read_only", 0);
-  } else if (health == Health::kServes) {
+  } else if (is_up(node)) {
     lines.add("role", "master");
   } else {
     const int64_t age_ms = node.age_ms;
@@ -111,7 +110,7 @@ void replication(const Told& told, Lines lines) {
         .add("master_port", 0)
         .add("master_link_status", "down")
         .add("master_last_io_seconds_ago", "-1")
-        .add("master_sync_in_progress", uint64_t{health == Health::kLoads})
+        .add("master_sync_in_progress", uint64_t{is_loading(node)})
         .add("master_link_down_since_seconds", std::to_string(age_ms < 0 ? -1 : age_ms / 1000))
         .add("slave_repl_offset", node.applied)
         .add("slave_read_only", 1);

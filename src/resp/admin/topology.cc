@@ -11,7 +11,7 @@ namespace ram::resp {
 namespace {
 
 void list_shards(const ShardView& view, Topology& topology) {
-  if (health_of(topology.status) == Health::kServes || view.table().self) {
+  if (is_up(topology.status) || view.table().self) {
     topology.why_unlisted = view.why_unserved();
   }
   if (!topology.why_unlisted.ok() || topology.nodes.empty()) return;
@@ -64,7 +64,7 @@ void TopologyQuery::reply(Finish finish, const Write& write) const {
 Topology TopologyQuery::topology_of(const NodeStatus& status,
                                     const std::vector<Member>& members) const {
   Topology topology{.status = server_->as_served(status), .nodes = {}};
-  if (health_of(topology.status) == Health::kServes) {
+  if (is_up(topology.status)) {
     topology.nodes = shard_of(status.id, members, reached_);
   }
   // After MOVED, clients ask this node first, perhaps before it has handed over. If it was the

@@ -24,6 +24,22 @@ std::string_view bootstrap_waits_for(const Node& node, bool has_dump, bool has_d
          "restart the nodes with --found-from";
 }
 
+void add_shard_reason(const ShardView& shard, NodeStatus& status) {
+  constexpr std::string_view kInDoubt = "this shard is in doubt, and serves no keys";
+  const Status why = shard.why_unserved();
+  if (why.ok()) return;
+  if (!shard.table().self) {
+    add_health_reason(status, HealthCode::kShardNew, kInDoubt,
+                      "run `ram shard init` if it is new, or `ram shard repair` if it has lost "
+                      "its data");
+  } else if (shard.is_in_doubt()) {
+    add_health_reason(status, HealthCode::kShardUnserved, kInDoubt, "run `ram shard repair`");
+  } else {
+    add_health_reason(status, HealthCode::kShardCopy, why.message(),
+                      shard.is_copy() ? "" : "if this lasts, run `ram shard status`");
+  }
+}
+
 }  // namespace
 
 ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions options)
@@ -106,14 +122,18 @@ bool ServerState::look_up_serves() const {
 }
 
 NodeStatus ServerState::as_served(NodeStatus status) const {
-  if (status.state == NodeState::kOk && shard_view().is_in_doubt()) {
-    status.impairments.emplace_back("this shard is in doubt, and serves no keys");
+  if (status.health != Health::kDown) add_shard_reason(shard_view(), status);
+  if (const std::shared_ptr<ProgramOptions> program = options()->program) {
+    const std::string ignored = program->ignored();
+    if (!ignored.empty()) add_health_reason(status, HealthCode::kOptionsIgnored, ignored, "");
   }
   if (status.state != NodeState::kOk || serves()) return status;
   status.state = NodeState::kJoining;
   status.role = NodeRole::kJoining;
   status.waiting_for =
       bootstrap_waits_for(node_, bootstraps_from_dump_, status.disk.state != DiskState::kOff);
+  add_health_reason(status, HealthCode::kJoining, "this node is joining",
+                    "waiting: " + status.waiting_for);
   return status;
 }
 

@@ -9,6 +9,7 @@
 #include "api/write_grouper.h"
 #include "base/check.h"
 #include "base/shard_admin.h"
+#include "node/report/verdict.h"
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
@@ -330,6 +331,7 @@ void Node::status(Callback<Result<NodeStatus>> callback) const {
     NodeStatus status = fake.status;
     status.expired_keys = fake.cluster().machine().expired_keys();
     status.expired_fields = fake.cluster().machine().expired_fields();
+    node::judge(status, {});
     return status;
   });
 }
