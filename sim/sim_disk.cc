@@ -187,7 +187,7 @@ void SimDisk::remove(const std::string& name) {
 
 void SimDisk::replace_by_copy(const std::string& name) {
   note_harm(name + " is replaced by a copy");
-  image_.files.set_content(name, image_.files.content(name));
+  image_.files.replace_by_copy(name);
 }
 
 void SimDisk::begin_repair() {
