@@ -66,6 +66,10 @@ class FrozenState {
   Revision revision() const { return revision_; }
   LogIndex applied() const { return applied_; }
   uint64_t digest() const { return digest_; }
+  // Leaves out the sessions' replies, which may hold deleted values. Requires: no piece was read.
+  void omit_replies() {
+    for (FrozenSession& session : sessions_) session.floor = session.last;
+  }
 
   // The next piece. False: there is no further one, and `piece` is empty.
   bool next_piece(std::string& piece);
