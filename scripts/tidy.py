@@ -57,7 +57,7 @@ LAYERS = {
     # What the tests of resp have in the place of a node: src/resp/testing/fake_*.
     "resp_fake": {"resp_fake", "api", "machine", "value", "store", "changes", "channels", "owners",
                   "tree", "base", "public"},
-    "http": {"http", "access", "resp", "value", "net", "base", "public"},
+    "http": {"http", "access", "resp", "value", "net", "tls", "base", "public"},
     "server": {"server", "options", "resp", "access", "http", "tls", "base", "public"},
     "cli": {"cli", "server", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
@@ -68,6 +68,8 @@ LAYERS = {
 SHARED_HEADERS = {
     # A pure function over types of `base`, which the simulator runs too.
     ("cli", "node/shards/repair_plan.h"),
+    # The fake node has the real verdict.
+    ("resp_fake", "node/report/verdict.h"),
     # All that the server needs of a node beyond include/ram.
     *((layer, "api/server_port.h") for layer in ("resp", "http", "server", "cli")),
 }

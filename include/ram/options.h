@@ -53,6 +53,8 @@ struct ServerStatus {
   std::string http;  // HOST:PORT of its web page, at most 261 printable bytes; empty: none
   uint64_t commands_per_second = 0;
   uint64_t clients = 0;
+  uint64_t resident_bytes = 0;  // of its process; 0: not known
+  uint64_t cpu_percent = 0;     // that its process used in the last second; 100 is one core
 };
 
 // Which of the options that are fixed at bootstrap the user has set. The others are neither adopted
