@@ -36,7 +36,7 @@ set(ram_may_link_script base)
 set(ram_may_link_resp access api script net tls value tree base)
 # What the tests of resp have in the place of a node.
 set(ram_may_link_resp_fake machine value store tree changes channels owners base)
-set(ram_may_link_http access resp api value net base)
+set(ram_may_link_http access resp api value net tls base)
 set(ram_may_link_server options resp access http api tls base)
 set(ram_may_link_cli server options resp access http api tls base)
 set(ram_may_link_sim

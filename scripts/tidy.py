@@ -50,8 +50,8 @@ LAYERS = {
                 "channels", "owners", "lease", "consensus", "disk", "tree", "base", "public"},
     # Transactions are built, and the store is read, on the caller's own thread.
     "api": {"api", "runtime", "node", "machine", "value", "store", "changes", "channels", "owners",
-            "tree", "base", "public"},
-    "access": {"access", "base", "public"},
+            "options", "tree", "base", "public"},
+    "access": {"access", "tls", "base", "public"},
     "script": {"script", "base", "status"},
     "resp": {"resp", "access", "script", "net", "tls", "value", "tree", "base", "public"},
     # What the tests of resp have in the place of a node: src/resp/testing/fake_*.
