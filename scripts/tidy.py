@@ -71,7 +71,10 @@ SHARED_HEADERS = {
     # The fake node has the real verdict.
     ("resp_fake", "node/report/verdict.h"),
     # All that the server needs of a node beyond include/ram.
-    *((layer, "api/server_port.h") for layer in ("resp", "http", "server", "cli")),
+    *((layer, "api/server_port.h") for layer in ("access", "resp", "http", "server", "cli")),
+    # `ram dump --data-dir` reads a directory without a node.
+    *(("cli", header) for header in ("api/frozen_keys.h", "disk/read_only_file_system.h",
+                                     "node/persistence/rescue.h")),
 }
 
 # The folders of a layer, and which of its other folders each may include. Tests may include all.

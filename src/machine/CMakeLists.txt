@@ -4,7 +4,7 @@ ram_layer(NAME machine
           staging.cc staging_apply.cc staging_pair.cc staging_series.cc tables.cc
           key_order.cc tables_ordered.cc snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc
           attempt.cc dry_run.cc
-          import_mode.cc shard_table.cc attempt_ranges.cc
+          import_mode.cc shard_table.cc attempt_ranges.cc snapshot_salvage.cc
   DEPENDS value store base
   THIRD_PARTY boost
   PRIVATE_THIRD_PARTY xxhash)

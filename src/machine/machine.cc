@@ -91,6 +91,7 @@ void Machine::found_anew(ClusterId cluster) {
 }
 
 void Machine::end_of_log() {
+  tables_.store().logged_users().end(revision_);
   staging_.tell_apart({});
   if (level() != kLevelZero) parameters_.order = tables_.store().hash_seed();
   recovering_from_ = {};

@@ -132,6 +132,7 @@ class Machine {
 
  private:
   friend class StateLoader;
+  friend class StateSalvager;
 
   void set_parameters(const Parameters& parameters);
   void rise_to(Level level);

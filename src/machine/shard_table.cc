@@ -77,6 +77,7 @@ ShardTable shard_table_of(const store::Reading& reading) {
 }
 
 void Machine::fork() {
+  tables_.store().logged_users().end(revision_);
   RAM_CHECK(shards_.self.has_value());
   const ShardSelf& parent = *shards_.self;
   RAM_CHECK(parent.split.has_value());

@@ -168,6 +168,8 @@ class StateLoader {
   std::unique_ptr<Machine> give_up();
 
  private:
+  friend class StateSalvager;
+
   enum class Stage { kBegin, kItems, kComplete, kBad };
 
   // What entries and trees begin with.

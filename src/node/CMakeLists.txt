@@ -36,7 +36,7 @@ ram_layer(NAME node
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
           writes/work_estimate.cc
           writes/own_records.cc writes/own_reservations.cc writes/replication_waits.cc
-          writes/reservation_grants.cc persistence/logged_users.cc
+          writes/reservation_grants.cc persistence/logged_users.cc persistence/rescue.cc
   DEPENDS changes channels owners consensus disk lease machine store base)
 ram_test(NAME node
   SOURCES core_channels_test.cc core_ephemeral_test.cc core_expiry_test.cc core_health_test.cc
@@ -58,6 +58,7 @@ ram_test(NAME node
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
           writes/own_records_test.cc writes/replication_waits_test.cc writes/work_estimate_test.cc
+          persistence/rescue_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
             ../disk/testing/simulated_file_system.cc
   DEPENDS node TIMEOUT 180)

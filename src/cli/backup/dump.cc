@@ -10,13 +10,16 @@
 #include <chrono>
 #include <csignal>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "base/platform.h"
 #include "base/text.h"
+#include "cli/backup/dump_directory.h"
 #include "cli/backup/dump_filter.h"
 #include "cli/backup/dump_rdb.h"
 #include "cli/backup/dump_shards.h"
@@ -40,6 +43,8 @@ struct DumpFlags {
   std::string address = "127.0.0.1:6379";
   std::string output;  // empty: standard output
   bool stale = false;
+  std::string data_dir;  // empty: ask the node at `address`
+  bool damaged = false;
   std::string format = "ram";
   std::string target;  // empty: any
   CredentialFlags credentials;
@@ -56,7 +61,7 @@ class DumpFile {
   ~DumpFile() {
     if (name_.empty() || file_ < 0) return;
     close(file_);
-    unlink(part().c_str());
+    unlink(part_.c_str());
   }
   DumpFile(const DumpFile&) = delete;
 
@@ -73,9 +78,11 @@ class DumpFile {
       return Status::invalid(name_ + " is not a regular file; write ram dump > " + name_);
     }
     catch_interrupts();  // from here on there is something to remove
-    // What users keep here is for them alone.
-    file_ = ::open(part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
-    return file_ < 0 ? cannot_write(part()) : Status();
+    // A new file that only its owner can read, whatever other dumps or users have left here.
+    constexpr std::string_view kSuffix = ".part";
+    part_ = name_ + ".XXXXXX" + std::string(kSuffix);
+    file_ = mkostemps(part_.data(), kSuffix.size(), O_CLOEXEC);
+    return file_ < 0 ? cannot_write(name_) : Status();
   }
   Status write(std::string_view bytes) const {
     while (!bytes.empty()) {
@@ -86,25 +93,35 @@ class DumpFile {
         pollfd wanted{.fd = file_, .events = POLLOUT, .revents = 0};
         (void)poll(&wanted, 1, -1);
       } else if (errno != EINTR) {
-        return cannot_write(name_.empty() ? "standard output" : part());
+        return cannot_write(name_.empty() ? "standard output" : name_);
       }
     }
     return {};
   }
   Status finish() {
     if (name_.empty()) return {};
-    if (fsync(file_) != 0 || std::rename(part().c_str(), name_.c_str()) != 0) {
+    if (fsync(file_) != 0 || std::rename(part_.c_str(), name_.c_str()) != 0) {
       return cannot_write(name_);
     }
     close(std::exchange(file_, -1));
-    return {};
+    return sync_name();
   }
 
  private:
-  std::string part() const { return name_ + ".part"; }
+  // A directory that this user may not read, or that its file system cannot sync, is no error.
+  Status sync_name() const {
+    const std::string path = name_.substr(0, name_.rfind('/') + 1) + ".";
+    const int directory = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0) return {};
+    const bool has_failed = platform::sync_directory(directory) != 0 && errno != EINVAL;
+    Status status = has_failed ? cannot_write("the directory of " + name_) : Status();
+    close(directory);
+    return status;
+  }
 
   const std::string name_;
-  int file_ = -1;  // not open: a file of that name is another's
+  std::string part_;  // the name of the open file
+  int file_ = -1;
 };
 
 // Whether the dump that begins with `piece` says, in its second command, that it lacks the users.
@@ -148,12 +165,7 @@ bool is_refusal_of_shard(RespClient& node, Reason refusal) {
   return is_shard.ok() && *is_shard;
 }
 
-Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credentials) {
-  if (flags.stale) {
-    if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
-  }
-  const Result<RespValue> begun = node.call({"RAM.DUMP", "START"});
-  if (!begun.ok() && !is_refusal_of_shard(node, reason_of(begun.status()))) return begun.status();
+Status write_dump(const DumpFlags& flags, const DumpSource& source) {
   DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
   std::unique_ptr<RdbExport> rdb;
@@ -177,10 +189,7 @@ Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credent
     if (progress.due()) progress.show(format_size(bytes));
     return Status();
   };
-  Status read = begun.ok()
-                    ? read_dump(node, write)
-                    : dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, write);
-  if (!read.ok()) return read;
+  if (Status read = source(write); !read.ok()) return read;
   if (filter.has_unfinished_load()) {
     note("dump",
          "the cluster has an unfinished ram load or migration, so this dump may have only part of "
@@ -189,10 +198,65 @@ Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credent
   return rdb ? finish_rdb(*rdb, file) : file.finish();
 }
 
-int run_dump(DumpFlags flags) {
+Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credentials) {
+  if (flags.stale) {
+    if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
+  }
+  const Result<RespValue> begun = node.call({"RAM.DUMP", "START"});
+  if (!begun.ok() && !is_refusal_of_shard(node, reason_of(begun.status()))) return begun.status();
+  return write_dump(flags, [&](const DumpOutput& output) {
+    if (begun.ok()) return read_dump(node, output);
+    return dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, output);
+  });
+}
+
+// Fails after damage, but only when the file has its name.
+Status dump_files(const DumpFlags& flags) {
+  Result<node::Rescued> data = read_directory(flags.data_dir, flags.damaged);
+  if (!data.ok()) return data.status();
+  Status written =
+      write_dump(flags, [&](const DumpOutput& output) { return dump_directory(*data, output); });
+  for (const std::string& problem : data->problems) note("dump", problem);
+  if (!written.ok() || data->problems.empty()) return written;
+  return Status::unavailable(
+      "the dump is written, but it has only the readable data, as listed above; prefer the "
+      "directory of another node, or check the data and the users before you rely on it");
+}
+
+// The variables are no mistake: a container has them for its other commands.
+bool has_login_flags(const CredentialFlags& flags) {
+  const auto is_typed = [](const std::string& value, const char* variable) {
+    const char* const inherited = std::getenv(variable);
+    return !value.empty() && (inherited == nullptr || value != inherited);
+  };
+  return is_typed(flags.user, "RAM_USER") || is_typed(flags.password_file, "RAM_PASSWORD_FILE") ||
+         !flags.tls.authorities.empty() || !flags.tls.certificate.empty();
+}
+
+int end_dump(const Status& done) {
+  if (interrupt_signal() != 0) exit_by_interrupt();
+  return done.ok() ? kDone : fail(kFailed, "dump", done.message());
+}
+
+int run_dump(DumpFlags flags, bool has_address) {
   if (flags.output == "-") flags.output.clear();
   if (!flags.target.empty() && flags.format != "rdb") {
     return fail(kWrongUsage, "dump", "--target is only for RDB files; add --format rdb");
+  }
+  if (flags.damaged && flags.data_dir.empty()) {
+    return fail(kWrongUsage, "dump", "--damaged reads the files *.damaged; add --data-dir DIR");
+  }
+  if (!flags.data_dir.empty() && (has_address || has_login_flags(flags.credentials))) {
+    return fail(kWrongUsage, "dump",
+                "--data-dir reads files, and connects to no node; remove the address, --user, "
+                "--password-file and the --tls options");
+  }
+  struct stat named {};
+  if (flags.address.find('/') != std::string::npos && stat(flags.address.c_str(), &named) == 0 &&
+      S_ISDIR(named.st_mode)) {
+    return fail(
+        kWrongUsage, "dump",
+        "this is a directory, not an address; write --data-dir " + printable(flags.address));
   }
   if (flags.address.ends_with(".ram") || flags.address.ends_with(".rdb") ||
       flags.address.starts_with("/") || flags.address.starts_with("./")) {
@@ -202,14 +266,15 @@ int run_dump(DumpFlags flags) {
   if (flags.output.empty() && isatty(STDOUT_FILENO) != 0) {
     return fail(kWrongUsage, "dump", "standard output is a terminal; write ram dump > FILE");
   }
+  // They are errors of write() then.
+  (void)std::signal(SIGPIPE, SIG_IGN);
+  (void)std::signal(SIGXFSZ, SIG_IGN);
+  if (!flags.data_dir.empty()) return end_dump(dump_files(flags));
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("dump", credentials.status());
-  (void)std::signal(SIGPIPE, SIG_IGN);  // it is an error of write() then
   Result<RespClient> node = RespClient::connect(flags.address, kDumpTimeout, *credentials);
   if (!node.ok()) return fail("dump", node.status());
-  const Status done = dump(*node, flags, *credentials);
-  if (interrupt_signal() != 0) exit_by_interrupt();
-  return done.ok() ? kDone : fail(kFailed, "dump", done.message());
+  return end_dump(dump(*node, flags, *credentials));
 }
 
 }  // namespace
@@ -229,6 +294,14 @@ Verb add_dump(CLI::App& ram) {
   app->add_flag("--stale", flags->stale,
                 "Dump that node's copy, which may be stale. Works without\n"
                 "a quorum");
+  // Not from RAM_DATA_DIR: a container sets that for its running node.
+  app->add_option("--data-dir", flags->data_dir,
+                  "Read the data directory of a stopped node instead. Needs\n"
+                  "no login, and changes nothing there. After damage it\n"
+                  "saves what is readable, and exits with 1")
+      ->check(check_not_empty)
+      ->type_name("DIR");
+  app->add_flag("--damaged", flags->damaged, "Read the files *.damaged of that directory");
   app->add_option("--format", flags->format,
                   "ram: Redis commands. rdb: a file that Redis 7, Redis 8\n"
                   "and Valkey 9 start from")
@@ -248,8 +321,9 @@ Verb add_dump(CLI::App& ram) {
       "  ram dump > backup.ram\n"
       "  ram dump 10.0.0.1:6379 --output backup.ram\n"
       "  ram dump --format rdb --target valkey9 --output dump.rdb\n"
+      "  ram dump --data-dir /var/lib/ram --output rescued.ram\n"
       "  ram load backup.ram 10.0.0.1:6379");
-  return {app, [flags] { return run_dump(*flags); }};
+  return {app, [flags, app] { return run_dump(*flags, app->count("address") > 0); }};
 }
 
 }  // namespace ram::cli

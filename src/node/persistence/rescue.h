@@ -1,0 +1,36 @@
+// Rebuilds the data of a directory without a node, for `ram dump --data-dir`: the snapshot, and
+// then the whole log, as a recovery keeps it.
+//
+// After damage, a key may be missing or out of date, but it never gets a value that it did not
+// have. So a transaction that follows a loss is applied only if its result cannot depend on what is
+// lost: it overwrites its keys, or all keys that it names are known to be current.
+//
+// Blocks. One thread.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/cluster_time.h"
+#include "disk/file_system.h"
+#include "ram/status.h"
+#include "store/store_slot.h"
+
+namespace ram::node {
+
+struct Rescued {
+  std::unique_ptr<store::StoreSlot> slot;
+  // Of the last write.
+  WallMs time{0};
+  ElapsedMs cluster_time{0};
+  // What is damaged and what is missing, a line each. Empty: the data is whole.
+  std::vector<std::string> problems;
+};
+
+// `has_damaged_files`: `files` shows those named *.damaged, which have no manifest.
+// Errors: kInvalid with a whole message, if no data is readable, or it is of a newer version.
+Result<Rescued> rescue(disk::FileSystem& files, bool has_damaged_files);
+
+}  // namespace ram::node
