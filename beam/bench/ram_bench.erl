@@ -1,7 +1,7 @@
 %% Benchmarks on three VMs; see beam/bench/run.
 -module(ram_bench).
 
--export([peers/1, singletons/1, schedulers/1]).
+-export([peers/1, gets/1, singletons/1, schedulers/1]).
 
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2]).
 
@@ -79,12 +79,16 @@ read_times(Key, Value, Milliseconds) ->
 
 %% The readers take turns, so a change in the machine's speed affects all alike.
 call_times(Readers, Milliseconds) ->
-    Turns = until(ram_deadline:in(Milliseconds), fun() -> lists:map(fun round_time/1, Readers) end),
-    [percentile(10, [lists:nth(N, Turn) || Turn <- Turns]) / ?CALLS_PER_ROUND
+    call_times(Readers, ?CALLS_PER_ROUND, Milliseconds).
+
+call_times(Readers, Calls, Milliseconds) ->
+    Turns = until(ram_deadline:in(Milliseconds),
+                  fun() -> [round_time(Calls, Reader) || Reader <- Readers] end),
+    [percentile(10, [lists:nth(N, Turn) || Turn <- Turns]) / Calls
      || N <- lists:seq(1, length(Readers))].
 
-round_time(Fun) ->
-    element(1, timer:tc(fun() -> repeat(?CALLS_PER_ROUND, Fun) end)).
+round_time(Calls, Fun) ->
+    element(1, timer:tc(fun() -> repeat(Calls, Fun) end)).
 
 repeat(0, _) -> ok;
 repeat(Count, Fun) -> Fun(), repeat(Count - 1, Fun).
@@ -99,6 +103,51 @@ until(Deadline, Fun) ->
 
 percentile(Percent, Samples) ->
     lists:nth(max(1, length(Samples) * Percent div 100), lists:sort(Samples)).
+
+%% The bound is twice `ets:lookup', plus one copy of a binary, or `binary_to_term' of another value.
+%% A table with `read_concurrency' is slower for a single reader, so the bound uses one without.
+gets(Milliseconds) ->
+    io:format("| us (p10 of rounds) | bytes | ram:get | ets:lookup | with read_concurrency "
+              "| copy or decode | ram:get / ets:lookup | ram:get / bound | longest step, CPU "
+              "| with garbage collection |~n|---|---|---|---|---|---|---|---|---|---|~n"),
+    with_cluster(fun([_, Follower, _]) ->
+        [io:format("| ~s | ~b | ~.3f | ~.3f | ~.3f | ~.3f | ~.2f | ~.2f | ~b | ~b |~n",
+                   [Title | call(Follower, fun() -> get_times(Key, Value, Milliseconds) end)])
+         || {Title, Key, Value} <- get_cases()]
+    end).
+
+get_cases() ->
+    Row = fun(N) -> #{id => N, name => <<"Ada">>, role => admin, active => true, score => 1.5} end,
+    Bytes = fun(Size) -> binary:copy(<<"x">>, Size) end,
+    Key = <<"user:123456">>,
+    [{"atom key, integer", limit, 123456}, {"tuple key, integer", {user, 123456}, 123456},
+     {"integer", Key, 123456}, {"map of 5", Key, Row(1)}]
+        ++ [{"binary", Key, Bytes(Size)} || Size <- [100, 1000, 10000, 20000, 100000]]
+        ++ [{"binary in a map", Key, #{body => Bytes(Size)}} || Size <- [10000, 100000]]
+        ++ [{"list of maps", Key, lists:map(Row, lists:seq(1, N))} || N <- [13, 100, 130, 1300]]
+        ++ [{"map of integers", Key, maps:from_keys(lists:seq(1, 14000), 1)}].
+
+get_times(Key, Value, Milliseconds) ->
+    ok = ram:put(Key, Value),
+    Value = ram:get(Key),
+    [Plain, Concurrent] = Tables = [ets:new(bench, [public, {read_concurrency, Is}])
+                                    || Is <- [false, true]],
+    [true = ets:insert(Table, {Key, Value}) || Table <- Tables],
+    {Size, Copy} =
+        case term_to_binary(Value) of
+            _ when is_binary(Value) -> {byte_size(Value), fun() -> binary:copy(Value) end};
+            Encoded -> {byte_size(Encoded), fun() -> binary_to_term(Encoded) end}
+        end,
+    Get = fun() -> ram:get(Key) end,
+    Readers = [Get, fun() -> ets:lookup(Plain, Key) end, fun() -> ets:lookup(Concurrent, Key) end,
+               Copy],
+    Calls = min(?CALLS_PER_ROUND, 2000000 div Size),
+    [Ram, Ets, _, Once] = Times = call_times(Readers, Calls, Milliseconds),
+    %% The median, because the CPU time of a virtual machine includes some of its host's work.
+    Steps = [ram_bench_steps:longest_cpu_step(fun() -> repeat(Calls, Get) end)
+             || _ <- lists:seq(1, 5)],
+    [Size | Times] ++ [Ram / Ets, Ram / (2 * Ets + Once)] ++
+        [lists:nth(3, lists:sort(Each)) || Each <- tuple_to_list(lists:unzip(Steps))].
 
 %% Writes
 

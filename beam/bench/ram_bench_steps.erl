@@ -2,7 +2,7 @@
 %% of all that it spawns. A step lasts from when a process is scheduled in until it is out again.
 -module(ram_bench_steps).
 
--export([prepare/0, measure/1]).
+-export([prepare/0, measure/1, longest_cpu_step/1]).
 
 -define(PATIENT, #{timeout => infinity}).
 
@@ -15,11 +15,13 @@ prepare() ->
 %% wall time. A trace has one clock, so the case runs twice.
 measure(Case) ->
     {Title, Fun} = lists:nth(Case, persistent_term:get(?MODULE)),
-    erlang:trace(all, true, [cpu_timestamp]),
-    {Cpu, CpuWithGarbage} = longest_step(Fun),
-    erlang:trace(all, false, [cpu_timestamp]),
+    {Cpu, CpuWithGarbage} = longest_cpu_step(Fun),
     {_, Wall} = longest_step(Fun),
     {Title, Cpu, CpuWithGarbage, Wall}.
+
+longest_cpu_step(Fun) ->
+    erlang:trace(all, true, [cpu_timestamp]),
+    try longest_step(Fun) after erlang:trace(all, false, [cpu_timestamp]) end.
 
 %% The cases have the largest inputs that stay on a normal scheduler, and far larger ones.
 

@@ -15,8 +15,8 @@ namespace ram::beam {
 
 using Nif = Term (*)(ErlNifEnv* env, const Term* arguments);
 
-// More than this is copied on a dirty scheduler.
-inline constexpr size_t kInlineCopyBytesMax = size_t{64} << 10;
+// About what one call may copy on a normal scheduler.
+inline constexpr size_t kInlineCopyBytesMax = size_t{128} << 10;
 // What one percent of a time slice copies.
 inline constexpr size_t kCopyBytesPerPercent = 2048;
 

@@ -25,6 +25,8 @@ class OptionReader {
  public:
   OptionReader(ErlNifEnv* env, Term map) : env_(env), map_(map) {}
 
+  bool has(std::string_view name) const { return find(name).has_value(); }
+
   void read(std::string_view name, std::string& field) const {
     if (const auto term = find(name)) field = get_bytes(env_, *term);
   }
@@ -79,12 +81,27 @@ Term make_result(ErlNifEnv* env, const Status& result) {
   return result.ok() ? atoms.ok : make_failure(env, result);
 }
 
+Term make_underscored_atom(ErlNifEnv* env, std::string_view name) {
+  std::string underscored(name);
+  std::ranges::replace(underscored, '-', '_');
+  return make_atom(env, underscored);
+}
+
+Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons) {
+  std::vector<Term> codes;
+  for (const HealthReason& reason : reasons) {
+    codes.push_back(make_underscored_atom(env, health_code_name(reason.code)));
+  }
+  return make_list(env, codes);
+}
+
 Term make_status(ErlNifEnv* env, const NodeStatus& node, const std::string& address) {
-  std::string state(state_name(node.state));
-  std::ranges::replace(state, '-', '_');
   const auto number = [env](uint64_t value) { return enif_make_uint64(env, value); };
   return make_map(
-      env, {{"state", make_atom(env, state)},
+      env, {{"state", make_underscored_atom(env, state_name(node.state))},
+            {"health", make_atom(env, health_name(node.health))},
+            {"health_reason", make_binary(env, health_reason(node.reasons))},
+            {"health_codes", make_health_codes(env, node.reasons)},
             {"address", make_binary(env, address)},
             {"name", make_binary(env, node.name)},
             {"durable", make_boolean(env, node.durable)},
@@ -132,6 +149,9 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("secret_file", options.cluster_secret_file);
   map.read("data_dir", options.data_dir);
   map.read("count_downtime", options.count_downtime, {"false", "true"});
+  map.read("no_bootstrap", options.no_bootstrap, {"false", "true"});
+  map.read("adopt_options", options.adopt_options, {"false", "true"});
+  map.read("keep_voters", options.keep_voters);
   map.read("failover_after", options.failover_after);
   map.read("owner_timeout", options.owner_timeout);
   map.read("leave_timeout", options.leave_timeout);
@@ -150,6 +170,15 @@ Term start(ErlNifEnv* env, const Term* arguments) {
            {"refuse", "expire_first", "evict_oldest", "allkeys_lru", "allkeys_lfu", "volatile_lru",
             "volatile_lfu"});
   map.read("log_level", options.log_from, {"debug", "info", "warning", "error"});
+  bool is_isolating = false;
+  map.read("test_isolation", is_isolating, {"false", "true"});
+  isolates_tests.store(is_isolating);
+  options.given = {.failover_after = map.has("failover_after"),
+                   .owner_timeout = map.has("owner_timeout"),
+                   .voters_max = map.has("max_voters"),
+                   .leases = map.has("leases"),
+                   .clock_drift = map.has("clock_drift")};
+  options.rename = true;  // many platforms change the node name with each deploy
   options.wait_for_join = true;
   options.log = send_log_line;
   return make_result(env, start_node(std::move(options)));

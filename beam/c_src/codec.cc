@@ -28,11 +28,7 @@ Term encode_term(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term decode_term(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view bytes = get_bytes(env, arguments[0]);
-  if (!is_quick_to_decode(bytes) && on_normal_scheduler()) {
-    return restart_dirty<decode_term>(env, "decode_term", 1, arguments);
-  }
-  const std::optional<Term> term = decode_external(env, bytes);
+  const std::optional<Term> term = decode_quickly(env, get_bytes(env, arguments[0]));
   return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
 }
 

@@ -17,6 +17,8 @@ namespace {
 
 // The slowest terms, lists of atoms, take about 35 ns a byte.
 constexpr size_t kInlineDecodeBytesMax = 8192;
+// A longer encoding is decoded here only if it has few terms, such as a map with a large binary.
+constexpr size_t kTermsOfLongEncodingMax = 256;
 
 // An atom is never freed, and is the same term in every environment.
 class AtomCache {
@@ -47,8 +49,8 @@ class AtomCache {
 
 class SmallTermDecoder {
  public:
-  SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in)
-      : env_(env), cache_(cache), in_(in) {}
+  SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in, size_t terms_max)
+      : env_(env), cache_(cache), in_(in), terms_left_(terms_max) {}
 
   std::optional<Term> decode() {
     Term term = 0;
@@ -87,7 +89,7 @@ class SmallTermDecoder {
         term = make_binary(env_, bytes);
         return true;
       case kStringExt:
-        if (!read_bytes(bytes, 2)) return false;
+        if (!read_bytes(bytes, 2) || !spend(bytes.size())) return false;
         term = enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1);
         return true;
       case kNilExt:
@@ -97,7 +99,7 @@ class SmallTermDecoder {
       case kListExt:
       case kMapExt:
         if (!read_word(word, tag == kSmallTupleExt ? 1 : 4)) return false;
-        if (word > kElementsMax || depth == kNestingMax) return false;
+        if (word > kElementsMax || depth == kNestingMax || !spend(word)) return false;
         return tag == kMapExt ? read_map(term, word, depth + 1)
                               : read_sequence(term, tag, word, depth + 1);
       default:
@@ -126,6 +128,12 @@ class SmallTermDecoder {
   }
   // NOLINTEND(misc-no-recursion,*-member-init)
 
+  bool spend(size_t terms) {
+    if (terms > terms_left_) return false;
+    terms_left_ -= terms;
+    return true;
+  }
+
   bool read_word(uint64_t& word, size_t bytes) {
     if (in_.size() < bytes) return false;
     word = take_word(in_, bytes);
@@ -146,20 +154,22 @@ class SmallTermDecoder {
   ErlNifEnv* env_;
   AtomCache& cache_;
   std::string_view in_;
+  size_t terms_left_;
 };
 
 }  // namespace
 
-bool is_quick_to_decode(std::string_view bytes) {
-  return bytes.size() <= kInlineDecodeBytesMax && (bytes.size() < 2 || bytes[1] != kCompressedExt);
-}
-
-std::optional<Term> decode_external(ErlNifEnv* env, std::string_view bytes) {
-  if (!bytes.starts_with(kExternalMark)) return std::nullopt;
+std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
+  if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return std::nullopt;
+  if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return std::nullopt;
+  static constinit thread_local AtomCache cache;
+  if (bytes.size() > kInlineDecodeBytesMax) {
+    charge(env, bytes.size() / kCopyBytesPerPercent);
+    return SmallTermDecoder(env, cache, bytes.substr(1), kTermsOfLongEncodingMax).decode();
+  }
   charge_codec(env, bytes.size());
-  if (is_quick_to_decode(bytes)) {
-    static constinit thread_local AtomCache cache;
-    if (const auto term = SmallTermDecoder(env, cache, bytes.substr(1)).decode()) return term;
+  if (const auto term = SmallTermDecoder(env, cache, bytes.substr(1), SIZE_MAX).decode()) {
+    return term;
   }
   const auto* const data = reinterpret_cast<const unsigned char*>(bytes.data());
   Term term = 0;

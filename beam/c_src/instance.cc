@@ -5,6 +5,8 @@
 #include <thread>
 #include <utility>
 
+#include "api/server_port.h"
+
 namespace ram::beam {
 namespace {
 
@@ -63,7 +65,8 @@ uint64_t epoch_of(const Node& node) {
 Status start_node(NodeOptions options) {
   const std::lock_guard lock(life_mutex);
   if (current_node.load() != nullptr) return Status::invalid("the node is already running");
-  Result<std::unique_ptr<Node>> started = Node::start(std::move(options));
+  // Unlike Node::start(), this names flags in its errors, which ram_wording turns into settings.
+  Result<std::unique_ptr<Node>> started = start_shard_node(std::move(options), {});
   if (!started.ok()) return started.status();
   ++starts;
   current_node.store(started->release());

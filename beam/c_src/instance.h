@@ -35,6 +35,9 @@ class PinnedNode {
 // enters another cluster, as after a recovery. Never 0. Requires that the node is pinned.
 uint64_t epoch_of(const Node& node);
 
+// The setting test_isolation. A read finds it here in a tenth of the time that Erlang needs.
+inline std::atomic<bool> isolates_tests{false};
+
 // Both block: dirty schedulers only.
 Status start_node(NodeOptions options);
 Status stop_node(bool leaves);  // by Node::leave(), or else by Node::stop()

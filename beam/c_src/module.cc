@@ -30,7 +30,9 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .in_reservation = make_atom(env, "in_reservation"),
            .default_table = make_atom(env, "default_table"),
            .forward = make_atom(env, "forward")};
-  return nif::open_watch_type(env) && nif::open_reservation_type(env) ? 0 : 1;
+  const bool has_types = nif::open_watch_type(env) && nif::open_reservation_type(env) &&
+                         nif::open_shared_bytes_type(env);
+  return has_types ? 0 : 1;
 }
 
 // The node is in this library's statics. Another copy of the library, as a release upgrade would
@@ -55,7 +57,7 @@ ErlNifFunc functions[] = {
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
     {"read", 3, enter<nif::read>, 0},
     {"ttl", 2, enter<nif::time_to_live>, 0},
-    {"scan", 2, enter<nif::scan>, kDirtyCpu},
+    {"scan", 2, enter<nif::scan>, 0},
     {"range", 4, enter<nif::range>, 0},
     {"await_key", 4, enter<nif::await_key>, 0},
     {"fence", 2, enter<nif::fence>, 0},

@@ -23,6 +23,9 @@ Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);
 
+// stored_binary.cc
+bool open_shared_bytes_type(ErlNifEnv* env);
+
 // writes.cc
 Term commit(ErlNifEnv* env, const Term* arguments);
 Term new_owner(ErlNifEnv* env, const Term* arguments);

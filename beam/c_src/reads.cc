@@ -11,6 +11,7 @@
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
 #include "beam/c_src/nifs.h"
+#include "beam/c_src/stored_binary.h"
 #include "ram/view.h"
 
 namespace ram::beam::nif {
@@ -18,12 +19,10 @@ namespace {
 
 constexpr char kObjectMark = static_cast<char>(130);
 
-// A chunk of a scan ends after about this much.
+// A chunk of a scan or a range ends after about this many keys, or after kInlineCopyBytesMax.
 constexpr size_t kScanRows = 512;
-constexpr size_t kScanBytes = size_t{1} << 20;
 constexpr size_t kScanStep = 16;
-// More rows of a range than this are read on a dirty scheduler.
-constexpr size_t kInlineRowsMax = 32;
+constexpr size_t kRowsPerPercent = 4;
 
 // Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.
 std::optional<int64_t> parse_integer(std::string_view text) {
@@ -35,44 +34,76 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return number;
 }
 
-// The quick cases of ram_value:decode/1. The others are returned as {stored, Bytes}.
-Term decode_value(ErlNifEnv* env, std::string_view value) {
-  if (!value.starts_with(kExternalMark) && !value.starts_with(kObjectMark)) {
-    const std::optional<int64_t> number = parse_integer(value);
-    return make_tuple(env, atoms.ok,
-                      number ? enif_make_int64(env, *number) : make_binary(env, value));
+// The quick cases of ram_value:decode/1. Another value is {stored, Bytes}, or nullopt if it is
+// cheaper to share than to copy.
+std::optional<Term> decode_value(ErlNifEnv* env, std::string_view value) {
+  const bool is_term = value.starts_with(kExternalMark) || value.starts_with(kObjectMark);
+  if (is_term) {
+    if (const auto term = decode_quickly(env, value)) return make_tuple(env, atoms.ok, *term);
+  } else if (const std::optional<int64_t> number = parse_integer(value)) {
+    return make_tuple(env, atoms.ok, enif_make_int64(env, *number));
   }
-  if (is_quick_to_decode(value)) {
-    if (const auto term = decode_external(env, value)) return make_tuple(env, atoms.ok, *term);
-  }
-  return make_tuple(env, atoms.stored, make_binary(env, value));
-}
-
-bool is_too_large_here(const View& string) {
-  return string.bytes() > kInlineCopyBytesMax && on_normal_scheduler();
-}
-
-Term fetched(ErlNifEnv* env, std::string_view value) {
-  if (value.size() > kInlineCopyBytesMax) return atoms.wait;
+  if (value.size() >= kSharedStringBytesMin) return std::nullopt;
   charge(env, value.size() / kCopyBytesPerPercent);
-  return decode_value(env, value);
+  return make_tuple(env, is_term ? atoms.stored : atoms.ok, make_binary(env, value));
 }
 
 Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key, bool needs_lease) {
   const PinnedNode node;
   if (!node) return atoms.wait;
   if (needs_lease) {
-    Term result = atoms.error;
-    const auto decode = [&](std::string_view value) { result = fetched(env, value); };
-    if (try_leased_read(*node, table, key, decode)) return result;
+    std::optional<Term> result = atoms.error;
+    const auto decode = [&](std::string_view value) { result = decode_value(env, value); };
+    if (try_leased_read(*node, table, key, decode) && result) return *result;
     if (!node->may_read(table, key)) return atoms.wait;
   }
   const Moment moment = node->moment();
   const View found = moment.find(table, key);
   if (!found.exists()) return atoms.error;
   if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
-  return is_too_large_here(found) ? atoms.wait : fetched(env, found.string());
+  if (found.bytes() < kSharedStringBytesMin) {
+    return decode_value(env, found.string()).value_or(atoms.wait);
+  }
+  const std::optional<Term> stored = make_stored_binary(env, moment, table, key, found);
+  return stored ? make_tuple(env, atoms.stored, *stored) : atoms.wait;
 }
+
+// The rows of one call of scan() or range().
+class Chunk {
+ public:
+  // The arguments outlive this object.
+  Chunk(ErlNifEnv* env, const Moment& moment, std::string_view table)
+      : env_(env), moment_(moment), table_(table) {}
+
+  // A collection is only counted.
+  void add(std::string_view key, const View& value) {
+    ++keys_;
+    if (value.kind() != Kind::kString) return;
+    bytes_ += key.size() + value.bytes();
+    const std::optional<Term> stored = make_stored_binary(env_, moment_, table_, key, value);
+    if (stored) rows_.push_back(make_tuple(env_, make_binary(env_, key), *stored));
+    needs_dirty_scheduler_ |= !stored;
+  }
+
+  bool is_full(size_t keys_max) const { return keys_ >= keys_max || bytes_ >= kInlineCopyBytesMax; }
+  bool needs_dirty_scheduler() const { return needs_dirty_scheduler_; }
+
+  // {Rows, Next, the table's last change}
+  Term finish(Term next) const {
+    charge(env_, 1 + keys_ / kRowsPerPercent + bytes_ / kCopyBytesPerPercent);
+    return make_tuple(env_, make_list(env_, rows_), next,
+                      enif_make_uint64(env_, moment_.last_change(table_)));
+  }
+
+ private:
+  ErlNifEnv* env_;
+  const Moment& moment_;
+  std::string_view table_;
+  std::vector<Term> rows_;
+  size_t keys_ = 0;
+  size_t bytes_ = 0;
+  bool needs_dirty_scheduler_ = false;
+};
 
 // An atom is never freed, and is the same term in every environment.
 struct EncodedAtom {
@@ -96,8 +127,9 @@ Term epoch(ErlNifEnv* env, const Term* /*arguments*/) {
 }
 
 Term fetch(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table =
-      arguments[0] == atoms.default_table ? "0" : get_bytes(env, arguments[0]);
+  const bool is_default = arguments[0] == atoms.default_table;
+  if (is_default && isolates_tests.load()) return atoms.wait;  // each test has its own
+  const std::string_view table = is_default ? "0" : get_bytes(env, arguments[0]);
   const Term key = arguments[1];
   const bool needs_lease = arguments[2] == atoms.lease;
   EncodedAtom& cached = cache_slot_of(key);
@@ -128,11 +160,11 @@ Term read(ErlNifEnv* env, const Term* arguments) {
                         Status::invalid("the key holds a " + std::string(kind_name(found.kind())) +
                                         ", which only a Redis client can read"));
   }
-  if (is_too_large_here(found)) return restart_dirty<read>(env, "read", 3, arguments);
-  const std::string_view value = found.string();
-  charge(env, (key.size() + value.size()) / kCopyBytesPerPercent);
-  return make_tuple(env, found.exists() ? make_binary(env, value) : atoms.none,
-                    enif_make_uint64(env, moment.last_change(table, key)));
+  const std::optional<Term> value =
+      found.exists() ? make_stored_binary(env, moment, table, key, found) : atoms.none;
+  if (!value) return restart_dirty<read>(env, "read", 3, arguments);
+  charge(env, key.size() / kCopyBytesPerPercent);
+  return make_tuple(env, *value, enif_make_uint64(env, moment.last_change(table, key)));
 }
 
 Term time_to_live(ErlNifEnv* env, const Term* arguments) {
@@ -156,21 +188,18 @@ Term scan(ErlNifEnv* env, const Term* arguments) {
   const PinnedNode node;
   if (!node) return atoms.stopped;
   const Moment moment = node->moment();
-  std::vector<Term> rows;
-  size_t bytes = 0;
+  Chunk chunk(env, moment, table);
   // One step of a scan repeats keys if their bucket moves while it is read.
   std::unordered_set<std::string_view> seen;
-  const auto add_row = [&](std::string_view key, Found found) {
-    if (!seen.insert(key).second) return;
-    rows.push_back(make_tuple(env, make_binary(env, key), make_binary(env, found.value)));
-    bytes += key.size() + found.value.size();
+  const auto add_row = [&](std::string_view key, const View& value) {
+    if (seen.insert(key).second) chunk.add(key, value);
   };
   for (bool more = true; more;) {
-    cursor = moment.scan(table, cursor, kScanStep, add_row);
-    more = cursor != 0 && rows.size() < kScanRows && bytes < kScanBytes;
+    cursor = moment.scan_all(table, cursor, kScanStep, add_row);
+    more = cursor != 0 && !chunk.is_full(kScanRows);
   }
-  return make_tuple(env, make_list(env, rows), enif_make_uint64(env, cursor),
-                    enif_make_uint64(env, moment.last_change(table)));
+  if (chunk.needs_dirty_scheduler()) return restart_dirty<scan>(env, "scan", 2, arguments);
+  return chunk.finish(enif_make_uint64(env, cursor));
 }
 
 Term range(ErlNifEnv* env, const Term* arguments) {
@@ -180,9 +209,6 @@ Term range(ErlNifEnv* env, const Term* arguments) {
   const RangeOptions options{
       .direction = wanted[1] == atoms.forward ? Direction::kForward : Direction::kBackward,
       .limit = std::min<uint64_t>(get_unsigned(env, arguments[2]), kScanRows)};
-  const bool is_inline = on_normal_scheduler();
-  const auto restart = [&] { return restart_dirty<range>(env, "range", 4, arguments); };
-  if (is_inline && options.limit > kInlineRowsMax) return restart();
   const PinnedNode node;
   if (!node) return atoms.stopped;
   if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
@@ -192,23 +218,16 @@ Term range(ErlNifEnv* env, const Term* arguments) {
   if (!cursor.status().ok()) {
     return make_failure(env, Status::invalid("the table is no longer ordered: it was dropped"));
   }
-  std::vector<Term> rows;
-  uint64_t seen = 0;
-  size_t bytes = 0;
+  Chunk chunk(env, moment, table);
   Term last = atoms.none;
   for (const RangeRow& row : cursor) {
-    const bool is_string = row.value.kind() == Kind::kString;
-    bytes += row.key.size() + (is_string ? row.value.bytes() : 0);
-    if (is_inline && bytes > kInlineCopyBytesMax) return restart();
-    const Term key = make_binary(env, row.key);
-    if (is_string) rows.push_back(make_tuple(env, key, make_binary(env, row.value.string())));
-    if (++seen < options.limit && bytes < kScanBytes) continue;
-    last = key;
+    chunk.add(row.key, row.value);
+    if (!chunk.is_full(options.limit)) continue;
+    last = make_binary(env, row.key);
     break;
   }
-  charge(env, 1 + seen / 4 + bytes / kCopyBytesPerPercent);
-  return make_tuple(env, make_list(env, rows), last,
-                    enif_make_uint64(env, moment.last_change(table)));
+  if (chunk.needs_dirty_scheduler()) return restart_dirty<range>(env, "range", 4, arguments);
+  return chunk.finish(last);
 }
 
 Term await_key(ErlNifEnv* env, const Term* arguments) {

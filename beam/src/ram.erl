@@ -75,6 +75,9 @@
 %% `ended'.
 
 -type status() :: #{state := ok | joining | no_quorum | leaving | stopped,
+                    health := ok | degraded | down,
+                    health_reason := binary(),
+                    health_codes := [atom()],
                     leader := node() | undefined,
                     members := [node()],
                     voters := [node()],
@@ -91,7 +94,8 @@
                     revision | memory | max_memory | reads_local | reads_waited | reads_asked
                         | reads_refused | writes | expired_keys | evicted_keys | disk_bytes
                         => non_neg_integer()}.
-%% The optional fields are missing while the state is `stopped'.
+%% The optional fields are missing while the state is `stopped'. docs/operating/monitoring.md lists
+%% the health codes; here they have underscores, as in `no_quorum'.
 
 -type fencing_token() :: pos_integer().
 %% Each later holder of a lock has a higher one.
@@ -137,7 +141,8 @@ add_node(Node) ->
 remove_node(Node) ->
     ram_admin:remove_node(Node).
 
-%% @doc Starts the application here, and returns when this node has joined a cluster again.
+%% @doc Starts the application here, and returns when this node serves again. It does not wait if
+%% too few nodes run ram to form a quorum, so it can be called on one node after the other.
 -spec restart_server() -> ok | {error, term()}.
 restart_server() ->
     ram_admin:restart_server().
@@ -203,7 +208,7 @@ get(Key, Default) ->
 %% The fast path for the default table. Any call of another function here is measurable.
 try_fetch(Key) ->
     (?IS_SIMPLE_KEY(Key) orelse ram_cost:is_small_key(Key)) andalso
-        erlang:get(?TRANSACTION) =:= undefined andalso ?IS_ISOLATING =:= false andalso
+        erlang:get(?TRANSACTION) =:= undefined andalso
         ram_nif:fetch(default_table, Key, lease).
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
@@ -313,12 +318,13 @@ get_or_store(Key, Fun) ->
 %%
 %% The other callers wait for the value until their `timeout', and then raise
 %% `{not_applied, conflict}'. If `Fun' raises an exception or its process dies, the next caller runs
-%% its own. A value that is written in the meantime stays, and is returned. In a transaction the
-%% call waits for nobody.
+%% its own. A value that is written in the meantime stays, and is returned. If the key is deleted in
+%% the meantime, the result is returned but not stored. So it is if ram has no room or no quorum.
+%%
+%% In a transaction the call is a plain read and write, and waits for nobody.
 -spec get_or_store(key(), fun(() -> value()), options()) -> value().
 get_or_store(Key, Fun, Options) ->
-    Table = case Options of #{table := Named} -> Named; _ -> ?DEFAULT_TABLE end,
-    ?REPORTED(Options, ram_keys:get_or_store(Key, Fun, Table, ram_options:parse(Options))).
+    ?REPORTED(Options, ram_fill:get_or_store(Key, Fun, Options)).
 
 %% @equiv expire(Key, Ttl, #{})
 -spec expire(key(), ttl()) -> boolean().

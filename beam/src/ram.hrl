@@ -30,6 +30,12 @@
         end).
 
 %% Such a key is small, without a look by ram_cost.
--define(IS_SIMPLE_KEY(Key), (is_atom(Key) orelse (is_binary(Key) andalso byte_size(Key) =< 1024))).
+-define(IS_SIMPLE_KEY(Key),
+        (is_atom(Key) orelse (is_binary(Key) andalso byte_size(Key) =< 1024) orelse
+         (is_tuple(Key) andalso tuple_size(Key) =:= 2 andalso
+          is_atom(element(1, Key)) andalso ?IS_WORD(element(2, Key))))).
+
+-define(IS_WORD(Term),
+        (is_atom(Term) orelse (is_integer(Term) andalso Term < 1 bsl 58 andalso Term > -1 bsl 58))).
 
 -define(IS_INT64(N), (is_integer(N) andalso N >= -(1 bsl 63) andalso N < 1 bsl 63)).

@@ -12,6 +12,8 @@
 -define(JOIN_TIMEOUT_MS, 60000).
 -define(CALL_TIMEOUT_MS, 5000).
 -define(LOADING_TICK_MS, 10).
+-define(QUORUM_TICK_MS, 50).
+-define(SURVEY_TIMEOUT_MS, 2000).
 
 -type result() :: ok | {error, term()}.
 
@@ -90,9 +92,44 @@ remove_node(Node) ->
 -spec restart_server() -> result().
 restart_server() ->
     case enter() of
-        ok -> await(?JOIN_TIMEOUT_MS);
+        ok -> await_while_possible(ram_deadline:in(?JOIN_TIMEOUT_MS));
         Error -> Error
     end.
+
+await_while_possible(Deadline) ->
+    case await(?QUORUM_TICK_MS) of
+        ok ->
+            ok;
+        Error ->
+            case ram_cluster:is_out() orelse ram_deadline:passed(Deadline) of
+                true -> Error;
+                false ->
+                    case may_get_quorum() of
+                        true -> await_while_possible(Deadline);
+                        false -> ok
+                    end
+            end
+    end.
+
+%% Whether enough nodes run ram for this one to serve. The nodes of `join' cannot be asked.
+may_get_quorum() ->
+    Peers = lists:usort(known() ++ map_get(voters, status())),
+    Running = [Status || {ok, #{state := State} = Status}
+                             <- erpc:multicall(Peers, ram, status, [], ?SURVEY_TIMEOUT_MS),
+                         State =/= stopped],
+    Voters = lists:usort([Voter || #{voters := Known} <- Running, Voter <- Known]),
+    Voting = [Name || #{name := Name} <- Running, lists:member(name(Name), Voters)],
+    ram_config:join() =/= [] orelse lists:any(fun serves_or_starts/1, Running) orelse
+        case {Voters, ram_config:expect()} of
+            {[], undefined} -> not is_alive();
+            {[], Expect} -> length(Running) >= Expect;
+            _ -> 2 * length(Voting) > length(Voters)
+        end.
+
+%% A node knows its voters only when it has resumed from its data directory.
+serves_or_starts(#{state := State, voters := Voters} = Status) ->
+    State =:= ok orelse
+        Voters =:= [] andalso lists:member(maps:get(disk_start, Status, none), [loading, resumed]).
 
 -spec enter() -> result().
 enter() ->
@@ -154,26 +191,36 @@ nodes() ->
 -spec status() -> ram:status().
 status() ->
     case {ram_node:status(), ram_node:members()} of
-        {#{leader := Leader} = Status, Members} when is_list(Members) ->
+        {#{leader := Leader, health_codes := Codes} = Status, Members} when is_list(Members) ->
+            Others = ram_cluster:other_clusters(),
             Status#{leader := case Leader of <<>> -> undefined; _ -> name(Leader) end,
                     waiting_for := waiting_for(Status),
+                    health_reason := health_reason(Status),
+                    health_codes := lists:uniq(Codes ++ [other_cluster || Others =/= []]),
                     members => names(Members),
                     voters => names([Member || #{voter := true} = Member <- Members]),
-                    other_clusters => ram_cluster:other_clusters()};
+                    other_clusters => Others};
         {{error, overloaded, Text}, _} ->
             ram_error:raise({not_applied, overloaded}, Text);
-        _ ->
+        {Answer, _} ->
+            Why = why_stopped(Answer),
             #{state => stopped, leader => undefined, members => [], voters => [],
-              other_clusters => [], waiting_for => why_stopped()}
+              other_clusters => [], waiting_for => Why, health => down, health_codes => [],
+              health_reason => <<"this node is stopped; it waits for ", Why/binary>>}
     end.
+
+health_reason(#{health_reason := Reason, waiting_for := <<>>}) ->
+    ram_wording:translate(Reason);
+health_reason(#{health_reason := Reason, waiting_for := Text} = Status) ->
+    ram_wording:translate(binary:replace(Reason, Text, waiting_for(Status))).
 
 %% @doc That field of the status. Never fails.
 -spec waiting_for() -> binary().
 waiting_for() ->
     case ram_node:status() of
         #{} = Status -> waiting_for(Status);
-        stopped -> why_stopped();
-        _ -> <<>>
+        {error, overloaded, _} -> <<>>;
+        Answer -> why_stopped(Answer)
     end.
 
 waiting_for(#{waiting_for := <<"a join list", _/binary>>}) ->
@@ -188,7 +235,9 @@ waiting_for(#{waiting_for := <<"a join list", _/binary>>}) ->
 waiting_for(#{waiting_for := Text}) ->
     ram_wording:translate(Text).
 
-why_stopped() ->
+why_stopped({error, unavailable, Failure}) ->
+    why_out(ram_wording:translate(Failure));
+why_stopped(_) ->
     case {whereis(ram_sup), ram_cluster:is_out(), ram_config:expect()} of
         {undefined, _, _} -> <<"ram:start()">>;
         {_, true, _} -> why_out(ram_cluster:failure());

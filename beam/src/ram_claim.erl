@@ -11,7 +11,7 @@
 %% has `{{released, Value}}'.
 -module(ram_claim).
 
--export([create_table/0, acquire/5, release/1, key/1, lookup/2, revoke/3]).
+-export([create_table/0, acquire/5, acquire_for_fill/3, release/1, key/1, lookup/2, revoke/3]).
 %% Where a keeper wakes up.
 -export([hold/2]).
 
@@ -26,6 +26,8 @@
     key :: binary(),
     holder :: pid(),
     on_loss :: on_loss(),
+    %% An ordinary key that is written and erased together with the claim.
+    mark = none :: none | ram_fill_mark:t(),
     %% Until when to wait for another holder. Each try has its own timeout.
     deadline :: ram_deadline:t(),
     %% Set by the keeper: its monitor of the holder, and the key's value.
@@ -51,16 +53,25 @@ create_table() ->
 -spec acquire(binary(), term(), pid(), on_loss(), ram_deadline:t() | no_wait) ->
     {ok, pid(), ram_nif:revision()} | taken.
 acquire(Table, Name, Holder, OnLoss, Wait) ->
+    acquire(Table, Name, Holder, OnLoss, Wait, none).
+
+%% @doc As {@link acquire/5} for the caller, which is not told of a loss. Also writes `Mark'.
+-spec acquire_for_fill(binary(), term(), ram_fill_mark:t()) ->
+    {ok, pid(), ram_nif:revision()} | taken.
+acquire_for_fill(Table, Name, Mark) ->
+    acquire(Table, Name, self(), ignore, no_wait, Mark).
+
+acquire(Table, Name, Holder, OnLoss, Wait, Mark) ->
     is_alive() orelse ram_config:join() =:= [] orelse
         ram_error:badarg("names and locks need Erlang distribution, to tell the pids of VMs apart"),
     Key = key(Name),
     byte_size(Table) + byte_size(Key) =< ?KEY_BYTES_MAX orelse
         ram_error:badarg("the name is too long", Name),
     Claim = #claim{table = Table, name = Name, key = Key, holder = Holder, on_loss = OnLoss,
-                   deadline = ram_deadline:in(0)},
+                   mark = Mark, deadline = ram_deadline:in(0)},
     case Wait of
         no_wait ->
-            _ = lookup(Table, Name),
+            _ = read_holder(Table, Key, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
             start_keeper(Claim);
         Deadline ->
             Start = fun() -> start_keeper(Claim#claim{deadline = Deadline}) end,
@@ -101,16 +112,25 @@ release(Keeper) ->
 %% would use up all its restarts on a named process whose start fails at once.
 -spec lookup(binary(), term()) -> pid() | undefined.
 lookup(Table, Name) ->
-    lookup(Table, key(Name), ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
+    Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+    case read_holder(Table, key(Name), Deadline) of
+        undefined ->
+            case ram_sandbox:sees_shared_name(Table, Name) of
+                true -> read_holder(Table, ram_key:encode(Name), Deadline);
+                false -> undefined
+            end;
+        Holder ->
+            Holder
+    end.
 
-lookup(Table, Key, Deadline) ->
+read_holder(Table, Key, Deadline) ->
     try ram_node:read(Table, Key, Deadline) of
         {Stored, _} -> holder(Stored)
     catch
         error:{timeout, _} = Reason:Stack ->
             timer:sleep(min(?QUORUM_PAUSE_MS, ram_deadline:left(Deadline))),
             ram_deadline:passed(Deadline) andalso erlang:raise(error, Reason, Stack),
-            lookup(Table, Key, Deadline)
+            read_holder(Table, Key, Deadline)
     end.
 
 %% The holder of a stored claim. A dead local holder counts as none, because a supervisor
@@ -128,7 +148,7 @@ holder(Stored) ->
 -spec revoke(binary(), term(), ram_deadline:t()) -> ok | {elsewhere, node()}.
 revoke(Table, Name, Deadline) ->
     IsLocal = fun({_, Keeper}) -> node(Keeper) =:= node() end,
-    case erase_if(IsLocal, Table, key(Name), Deadline) of
+    case erase_if(IsLocal, Table, key(Name), none, Deadline) of
         {erased, {_, Keeper}} -> release(Keeper);
         {kept, {_, Keeper}} -> {elsewhere, node(Keeper)};
         none -> ok
@@ -157,14 +177,14 @@ local_claims(Fun) ->
         error:badarg -> []
     end.
 
-erase_if(Matches, Table, Key, Deadline) ->
+erase_if(Matches, Table, Key, Mark, Deadline) ->
     {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
     Claim = decode(Stored),
-    Operations = Conditions ++ [{erase, Table, Key}],
+    Operations = Conditions ++ [{erase, Table, Key} | [{erase, In, At} || {In, At} <- [Mark]]],
     case Claim =/= none andalso Matches(Claim) andalso ram_node:commit(Operations, Deadline) of
         false when Claim =:= none -> none;
         false -> {kept, Claim};
-        conflict -> erase_if(Matches, Table, Key, Deadline);
+        conflict -> erase_if(Matches, Table, Key, Mark, Deadline);
         {ok, _, _} -> {erased, Claim}
     end.
 
@@ -235,9 +255,10 @@ read_after_release(Table, Key, Deadline) ->
             Read
     end.
 
-write(#claim{table = Table, key = Key, value = Value}, Conditions, Deadline) ->
+write(#claim{table = Table, key = Key, value = Value, mark = Mark}, Conditions, Deadline) ->
     {Number, Owner} = ram_owner:current(),
-    Operations = Conditions ++ [{put, Table, Key, Value}, {own, Table, Key, Number}],
+    Operations = Conditions ++ [{put, Table, Key, Value}, {own, Table, Key, Number}
+                                | [{put, In, At, <<>>} || {In, At} <- [Mark]]],
     try ram_node:commit(Operations, Deadline) of
         {ok, _, Token} -> {ok, Token, Owner};
         conflict -> conflict
@@ -286,13 +307,13 @@ report_loss(Name) ->
     ram_telemetry:emit([name, lost], #{count => 1}, #{name => Name}).
 
 %% Retries until the key is gone. It goes by itself when this node is out of the cluster.
-clean_up(#claim{table = Table, key = Key} = Claim, Certainty) ->
+clean_up(#claim{table = Table, key = Key, mark = Mark} = Claim, Certainty) ->
     Deadline = ram_deadline:in(?ERASE_TIMEOUT_MS),
     try
         %% A node's writes apply in order. After this one, which erases no claim, a write that is
         %% in doubt has been applied or never will be.
         _ = Certainty =:= in_doubt andalso ram_node:commit([{erase, Table, <<>>}], Deadline),
-        erase_if(fun({_, Keeper}) -> Keeper =:= self() end, Table, Key, Deadline)
+        erase_if(fun({_, Keeper}) -> Keeper =:= self() end, Table, Key, Mark, Deadline)
     catch
         error:noproc ->
             none;

@@ -251,10 +251,11 @@ tick(State) ->
     rearm(start_survey(Status, answer_waiters(Status, follow_identity(Status, State)))).
 
 %% The node has stopped by itself, and has logged the error in its data directory.
-stay_out_if_failed({error, unavailable, Text}) ->
-    true = ets:insert(?TABLE, {out, ram_wording:translate(Text)}),
+stay_out_if_failed({error, unavailable, Refusal}) ->
+    true = ets:insert(?TABLE, {out, ram_wording:translate(Refusal)}),
     ok = ram_owner:give_up(),
-    _ = ram_nif:stop(),
+    _ = [ets:insert(?TABLE, {out, ram_wording:translate(Cause)})
+         || {error, _, Cause} <- [ram_nif:stop()]],
     ram_log:log(error, "the node has failed; remove the cause, then call ram:restart_server()"),
     stopped;
 stay_out_if_failed(Status) ->

@@ -6,6 +6,8 @@
 %% For tests.
 -export([default_secret/3]).
 
+-include("ram.hrl").
+
 -define(COOKIE_CHARS_MIN, 20).
 %% The rest is for the VM, for the log, and for a snapshot that arrives beside the data.
 -define(MEMORY_SHARE, 4).
@@ -21,6 +23,9 @@ settings() ->
       secret_file => text,
       data_dir => path,
       count_downtime => {one_of, [true, false]},
+      no_bootstrap => {one_of, [true, false]},
+      adopt_options => {one_of, [true, false]},
+      keep_voters => {integer, 3, 15},
       failover_after => milliseconds,
       owner_timeout => milliseconds,
       leave_timeout => milliseconds,
@@ -108,7 +113,7 @@ node_options() ->
         {ok, Ip} ->
             Defaults = (default_limit(Given))#{listen => address(Ip, maps:get(port, Given, 0)),
                                                name => node_name()},
-            with_secret(maps:merge(Defaults, Given), Ip);
+            with_secret(maps:merge(Defaults, Given#{test_isolation => ?IS_ISOLATING}), Ip);
         {error, _} = Error ->
             Error
     end.

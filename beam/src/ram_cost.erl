@@ -7,6 +7,8 @@
 
 -export([is_small_key/1, is_small/1, is_small_commit/1, send/2]).
 
+-include("ram.hrl").
+
 %% Sizes are counted in simple terms. Each limit is about 0.1 ms of work at worst.
 -define(KEY_TERMS_MAX, 512).
 -define(TERMS_MAX, 4096).
@@ -14,15 +16,10 @@
 %% A pid, port, reference, fun or operation.
 -define(COMPLEX, 16).
 
--define(WORD_MAX, (1 bsl 58)).
--define(IS_WORD(Term),
-        (is_atom(Term) orelse
-         (is_integer(Term) andalso Term < ?WORD_MAX andalso Term > -?WORD_MAX))).
-
 -spec is_small_key(term()) -> boolean().
 is_small_key(Key) when is_binary(Key), byte_size(Key) =< ?KEY_TERMS_MAX * ?BYTES_PER_TERM ->
     true;
-is_small_key({Tag, Id}) when is_atom(Tag), ?IS_WORD(Id) ->
+is_small_key(Key) when ?IS_SIMPLE_KEY(Key) ->
     true;
 is_small_key(Key) ->
     room_after(Key, ?KEY_TERMS_MAX) >= 0.

@@ -53,7 +53,7 @@ ttl(Key, #options{table = Table} = Options) ->
 commit(Operations, Options) ->
     case ram_transaction:is_running() of
         true -> ram_transaction:write(Operations);
-        false -> ram_node:commit(Operations, deadline(Options))
+        false -> ram_node:commit(ram_fill_mark:cancel_fills(Operations), deadline(Options))
     end.
 
 %% @doc An atomic read-modify-write of one key. Returns the step's result.

@@ -2,8 +2,8 @@
 %% @doc The calls of `ram' on keys and tables, which documents them. The options are parsed.
 -module(ram_keys).
 
--export([fetch/2, put/3, put_new/3, delete/2, take/2, incr/3, update/4, get_and_update/4]).
--export([get_or_store/4, expire/3, ttl/2, scan/2, clear/1, watch/2]).
+-export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
+-export([get_and_update/4, expire/3, ttl/2, scan/2, clear/1, watch/2]).
 
 -include("ram.hrl").
 
@@ -29,9 +29,15 @@ put(Key, Value, Options) ->
     ok.
 
 -spec put_new(ram:key(), ram:value(), ram_options:t()) -> boolean().
-put_new(Key, Value, #options{table = Table} = Options) ->
+put_new(Key, Value, Options) ->
+    put_new(Key, Value, [], Options).
+
+%% @doc Writes only if `Conditions' hold too.
+-spec put_new(ram:key(), ram:value(), [ram_nif:operation()], ram_options:t()) -> boolean().
+put_new(Key, Value, Conditions, #options{table = Table} = Options) ->
     {Put, Described} = put_operation(Key, Value, Options),
-    ram_data:commit([{if_absent, Table, element(3, Put)}, Put], Described) =/= conflict.
+    Operations = Conditions ++ [{if_absent, Table, element(3, Put)}, Put],
+    ram_data:commit(Operations, Described) =/= conflict.
 
 put_operation(Key, Value, #options{table = Table, ttl = Ttl} = Options) ->
     {Bytes, Described} = ram_catalog:locate(write, Key, Options),
@@ -91,37 +97,6 @@ modify(Key, Change, Options) ->
 
 decode(none, _) -> error;
 decode(Bytes, Options) -> {ok, ram_options:decode_value(Bytes, Options)}.
-
-%% @doc `Table' is the table as the caller named it, for telemetry.
--spec get_or_store(ram:key(), fun(() -> ram:value()), ram:table(), ram_options:t()) -> ram:value().
-get_or_store(Key, Fun, Table, Options) ->
-    ram_error:check_fun(Fun, 0),
-    case fetch(Key, Options) of
-        {ok, Value} ->
-            Value;
-        error ->
-            Store = Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS},
-            Fill = fun() -> store(Key, timed(Fun, Table), Store) end,
-            {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-            case ram_transaction:is_running() of
-                true -> Fill();
-                false -> ram_fill:once(Bytes, Described, Fill)
-            end
-    end.
-
-timed(Fun, Table) ->
-    Began = erlang:monotonic_time(),
-    Value = Fun(),
-    Duration = erlang:monotonic_time() - Began,
-    ram_telemetry:emit([fill, stop], #{duration => Duration}, #{table => Table}),
-    Value.
-
-%% A value that was written in the meantime may be newer, so it stays.
-store(Key, Value, Options) ->
-    case put_new(Key, Value, Options) orelse fetch(Key, Options) of
-        {ok, Newer} -> Newer;
-        _ -> Value
-    end.
 
 -spec expire(ram:key(), ram:ttl(), ram_options:t()) -> boolean().
 expire(Key, Ttl, #options{table = Table} = Options) ->

@@ -46,11 +46,17 @@
 
 -define(NIF, erlang:nif_error(not_loaded)).
 
-%% `crypto' goes first: both use the libcrypto that is loaded first, and OTP may need a newer one
-%% than the system has.
 load() ->
-    _ = code:ensure_loaded(crypto),
+    load_libcrypto_of_otp(),
     erlang:load_nif(filename:join(code:priv_dir(ram), "ram_nif"), 0).
+
+%% The NIF and `crypto' share the libcrypto that is loaded first, and OTP may need a newer one than
+%% the system has. While a release boots, `crypto' cannot be loaded on demand. Then its library is
+%% opened here. The VM refuses it for this module and closes it, but libcrypto is never unloaded.
+load_libcrypto_of_otp() ->
+    _ = code:ensure_loaded(crypto) =:= {module, crypto} orelse
+        erlang:load_nif(filename:join([code:priv_dir(crypto), "lib", "crypto"]), 0),
+    ok.
 
 -spec encode_key(term()) -> binary() | bad_key.
 encode_key(_Key) -> ?NIF.
@@ -68,8 +74,8 @@ encode_ordered_key_dirty(_Key) -> ?NIF.
 -spec encode_term_dirty(term()) -> binary().
 encode_term_dirty(_Term) -> ?NIF.
 
-%% @doc As `binary_to_term/1', for bytes that are exactly one term. It moves to a dirty scheduler by
-%% itself, so the bytes must start at a byte boundary, as stored ones do.
+%% @doc As `binary_to_term/1', for bytes that are exactly one term and are quick to decode. They
+%% must start at a byte boundary, as stored ones do.
 -spec decode_term(binary()) -> {ok, term()} | error.
 decode_term(_Bytes) -> ?NIF.
 

@@ -2,19 +2,26 @@
 %% It needs the setting `test_isolation'. In Elixir, use `Ram.Test'.
 %%
 %% A sandbox covers the process that called {@link isolate/0}, those that have it in `$callers' or
-%% `$ancestors', and those that it allows.
+%% `$ancestors', and those that it allows. Their names and singletons are private, but a lookup that
+%% finds none there returns the application's.
 -module(ram_sandbox).
 
 -export([isolate/0, allow/1, clear/1]).
 -export([create_table/0, table/1, name/1, visible/1, bind/1]).
+-export([hide_shared_name/2, sees_shared_name/2]).
 -export_type([t/0]).
 
 -include("ram.hrl").
 
 -opaque t() :: binary().
 
-%% Has `{Pid, Sandbox}', and `{{Sandbox, Table}}' for each table that was named in a sandbox. A
-%% sandbox is the prefix of its tables.
+%% A sandbox is the prefix of its tables. The rows:
+%%
+%%   {Pid, Sandbox}                   a process in the sandbox
+%%   {Pid, ended}                     a process that has outlived the test that started it
+%%   {{Sandbox, test}, Pid}           the process that created the sandbox
+%%   {{Sandbox, {Claims, Name}}, Pid} a process that hides the application's name
+%%   {{Sandbox, Table}}               a table that was named in the sandbox
 -define(TABLE, ?MODULE).
 -define(PREFIX, "ram.test.").
 
@@ -27,7 +34,7 @@ isolate() ->
     Shared = [Found || Name <- visible(none, ram_catalog:names()),
                        #options{} = Found <- [ram_catalog:find(Name)]],
     Sandbox = <<?PREFIX, (binary:encode_hex(crypto:strong_rand_bytes(6)))/binary, ".">>,
-    true = ets:insert(?TABLE, {self(), Sandbox}),
+    true = ets:insert(?TABLE, [{self(), Sandbox}, {{Sandbox, test}, self()}]),
     _ = [ram_data:commit(ram_catalog:define(table(Name), Ordered, KeyPosition), #options{})
          || #options{table = Name, ordered = Ordered, keypos = KeyPosition} <- Shared],
     Sandbox.
@@ -37,21 +44,38 @@ isolate() ->
 allow(Pid) when is_pid(Pid), node(Pid) =:= node() ->
     Sandbox = current(),
     Sandbox =/= none orelse ram_error:badarg("the caller is in no sandbox; call isolate first"),
+    true = ets:delete_object(?TABLE, {Pid, ended}),
     ets:insert_new(?TABLE, {Pid, Sandbox}) orelse find([Pid]) =:= Sandbox orelse
         ram_error:badarg("the process is in the sandbox of another test", Pid),
     ok;
 allow(Other) ->
     ram_error:badarg("not a local pid", Other).
 
-%% @doc Ends a sandbox and deletes its tables. Any process may call this.
+%% @doc Ends a sandbox and deletes its tables. Any process may call this. From now on, calls raise
+%% `badarg' in the processes that the test has started. The test's own process, and those that it
+%% has allowed, use the shared tables again.
 -spec clear(t()) -> ok.
 clear(Sandbox) ->
+    true = ets:insert(?TABLE, [{Pid, ended} || {_, Test} <- ets:lookup(?TABLE, {Sandbox, test}),
+                                               Pid <- processes(), is_started_by(Test, Pid)]),
+    true = ets:match_delete(?TABLE, {{Sandbox, '_'}, '_'}),
     true = ets:match_delete(?TABLE, {'_', Sandbox}),
     _ = [ram_data:commit(ram_catalog:undefine(Options), Options)
          || [Table] <- ets:match(?TABLE, {{Sandbox, '$1'}}),
             Options <- [ram_catalog:describe(write, #options{table = Table})]],
     true = ets:match_delete(?TABLE, {{Sandbox, '_'}}),
     ok.
+
+%% A process that has a row of its own was allowed, or runs another test.
+is_started_by(Test, Pid) ->
+    case ets:member(?TABLE, Pid) orelse process_info(Pid, dictionary) of
+        {dictionary, Entries} ->
+            lists:member(Test, [resolve(Process) || {Key, Processes} <- Entries,
+                                                    Key =:= '$callers' orelse Key =:= '$ancestors',
+                                                    Process <- lists:flatten([Processes])]);
+        _ ->
+            false
+    end.
 
 %% @private
 -spec create_table() -> ok.
@@ -84,6 +108,32 @@ name(Name) ->
     end.
 
 %% @private
+%% @doc For as long as the caller lives, its sandbox does not see the application's name.
+-spec hide_shared_name(Claims :: binary(), ram:key()) -> ok.
+hide_shared_name(Claims, Name) ->
+    _ = [ets:insert(?TABLE, {{Sandbox, {Claims, Name}}, self()})
+         || Sandbox <- [current()], Sandbox =/= none],
+    ok.
+
+%% @private
+%% @doc Whether a lookup that has found nothing in the caller's sandbox continues outside.
+-spec sees_shared_name(Claims :: binary(), ram:key()) -> boolean().
+sees_shared_name(Claims, Name) ->
+    case current() of
+        none ->
+            false;
+        Sandbox ->
+            Hiders = ets:lookup(?TABLE, {Sandbox, {Claims, Name}}),
+            not (lists:any(fun({_, Pid}) -> is_process_alive(Pid) end, Hiders) orelse is_starting())
+    end.
+
+%% OTP looks a name up before it starts a process under it. The application's name must not keep a
+%% test from starting its own process.
+is_starting() ->
+    {_, Stack} = process_info(self(), current_stacktrace),
+    [] =/= [Frame || {gen, start, _, _} = Frame <- Stack].
+
+%% @private
 %% @doc Selects the caller's tables from stored names, and returns what the caller calls them.
 -spec visible([binary()]) -> [binary()].
 visible(Tables) ->
@@ -114,16 +164,24 @@ lineage() ->
              Each =/= undefined].
 
 current() ->
-    case ?IS_ISOLATING andalso ets:whereis(?TABLE) =/= undefined of
-        true -> find(lineage());
-        false -> none
+    case ?IS_ISOLATING andalso ets:whereis(?TABLE) =/= undefined andalso find(lineage()) of
+        false ->
+            none;
+        ended ->
+            ram_error:badarg("the test that started this process has ended, and its sandbox is "
+                             "gone; let the test wait for the process, or stop it");
+        Sandbox ->
+            Sandbox
     end.
 
-%% An ancestor that is registered is listed by its name.
 find([]) ->
     none;
 find([Process | Rest]) ->
-    case ets:lookup(?TABLE, if is_atom(Process) -> whereis(Process); true -> Process end) of
+    case ets:lookup(?TABLE, resolve(Process)) of
         [{_, Sandbox}] -> Sandbox;
         [] -> find(Rest)
     end.
+
+%% An ancestor that is registered is listed by its name.
+resolve(Name) when is_atom(Name) -> whereis(Name);
+resolve(Pid) -> Pid.

@@ -68,8 +68,9 @@ send(Name, Message) ->
 
 %% @private
 -spec init(#state{}) -> {ok, #state{}}.
-init(State) ->
+init(#state{name = Name} = State) ->
     process_flag(trap_exit, true),
+    ok = ram_sandbox:hide_shared_name(?TABLE, {child, Name}),
     {ok, compete(State)}.
 
 %% @private

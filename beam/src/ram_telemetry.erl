@@ -4,7 +4,7 @@
 -module(ram_telemetry).
 -behaviour(gen_server).
 
--export([start_link/0, emit/3, reraise/4]).
+-export([start_link/0, emit/3, report/3, reraise/4, table/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -include("ram.hrl").
@@ -36,8 +36,7 @@ emit(Event, Measurements, Metadata) ->
 reraise(Call, Options, Reason, [{ram_error, raise, Arity, Info} | Callers] = Stack) ->
     case proplists:get_value(error_info, Info) of
         #{} = Error when not is_map_key(call, Error) ->
-            emit([call, exception], #{count => 1},
-                 #{call => Call, table => table(Options), reason => Reason}),
+            report(Call, Options, Reason),
             Marked = lists:keystore(error_info, 1, Info, {error_info, Error#{call => Call}}),
             erlang:raise(error, Reason, [{ram_error, raise, Arity, Marked} | Callers]);
         _ ->
@@ -46,7 +45,21 @@ reraise(Call, Options, Reason, [{ram_error, raise, Arity, Info} | Callers] = Sta
 reraise(_, _, Reason, Stack) ->
     erlang:raise(error, Reason, Stack).
 
-table(#{table := Table}) -> Table;
+%% @doc Emits one of ram's errors. Reporters turn tags into strings, so no tag is a tuple.
+-spec report(atom(), Options :: term(), ram:error()) -> ok.
+report(Call, Options, Error) ->
+    emit([call, exception], #{count => 1},
+         #{call => Call, table => table(Options), reason => reason(Error), error => Error}).
+
+reason({not_applied, Why}) -> Why;
+reason({timeout, _}) -> timeout;
+reason(Atom) -> Atom.
+
+%% @doc The tag for the table in a call's options.
+-spec table(Options :: term()) -> atom() | binary().
+table(#{table := {raw, Name}}) -> table(#{table => Name});
+table(#{table := Name}) when is_atom(Name); is_binary(Name) -> Name;
+table(#{table := _}) -> undefined;
 table(#{}) -> ?DEFAULT_TABLE;
 table(_) -> undefined.
 

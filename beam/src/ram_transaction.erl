@@ -90,7 +90,8 @@ finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits}, 
     ram_deadline:passed(Deadline) andalso
         ram_error:raise({not_applied, unavailable}, "the transaction ran past its timeout"),
     Add = fun(Read, Change, Operations) -> [condition(Read, Change) | Operations] end,
-    Commit = [{if_epoch, Epoch} | maps:fold(Add, lists:reverse(Edits), Guards)],
+    Writes = ram_fill_mark:cancel_fills(lists:reverse(Edits)),
+    Commit = [{if_epoch, Epoch} | maps:fold(Add, Writes, Guards)],
     case ram_reservation:commit(Reservation, Commit, Deadline) of
         {ok, _, _} -> {done, Result};
         conflict -> {conflict, finished}
@@ -221,10 +222,8 @@ write([{if_present, Table, Key} | Rest]) ->
         _ -> write(Rest)
     end;
 write([{take, Table, Key} | Rest]) ->
-    case read(Table, Key) of
-        none -> answer(0, Rest);
-        Bytes -> answer(Bytes, [{erase, Table, Key} | Rest])
-    end;
+    %% The erase of an absent key can cancel a fill.
+    answer(case read(Table, Key) of none -> 0; Bytes -> Bytes end, [{erase, Table, Key} | Rest]);
 write([{add, Table, Key, Delta} | Rest]) ->
     case sum(read(Table, Key), Delta) of
         Sum when ?IS_INT64(Sum) ->

@@ -110,18 +110,18 @@ key_of_object(Key, KeyPosition, <<?OBJECT, _/binary>> = Bytes) ->
 key_of_object(Key, _, _) ->
     Key.
 
-%% Only another client writes compressed terms, which the NIF interface does not decode.
-external(<<?EXTERNAL, ?COMPRESSED, _/binary>> = External, Otherwise) ->
-    try binary_to_term(External, [used]) of
-        {Term, Used} when Used =:= byte_size(External) -> Term;
-        _ -> Otherwise
-    catch
-        error:badarg -> Otherwise
-    end;
+%% The NIF is faster for small terms, but only `binary_to_term/2' yields.
 external(External, Otherwise) ->
     case ram_nif:decode_term(External) of
-        {ok, Term} -> Term;
-        error -> Otherwise
+        {ok, Term} ->
+            Term;
+        error ->
+            try binary_to_term(External, [used]) of
+                {Term, Used} when Used =:= byte_size(External) -> Term;
+                _ -> Otherwise
+            catch
+                error:badarg -> Otherwise
+            end
     end.
 
 %% Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.

@@ -17,13 +17,18 @@ phrases() ->
       <<" (RAM.RECOVER OTHERS-ARE-DEAD)">> => <<>>,
       <<"ram dump --stale">> => <<"ram:get(Key, Default, #{reads => stale})">>,
       <<"CONFIG SET maxmemory, ">> => <<>>,
-      <<"start them again with --join naming a node of the other">> =>
-          <<"add them with ram:add_node/1, called on a node of the other">>,
+      <<"ram evict">> => <<"ram:remove_node/1">>,
+      <<"stop the nodes of the other, move their data directories away, and start them with a "
+        "--join list that names a node of the one you keep">> =>
+          <<"call ram:stop_cluster/1 with the nodes of the other, and then ram:add_node/1 for each "
+            "of them on a node of the one you keep">>,
+      <<"without that flag">> => <<"without that setting">>,
       <<"the addresses of --join">> => <<"the connected nodes">>,
       <<"; start all with the same --join">> => <<"; connect all nodes to each other">>,
+      <<"; start this node with --shard ">> =>
+          <<"; a program cannot embed a node of a shard, so use a Redis client for shard ">>,
       <<"--cluster-secret-file">> => <<"the cookie, or the setting secret">>,
       <<"--cluster-listen">> => <<"the settings ip and port">>,
-      <<"data-dir: ">> => <<"data_dir: ">>,
       <<"--name">> => <<"node name">>}.
 
 -spec translate(binary()) -> binary().
@@ -36,8 +41,9 @@ replace(Text, {Start, Size}, Phrases) ->
     <<Before:Start/binary, Phrase:Size/binary, After/binary>> = Text,
     <<Before/binary, (maps:get(Phrase, Phrases))/binary, After/binary>>.
 
-%% The other settings are named after their flags: --max-memory is max_memory.
+%% The other settings are named after their flags: --max-memory is max_memory. An error about a flag
+%% starts with its name and a colon.
 flags_to_settings(Text) ->
-    Parts = re:split(Text, "(?<![\\w-])--([a-z][a-z-]*)", [group]),
+    Parts = re:split(Text, "(?|(?<![\\w-])--([a-z][a-z-]*)|^([a-z-]+)(?=: ))", [group]),
     iolist_to_binary([[Plain | [binary:replace(Flag, <<"-">>, <<"_">>, [global]) || Flag <- Flags]]
                       || [Plain | Flags] <- Parts]).

@@ -22,3 +22,7 @@ foreach(part IN ITEMS dialyzer elixir ${suites})
   ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600)
   set_tests_properties(beam_${part} PROPERTIES FIXTURES_REQUIRED beam)
 endforeach()
+
+ram_script_test(NAME beam_deploy_long LABELS process long TIMEOUT 1800
+  COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_deploy_SUITE)
+set_tests_properties(beam_deploy_long PROPERTIES FIXTURES_REQUIRED beam)

@@ -25,7 +25,8 @@ all() ->
      huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
      a_name_is_freed_after_a_reload, a_watch_survives_a_reload, a_killed_watch_says_so,
-     large_work_goes_to_dirty_schedulers, each_policy_evicts_its_own_choice,
+     large_work_goes_to_dirty_schedulers, reads_need_no_dirty_scheduler,
+     a_large_value_outlives_its_key_and_its_node, each_policy_evicts_its_own_choice,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
      the_node_still_says_what_is_translated, a_nif_of_another_version_is_refused,
@@ -51,12 +52,14 @@ restart_with(Settings) ->
 %% Keys
 
 the_first_call_bootstraps_a_cluster_of_one(_) ->
-    ?assertMatch(#{state := stopped}, ram:status()),
+    ?assertMatch(#{state := stopped, health := down, health_reason := <<_, _/binary>>},
+                 ram:status()),
     ?assertEqual(not_running, ram:subcluster_nodes()),
     ?assertEqual(undefined, ram:get(key)),
     {ok, Version} = application:get_key(ram, vsn),
     ?assertEqual(list_to_binary(Version), map_get(version, ram:status())),
-    ?assertMatch(#{state := ok, voters := [_]}, ram:status()),
+    ?assertMatch(#{state := ok, voters := [_], health := ok, health_reason := <<>>,
+                   health_codes := []}, ram:status()),
     ?assertEqual([node()], ram:nodes()),
     ?assertEqual([], ram:subcluster_nodes()),
     ok = ram:stop(),
@@ -81,12 +84,15 @@ calls_on_keys(_) ->
     ok = ram:delete(key),
     ?assertEqual(-1, ram:incr(key, -1)).
 
-%% The NIF and ram_value each decode some values, and large ones take a dirty scheduler.
+%% The NIF and ram_value each decode some values, and large ones are shared with the store.
 values_come_back_unchanged(Config) ->
     Edges = [<<>>, <<"0">>, <<"-0">>, <<"+1">>, <<"01">>, <<"-">>, <<"1 ">>, <<130>>, <<131>>, 0,
              <<"9223372036854775807">>, <<"9223372036854775808">>, -(1 bsl 63), 1 bsl 63,
              term_to_binary(inner), fun() -> Config end, lists:seq(1, 5000),
-             binary:copy(<<"x">>, 16 bsl 20)],
+             binary:copy(<<"x">>, 16 bsl 20)]
+        ++ [Value || Size <- [8000, 9000, 17000, 140000], Bytes <- [rand:bytes(Size)],
+                     Value <- [<<"x", Bytes/binary>>, <<131, Bytes/binary>>, #{body => Bytes},
+                               {Bytes, make_ref()}, binary_to_list(Bytes)]],
     lists:foreach(
       fun(Value) ->
           Key = ram_test:pick([ram_test:term(2), lists:seq(1, 1000)]),
@@ -527,7 +533,6 @@ large_work_goes_to_dirty_schedulers(_) ->
     Tuple = erlang:make_tuple(10000, 1),
     Put = fun(Value) -> fun() -> ram:put(key, Value) end end,
     Get = fun(Key) -> fun() -> catch ram:get(Key) end end,
-    ok = ram:put(large, Tuple),
     Cases = [{[], Put({small, <<"value">>})},
              {[], Get({small, "key"})},
              {[commit_dirty], Put(Misaligned)},
@@ -535,16 +540,40 @@ large_work_goes_to_dirty_schedulers(_) ->
              {[encode_term_dirty], Put(1 bsl 100000)},
              {[encode_key_dirty], Get(Misaligned)},
              {[encode_key_dirty], Get({[#{key => Misaligned}]})},
-             {[decode_term], Get(large)},
              {[send_dirty], fun() -> ram_cost:send(self(), Tuple) end}],
     ?assertEqual([Expected || {Expected, _} <- Cases], [dirty_nifs(Fun) || {_, Fun} <- Cases]).
+
+reads_need_no_dirty_scheduler(_) ->
+    Values = [[#{id => N, name => <<"Ada">>, role => admin} || N <- lists:seq(1, Count)]
+              || Count <- [300, 3000]]
+        ++ [binary:copy(<<"x">>, 4 bsl 20), {ok, binary:copy(<<"x">>, 100000)}],
+    Objects = lists:enumerate(Values ++ lists:seq(1, 1000)),
+    lists:foreach(
+      fun(Type) ->
+          true = ram_ets:insert(ram_ets:new(Type, [Type]), Objects),
+          Get = fun() -> [ram:get(N, none, #{table => Type}) || N <- [1, 2, 3, 4]] end,
+          ?assertEqual([], dirty_nifs(fun() ->
+                                          Values = Get(),
+                                          Values = ram:transaction(Get),
+                                          Objects = lists:sort(ram_ets:tab2list(Type))
+                                      end))
+      end, [set, ordered_set]).
+
+a_large_value_outlives_its_key_and_its_node(_) ->
+    ok = ram:put(key, binary:copy(<<"a">>, 100000)),
+    Value = ram:get(key),
+    ok = ram:put(key, binary:copy(<<"b">>, 100000)),
+    ok = ram:stop(),
+    ok = ram:start(),
+    ok = ram:put(key, binary:copy(<<"c">>, 100000)),
+    ?assert(Value =:= binary:copy(<<"a">>, 100000)).
 
 %% The NIFs that `Fun' runs on dirty schedulers, whose id in a trace is 0.
 dirty_nifs(Fun) ->
     {Pid, Monitor} = spawn_monitor(fun() -> receive go -> Fun() end end),
     1 = erlang:trace(Pid, true, [running, scheduler_id]),
     Pid ! go,
-    receive {'DOWN', Monitor, _, _, normal} -> ok end,
+    receive {'DOWN', Monitor, _, _, Reason} -> normal = Reason end,
     Delivered = erlang:trace_delivered(Pid),
     receive {trace_delivered, _, Delivered} -> ok end,
     lists:usort([Nif || {trace, Traced, in, {ram_nif, Nif, _}, 0} <- messages(), Traced =:= Pid]).
@@ -574,11 +603,13 @@ the_log_goes_to_logger(_) ->
     eventually(fun() -> [] =/= [M || <<"ram: ", _/binary>> = M <- messages()] end),
     ok = logger:remove_primary_filter(test),
     ?assertEqual(<<"see `ram:status()`; raise max_memory, or ram:recover()">>,
-                 ram_wording:translate(<<"see `ram status`; raise --max-memory, or ram recover">>)).
+                 ram_wording:translate(<<"see `ram status`; raise --max-memory, or ram recover">>)),
+    ?assertMatch(<<"it is shard a; a program cannot embed a node of a shard", _/binary>>,
+                 ram_wording:translate(<<"it is shard a; start this node with --shard a">>)).
 
 the_node_still_says_what_is_translated(_) ->
     Root = os:getenv("RAM_SOURCE_DIR"),
-    Sources = [Text || File <- filelib:wildcard(Root ++ "/src/{net,node,runtime,tls}/**/*.cc"),
+    Sources = [Text || File <- filelib:wildcard(Root ++ "/src/{net,node,runtime,tls}/**/*.{cc,h}"),
                        not lists:suffix("_test.cc", File), {ok, Text} <- [file:read_file(File)]],
     Joined = re:replace(Sources, "\"\\s+\"", "", [global, {return, binary}]),  % adjacent literals
     ?assertEqual([], [Phrase || Phrase <- maps:keys(ram_wording:phrases()),
@@ -599,6 +630,7 @@ bad_settings_stop_the_start(_) ->
        {[Join, {secret, "short"}], "characters"},
        {[Join, {secret, ""}], "empty"},
        {[Join, {failover_after, 1}], "failover"},  % tidy: timing: a value that is refused
+       {[Join, {keep_voters, 7}], "keep_voters"},
        {[{join, ["no port"]}], "join"}]),
     ok = restart_with([Join]),
     ?assertError(badarg, ram:register_name(needs_distribution, self())).

@@ -15,6 +15,7 @@ all() ->
      a_singleton_is_killed_while_it_starts, a_killed_managers_child_keeps_the_lock_until_it_ends,
      ttls_are_read_and_renewed, get_and_update_replies_to_each_caller,
      the_next_caller_fills_after_a_failure, waiters_take_a_value_that_is_put,
+     a_deletion_cancels_a_fill, other_deletions_cancel_no_fill, a_cache_that_fails_is_bypassed,
      a_fill_is_part_of_a_transaction, telemetry_gets_each_event, the_shell_has_documentation,
      a_prebuilt_nif_needs_its_checksum].
 
@@ -180,9 +181,12 @@ get_and_update_replies_to_each_caller(_) ->
 
 %% The filler runs the fun that it is sent.
 start_filler(Key) ->
+    start_filler(Key, #{}).
+
+start_filler(Key, Options) ->
     Test = self(),
     Fill = fun() -> Test ! self(), (next_message())() end,
-    Filler = spawn(fun() -> Test ! ram:get_or_store(Key, Fill) end),
+    Filler = spawn(fun() -> Test ! ram:get_or_store(Key, Fill, Options) end),
     Filler = next_message().
 
 the_next_caller_fills_after_a_failure(_) ->
@@ -207,6 +211,68 @@ waiters_take_a_value_that_is_put(_) ->
     ok = ram_owner:give_up(),  % the loss of its claim does not end the filler
     Filler ! fun() -> older end,
     ?assertEqual({newer, newer}, {next_message(), ram:get(key)}).
+
+%% Returns what is stored after a fill that `Meanwhile' interrupts.
+fill_around(Meanwhile, Options) ->
+    Filler = start_filler(key, Options),
+    _ = Meanwhile(),
+    Filler ! fun() -> computed end,
+    ?assertEqual(computed, next_message()),
+    ram:take(key, Options).
+
+a_deletion_cancels_a_fill(_) ->
+    lists:foreach(
+      fun(Type) ->
+          Options = #{table => ram_ets:new(Type, [Type])},
+          Many = fun() -> [ram:delete(Key, Options) || Key <- [key | lists:seq(1, 1000)]] end,
+          Calls = [fun() -> ram:delete(key, Options) end,
+                   fun() -> ram:take(key, Options) end,
+                   fun() -> ram:clear(Options) end,
+                   fun() -> ram:put(key, newer, Options), ram:delete(key, Options) end,
+                   fun() -> ram_ets:delete(Type, key) end,
+                   fun() -> ram_ets:delete_all_objects(Type) end,
+                   fun() -> ram_ets:delete(Type), ram_ets:new(Type, [Type]) end],
+          InTransactions = [fun() -> ram:transaction(Call) end || Call <- [Many | Calls]],
+          [?assertEqual(error, fill_around(Call, Options)) || Call <- Calls ++ InTransactions]
+      end, [set, ordered_set]),
+    Filler = start_filler(key),
+    ok = ram:delete(key),
+    start_waiter(1, fun() -> ram:get_or_store(key, fun() -> fresh end) end),
+    Filler ! fun() -> stale end,
+    ?assertEqual([fresh, stale], lists:sort([next_message(), next_message()])),
+    ?assertEqual(fresh, ram:get(key)),
+    {Marks, _} = ram_fill_mark:of_key(?DEFAULT_TABLE, <<>>),
+    exit(start_filler(killed), kill),
+    eventually(fun() -> ram_data:size(#options{table = Marks}) =:= 0 end).
+
+other_deletions_cancel_no_fill(_) ->
+    Others = fun() ->
+        ram:delete(other), ram:delete(key, #{table => other}), ram:clear(#{table => other})
+    end,
+    ?assertEqual({ok, computed}, fill_around(Others, #{})).
+
+a_cache_that_fails_is_bypassed(_) ->
+    ok = ram:stop(),
+    ?assertError(noproc, ram:get_or_store(key, fun() -> computed end)),
+    ok = application:set_env(ram, max_memory, 1 bsl 20),
+    ok = ram:start(),
+    ok = ram:await(infinity),
+    ok = application:unset_env(ram, max_memory),
+    Large = binary:copy(<<"x">>, 2 bsl 20),
+    ?assert(ram:get_or_store(key, fun() -> Large end) =:= Large),  % the store is refused
+    FillUp = fun FillUp(Size) ->
+        (catch ram:put(make_ref(), binary:part(Large, 0, Size))) =:= ok andalso FillUp(Size)
+    end,
+    lists:foreach(FillUp, [100000, 1000, 1]),
+    ?assertEqual(computed, ram:get_or_store(key, fun() -> computed end)),  % and so is the claim
+    ?assertMatch(#{health := degraded, health_codes := [memory_full]}, ram:status()),
+    ?assertError({not_applied, out_of_memory},
+                 ram:get_or_store(key, fun() -> ram:put(by_the_fun, Large) end)),
+    Filler = begin ok = ram:clear(#{}), start_filler(key) end,
+    ok = ram:stop_cluster([node()]),
+    Filler ! fun() -> computed end,
+    ?assertEqual(computed, next_message()),
+    ?assertEqual(computed, ram:get_or_store(key, fun() -> computed end)).
 
 a_fill_is_part_of_a_transaction(_) ->
     Fills = fun() -> throw([ram:get_or_store(key, fun() -> N end) || N <- [1, 2]]) end,
@@ -240,6 +306,12 @@ telemetry_gets_each_event(Config) ->
       end, ram_ets:module_info(exports) -- [{all, 0}, {module_info, 0}, {module_info, 1}]),
     ?assertError(badarg, ram_ets:insert(absent, {key})),
     ?assertMatch({_, #{call := insert, table := absent}}, lists:last(Events([call, exception]))),
+    Lock = fun(_) -> ram:with_lock(lock, fun(_) -> ok end, #{timeout => 0}) end,
+    ?assertError({not_applied, conflict}, ram:with_lock(lock, Lock)),
+    ?assertMatch({_, #{reason := conflict, error := {not_applied, conflict}}},
+                 lists:last(Events([call, exception]))),
+    ?assertError(badarg, ram:get(no_binary, none, #{table => {raw, t}})),
+    ?assertMatch({_, #{table := t}}, lists:last(Events([call, exception]))),
     eventually(fun() -> [{#{memory := _, writes := _}, _} | _] = Events([status]) end),
     Change = fun() -> element(2, lists:last(Events([state, changed]))) end,
     eventually(fun() -> #{state := ok, voters := [_]} = Change() end),

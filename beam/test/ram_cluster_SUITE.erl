@@ -19,7 +19,9 @@ all() ->
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
      a_restarted_vm_holds_nothing_of_its_last_run, a_singleton_leaves_a_durable_node_that_stops,
-     a_node_stays_out_after_an_io_error,
+     a_node_stays_out_after_an_io_error, a_data_dir_follows_the_node_name,
+     restart_server_does_not_wait_for_nodes_that_are_not_running,
+     no_bootstrap_keeps_an_empty_directory_waiting, an_only_member_adopts_the_options_that_are_set,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
 end_per_testcase(_, _) ->
@@ -76,7 +78,9 @@ nodes_that_connect_late_form_one_cluster(_) ->
     on_all(Vms, fun ram:start/0),
     connect([A, B]),
     ?assertError(noproc, call(A, ram, put, [key, lost, #{timeout => 500}])),
-    ?assertMatch(#{state := joining, waiting_for := <<"a connected node", _/binary>>}, status(A)),
+    #{state := joining, waiting_for := <<"a connected node", _/binary>>, health := down,
+      health_codes := [joining], health_reason := Reason} = status(A),
+    ?assertEqual(nomatch, string:find(Reason, "join list"), Reason),
     %% tidy: timing: this call waits while the VMs connect and bootstrap
     Early = erpc:send_request(node(), ram_test_vm, call,
                               [A, ram, put, [key, 1, #{timeout => 30000}]]),
@@ -217,8 +221,65 @@ a_node_stays_out_after_an_io_error(Config) ->
     end),
     eventually(fun() -> call(Vm, fun ram_node:status/0) =:= stopped end),
     ?assertError(noproc, call(Vm, ram, get, [key])),
+    eventually(fun() -> string:find(map_get(waiting_for, status(Vm)), Directory) =/= nomatch end),
     ok = call(Vm, fun ram:restart_server/0),
     ?assertMatch(#{disk_start := empty}, status(Vm)).
+
+%% The first VM has no name, like that of a release's `eval'.
+a_data_dir_follows_the_node_name(Config) ->
+    Settings = #{data_dir => data_dir(renamed, Config)},
+    Run = fun(Vm, Count) ->
+        ok = call(Vm, fun ram:restart_server/0),
+        ?assertEqual(Count + 1, call(Vm, ram, incr, [runs, 1])),
+        await_members([Vm]),
+        kill(Vm),
+        Count + 1
+    end,
+    lists:foldl(Run, 0, [ram_test_vm:start_undistributed(Settings)
+                         | start_all([v1, v2], Settings)]).
+
+%% A call that waited would end with an error, because the next one comes after it.
+restart_server_does_not_wait_for_nodes_that_are_not_running(Config) ->
+    [A, B, C] = Vms = ram_test:parallel(
+        [fun() -> start(Name, #{data_dir => data_dir(Name, Config)}) end || Name <- [g, h, i]]),
+    ok = call(A, fun ram:restart_server/0),
+    ok = call(A, ram, start_cluster, [name(Vms)]),
+    await_members(Vms),
+    ok = call(A, ram, put, [key, value]),
+    on_all(Vms, fun ram:stop/0),
+    ok = call(A, fun ram:restart_server/0),
+    ?assertMatch(#{health := down}, status(A)),
+    lists:foreach(
+      fun(Vm) ->
+          ok = call(Vm, fun ram:restart_server/0),
+          ?assertEqual(value, call(Vm, ram, get, [key, none, #{reads => stale}]))
+      end, [B, C]),
+    await_members(Vms).
+
+no_bootstrap_keeps_an_empty_directory_waiting(Config) ->
+    Vm = start(a, #{expect => 1, data_dir => data_dir(missing, Config), no_bootstrap => true}),
+    ok = call(Vm, fun ram:start/0),
+    eventually(fun() ->
+        string:find(map_get(waiting_for, status(Vm)), "no_bootstrap") =/= nomatch
+    end),
+    ?assertError(noproc, call(Vm, ram, put, [key, lost, #{timeout => 100}])).
+
+an_only_member_adopts_the_options_that_are_set(Config) ->
+    Vm = ram_test_vm:start_undistributed(#{}),
+    Codes = fun(Settings) ->
+        call(Vm, fun() ->
+            ok = application:unload(ram),
+            ok = application:set_env([{ram, [{data_dir, data_dir(adopts, Config)} | Settings]}]),
+            ok = ram:restart_server(),
+            #{health_codes := Found} = ram:status(),
+            ok = ram:stop(),
+            lists:member(options_ignored, Found)
+        end)
+    end,
+    ?assertEqual([false, false, true, false, false, true],
+                 lists:map(Codes, [[{max_voters, 3}], [], [{max_voters, 7}],
+                                   [{max_voters, 7}, {adopt_options, true}],
+                                   [{adopt_options, true}], [{max_voters, 5}]])).
 
 two_clusters_are_reported_and_never_merged(_) ->
     [A, B, C] = start_all([a, b, c], #{}),
@@ -228,7 +289,8 @@ two_clusters_are_reported_and_never_merged(_) ->
     ok = call(C, fun ram:start/0),
     Alarm = {ram_other_cluster, [name(B)]},
     eventually(fun() -> lists:member(Alarm, call(A, fun alarm_handler:get_alarms/0)) end),
-    ?assertEqual([name(B)], map_get(other_clusters, status(A))),
+    #{other_clusters := Others, health := ok, health_codes := Codes} = status(A),
+    ?assertEqual({[name(B)], true}, {Others, lists:member(other_cluster, Codes)}),
     eventually(fun() ->
         <<"the connected nodes lead to two clusters", _/binary>> = map_get(waiting_for, status(C))
     end),
@@ -262,6 +324,9 @@ a_survivor_recovers(_) ->
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other])),
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other, #{table => named}])),
     ?assertEqual(value, call(A, ram, get, [key, none, #{reads => stale}])),
+    ?assertMatch(#{health := down, health_codes := [no_quorum | _]}, status(A)),
+    ?assertEqual(computed,
+                 call(A, ram, get_or_store, [key, fun() -> computed end, #{timeout => 100}])),
     ?assertError({timeout, _}, call(A, ram, with_lock, [lock, fun(_) -> ok end])),
     eventually(fun() -> call(A, ets, tab2list, [ram_claims]) =:= [] end),  % no keeper remains
     {error, {refused, Advice}} = call(A, fun ram:recover/0),

@@ -11,6 +11,7 @@
 all() ->
     [concurrent_updates_give_the_exact_sum, hand_offs_are_never_stale, a_name_is_won_once,
      lock_waiters_cost_a_few_writes_each, a_lock_can_be_tried, a_stampede_causes_one_run,
+     another_node_cancels_a_fill,
      supervisors_survive_the_loss_of_the_quorum,
      updates_survive_a_kill, updates_survive_a_pause, updates_survive_a_partition,
      a_node_that_is_cut_off_serves_nothing_stale, a_node_that_was_paused_serves_nothing_stale,
@@ -145,6 +146,15 @@ a_stampede_causes_one_run(_) ->
     {Values, Writes} = stampede(334, fun() -> ram:get_or_store(page, Load, Wait) end),
     ?assertEqual({[1], 1}, {Values, call(hd(vms()), ram, get, [runs])}),
     ?assert(Writes =< 20, Writes).
+
+another_node_cancels_a_fill(_) ->
+    [A, B, _] = vms(),
+    Delete = fun() -> ok = erpc:call(name(B), ram, delete, [cached]), stale end,
+    Holder = call(A, fun ram_test:idle_process/0),
+    yes = call(A, ram, register_name, [beside_the_fill, Holder]),
+    ?assertEqual(stale, call(A, ram, get_or_store, [cached, Delete])),
+    ?assertEqual(error, call(B, ram, fetch, [cached])),
+    ?assertEqual(Holder, call(A, ram, whereis_name, [beside_the_fill])).
 
 %% Supervisors
 

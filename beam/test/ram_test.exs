@@ -14,13 +14,22 @@ defmodule SkipReport do
   def handle_cast(_, nil), do: {:noreply, nil}
 end
 
-ExUnit.start(max_cases: 21, formatters: [ExUnit.CLIFormatter, SkipReport])
+ExUnit.start(max_cases: 22, formatters: [ExUnit.CLIFormatter, SkipReport])
 Logger.configure(level: :warning)
 
 # The async modules run first, all at once, with the same key, table, name and lock.
 Application.put_env(:ram, :test_isolation, true)
 :ok = :ram.start()
 Ram.Table.insert(Ram.Table.new(:at_boot, type: :ordered_set), {:shared})
+{:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :name})
+{:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :only_at_boot})
+
+{:ok, at_boot} =
+  for(name <- [:one, :only_at_boot], do: {Ram.Singleton, name: name, child: {Agent, fn -> 0 end}})
+  |> Supervisor.start_link(strategy: :one_for_one)
+
+Process.unlink(at_boot)
+Process.register(at_boot, :singletons_at_boot)
 
 defmodule Isolated do
   import ExUnit.Assertions
@@ -28,6 +37,9 @@ defmodule Isolated do
   def check(n) do
     assert Ram.put_new(:key, n) and Ram.Table.insert(:at_boot, {n})
     assert :ram_ets.all() == [:at_boot]
+    assert Agent.get({:via, Ram, :only_at_boot}, & &1) == :application
+    assert eventually(fn -> Ram.Singleton.whereis(:only_at_boot) end)
+    assert Ram.unregister_name(:only_at_boot) == :ok
     {:ok, agent} = Agent.start_link(fn -> Ram.get(:key) end, name: {:via, Ram, :name})
     spec = {Ram.Singleton, name: :one, child: &{Agent, fn -> {&1, Ram.get(:key)} end}}
     ExUnit.Callbacks.start_supervised!(spec)
@@ -71,12 +83,33 @@ for n <- 1..20 do
   end
 end
 
+defmodule OutlivedSandboxTest do
+  use ExUnit.Case, async: true
+
+  test "a task that outlives its test fails, and an allowed process returns to the shared tables" do
+    sandbox = :ram_sandbox.isolate()
+    write = fn -> try(do: Ram.put(:late, 1), rescue: (error -> Exception.message(error))) end
+    started = Task.async(fn -> receive do: (:go -> write.()) end)
+    {:ok, server} = Agent.start_link(fn -> nil end)
+    {:ok, allowed} = Agent.start_link(fn -> nil end)
+    Ram.Test.allow(allowed)
+    :ram_sandbox.clear(sandbox)
+
+    send(started.pid, :go)
+    assert Task.await(started, :infinity) =~ "has ended"
+    assert Agent.get(server, fn _ -> Task.await(Task.async(write), :infinity) end) =~ "has ended"
+    assert {Ram.get(:late), Agent.get(allowed, fn _ -> Ram.get(:late) end)} == {nil, nil}
+  end
+end
+
 defmodule RamTest do
   use ExUnit.Case
 
   setup_all do
     assert :ram_catalog.names() == ["at_boot"]
-    assert :ets.tab2list(:ram_sandbox) == []
+    assert Enum.reject(:ets.tab2list(:ram_sandbox), &match?({_, :ended}, &1)) == []
+    assert Agent.get({:via, Ram, :name}, & &1) == :application
+    Supervisor.stop(:singletons_at_boot)
     Application.delete_env(:ram, :test_isolation)
     :ram.stop()
   end

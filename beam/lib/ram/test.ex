@@ -11,7 +11,9 @@ defmodule Ram.Test do
 
   @doc """
   Isolates the test's process, and those that have it in `$callers` or `$ancestors`, such as its
-  tasks and servers. Their data is deleted when the test exits.
+  tasks and servers. A name or singleton that they do not have is looked up in the application.
+
+  Their data is deleted when the test exits. The calls of a process that outlives it then raise.
   """
   @spec isolate() :: :ok
   def isolate do
