@@ -195,9 +195,12 @@ std::string Meetings::describe(const std::string& address, ClusterId cluster) co
 }
 
 std::string Meetings::note(const std::string& address, ClusterId cluster) const {
-  return describe(address, cluster) +
-         "; if the two are meant to be separate, remove the other's addresses from --join, and its "
-         "members with `ram evict`; otherwise " +
+  // A recovered node keeps calling the addresses that it has left behind.
+  const std::string if_harmless =
+      is_heir(cluster) ? "if it only runs on a backup, stop it"
+                       : "if the two are meant to be separate, remove the other's addresses from "
+                         "--join, and any member at such an address with `ram evict`";
+  return describe(address, cluster) + "; " + if_harmless + "; otherwise " +
          std::string(kKeepOneCluster);
 }
 

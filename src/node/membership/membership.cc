@@ -143,7 +143,8 @@ Founding::Self Membership::founding_self() const {
     if (std::ranges::count(self.list, parent) == 0) self.names.erase(parent);
   }
   self.may_bootstrap = node_.options().split_from.empty();
-  self.no_bootstrap = node_.options().no_bootstrap;
+  const bool is_told_to_start_empty = founder.disk && node_.options().disk->has_set_files_aside();
+  self.no_bootstrap = node_.options().no_bootstrap && !is_told_to_start_empty;
   self.expect = node_.options().expect;
   self.known = node_.options().former.members;
   self.parameters = [parameters = node_.options().parameters, order = node_.options().hash_seed](

@@ -89,15 +89,20 @@ bool Restart::has_asked_enough(Instant now) const {
   if (!found().has_state || !way_in_.empty() || questions_.empty()) return true;
   // After a restart of all nodes, the intact ones need time for an election.
   if (!keeps_id() && now - heard_ < node_.timeouts().no_quorum) return false;
-  if (now - heard_ >= kRestartPatience) return true;
+  return (founding_.resolved() && silent_addresses(now).empty()) ||
+         now - heard_ >= kRestartPatience;
+}
+
+std::vector<std::string> Restart::silent_addresses(Instant now) const {
   // Nodes that are started together need a moment to listen.
   const bool counts_refusals = now - heard_ >= node_.timeouts().silence;
-  const auto is_answered = [&](const std::string& address) {
+  std::vector<std::string> silent;
+  for (const std::string& address : addresses_to_ask()) {
     const auto question = questions_.find(address);
-    return (question != questions_.end() && question->second.answered_by) ||
-           (counts_refusals && node_.peers().is_refused(address));
-  };
-  return founding_.resolved() && std::ranges::all_of(addresses_to_ask(), is_answered);
+    if (question != questions_.end() && question->second.answered_by) continue;
+    if (!(counts_refusals && node_.peers().is_refused(address))) silent.push_back(address);
+  }
+  return silent;
 }
 
 // A list may have this node under a DNS name or an alias, at which it has answered itself.
@@ -131,6 +136,10 @@ void Restart::decide(Instant now) {
       node_.log().error(why_withheld().second);
     }
     return;
+  }
+  const std::vector<std::string> silent = silent_addresses(now);
+  if (now - heard_ >= kRestartPatience && !silent.empty()) {
+    node_.log().info("starting without an answer from " + as_line(silent));
   }
   stage_ = Stage::kSyncing;
   if (keeps_id()) node_.persistence()->resume();
@@ -354,10 +363,7 @@ std::string Restart::waiting_for(Instant now) const {
   if (lacks_quorum(now)) return "a leader: " + advice(now);
   if (is_withheld()) return "an operator: " + withheld_for_;
   if (stage_ != Stage::kAsking) return "";
-  std::vector<std::string> silent;
-  for (const auto& [address, question] : questions_) {
-    if (!question.answered_by) silent.push_back(address);
-  }
+  const std::vector<std::string> silent = silent_addresses(now);
   return silent.empty() ? "a leader" : "other members; no answer from " + as_line(silent);
 }
 

@@ -107,6 +107,7 @@ class Restart {
   std::set<std::string> addresses_to_ask() const;
   void ask();
   bool has_asked_enough(Instant now) const;
+  std::vector<std::string> silent_addresses(Instant now) const;
   bool names_this_node(const std::vector<std::string>& list) const;
   std::string conflict(Instant now) const;
   void decide(Instant now);
