@@ -34,12 +34,13 @@ ram_test(NAME sim
           checkers/serializable_test.cc
           plays/crash_notices_test.cc
           plays/outage_steps_test.cc
-          plays/large_writes_test.cc plays/disk_log_test.cc
+          plays/large_writes_test.cc plays/disk_log_test.cc plays/disk_upkeep_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
           plays/catching_up_test.cc plays/deadlines_test.cc plays/failover_test.cc
           plays/half_alive_test.cc plays/downtime_test.cc plays/durable_voters_test.cc
-          plays/resumed_node_test.cc
+          plays/resumed_node_test.cc plays/resumed_owners_test.cc
+          plays/slow_disks_test.cc plays/stopping_voters_test.cc
           plays/life_cycle_test.cc plays/fixed_options_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
-          workloads/history_test.cc
+          workloads/history_test.cc plays/restarted_users_test.cc
   DEPENDS sim)

@@ -4,6 +4,6 @@ ram_layer(NAME disk
           read_only_file_system.cc rescue_reader.cc
   DEPENDS base PRIVATE_THIRD_PARTY xxhash)
 ram_test(NAME disk
-  SOURCES damage_test.cc directory_test.cc real_files_test.cc
+  SOURCES damage_test.cc directory_test.cc real_files_test.cc upkeep_test.cc
   OPTIMISED crash_test.cc testing/simulated_file_system.cc
   DEPENDS disk)

@@ -21,6 +21,7 @@ using testing::HasSubstr;
 class DamagedFiles : public testing::Test {
  protected:
   static constexpr uint64_t kLastBatch = 3072;
+  static constexpr uint64_t kErasedEnd = 3072;  // of the two batches that the snapshot replaces
 
   DamagedFiles() {
     TestDirectory directory(files_);
@@ -57,6 +58,7 @@ TEST_F(DamagedFiles, AnyFlippedBitIsFound) {
   for (const std::string& name : files_.names()) {
     const uint64_t stride = name.starts_with(kSegmentPrefix) ? 251 : 9;
     for (uint64_t bit = 0; bit < files_.content(name).size() * 8 && !HasFailure(); bit += stride) {
+      if (name == "log-1" && bit / 8 >= kTestSizes.page_bytes && bit / 8 < kErasedEnd) continue;
       SCOPED_TRACE(bit);
       files_.flip_bit(name, bit);
       expect_damage(name);
@@ -117,8 +119,9 @@ TEST_F(DamagedFiles, ZerosAreDamageOnceARestartHasSeenTheBatch) {
 }
 
 TEST_F(DamagedFiles, MisplacedSectorsAreFound) {
-  files_.set_content(
-      "log-2", files_.content("log-2").substr(0, 1024) + files_.content("log-1").substr(1024));
+  files_.set_content("log-2", files_.content("log-2").substr(0, 1024) +
+                                  files_.content("log-1").substr(kErasedEnd) +
+                                  std::string(kErasedEnd - 1024, '\0'));
   EXPECT_EQ(expect_damage("log-2 at offset 1024"), 7U);
 }
 

@@ -1,5 +1,7 @@
 #include "disk/directory.h"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -9,6 +11,17 @@
 #include "disk/manifest.h"
 
 namespace ram::disk {
+namespace {
+
+constexpr Duration kFileCheckInterval = std::chrono::seconds(5);
+constexpr std::chrono::seconds kScrubStepInterval(1);
+constexpr Duration kScrubRoundInterval = std::chrono::seconds(10);  // at least
+constexpr uint64_t kScrubBytesPerStep = 512U << 10U;                // 1 GiB in 35 minutes
+constexpr int64_t kScrubStepsAtOnceMax = 16;                        // if passes are rare
+
+void ignore_result(bool /*is_ok*/) {}
+
+}  // namespace
 
 template <class Work, class Done>
 void Directory::start(Work work, Done done) {
@@ -32,12 +45,14 @@ void Directory::start_next() {
     loader_ = std::make_unique<Loader>(files_, options_.sizes.load_bytes);
   }
   if (loader_ && !loaded_) return load_next();
+  if (scrubber_ && scrub_bytes_ > 0 && !saving_) return scrub_next();
   // The manifest is the first file, and opening the log writes it.
   if (!saving_ || saving_->is_switching || log_.synced() < log_replaced_) return;
   if (saving_->is_committed || !saving_->pieces.empty()) write_pieces();
 }
 
 void Directory::delete_garbage() {
+  is_deleting_ = true;
   start(
       [this, names = std::exchange(garbage_, {})] {
         IoErrors errors(files_);
@@ -46,6 +61,7 @@ void Directory::delete_garbage() {
       },
       [this](Status status) {
         failure_ = std::move(status);
+        is_deleting_ = false;
         log_.retry_now();
       });
 }
@@ -72,7 +88,10 @@ void Directory::write_pieces() {
         [this, own = saving_, bytes = saving_->unwritten_bytes, is_last](bool is_written) {
           failure_ = own->writer.failure();
           if (own != saving_ || !failure_.ok()) return;
-          if (!is_written) return end_snapshot(SnapshotState::kNoRoom);
+          snapshot_shortage_ = own->writer.shortage();
+          if (!is_written) {
+            return end_snapshot(snapshot_shortage_ ? SnapshotState::kNoRoom : SnapshotState::kLost);
+          }
           own->unwritten_bytes -= bytes;
           own->file.bytes = own->writer.bytes();
           if (is_last) queue_switch();
@@ -86,11 +105,56 @@ void Directory::queue_switch() {
       [this, own = saving_](bool is_saved) {
         if (is_saved) {
           log_bytes_before_ = own->log_bytes_before;
+          scrubber_.reset();
+          log_.check_soon();
         } else {
           garbage_.push_back(snapshot_name(own->file.number));
         }
         if (own == saving_) end_snapshot(is_saved ? SnapshotState::kSaved : SnapshotState::kNoRoom);
       }});
+}
+
+void Directory::scrub_next() {
+  start([own = scrubber_, bytes = std::exchange(scrub_bytes_, 0)] { return own->step(bytes); },
+        [this, own = scrubber_](bool is_done) {
+          if (!is_done || own != scrubber_) return;
+          scrubber_.reset();
+          const auto finish = [snapshot = own->snapshot(),
+                               damage = own->damage()](LogWriter& writer) {
+            return writer.finish_scrub(snapshot, damage);
+          };
+          // Behind work that waits for room, these would pile up.
+          if (log_.synced() >= scrub_finish_)
+            scrub_finish_ = log_.push(LogQueue::Command{finish, ignore_result});
+        });
+}
+
+void Directory::watch_files(Instant now, bool waits_for_room) {
+  if (now < scrubbed_at_ + kScrubStepInterval) return;
+  const int64_t steps =
+      (now - std::max(scrubbed_at_, now - kScrubStepsAtOnceMax * kScrubStepInterval)) /
+      kScrubStepInterval;
+  scrubbed_at_ = now;
+  if (waits_for_room || now >= checked_at_ + kFileCheckInterval) {
+    checked_at_ = now;
+    log_.check_soon();
+  }
+  std::optional<Manifest> listed = log_.take_listed();
+  if (listed && !scrubber_ && now >= next_scrub_ && !is_damaged() && synced() >= log_replaced_) {
+    next_scrub_ = now + kScrubRoundInterval;
+    scrubber_ = std::make_shared<Scrubber>(files_, std::move(*listed));
+  }
+  scrub_bytes_ = static_cast<uint64_t>(steps) * kScrubBytesPerStep;
+}
+
+Ticket Directory::check_files() {
+  return log_.push(LogQueue::Command{&LogWriter::check_files, ignore_result});
+}
+
+void Directory::set_name(const std::string& name) {
+  if (std::exchange(identity_.name, name) == name) return;
+  log_.push(LogQueue::Command{[name](LogWriter& writer) { return writer.set_name(name); },
+                              ignore_result});
 }
 
 void Directory::end_snapshot(SnapshotState state) {
@@ -102,6 +166,7 @@ void Directory::end_snapshot(SnapshotState state) {
 Ticket Directory::replace_log(std::function<bool(LogWriter&)> command) {
   RAM_CHECK(!is_load_due_ && !loader_);
   end_snapshot(SnapshotState::kNone);
+  scrubber_.reset();
   log_replaced_ = log_.push(LogQueue::Command{std::move(command)});
   log_.set_applied({});
   return log_replaced_;
@@ -136,6 +201,7 @@ Instant Directory::submit(Instant now) {
 void Directory::load() {
   abort_snapshot();
   loaded_.reset();
+  scrubber_.reset();
   is_load_due_ = true;
 }
 

@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,7 @@
 #include "disk/jobs.h"
 #include "disk/loader.h"
 #include "disk/log_queue.h"
+#include "disk/scrubber.h"
 #include "disk/snapshot_file.h"
 #include "disk/values.h"
 #include "ram/status.h"
@@ -36,6 +38,7 @@ enum class SnapshotState : uint8_t {
   kWriting,
   kSaved,
   kNoRoom,  // the partial file is deleted, and further pieces are ignored
+  kLost,    // the same, because somebody deleted the file
 };
 
 // Runs the snapshot worker, and leaves the log worker to the LogQueue.
@@ -52,6 +55,13 @@ class Directory {
   Ticket synced() const { return log_.synced(); }
   // kUnavailable after an I/O error; kInvalid for the files of a newer version.
   const Status& failure() const { return failure_.ok() ? log_.failure() : failure_; }
+
+  // The node's name in the loaded files, or in the begun log; empty: there is none.
+  const std::string& name() const { return identity_.name; }
+  // Without room, the next manifest has it. Requires: resume() or begin_log() was called.
+  void set_name(const std::string& name);
+  // The directory did not exist before this process.
+  bool was_created() const { return options_.was_created; }
 
   // Reads the directory from its start, and changes nothing in it. If it is in use, the snapshot is
   // aborted, and the queued work is finished first as far as there is room.
@@ -71,7 +81,11 @@ class Directory {
   Ticket give_up_id(std::string note);
   Ticket remove_files() { return removal_ = replace_log(&LogWriter::remove_files); }
   // As remove_files(), but snapshots and segments become *.damaged.
-  Ticket set_files_aside() { return replace_log(&LogWriter::set_files_aside); }
+  Ticket set_files_aside() {
+    has_set_files_aside_ = true;
+    return replace_log(&LogWriter::set_files_aside);
+  }
+  bool has_set_files_aside() const { return has_set_files_aside_; }  // in this process
 
   // These may follow resume() or begin_log() at once. Without room they wait, as does all later
   // work. An entry follows the previous one, or supersedes the entries from its index on.
@@ -90,6 +104,19 @@ class Directory {
   bool is_full() const { return log_.is_full(); }
   uint64_t unsynced_bytes() const { return log_.unsynced_bytes(); }
 
+  // Checks the files every few seconds, and slowly rereads them. Call it before submit(), but not
+  // while loading. `waits_for_room`: measure the free space more often.
+  void watch_files(Instant now, bool waits_for_room);
+  // Checks the files after the queued work. Entries before and after this call share no batch.
+  Ticket check_files();
+  // A snapshot repairs that, if it covers the entries that were appended before the damage was
+  // found.
+  bool is_damaged() const { return !log_.summary().damage.empty(); }
+  // The free space in summary() is up to date with this node's own files.
+  bool is_measured() const { return garbage_.empty() && !is_deleting_ && log_.is_checked(); }
+  const LogWriter::Summary& summary() const { return log_.summary(); }
+  const Sizes& sizes() const { return options_.sizes; }
+
   // Aborts the snapshot that is being written. Requires: resume() or begin_log() was called.
   void begin_snapshot(const SnapshotHead& head);
   void add_piece(SharedBytes piece);
@@ -100,6 +127,10 @@ class Directory {
   // A committed snapshot may still be saved, before any later ticket completes.
   void abort_snapshot() { end_snapshot(SnapshotState::kNone); }
   SnapshotState snapshot_state() const { return snapshot_state_; }
+  // The cause of kNoRoom.
+  std::error_code snapshot_shortage() const {
+    return snapshot_shortage_ ? snapshot_shortage_ : summary().shortage;
+  }
   // Of pieces that are not written yet. The caller bounds them.
   uint64_t unwritten_snapshot_bytes() const { return saving_ ? saving_->unwritten_bytes : 0; }
 
@@ -133,6 +164,7 @@ class Directory {
   void load_next();
   void write_pieces();
   void queue_switch();
+  void scrub_next();
   void end_snapshot(SnapshotState state);
   Ticket replace_log(std::function<bool(LogWriter&)> command);
 
@@ -142,6 +174,7 @@ class Directory {
   std::vector<std::string> garbage_;
   LogQueue log_{files_, jobs_, options_, garbage_};
   bool is_busy_ = false;
+  bool is_deleting_ = false;
   Status failure_;
 
   bool is_load_due_ = false;
@@ -152,11 +185,20 @@ class Directory {
   uint64_t loaded_starts_ = 0;
   Ticket log_replaced_ = 0;  // the last command that opens or closes the log
   Ticket removal_ = 0;
+  bool has_set_files_aside_ = false;
 
   std::shared_ptr<Saving> saving_;
   SnapshotState snapshot_state_ = SnapshotState::kNone;
   uint64_t last_snapshot_ = 0;
   uint64_t log_bytes_before_ = 0;  // the saved snapshot
+  std::error_code snapshot_shortage_;
+
+  std::shared_ptr<Scrubber> scrubber_;  // shared with its job
+  uint64_t scrub_bytes_ = 0;            // for its next step
+  Ticket scrub_finish_ = 0;
+  Instant checked_at_ = Instant::min();
+  Instant scrubbed_at_ = Instant::min();
+  Instant next_scrub_ = Instant::min();  // of a new Scrubber
 };
 
 }  // namespace ram::disk

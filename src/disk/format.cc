@@ -53,4 +53,9 @@ Identity read_preamble(Reader& in, std::string_view magic) {
   return identity;
 }
 
+std::string describe(const Damage& damage, const std::string& directory) {
+  return directory + "/" + damage.file + " at offset " + std::to_string(damage.offset) + ": " +
+         damage.cause;
+}
+
 }  // namespace ram::disk

@@ -41,5 +41,7 @@ struct Damage {
   uint64_t offset = 0;
   std::string cause;
 };
+// "DIRECTORY/FILE at offset N: CAUSE".
+std::string describe(const Damage& damage, const std::string& directory);
 
 }  // namespace ram::disk

@@ -32,6 +32,18 @@ uint64_t last_file_number(const std::vector<std::string>& names, std::string_vie
   return last;
 }
 
+// A snapshot erases the batches that it replaces. Returns the offset of the first one that is left.
+uint64_t skip_erased(FileSystem& files, const Segment& segment) {
+  constexpr uint64_t kReadBytes = 64U << 10U;
+  for (uint64_t offset = segment.begin; offset < segment.bytes; offset += kReadBytes) {
+    std::string bytes(std::min(kReadBytes, segment.bytes - offset), '\0');
+    if (files.read(segment_name(segment.number), offset, bytes)) break;
+    const size_t first = bytes.find_first_not_of('\0');
+    if (first != std::string::npos) return offset + first - first % kSectorBytes;
+  }
+  return segment.begin;
+}
+
 }  // namespace
 
 bool is_half_removed(const std::vector<std::string>& names) {
@@ -57,6 +69,12 @@ Manifest rebuild_manifest(FileSystem& files, const std::vector<std::string>& nam
     if (!manifest.identity.member) manifest.identity = header->identity;
     if (header->identity != manifest.identity) continue;
     manifest.segments.push_back({number, header->bytes, header->bytes, size - size % kSectorBytes});
+    manifest.identity.name = header->identity.name;  // the latest
+  }
+  if (manifest.snapshot != 0 && !manifest.segments.empty()) {
+    Segment& first = manifest.segments.front();
+    first.begin = first.used = skip_erased(files, first);
+    files.close(segment_name(first.number));
   }
   return manifest;
 }
@@ -156,8 +174,7 @@ void Loader::note(const std::optional<Damage>& damage) {
   if (!damage) return;
   if (inventory_.is_damaged) damage_ += "; ";
   inventory_.is_damaged = true;
-  damage_ += files_.path() + "/" + damage->file + " at offset " + std::to_string(damage->offset) +
-             ": " + damage->cause;
+  damage_ += describe(*damage, files_.path());
 }
 
 Contents Loader::contents() {

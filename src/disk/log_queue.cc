@@ -9,6 +9,8 @@ namespace ram::disk {
 namespace {
 
 constexpr Duration kFullRetryPause = std::chrono::seconds(1);
+// A lost segment may be the first file that `rm -r` has deleted. A new file would make that fail.
+constexpr Duration kPauseAfterDamage = std::chrono::milliseconds(500);
 
 }  // namespace
 
@@ -64,11 +66,19 @@ void LogQueue::reset(Inventory inventory) {
   synced_ = last_ticket_;
   applied_ = {};
   unsynced_bytes_ = wanted_room_ = 0;
-  is_full_ = false;
+  is_full_ = is_check_due_ = false;
+  listed_.reset();
 }
 
 Instant LogQueue::submit(Instant now) {
   if (is_busy_) return Instant::max();
+  if (is_check_due_) {
+    start_check();
+    return Instant::max();
+  }
+  if (std::exchange(damaged_files_, summary_.damaged_files) != summary_.damaged_files) {
+    allocate_after_ = now + kPauseAfterDamage;
+  }
   const bool may_retry = !is_full_ || now >= retry_at_;
   const Command* command = items_.empty() ? nullptr : std::get_if<Command>(&items_.front().work);
   if (command != nullptr) {
@@ -77,6 +87,7 @@ Instant LogQueue::submit(Instant now) {
     start_command(*command);
     return Instant::max();
   }
+  if (summary_.room == 0 && now < allocate_after_) return allocate_after_;
   if (may_retry) {
     const uint64_t queued = items_.empty() ? 0 : room_for(unsynced_bytes_);
     if (summary_.is_open &&
@@ -123,6 +134,17 @@ void LogQueue::start_allocation() {
       });
 }
 
+void LogQueue::start_check() {
+  is_check_due_ = false;
+  is_busy_ = is_checking_ = true;
+  jobs_.start(
+      Worker::kLog, [this] { writer_.check_files(); },
+      [this] {
+        is_checking_ = false;
+        if (end_job()) listed_ = writer_.listed();
+      });
+}
+
 void LogQueue::start_batch() {
   job_.bytes = 0;
   while (!items_.empty() && job_.bytes < options_.sizes.batch_bytes) {
@@ -143,17 +165,25 @@ void LogQueue::start_batch() {
       Worker::kLog,
       [this] {
         const Instant started = options_.clock ? options_.clock() : Instant();
-        writer_.write(job_.records);
+        job_.is_ok = writer_.write(job_.records);
         if (options_.clock) job_.took = options_.clock() - started;
       },
       [this] {
+        if (!job_.is_ok) requeue_batch();
         job_.records.clear();
-        if (!end_job()) return;
+        if (!end_job() || !job_.is_ok) return;
         RAM_CHECK(job_.ticket > synced_);
         synced_ = job_.ticket;
         unsynced_bytes_ -= job_.bytes;
         if (options_.on_sync) options_.on_sync(job_.took);
       });
+}
+
+void LogQueue::requeue_batch() {
+  job_.records.pop_back();  // the applied index, which has no ticket
+  for (Ticket ticket = job_.ticket; !job_.records.empty(); job_.records.pop_back()) {
+    items_.push_front({std::move(job_.records.back()), ticket--, LogIndex()});
+  }
 }
 
 bool LogQueue::end_job() {

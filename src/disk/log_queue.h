@@ -1,5 +1,5 @@
 // The work of the log's worker, in order: records, which it batches, and commands. Between them it
-// preallocates segments.
+// preallocates segments, and checks the files.
 //
 // Loop thread only. While a job runs, it alone uses the writer and `job_`.
 #pragma once
@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -26,6 +27,7 @@ struct DirectoryOptions {
   // If both are set, `on_sync` gets the duration of each batch, on the loop thread.
   std::function<Instant()> clock;  // thread-safe
   std::function<void(Duration)> on_sync;
+  bool was_created = false;  // the directory, by this process
 };
 
 class LogQueue {
@@ -50,7 +52,15 @@ class LogQueue {
   // As Directory::submit().
   Instant submit(Instant now);
   // Space was freed.
-  void retry_now() { retry_at_ = Instant::min(); }
+  void retry_now() {
+    retry_at_ = Instant::min();
+    check_soon();
+  }
+  // Runs LogWriter::check_files() next, even if the queued work waits for room.
+  void check_soon() { is_check_due_ = true; }
+  bool is_checked() const { return !is_check_due_ && !is_checking_; }
+  // The files as of the last such check; once.
+  std::optional<Manifest> take_listed() { return std::exchange(listed_, std::nullopt); }
   // Forgets the work before `ticket`, or all work. Both require: !is_busy().
   void skip_to(Ticket ticket);
   void reset(Inventory inventory);
@@ -79,7 +89,9 @@ class LogQueue {
   uint64_t room_for(uint64_t record_bytes) const;
   void start_command(const Command& command);
   void start_allocation();
+  void start_check();
   void start_batch();
+  void requeue_batch();
   bool end_job();
 
   Jobs& jobs_;
@@ -98,6 +110,11 @@ class LogQueue {
   bool is_full_ = false;
   Ticket tried_ = 0;  // the last command that was started
   Instant retry_at_ = Instant::min();
+  bool is_check_due_ = false;
+  bool is_checking_ = false;
+  std::optional<Manifest> listed_;
+  uint64_t damaged_files_ = 0;  // as of `allocate_after_`
+  Instant allocate_after_ = Instant::min();
   LogWriter::Summary summary_;
   Status failure_;
 };

@@ -86,9 +86,7 @@ void LogReader::on_batch() {
   }
   for (Record& record : records) {
     if (auto* entry = std::get_if<Entry>(&record)) {
-      for (size_t at = first; at <= segment_; ++at) {
-        manifest_.segments[at].highest = std::max(manifest_.segments[at].highest, entry->index);
-      }
+      for (size_t at = first; at <= segment_; ++at) manifest_.segments[at].highest = entry->index;
       on_entry(std::move(*entry));
       if (damage_) return;
     } else if (const auto* vote = std::get_if<Vote>(&record)) {
@@ -103,6 +101,9 @@ void LogReader::on_batch() {
 
 void LogReader::on_entry(Entry entry) {
   if (entry.index <= applied_ && applied_ > snapshot_) return fail("a committed entry is replaced");
+  if (!tail_.empty() && tail_.back().index >= entry.index) {
+    for (Segment& each : manifest_.segments) each.highest = std::min(each.highest, entry.index);
+  }
   while (!tail_.empty() && tail_.back().index >= entry.index) tail_.pop_back();
   if (entry.index <= snapshot_) {
     log_bytes_ = 0;

@@ -1,6 +1,7 @@
 #include "disk/log_writer.h"
 
 #include <algorithm>
+#include <iterator>
 #include <system_error>
 #include <variant>
 
@@ -10,6 +11,8 @@
 
 namespace ram::disk {
 namespace {
+
+constexpr char kGone[] = "the file was deleted or replaced";
 
 // Finds a name for keeping a file that overwrites no data. No error: the file is marked.
 std::error_code find_kept_name(FileSystem& files, std::string& name) {
@@ -24,6 +27,7 @@ std::error_code find_kept_name(FileSystem& files, std::string& name) {
 
 void LogWriter::reset(Inventory inventory) {
   stored_ = std::move(inventory);
+  damaged_.clear();
   state_ = State::kClosed;
 }
 
@@ -35,6 +39,7 @@ bool LogWriter::resume(uint64_t starts) {
   for (Segment& segment : log_.segments) {
     segment.bytes = segment.used;
     if (segment.used == segment.begin) unused.push_back(segment_name(segment.number));
+    if (segment.highest) batches_.push_back({segment.number, segment.used, segment.highest});
   }
   std::erase_if(log_.segments, [](const Segment& each) { return each.used == each.begin; });
   return write_manifest(log_) && trim_last_segment() && remove_all(unused) &&
@@ -82,6 +87,11 @@ bool LogWriter::set_files_aside() {
          errors_.require(files_.sync_directory(), "sync", "") && remove_files();
 }
 
+bool LogWriter::set_name(const std::string& name) {
+  log_.identity.name = name;
+  return state_ != State::kListed || (require_manifest() && write_manifest(log_));
+}
+
 bool LogWriter::open_log(State state) {
   state_ = state;
   if (!add_segment()) {
@@ -92,6 +102,8 @@ bool LogWriter::open_log(State state) {
 }
 
 bool LogWriter::close_log() {
+  batches_.clear();
+  damaged_.clear();
   if (std::exchange(state_, State::kClosed) == State::kUnlisted && !remove_all(log_.file_names())) {
     return false;
   }
@@ -109,19 +121,36 @@ bool LogWriter::trim_last_segment() {
   return is_trimmed;
 }
 
+// Leaves some room for the manifest and a small snapshot, with which the node can free the rest. A
+// log without any room gets a shorter segment rather than none. 0: no segment fits.
+uint64_t LogWriter::choose_segment_bytes() {
+  free_bytes_ = files_.free_bytes();
+  const uint64_t usable = free_bytes_ - std::min(free_bytes_, sizes_.reserve_bytes);
+  if (usable >= sizes_.segment_bytes) return sizes_.segment_bytes;
+  const bool is_enough =
+      summary().room == 0 && usable > sizes_.reserve_bytes + sizes_.reserve_bytes / 4;
+  return is_enough ? usable - usable % sizes_.page_bytes : 0;
+}
+
 bool LogWriter::add_segment() {
   RAM_CHECK(state_ != State::kClosed);
+  if (!require_manifest()) return false;
   const uint64_t number = stored_.last_segment + 1;
   const std::string name = segment_name(number);
   const std::string header = encode_segment_header(log_.identity, number, sizes_.page_bytes);
   RAM_CHECK(header.size() <= sizes_.segment_bytes / 2);
-  log_.segments.push_back({number, header.size(), header.size(), sizes_.segment_bytes});
+  const uint64_t bytes = choose_segment_bytes();
+  if (bytes <= header.size()) {
+    return errors_.attempt(std::make_error_code(std::errc::no_space_on_device), "allocate", name);
+  }
+  log_.segments.push_back({number, header.size(), header.size(), bytes});
   if (errors_.attempt(files_.create(name), "create", name) &&
-      errors_.attempt(files_.allocate(name, sizes_.segment_bytes), "allocate", name) &&
+      errors_.attempt(files_.allocate(name, bytes), "allocate", name) &&
       errors_.attempt(files_.write(name, 0, header), "write", name) &&
       errors_.attempt(files_.sync(name), "sync", name) &&
       (state_ == State::kUnlisted || write_manifest(log_))) {
     stored_.last_segment = number;
+    free_after_allocation_ = free_bytes_ = files_.free_bytes();
     return true;
   }
   log_.segments.pop_back();
@@ -133,21 +162,30 @@ bool LogWriter::write(std::span<const Record> records) {
   RAM_CHECK(state_ != State::kClosed);
   group_.clear();
   Writer out(group_);
-  LogIndex highest;
+  LogIndex lowest;
+  LogIndex last;
   for (const Record& record : records) {
     encode_record(record, out);
-    if (const auto* entry = std::get_if<Entry>(&record)) highest = std::max(highest, entry->index);
+    if (const auto* entry = std::get_if<Entry>(&record)) {
+      last = entry->index;
+      if (!lowest || last < lowest) lowest = last;
+    }
     if (const auto* vote = std::get_if<Vote>(&record)) log_.vote = *vote;
     if (const auto* note = std::get_if<BootstrapNote>(&record)) log_.bootstrap = note->bytes;
   }
+  const size_t earlier = batches_.size();
   size_t from = 0;
   for (Segment& segment : log_.segments) {
     if (segment.room() == 0 || from == group_.size()) continue;
     batch_.resize(
         std::min(segment.room(), batch_bytes_for(group_.size() - from, sizes_.page_bytes)));
     from = frame_batch(group_, from, {log_.identity.member, segment.number}, segment.used, batch_);
-    segment.highest = std::max(segment.highest, highest);
     if (!write_batch(segment)) return false;
+    if (last) batches_.push_back({segment.number, segment.used, last});
+  }
+  // Entries that this group supersedes do not keep their batches.
+  for (size_t at = earlier; last && at > 0 && batches_[at - 1].last >= lowest; --at) {
+    batches_[at - 1].last = lowest.previous();
   }
   RAM_CHECK(from == group_.size());
   if (group_.size() > 2 * sizes_.batch_bytes) {
@@ -160,8 +198,17 @@ bool LogWriter::write(std::span<const Record> records) {
 bool LogWriter::write_batch(Segment& segment) {
   constexpr uint64_t kCachedBytesMax = 1U << 20U;
   const std::string name = segment_name(segment.number);
-  if (!errors_.require(files_.write(name, segment.used, batch_), "write", name)) return false;
-  if (!errors_.require(files_.sync(name), "sync", name)) return false;
+  const auto succeeds = [&](std::error_code error, const char* verb) {
+    uint64_t bytes = 0;
+    if (error != std::errc::no_such_file_or_directory || state_ != State::kListed ||
+        files_.size(kManifestName, bytes)) {
+      return errors_.require(error, verb, name);
+    }
+    note_damage({name, 0, kGone});
+    return false;
+  };
+  if (!succeeds(files_.write(name, segment.used, batch_), "write")) return false;
+  if (!succeeds(files_.sync(name), "sync")) return false;
   ++syncs_;
   stored_.log_bytes += batch_.size();
   segment.used += batch_.size();
@@ -171,21 +218,110 @@ bool LogWriter::write_batch(Segment& segment) {
 }
 
 bool LogWriter::switch_to(const SavedSnapshot& snapshot) {
+  if (!require_manifest()) return false;
+  const auto kept = std::ranges::find_if(batches_, [&](const Batch& batch) {
+    return !snapshot.how.drops_log && batch.last > snapshot.index;
+  });
   Manifest next = log_;
   next.snapshot = snapshot.number;
   next.snapshot_bytes = snapshot.bytes;
-  if (snapshot.how.drops_log) {
-    for (Segment& segment : next.segments) {
+  for (Segment& segment : next.segments) {
+    if (snapshot.how.drops_log) {
       segment.begin = segment.used;
-      segment.highest = {};
+    } else if (kept != batches_.begin() && std::prev(kept)->segment == segment.number) {
+      segment.begin = std::prev(kept)->end;
     }
   }
-  const auto is_needed = [&](const Segment& each) {
-    return each.room() > 0 || each.highest > snapshot.index;
+  std::erase_if(next.segments, [&](const Segment& each) {
+    const bool is_replaced = kept == batches_.end() || each.number < kept->segment;
+    return each.room() == 0 && (is_replaced || each.begin == each.used);
+  });
+  if (!list_log(std::move(next), snapshot.how.keeps_old_files && state_ == State::kUnlisted)) {
+    return false;
+  }
+  batches_.erase(batches_.begin(), kept);
+  const std::vector<std::string> names = log_.file_names();
+  std::erase_if(damaged_,
+                [&](const Damage& each) { return std::ranges::count(names, each.file) == 0; });
+  keeps_replaced_entries_ = !erase_replaced_entries();
+  return failure().ok();
+}
+
+// Unlike a new segment, this needs no free space. Only the first segment can have such entries.
+bool LogWriter::erase_replaced_entries() {
+  if (log_.segments.empty()) return true;
+  const Segment& first = log_.segments.front();
+  const std::string name = segment_name(first.number);
+  const std::optional<SegmentHeader> header = read_segment_header(files_, first.number);
+  std::error_code error;
+  if (header && first.begin > header->bytes) {
+    error = files_.erase_range(name, header->bytes, first.begin);
+    if (!error) error = files_.sync(name);
+  }
+  if (first.room() == 0) files_.close(name);
+  // The next check finds a file that is gone.
+  return error == std::errc::no_such_file_or_directory || errors_.attempt(error, "erase", name);
+}
+
+// Scripts wipe a node by deleting its directory, so nothing may be written there again.
+bool LogWriter::require_manifest() {
+  uint64_t bytes = 0;
+  return state_ != State::kListed ||
+         errors_.require(files_.size(kManifestName, bytes), "find", kManifestName);
+}
+
+bool LogWriter::check_files() {
+  free_bytes_ = files_.free_bytes();
+  if (state_ != State::kListed || !require_manifest()) return failure().ok();
+  const auto check = [this](const std::string& name, uint64_t least_bytes) {
+    uint64_t bytes = 0;
+    if (const std::error_code error = files_.check(name, bytes)) {
+      note_damage(
+          {name, 0, error == std::errc::no_such_file_or_directory ? kGone : error.message()});
+    } else if (bytes < least_bytes) {
+      note_damage({name, bytes, "the file is too short"});
+    }
   };
-  next.segments.erase(next.segments.begin(),
-                      std::find_if(next.segments.begin(), next.segments.end(), is_needed));
-  return list_log(std::move(next), snapshot.how.keeps_old_files && state_ == State::kUnlisted);
+  check(kManifestName, 1);
+  if (log_.snapshot != 0) check(snapshot_name(log_.snapshot), log_.snapshot_bytes);
+  for (const Segment& segment : log_.segments) check(segment_name(segment.number), segment.bytes);
+  return true;
+}
+
+bool LogWriter::finish_scrub(uint64_t snapshot, const std::optional<Damage>& damage) {
+  // A later snapshot has deleted or erased some of what was read.
+  if (state_ != State::kListed || snapshot != log_.snapshot) return true;
+  if (!require_manifest()) return false;
+  const std::string expected = encode_manifest(stored_.manifest);
+  std::string found(expected.size(), '\0');
+  const std::error_code error = files_.reread(kManifestName, 0, found);
+  if (is_out_of_descriptors(error)) return true;  // which has stopped the Scrubber too
+  if (damage) note_damage(*damage);
+  if (error || found != expected) {
+    note_damage({kManifestName, 0, "the file is not as this node wrote it"});
+  }
+  return true;
+}
+
+void LogWriter::note_damage(Damage damage) {
+  if (std::ranges::count(damaged_, damage.file, &Damage::file) > 0) return;
+  const auto is_open_and_damaged = [&](const Segment& each) {
+    return each.room() > 0 && segment_name(each.number) == damage.file;
+  };
+  // The next batch then needs a new segment. Its manifest tells how long the others must be, so an
+  // older copy of one cannot pass for the original.
+  if (std::ranges::any_of(log_.segments, is_open_and_damaged)) {
+    for (Segment& segment : log_.segments) {
+      segment.bytes = segment.used;
+      files_.close(segment_name(segment.number));
+    }
+  }
+  damaged_.push_back(std::move(damage));
+  ++damaged_files_;
+}
+
+std::optional<Manifest> LogWriter::listed() const {
+  return state_ == State::kListed ? std::optional(log_) : std::nullopt;
 }
 
 bool LogWriter::list_log(Manifest next, bool keeps_old_files) {
@@ -283,7 +419,13 @@ LogWriter::Summary LogWriter::summary() const {
                  .snapshot_bytes = stored_.manifest.snapshot_bytes,
                  .file_bytes = stored_.manifest.file_bytes(),
                  .log_bytes = stored_.log_bytes,
-                 .syncs = syncs_};
+                 .syncs = syncs_,
+                 .free_bytes = free_bytes_,
+                 .free_after_allocation = free_after_allocation_,
+                 .shortage = errors_.shortage(),
+                 .keeps_replaced_entries = keeps_replaced_entries_,
+                 .damaged_files = damaged_files_};
+  if (!damaged_.empty()) result.damage = describe(damaged_.back(), files_.path());
   if (!result.is_open) return result;
   if (state_ == State::kUnlisted) result.file_bytes += log_.file_bytes();
   for (const Segment& segment : log_.segments) {

@@ -7,12 +7,18 @@
 // A file that must outlive its place in the manifest is marked first, with an empty file of its
 // later name. So after a crash in between it is still renamed, and not deleted.
 //
+// A file that is lost or damaged stays listed until a snapshot replaces it, so a restart before
+// that finds the damage. The log goes on in new segments.
+//
 // All calls block. One thread at a time.
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <optional>
 #include <span>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -45,11 +51,21 @@ class LogWriter {
   bool give_up_id(const std::string& note);
   bool remove_files();
   bool set_files_aside();
+  bool set_name(const std::string& name);
+
+  // Measures the free space, and looks for listed files that are gone, replaced or too short.
+  // A missing manifest is a failure().
+  bool check_files();
+  // Takes the result of a Scrubber that has read the files of `snapshot`, and rereads the manifest.
+  bool finish_scrub(uint64_t snapshot, const std::optional<Damage>& damage);
+  // Nothing unless the log is open, and in the manifest.
+  std::optional<Manifest> listed() const;
 
   // These require an open log.
   bool add_segment();
   bool switch_to(const SavedSnapshot& snapshot);
-  // Writes and syncs one group. Requires: room for it.
+  // Writes and syncs one group. False without a failure(): its segment was lost, and the group must
+  // be written again. Requires: room for it.
   bool write(std::span<const Record> records);
 
   struct Summary {
@@ -60,6 +76,12 @@ class LogWriter {
     uint64_t file_bytes = 0;
     uint64_t log_bytes = 0;  // loaded, and written since
     uint64_t syncs = 0;
+    uint64_t free_bytes = 0;
+    uint64_t free_after_allocation = 0;  // of the last segment
+    std::error_code shortage;
+    bool keeps_replaced_entries = false;  // there was no room to erase them
+    uint64_t damaged_files = 0;           // found so far
+    std::string damage;                   // the latest that no snapshot has repaired yet
   };
   Summary summary() const;
   // Files that no longer count. Deleting them can be slow, and is left to the caller.
@@ -69,10 +91,21 @@ class LogWriter {
  private:
   enum class State : uint8_t { kClosed, kUnlisted, kListed };
 
+  // A batch of the open log that has entries, or a whole segment that was loaded.
+  struct Batch {
+    uint64_t segment = 0;
+    uint64_t end = 0;  // its offset
+    LogIndex last;     // a snapshot at this index replaces it
+  };
+
   bool open_log(State state);
   bool close_log();
   bool trim_last_segment();
+  uint64_t choose_segment_bytes();
   bool write_batch(Segment& segment);
+  bool erase_replaced_entries();
+  bool require_manifest();
+  void note_damage(Damage damage);
   bool list_log(Manifest next, bool keeps_old_files);
   bool write_manifest(Manifest next);
   bool empty_manifest();
@@ -93,6 +126,12 @@ class LogWriter {
   std::string batch_;
   std::vector<std::string> garbage_;
   uint64_t syncs_ = 0;
+  std::deque<Batch> batches_;
+  bool keeps_replaced_entries_ = false;
+  uint64_t free_bytes_ = 0;
+  uint64_t free_after_allocation_ = 0;
+  std::vector<Damage> damaged_;
+  uint64_t damaged_files_ = 0;
 };
 
 }  // namespace ram::disk

@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
@@ -58,6 +59,56 @@ TEST_F(RealFiles, TheDirectoryIsPrivateAndLocked) {
   files.reset();
   EXPECT_TRUE(open_file_system(nested).ok());
   EXPECT_THAT(open_file_system(nested + "lock").status().message(), HasSubstr("Not a directory"));
+}
+
+TEST_F(RealFiles, TheLockOutlivesItsFile) {
+  const std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  fs::remove(path_ + "/lock");
+  EXPECT_THAT(open_file_system(path_).status().message(),
+              HasSubstr("is in use by another process"));
+}
+
+TEST_F(RealFiles, NothingIsWrittenThroughALink) {
+  std::ofstream(path_ + "/target") << "precious";
+  fs::create_symlink("target", path_ + "/manifest.new");
+  fs::create_hard_link(path_ + "/target", path_ + "/snapshot-1");
+  std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  EXPECT_FALSE(files->create("manifest.new"));
+  EXPECT_FALSE(files->create("snapshot-1"));
+  EXPECT_EQ(files_in(path_)["target"], "precious");
+  files.reset();
+  fs::remove(path_ + "/lock");
+  fs::create_symlink("elsewhere", path_ + "/lock");
+  EXPECT_THAT(open_file_system(path_).status().message(), HasSubstr("symbolic link"));
+  EXPECT_FALSE(fs::exists(path_ + "/elsewhere"));
+}
+
+TEST_F(RealFiles, ASyncFailsIfItsFileWasReplaced) {
+  const std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  ASSERT_FALSE(files->create("log-1"));
+  fs::rename(path_ + "/log-1", path_ + "/moved");
+  fs::copy_file(path_ + "/moved", path_ + "/log-1");
+  EXPECT_EQ(files->sync("log-1"), std::errc::no_such_file_or_directory);
+}
+
+TEST_F(RealFiles, BothWaysOfErasingARangeLeaveZeros) {
+  const std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  ASSERT_FALSE(files->create("log-1"));
+  ASSERT_FALSE(files->write("log-1", 0, "0123456789"));
+  EXPECT_FALSE(files->erase_range("log-1", 1, 3));
+  EXPECT_FALSE(files->FileSystem::erase_range("log-1", 5, 9));
+  std::string found(10, 'x');
+  EXPECT_FALSE(files->reread("log-1", 0, found));
+  EXPECT_EQ(found, "0" + std::string(2, '\0') + "34" + std::string(4, '\0') + "9");
+}
+
+TEST_F(RealFiles, AnInspectionCreatesAndLocksNothing) {
+  EXPECT_EQ(*inspect_file_system(path_ + "/a/b"), nullptr);
+  const std::unique_ptr<FileSystem> inspected = *inspect_file_system(path_);
+  EXPECT_TRUE(fs::is_empty(path_));
+  EXPECT_TRUE(open_file_system(path_).ok());
+  EXPECT_THAT(inspect_file_system(path_ + "/lock/a").status().message(),
+              HasSubstr("Not a directory"));
 }
 
 TEST_F(RealFiles, AChildOfForkDoesNotKeepTheLock) {

@@ -118,12 +118,13 @@ std::string encode_segment_header(const Identity& identity, uint64_t number, uin
   return batch;
 }
 
-std::optional<SegmentHeader> read_segment_header(FileSystem& files, uint64_t number) {
+std::optional<SegmentHeader> read_segment_header(FileSystem& files, uint64_t number,
+                                                 ReadCall read) {
   std::string preamble;
   std::string bytes(kSectorBytes, '\0');
   uint64_t end = kSectorBytes;
   for (uint64_t offset = 0; offset < end; offset += kSectorBytes) {
-    if (files.read(segment_name(number), offset, bytes)) return std::nullopt;
+    if ((files.*read)(segment_name(number), offset, bytes)) return std::nullopt;
     const Sector sector = decode_sector(bytes, {.number = number}, offset);
     if (sector.state != Sector::State::kValid || sector.batch != 0) return std::nullopt;
     if (offset == 0) end = uint64_t{sector.header.sectors} * kSectorBytes;

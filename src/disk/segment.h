@@ -64,6 +64,7 @@ struct SegmentHeader {
   Identity identity;
   uint64_t bytes = 0;
 };
-std::optional<SegmentHeader> read_segment_header(FileSystem& files, uint64_t number);
+std::optional<SegmentHeader> read_segment_header(FileSystem& files, uint64_t number,
+                                                 ReadCall read = &FileSystem::read);
 
 }  // namespace ram::disk

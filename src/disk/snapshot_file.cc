@@ -53,21 +53,25 @@ bool SnapshotWriter::write_frame(std::string_view payload) {
   out.u32(~static_cast<uint32_t>(payload.size()));
   out.u64(checksum(payload, {offset_ == 0 ? NodeId() : seed_.member, seed_.number}, offset_));
   for (const std::string_view part : {std::string_view(header), payload}) {
-    if (!errors_.attempt(files_.write(name_, offset_, part), "write", name_)) return false;
+    if (!attempt(files_.write(name_, offset_, part), "write")) return false;
     offset_ += part.size();
   }
   return true;
 }
 
 bool SnapshotWriter::sync() {
-  if (!errors_.attempt(files_.sync(name_), "sync", name_)) return false;
+  if (!attempt(files_.sync(name_), "sync")) return false;
   files_.drop_cache(name_);
   synced_ = offset_;
   return true;
 }
 
-SnapshotReader::SnapshotReader(FileSystem& files, uint64_t number)
-    : files_(files), name_(snapshot_name(number)), seed_{.number = number} {
+bool SnapshotWriter::attempt(std::error_code error, const char* verb) {
+  return error != std::errc::no_such_file_or_directory && errors_.attempt(error, verb, name_);
+}
+
+SnapshotReader::SnapshotReader(FileSystem& files, uint64_t number, ReadCall read)
+    : files_(files), read_(read), name_(snapshot_name(number)), seed_{.number = number} {
   if (const std::error_code error = files_.size(name_, size_)) {
     damage_ = {name_, 0, error.message()};
   }
@@ -104,13 +108,13 @@ std::string SnapshotReader::read_frame(uint64_t& offset) {
   };
   if (size_ - offset < kFrameHeaderBytes) return fail("the file is too short");
   std::string header(kFrameHeaderBytes, '\0');
-  if (const auto error = files_.read(name_, offset, header)) return fail(error.message());
+  if (const auto error = (files_.*read_)(name_, offset, header)) return fail(error.message());
   Reader in(header);
   const uint32_t length = in.u32();
   const uint64_t start = offset + kFrameHeaderBytes;
   if (in.u32() != ~length || length > size_ - start) return fail("invalid length");
   std::string payload(length, '\0');
-  if (const auto error = files_.read(name_, start, payload)) return fail(error.message());
+  if (const auto error = (files_.*read_)(name_, start, payload)) return fail(error.message());
   if (in.u64() != checksum(payload, seed_, offset)) return fail("wrong checksum");
   offset = start + length;
   return payload;

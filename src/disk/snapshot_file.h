@@ -21,14 +21,17 @@ class SnapshotWriter {
   SnapshotWriter(FileSystem& files, uint64_t number, const Identity& identity,
                  const SnapshotHead& head, uint64_t sync_bytes);
 
-  // The first call creates the file, and the last one syncs it. False on a full disk or a failure.
+  // The first call creates the file, and the last one syncs it. False on a shortage or a failure,
+  // and if somebody has deleted the file.
   bool write(std::span<const SharedBytes> pieces, bool is_last);
   uint64_t bytes() const { return offset_; }
   const Status& failure() const { return errors_.failure(); }
+  std::error_code shortage() const { return errors_.shortage(); }
 
  private:
   bool write_frame(std::string_view payload);
   bool sync();
+  bool attempt(std::error_code error, const char* verb);
 
   FileSystem& files_;
   IoErrors errors_;
@@ -43,7 +46,7 @@ class SnapshotWriter {
 class SnapshotReader {
  public:
   // Reads the head, and checks that the file has its end.
-  SnapshotReader(FileSystem& files, uint64_t number);
+  SnapshotReader(FileSystem& files, uint64_t number, ReadCall read = &FileSystem::read);
   ~SnapshotReader();
   SnapshotReader(const SnapshotReader&) = delete;
   SnapshotReader& operator=(const SnapshotReader&) = delete;
@@ -59,6 +62,7 @@ class SnapshotReader {
   std::string read_frame(uint64_t& offset);
 
   FileSystem& files_;
+  ReadCall read_;
   std::string name_;
   FileSeed seed_;
   Identity identity_;

@@ -12,6 +12,8 @@
 #include <mutex>
 #include <vector>
 
+#include "base/own_descriptors.h"
+
 namespace ram::disk {
 
 class SpareDescriptors {
@@ -19,14 +21,14 @@ class SpareDescriptors {
   SpareDescriptors() = default;
   SpareDescriptors(const SpareDescriptors&) = delete;
   ~SpareDescriptors() {
-    for (const int spare : spares_) ::close(spare);
+    for (const int spare : spares_) close_own(spare);
   }
 
   // Fills the reserve with duplicates of `directory`, as far as descriptors are free.
   void refill(int directory) {
     const std::lock_guard guard(mutex_);
     while (spares_.size() < kCount) {
-      const int spare = ::fcntl(directory, F_DUPFD_CLOEXEC, 0);
+      const int spare = open_own([&] { return ::fcntl(directory, F_DUPFD_CLOEXEC, 0); });
       if (spare < 0) return;
       spares_.push_back(spare);
     }
@@ -39,7 +41,7 @@ class SpareDescriptors {
     // The lock keeps refill() from taking the freed descriptor. Other threads still may.
     const std::lock_guard guard(mutex_);
     while (!spares_.empty()) {
-      ::close(spares_.back());
+      close_own(spares_.back());
       spares_.pop_back();
       const int retried = ::openat(directory, name, flags, 0600);
       if (retried >= 0 || errno != EMFILE) return retried;

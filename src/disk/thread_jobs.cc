@@ -13,8 +13,13 @@ namespace ram::disk {
 
 class ThreadJobs::Thread {
  public:
-  Thread(const char* name, std::function<void()> wake)
-      : wake_(std::move(wake)), thread_(named_thread(name, [this] { run(); })) {}
+  explicit Thread(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  Status launch(const char* name) {
+    Result<SizedThread> started = try_named_thread(name, [this] { run(); });
+    if (started.ok()) thread_ = std::move(*started);
+    return started.status();
+  }
 
   ~Thread() {
     {
@@ -22,7 +27,7 @@ class ThreadJobs::Thread {
       is_stopping_ = true;
     }
     changed_.notify_one();
-    thread_.join();
+    if (thread_.joinable()) thread_.join();
   }
 
   void start(std::function<void()> work, std::function<void()> done) {
@@ -68,8 +73,10 @@ class ThreadJobs::Thread {
 };
 
 ThreadJobs::ThreadJobs(const std::function<void()>& wake)
-    : threads_{std::make_unique<Thread>("ram-disk-log", wake),
-               std::make_unique<Thread>("ram-disk-snap", wake)} {}
+    : threads_{std::make_unique<Thread>(wake), std::make_unique<Thread>(wake)},
+      start_status_(threads_[0]->launch("ram-disk-log")) {
+  if (start_status_.ok()) start_status_ = threads_[1]->launch("ram-disk-snap");
+}
 
 ThreadJobs::~ThreadJobs() = default;
 

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "disk/jobs.h"
+#include "ram/status.h"
 
 namespace ram::disk {
 
@@ -17,6 +18,8 @@ class ThreadJobs final : public Jobs {
   // A worker's thread calls `wake` after each job. The loop must then call finish().
   explicit ThreadJobs(const std::function<void()>& wake);
   ~ThreadJobs() override;
+  // Not OK if a thread could not be started. Start no job then.
+  const Status& start_status() const { return start_status_; }
 
   void start(Worker worker, std::function<void()> work, std::function<void()> done) override;
   // Calls the `done` of the jobs that have ended. False if there were none.
@@ -25,6 +28,7 @@ class ThreadJobs final : public Jobs {
  private:
   class Thread;
   std::array<std::unique_ptr<Thread>, 2> threads_;
+  Status start_status_;
 };
 
 }  // namespace ram::disk

@@ -16,7 +16,10 @@ struct Identity {
   NodeId member;
   std::string name;
 
-  bool operator==(const Identity&) const = default;
+  // The name is only a label. After a rename, older files still have the previous one.
+  bool operator==(const Identity& other) const {
+    return cluster == other.cluster && member == other.member;
+  }
 };
 
 struct Vote {

@@ -77,7 +77,11 @@ void NodeCore::apply_visible() {
   LogIndex visible = node_.stable();
   if (!node_.leads())
     visible = std::min(visible, std::max(node_.replica().commit(), node_.replica().verified()));
+  // A restart would spend as long on these entries.
+  const bool is_timed = persistence_ && node_.applied() < visible;
+  const Instant begun = is_timed ? node_.clock().now() : Instant();
   apply_up_to(visible);
+  if (is_timed) persistence_->snapshots().schedule().on_applied(node_.clock().now() - begun);
 }
 
 void NodeCore::apply_up_to(LogIndex visible) {
@@ -113,6 +117,7 @@ void NodeCore::apply_up_to(LogIndex visible) {
     } else {
       node_.machine().apply_barrier(index);
     }
+    node_.slot().current().logged_users().on_applied(index, entry.term, node_.machine().revision());
     node_.set_applied(index, entry.term);
     gate_.publish_applied(index);
     listeners_.tell();

@@ -1,22 +1,65 @@
 // How a NodeCore gets writes into the log: its own to the leader, and as the leader, anybody's.
 
 #include <algorithm>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/memory/growth.h"
 #include "node/node_core.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 
 using consensus::EntryKind;
+
+namespace {
+
+// The previous incarnation of a node that has resumed, if its owners are known to be dead. They are
+// if they lived in its process, which had the lock of the data directory. A server's clients may
+// not have noticed yet. Among other voters, this node might be a copy of a partitioned one.
+NodeId dead_incarnation(const LocalNode& node) {
+  if (node.options().server_status) return {};
+  const consensus::Configuration& members = node.replica().committed();
+  const consensus::Server* const self = members.find(node.id());
+  if (self == nullptr || members.voters() != 1 || !node.leads()) return {};
+  const auto described = decode_description(self->description);
+  return described && described->client.empty() ? incarnation_of(*self) : NodeId();
+}
+
+// Writes that delete data pass, because they are how clients make a snapshot fit again. A node does
+// not know how much room is left in the logs of others.
+void refuse_for_full_disks(const LocalNode& node, OwnRecords& own, const Status& refusal) {
+  const Persistence* const disk = node.persistence();
+  size_t bytes = own.in_flight_bytes();
+  own.fail_waiting(refusal, [&](std::string_view transaction) {
+    std::optional<int64_t> wanted = 0;
+    if (disk != nullptr && disk->is_full())
+      wanted = disk->bytes_to_free(bytes + transaction.size());
+    if (!wanted) return false;
+    const Growth growth = growth_of(node.slot().current(), transaction);
+    if (growth.stores) wanted = std::max(*wanted, std::ssize(transaction));
+    // What removing elements frees is not estimated.
+    const int64_t freed = growth.removes_elements && !growth.stores
+                              ? std::max<int64_t>(-growth.data, 1)
+                              : -growth.data;
+    if (*wanted > 0 && freed < *wanted) return false;
+    bytes += transaction.size();
+    return true;
+  });
+}
+
+}  // namespace
 
 void NodeCore::turn_ephemeral(Instant now) {
   const char* const why_lost = !node_.clock_trusted()             ? "this node's clock misbehaves"
                                : membership_.departure().closed() ? "this node leaves"
                                                                   : nullptr;
   ephemeral_.watch(now, why_lost, reads_.asker());
+  if (!node_.is_described()) ephemeral_.on_owners_dead(dead_incarnation(node_));
   if (node_.machine().level() == kLevelZero || !node_.leader() || !node_.is_member()) return;
   if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_described())
     return;
@@ -41,7 +84,12 @@ void NodeCore::send_own_records(Instant now) {
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
-  if (!disk_reports_.write_refusal().ok()) own_.fail_waiting(disk_reports_.write_refusal());
+  // Until the next heartbeat, fast writers could use up the room that deletes need.
+  if (persistence_ && persistence_->has_more_full_disks()) {
+    disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
+  }
+  if (!disk_reports_.write_refusal().ok())
+    refuse_for_full_disks(node_, own_, disk_reports_.write_refusal());
   if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be

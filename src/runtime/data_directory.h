@@ -21,11 +21,14 @@ namespace ram::node {
 class DataDirectory {
  public:
   // Locks `options.data_dir`. Other threads call `wake` when finish_jobs() has work.
-  // Errors: kInvalid, with Reason::kDataDirectory.
+  // Errors: kInvalid, with Reason::kDataDirectory; kUnavailable, a thread cannot be started.
   static Result<std::unique_ptr<DataDirectory>> open(const NodeOptions& options,
                                                      const std::function<void()>& wake);
 
-  DataDirectory(std::unique_ptr<disk::FileSystem> files, std::string owner,
+  // Returns what open() would refuse, but for the lock. Creates and writes nothing.
+  static Status check(const NodeOptions& options);
+
+  DataDirectory(std::unique_ptr<disk::FileSystem> files, std::string owner, bool was_created,
                 const std::function<void()>& wake);
   DataDirectory(const DataDirectory&) = delete;
   DataDirectory& operator=(const DataDirectory&) = delete;
@@ -35,6 +38,8 @@ class DataDirectory {
   // The name of the node whose files were found; empty: none.
   const std::string& stored_name() const { return stored_name_; }
   disk::Directory& directory() { return directory_; }
+  // A warning if other users may change the files; else empty.
+  std::string why_unsafe() const;
   // False if no job had ended.
   bool finish_jobs() { return jobs_->finish(); }
   void report_sync_times(DiskInfo& info) const;

@@ -46,9 +46,9 @@ class Mount:
 
 
 class Tmpfs(Mount):
-    def __init__(self, path: pathlib.Path) -> None:
+    def __init__(self, path: pathlib.Path, mebibytes: int = 96) -> None:
         super().__init__(path)
-        _run("mount", "-t", "tmpfs", "-o", "size=96m", "tmpfs", path)
+        _run("mount", "-t", "tmpfs", "-o", f"size={mebibytes}m", "tmpfs", path)
 
     def fill(self) -> None:
         with open(self.path / "ballast", "ab", buffering=0) as ballast:

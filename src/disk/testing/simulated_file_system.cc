@@ -32,6 +32,7 @@ void copy_sector(const std::string& from, std::string& to, uint64_t sector) {
 
 void SimulatedFileSystem::restart() {
   crash_at_ = syncs_left_ = writes_left_ = reads_left_ = kUnlimited;
+  replaced_.clear();
 }
 
 void SimulatedFileSystem::lose_power(Keep keep, Random& random) {
@@ -89,6 +90,11 @@ void SimulatedFileSystem::erase(const std::string& name) {
   std::erase_if(unsynced_links_, [&](const Link& change) { return change.to == name; });
 }
 
+void SimulatedFileSystem::replace(const std::string& name, std::string bytes) {
+  set_content(name, std::move(bytes));
+  replaced_.insert(name);
+}
+
 void SimulatedFileSystem::wipe() {
   cached_names_.clear();
   stored_names_.clear();
@@ -111,6 +117,7 @@ std::error_code SimulatedFileSystem::size(const std::string& name, uint64_t& byt
 
 std::error_code SimulatedFileSystem::create(const std::string& name) {
   if (!survives_operation()) return simulated_io_error();
+  replaced_.erase(name);
   if (File* file = find(name)) return resize(*file, 0);
   inodes_[++last_inode_] = {};
   link({"", name, last_inode_});
@@ -134,6 +141,7 @@ std::error_code SimulatedFileSystem::write(const std::string& name, uint64_t off
   if (fails) bytes = bytes.substr(0, bytes.size() / 2 / kSectorBytes * kSectorBytes);
   File* file = find(name);
   if (file == nullptr) return simulated_missing_file();
+  if (replaced_.contains(name)) return {};
   const uint64_t end = offset + bytes.size();
   if (end > file->cached.size()) {
     if (const std::error_code error = resize(*file, end)) return error;
@@ -161,7 +169,7 @@ std::error_code SimulatedFileSystem::read(const std::string& name, uint64_t offs
 std::error_code SimulatedFileSystem::sync(const std::string& name) {
   if (!survives_operation()) return simulated_io_error();
   File* file = find(name);
-  if (file == nullptr) return simulated_missing_file();
+  if (file == nullptr || replaced_.contains(name)) return simulated_missing_file();
   std::set<uint64_t> dirty = std::exchange(file->dirty, {});
   if (is_failure_due(syncs_left_)) {
     file->lost.merge(dirty);
@@ -183,6 +191,8 @@ void SimulatedFileSystem::drop_cache(const std::string& name) {
 std::error_code SimulatedFileSystem::rename(const std::string& from, const std::string& to) {
   if (!survives_operation()) return simulated_io_error();
   if (find(from) == nullptr) return simulated_missing_file();
+  replaced_.erase(from);
+  replaced_.erase(to);
   link({from, to, cached_names_[from]});
   return {};
 }
@@ -197,6 +207,21 @@ std::error_code SimulatedFileSystem::sync_directory() {
   unsynced_links_.clear();
   forget_unlinked();
   return {};
+}
+
+std::error_code SimulatedFileSystem::check(const std::string& name, uint64_t& bytes) {
+  return replaced_.contains(name) ? simulated_missing_file() : size(name, bytes);
+}
+
+std::error_code SimulatedFileSystem::reread(const std::string& name, uint64_t offset,
+                                            std::span<char> bytes) {
+  drop_cache(name);
+  return read(name, offset, bytes);
+}
+
+uint64_t SimulatedFileSystem::free_bytes() {
+  return capacity_ == kUnlimited ? kUnknownFreeBytes
+                                 : capacity_ - std::min(capacity_, used_bytes());
 }
 
 bool SimulatedFileSystem::survives_operation() {

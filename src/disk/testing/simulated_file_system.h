@@ -45,6 +45,9 @@ class SimulatedFileSystem final : public FileSystem {
   void set_content(const std::string& name, std::string bytes);
   void flip_bit(const std::string& name, uint64_t bit);
   void erase(const std::string& name);
+  // As `cp` and then `mv`. The running process goes on writing to the file that it has open.
+  void replace(const std::string& name, std::string bytes);
+  void replace_by_copy(const std::string& name) { replace(name, content(name)); }
   void wipe();
 
   uint64_t written_bytes() const { return written_bytes_; }
@@ -63,6 +66,9 @@ class SimulatedFileSystem final : public FileSystem {
   std::error_code rename(const std::string& from, const std::string& to) override;
   std::error_code remove(const std::string& name) override;
   std::error_code sync_directory() override;
+  std::error_code check(const std::string& name, uint64_t& bytes) override;
+  std::error_code reread(const std::string& name, uint64_t offset, std::span<char> bytes) override;
+  uint64_t free_bytes() override;
 
  private:
   struct File {
@@ -92,6 +98,7 @@ class SimulatedFileSystem final : public FileSystem {
   Names cached_names_;
   Names stored_names_;
   std::vector<Link> unsynced_links_;
+  std::set<std::string> replaced_;  // since the process began
   uint64_t operations_ = 0;
   uint64_t written_bytes_ = 0;
   uint64_t crash_at_ = kUnlimited;

@@ -46,6 +46,12 @@ class TestDirectory : private ManualJobs, public Directory {
     return failure().ok();
   }
 
+  // The same for so many seconds, in which it checks and rereads its files.
+  bool watch_for(int seconds) {
+    for (; seconds > 0 && settle(); --seconds) watch_files(now_, false);
+    return settle();
+  }
+
   LoadedStrings load_all() {
     LoadedStrings found;
     for (load(); settle();) {

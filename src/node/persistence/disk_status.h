@@ -24,6 +24,8 @@ struct DiskStatus {
   bool is_loading = false;
   uint64_t bytes = 0;
   uint64_t syncs = 0;
+  uint64_t free_bytes = 0;
+  uint64_t damaged_files = 0;  // found deleted, replaced or damaged while the node ran
   bool is_saving = false;
   bool has_last_save_failed = false;
   WallMs last_save{};  // or the start of the node

@@ -13,6 +13,14 @@ namespace {
 
 constexpr consensus::Ticket kNeverSynced = std::numeric_limits<consensus::Ticket>::max();
 
+// The size of a volume that the manual asks for.
+constexpr uint64_t kVolumeSnapshots = 5;
+constexpr uint64_t kVolumeExtraBytes = uint64_t{200} << 20U;
+
+std::string in_mebibytes(uint64_t bytes) {
+  return std::to_string(bytes >> 20U) + " MiB";
+}
+
 }  // namespace
 
 Persistence::Persistence(LocalNode& node, Remains& remains)
@@ -116,11 +124,24 @@ void Persistence::flush() {
   if (!is_logging()) return;
   record_applied();
   // Whatever was acknowledged is synced, so a stop need not wait for room.
-  if (!directory_.is_full()) awaited_ = directory_.flush();
+  if (!directory_.is_full() || directory_.unsynced_bytes() == 0) {
+    directory_.flush();
+    awaited_ = directory_.check_files();
+  }
+  is_stopping_ = true;
+  snapshots_.hurry();
+  node_.wake();
+}
+
+void Persistence::save_applied() {
+  if (!is_logging()) return;
+  record_applied();
+  directory_.flush();
   node_.wake();
 }
 
 bool Persistence::is_synced() const {
+  if (is_stopping_ && is_logging() && directory_.is_damaged()) return false;
   return directory_.synced() >= awaited_ && !snapshots_.is_committing() && !is_recovering_;
 }
 
@@ -153,14 +174,46 @@ void Persistence::poll(Instant now) {
     }
   }
   if (refused_bytes_ > 0) ask_for_dropped_entries();
-  if (std::exchange(was_full_, is_full()) == is_full()) return;
-  if (was_full_) {
-    node_.log().error("the disk of " + found_.directory +
-                      " is full; free some space, and this node continues by itself. If the disk "
-                      "has room, raise the limit of open files (ulimit -n)");
-  } else {
-    node_.log().info("the disk has room again");
+  log_space();
+  log_damage();
+}
+
+void Persistence::log_space() {
+  const disk::LogWriter::Summary& disk = directory_.summary();
+  if (!has_judged_volume_ && disk.is_open) {
+    has_judged_volume_ = true;
+    const uint64_t advised = kVolumeSnapshots * disk.snapshot_bytes + kVolumeExtraBytes;
+    if (disk.free_bytes + disk.file_bytes < advised) {
+      node_.log().warning(
+          "the disk has only " + in_mebibytes(disk.free_bytes + disk.file_bytes) + " for " +
+          found_.directory +
+          ", so it may fill up; allow five times the snapshot's size plus 200 MiB, which is now " +
+          in_mebibytes(advised));
+    }
   }
+  if (snapshots_.is_low() && !was_low_) node_.log().warning(low_space());
+  was_low_ = snapshots_.is_low();
+  if (is_full() == was_full_) return;
+  was_full_ = is_full();
+  if (!was_full_) return node_.log().info("the disk has room again");
+  log_bytes_when_full_ = disk.log_bytes;
+  node_.log().error(
+      "the disk of " + found_.directory + " is full; " +
+      snapshots_.advice_for(snapshots_.lacks_room() ? snapshots_.shortage() : disk.shortage) +
+      ". It then continues by itself");
+}
+
+void Persistence::log_damage() {
+  const disk::LogWriter::Summary& disk = directory_.summary();
+  if (disk.damaged_files != damaged_files_ && directory_.is_damaged()) {
+    node_.log().warning("a data file is missing or damaged (" + disk.damage +
+                        "), so this node saves everything again from memory; keep clean-up jobs "
+                        "away from the directory, and check the disk");
+  } else if (was_damaged_ && !directory_.is_damaged() && is_logging()) {
+    node_.log().info("this node can now restart from " + found_.directory + " again");
+  }
+  damaged_files_ = disk.damaged_files;
+  was_damaged_ = directory_.is_damaged();
 }
 
 void Persistence::connect_replica(Instant now) {
@@ -202,6 +255,9 @@ void Persistence::save_snapshots(Instant now) {
 // A full disk is tried again in the passes that the heartbeats cause.
 void Persistence::start_jobs(Instant now) {
   record_applied();
+  // The pass of a node that has stopped serving does not get as far as snapshots.
+  if (is_stopping_ && directory_.is_damaged() && directory_.failure().ok()) save_snapshots(now);
+  if (!is_loading() && stage_ != Stage::kClosed) directory_.watch_files(now, is_full());
   directory_.submit(now);
 }
 
@@ -257,9 +313,51 @@ bool Persistence::has_room(consensus::EntryKind kind, size_t entries, size_t byt
 
 // By itself, the leader would wait for as long as they take on the slowest link.
 void Persistence::ask_for_dropped_entries() {
-  if (is_full() || !has_room(consensus::EntryKind::kRecord, 1, refused_bytes_)) return;
+  if (!has_room(consensus::EntryKind::kRecord, 1, refused_bytes_)) return;
   refused_bytes_ = 0;
-  if (node_.leader() && !node_.leads()) node_.peers().post_to(node_.leader(), DiskReport());
+  if (node_.leader() && !node_.leads() && !is_full()) {
+    node_.peers().post_to(node_.leader(), DiskReport());
+  }
+}
+
+// ---- a full disk ----
+
+// Of the preallocated segments, without the reserve.
+uint64_t Persistence::usable_log_bytes() const {
+  const uint64_t room = directory_.summary().room;
+  return room - std::min(room, directory_.sizes().reserve_bytes + directory_.unsynced_bytes());
+}
+
+// While the last segment is half empty, a snapshot has time to free the older ones. A batch adds a
+// few percent to its entries.
+bool Persistence::is_full() const {
+  if (snapshots_.lacks_room()) return true;
+  const uint64_t wanted = std::max<uint64_t>(refused_bytes_, directory_.sizes().segment_bytes / 2);
+  return directory_.is_full() && usable_log_bytes() < wanted + wanted / 16;
+}
+
+bool Persistence::has_more_full_disks() {
+  const size_t count = node_.full_until().size() + (is_full() ? 1 : 0);
+  return count > std::exchange(full_disks_, count);
+}
+
+// Deleting takes room in the log too. The last of it is kept for writes that delete much.
+std::optional<int64_t> Persistence::bytes_to_free(size_t write_bytes) const {
+  const uint64_t segment = directory_.sizes().segment_bytes;
+  uint64_t room = snapshots_.schedule().log_bytes_left();
+  if (directory_.is_full()) room = std::min(room, usable_log_bytes());
+  if (is_blocked() || write_bytes > room / 2) return std::nullopt;
+  if (room < segment / 8) return 1 + node_.state_bytes() / 16;
+  return directory_.summary().log_bytes > log_bytes_when_full_ + segment / 2 ? 1 : 0;
+}
+
+std::string Persistence::low_space() const {
+  if (!snapshots_.is_low() || !is_logging()) return "";
+  return "the disk of " + found_.directory + " has " +
+         in_mebibytes(directory_.summary().free_bytes) +
+         " free, which may not hold the next snapshot; free some space, enlarge the volume or "
+         "delete keys. A snapshot now takes about " +
+         std::to_string((snapshots_.schedule().expected_bytes() >> 20U) + 1) + " MiB";
 }
 
 // ---- state ----
@@ -273,6 +371,11 @@ Status Persistence::failure() const {
   if (!found_.wrong_shard.empty()) {
     return Status::invalid("cannot use " + found_.directory + ": " + found_.wrong_shard);
   }
+  if (is_stopping_ && is_logging() && directory_.failure().ok() && directory_.is_damaged() &&
+      !snapshots_.may_repair()) {
+    return Status::unavailable("this node could not save its data again before it stopped (" +
+                               directory_.summary().damage + ")");
+  }
   if (!node_.is_outdated()) return directory_.failure();
   return Status::invalid(
       "the data in " + found_.directory +
@@ -281,18 +384,22 @@ Status Persistence::failure() const {
 }
 
 LogIndex Persistence::synced() const {
-  const bool is_on_disk = stage_ == Stage::kOk && !node_.replica().installing();
+  const bool is_on_disk =
+      stage_ == Stage::kOk && !node_.replica().installing() && !directory_.is_damaged();
   return is_on_disk ? node_.replica().synced_index() : LogIndex();
 }
 
 DiskStatus Persistence::status() const {
   DiskStatus status;
-  status.state = stage_ == Stage::kOk ? DiskStatus::State::kOk : DiskStatus::State::kPending;
+  const bool can_restart = stage_ == Stage::kOk && !directory_.is_damaged();
+  status.state = can_restart ? DiskStatus::State::kOk : DiskStatus::State::kPending;
   if (is_full()) status.state = DiskStatus::State::kFull;
   status.start = found_.start;
   status.is_loading = is_loading();
   status.bytes = directory_.file_bytes();
   status.syncs = directory_.syncs();
+  status.free_bytes = directory_.summary().free_bytes;
+  status.damaged_files = directory_.summary().damaged_files;
   snapshots_.report(status);
   return status;
 }

@@ -10,8 +10,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "consensus/ports.h"
@@ -58,7 +60,7 @@ class Persistence final : public consensus::Storage {
   void give_up_id(const Former& heir);
   void remove_files();
   void set_files_aside();
-  // Saves the applied index, behind everything that is queued.
+  // For a stop: saves the applied index, behind everything that is queued, and checks the files.
   void flush();
   // resume() and the calls of this section have reached the disk.
   bool is_synced() const;
@@ -80,6 +82,8 @@ class Persistence final : public consensus::Storage {
   SnapshotSaver& snapshots() { return snapshots_; }
   LeaderDisk& leader() { return leader_; }
   void save(FenceDone done);
+  // Records the applied index now, and not only with the next entries.
+  void save_applied();
   consensus::Ticket save_vote(Term term, NodeId voted_for) override;
   consensus::Ticket append(LogIndex from, std::span<const consensus::LogEntry> entries) override;
   bool has_room(consensus::EntryKind kind, size_t entries, size_t bytes) const override;
@@ -90,7 +94,14 @@ class Persistence final : public consensus::Storage {
   bool freezes_node() const;
   Status failure() const;
   void on_wrong_shard(std::string why) { found_.wrong_shard = std::move(why); }
-  bool is_full() const { return directory_.is_full() || snapshots_.lacks_room(); }
+  bool is_full() const;
+  // Whether more disks of the cluster are full than at the last call.
+  bool has_more_full_disks();
+  // While this disk is full: how many bytes of data a write of this size must free to be admitted.
+  // Nothing: it cannot be.
+  std::optional<int64_t> bytes_to_free(size_t write_bytes) const;
+  // The text of the note disk-low; empty if there is room.
+  std::string low_space() const;
   // The full disk has made the replica drop entries.
   bool is_blocked() const { return refused_bytes_ > 0 && is_full(); }
   // When the log last made progress, or had nothing to write.
@@ -117,6 +128,9 @@ class Persistence final : public consensus::Storage {
   void attach(Instant now);
   void record_applied();
   void ask_for_dropped_entries();
+  uint64_t usable_log_bytes() const;
+  void log_space();
+  void log_damage();
 
   LocalNode& node_;
   disk::Directory& directory_;
@@ -135,6 +149,13 @@ class Persistence final : public consensus::Storage {
   LogIndex unlogged_;  // the state may have come this far by a snapshot, and not by the log
   mutable size_t refused_bytes_ = 0;  // of the last entries for which there was no room
   bool was_full_ = false;
+  size_t full_disks_ = 0;
+  uint64_t log_bytes_when_full_ = 0;
+  bool was_low_ = false;
+  bool has_judged_volume_ = false;
+  bool was_damaged_ = false;
+  uint64_t damaged_files_ = 0;  // that are logged
+  bool is_stopping_ = false;
   bool has_warned_of_level_ = false;
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "disk/io_errors.h"
 #include "node/persistence/stored_values.h"
 
 namespace ram::node {
@@ -15,7 +16,11 @@ namespace {
 constexpr size_t kSavedPiecesQueuedMax = 32;
 constexpr size_t kReceivedPiecesQueuedMax = 256;
 constexpr size_t kOldVersionsShare = 4;  // of the state, as in a snapshot transfer
-constexpr Duration kSnapshotRetryInterval = std::chrono::seconds(1);
+// The pause before a repair doubles while files keep getting lost.
+constexpr Duration kRepairPauseMin = std::chrono::seconds(1);
+constexpr Duration kRepairPauseMax = std::chrono::minutes(5);
+constexpr uint64_t kPieceFrameBytes = 16;
+constexpr uint64_t kTightSegments = 4;
 
 }  // namespace
 
@@ -30,6 +35,7 @@ void SnapshotSaver::request(FenceDone done) {
 
 void SnapshotSaver::fail_requests(const Status& why) {
   answers_ = 0;
+  goal_.reset();
   for (const FenceDone& done : std::exchange(requested_, {})) done(why);
 }
 
@@ -37,6 +43,12 @@ void SnapshotSaver::stop() {
   stage_ = Stage::kIdle;
   view_.reset();
   install_.reset();
+  goal_.reset();
+}
+
+void SnapshotSaver::on_loaded(Revision revision) {
+  saved_revision_ = revision;
+  schedule_.on_loaded();
 }
 
 void SnapshotSaver::abort() {
@@ -59,17 +71,21 @@ void SnapshotSaver::on_piece(const StatePiece& piece) {
   if (stage_ != Stage::kReceiving) return;
   const size_t queued_max = kReceivedPiecesQueuedMax * node_.options().limits.state_piece_bytes;
   if (directory_.unwritten_snapshot_bytes() > queued_max) return abort();
+  piece_bytes_ += piece.bytes.size();
   directory_.add_piece(piece.bytes);
 }
 
 // ---- the node's own state ----
 
-uint64_t SnapshotSaver::log_bytes_wanted() const {
-  return std::max<uint64_t>(node_.options().limits.snapshot_log_bytes, directory_.snapshot_bytes());
-}
-
 bool SnapshotSaver::is_behind() const {
-  if (directory_.log_bytes() + directory_.unsynced_bytes() > 2 * log_bytes_wanted()) return true;
+  if (schedule_.log_bytes_left() == 0) return true;
+  // Meanwhile fast writers would take the room of this snapshot, and that of later deletes.
+  const bool needs_room =
+      stage_ == Stage::kReading || (stage_ == Stage::kMeasuring && is_measured_one_due_);
+  if (needs_room && !lacks_room() &&
+      directory_.summary().free_bytes < kTightSegments * directory_.sizes().segment_bytes) {
+    return true;
+  }
   return view_ &&
          view_->kept_bytes() + view_->kept_reply_bytes() >
              std::max(node_.options().limits.kept_bytes, node_.state_bytes() / kOldVersionsShare);
@@ -77,15 +93,88 @@ bool SnapshotSaver::is_behind() const {
 
 void SnapshotSaver::turn(Instant now, bool is_needed) {
   if (install_ && node_.applied() < install_->index) return;
+  schedule_.note_data_size();
   if (stage_ == Stage::kReceiving) {
     revision_ = node_.machine().revision();
+    schedule_.on_begun();  // only now is the state in memory
     commit();
   } else if (stage_ == Stage::kReading) {
     read_piece();
+  } else if (stage_ == Stage::kMeasuring) {
+    measure_piece();
   } else if (stage_ == Stage::kIdle) {
-    const bool is_due =
-        is_needed || install_ || lacks_room() || directory_.log_bytes() > log_bytes_wanted();
-    if (!requested_.empty() || (is_due && now >= retry_at_)) begin_reading();
+    if (!goal_) set_goal(now);
+    if (!goal_ || install_ || has_reached(*goal_, now)) begin_if_due(now, is_needed);
+  }
+}
+
+void SnapshotSaver::set_goal(Instant now) {
+  if (now > repaired_at_ + 2 * kRepairPauseMax) repair_pause_ = kRepairPauseMin;
+  if (!directory_.is_damaged()) {
+    repair_at_ = now + repair_pause_;
+    if (requested_.empty()) return;
+  } else if (repairs_left_ ? *repairs_left_ > 0 : now >= repair_at_) {
+    if (repairs_left_) --*repairs_left_;
+    repair_pause_ = std::min(2 * repair_pause_, kRepairPauseMax);
+    repaired_at_ = now;
+    repair_at_ = now + repair_pause_;
+  } else if (requested_.empty()) {
+    return;
+  }
+  goal_ = {node_.replica().last(), directory_.check_files(), now + node_.timeouts().no_quorum,
+           requested_.size()};
+}
+
+bool SnapshotSaver::has_reached(const Goal& goal, Instant now) const {
+  const consensus::Replica& replica = node_.replica();
+  const bool covers_log =
+      std::min(node_.applied(), replica.commit()) >= std::min(goal.index, replica.last());
+  // The check may be queued behind entries that wait for room.
+  if (now >= goal.deadline) return true;
+  const bool has_stopped = repairs_left_.has_value();  // so it applies nothing more
+  return (covers_log || has_stopped) && directory_.synced() >= goal.checked;
+}
+
+void SnapshotSaver::begin_if_due(Instant now, bool is_needed) {
+  // The caller may have freed space a moment ago, or know that the file system compresses.
+  if (goal_ && goal_->requests > 0) return begin_reading();
+  if (!directory_.is_measured()) return;
+  const bool is_due = goal_ || is_needed || install_ || lacks_room() || schedule_.is_due(now);
+  const bool is_low = schedule_.is_low();
+  if (!is_low || !schedule_.is_estimate_old()) is_low_ = is_low;
+  if ((is_due || schedule_.is_worthwhile()) && schedule_.fits() && schedule_.may_try(now)) {
+    begin_reading();
+  } else if ((is_due && !lacks_room()) || (is_low && schedule_.is_estimate_old())) {
+    begin_measuring(is_due);
+  } else {
+    goal_.reset();
+  }
+}
+
+void SnapshotSaver::begin_measuring(bool is_due) {
+  view_ = node_.machine().freeze(node_.options().limits.state_piece_bytes);
+  if (!view_) return;
+  stage_ = Stage::kMeasuring;
+  piece_bytes_ = 0;
+  is_measured_one_due_ = is_due;
+  schedule_.on_begun();
+  node_.wake();
+}
+
+void SnapshotSaver::measure_piece() {
+  node_.wake();
+  std::string piece;
+  const bool is_done = !view_->next_piece(piece);
+  piece_bytes_ += kPieceFrameBytes + piece.size();
+  if (is_done) {
+    view_.reset();
+    stage_ = Stage::kIdle;
+    schedule_.on_measured(piece_bytes_);
+  }
+  const bool is_too_large =
+      is_done ? !schedule_.fits() : piece_bytes_ > directory_.summary().free_bytes;
+  if (is_measured_one_due_ && is_too_large) {
+    shortage_ = std::make_error_code(std::errc::no_space_on_device);
   }
 }
 
@@ -102,7 +191,9 @@ void SnapshotSaver::begin_reading() {
   if (!token) return;
   view_ = node_.machine().freeze(node_.options().limits.state_piece_bytes);
   if (!view_) return;
+  if (goal_) view_->omit_replies();
   revision_ = view_->revision();
+  schedule_.on_begun();
   begin(Stage::kReading, *token, node_.applied_term());
   node_.wake();
 }
@@ -112,6 +203,7 @@ void SnapshotSaver::read_piece() {
   if (directory_.unwritten_snapshot_bytes() >= queued_max) return;
   std::string piece;
   if (!view_->next_piece(piece)) return commit();
+  piece_bytes_ += piece.size();
   directory_.add_piece(SharedBytes(std::move(piece)));
   node_.wake();
 }
@@ -124,7 +216,9 @@ void SnapshotSaver::begin(Stage stage, const consensus::SnapshotToken& token, Te
   stage_ = stage;
   index_ = token.index;
   is_for_install_ = install_.has_value();
-  answers_ = requested_.size();
+  piece_bytes_ = 0;
+  answers_ = goal_ && stage == Stage::kReading ? goal_->requests : 0;
+  goal_.reset();
 }
 
 void SnapshotSaver::commit() {
@@ -136,16 +230,26 @@ void SnapshotSaver::commit() {
 
 bool SnapshotSaver::poll(Instant now) {
   const disk::SnapshotState state = directory_.snapshot_state();
-  if (stage_ == Stage::kIdle || state == disk::SnapshotState::kWriting) return false;
-  if (state != disk::SnapshotState::kSaved) {
+  if (stage_ == Stage::kIdle || stage_ == Stage::kMeasuring) return false;
+  if (state == disk::SnapshotState::kWriting) return false;
+  if (state == disk::SnapshotState::kLost) {
+    node_.log().warning("a snapshot was deleted from " + directory_.path() +
+                        " while this node wrote it; keep clean-up jobs away from that directory");
     abort();
-    retry_at_ = now + kSnapshotRetryInterval;
+    return false;
+  }
+  if (state != disk::SnapshotState::kSaved) {
+    shortage_ = directory_.snapshot_shortage();
+    if (!shortage_) shortage_ = std::make_error_code(std::errc::no_space_on_device);
+    abort();
+    schedule_.on_no_room(now, piece_bytes_);
     fail_requests(Status::unavailable("the disk has no room for a snapshot in " +
-                                      directory_.path() + "; free some space"));
+                                      directory_.path() + "; " + advice_for(shortage_)));
     return false;
   }
   stage_ = Stage::kIdle;
-  retry_at_ = Instant::min();
+  shortage_ = {};
+  schedule_.on_saved(now);
   saved_at_ = node_.clock().wall();
   saved_revision_ = revision_;
   node_.log().info("saved a snapshot as of log index " + std::to_string(index_.value));
@@ -158,19 +262,41 @@ bool SnapshotSaver::poll(Instant now) {
   const auto end = requested_.begin() + static_cast<ptrdiff_t>(std::exchange(answers_, 0));
   const std::vector<FenceDone> answered(requested_.begin(), end);
   requested_.erase(requested_.begin(), end);
-  for (const FenceDone& done : answered) done(Status());
+  Status result;
+  if (directory_.summary().keeps_replaced_entries) {
+    result = Status::unavailable(
+        "the snapshot is saved, but the disk has no room to erase the older log in " +
+        directory_.path() + "; free some space, and save again");
+  }
+  for (const FenceDone& done : answered) done(result);
   return true;
 }
 
+std::string SnapshotSaver::advice_for(std::error_code cause) const {
+  const disk::Sizes& sizes = directory_.sizes();
+  uint64_t needed = sizes.segment_bytes + sizes.reserve_bytes;
+  if (lacks_room() && node_.has_machine()) needed = schedule_.expected_bytes();
+  const std::string mebibytes = std::to_string((needed >> 20U) + 1) + " MiB";
+  if (disk::is_out_of_descriptors(cause)) {
+    return "raise the limit of open files (ulimit -n): " + cause.message();
+  }
+  if (cause == std::errc::file_too_large) {
+    return "raise the limit on the size of files (ulimit -f) to " + mebibytes +
+           " or more: " + cause.message();
+  }
+  return "free some space or delete keys. This node needs " + mebibytes + ", and " +
+         std::to_string(directory_.summary().free_bytes >> 20U) + " MiB are free";
+}
+
 void SnapshotSaver::report(DiskStatus& status) const {
-  status.is_saving = stage_ != Stage::kIdle || !requested_.empty();
+  status.is_saving = (stage_ != Stage::kIdle && stage_ != Stage::kMeasuring) || !requested_.empty();
   status.has_last_save_failed = lacks_room();
   status.last_save = saved_at_;
   if (node_.has_machine()) status.changes_since_save = node_.machine().revision() - saved_revision_;
 }
 
 void SnapshotSaver::check_invariants() const {
-  RAM_CHECK((view_ != nullptr) == (stage_ == Stage::kReading));
+  RAM_CHECK((view_ != nullptr) == (stage_ == Stage::kReading || stage_ == Stage::kMeasuring));
   RAM_CHECK(stage_ != Stage::kReceiving || install_);
   // A peer's snapshot is committed only after it is installed in memory.
   RAM_CHECK(!is_committing() || index_ <= node_.applied());

@@ -369,6 +369,28 @@ void OwnRecords::fail_waiting(const Status& status) {
   for (const Run& run : take_waiting([](const Waiting&) { return true; })) run.fail(status);
 }
 
+void OwnRecords::fail_waiting(const Status& status, FunctionRef<bool(std::string_view)> passes) {
+  merge_ahead();
+  std::deque<Waiting> kept;
+  std::vector<Run> refused;
+  while (!waiting_.empty()) {
+    const Next next = peek_next();
+    Waiting one = waiting_.front();
+    one.end = one.begin + 1;
+    one.bytes = one.bytes.substr(0, next.bytes);
+    pop_next(next);
+    if (passes(next.transaction)) {
+      kept.push_back(std::move(one));
+    } else {
+      refused.push_back({one.group, one.begin, one.end});
+    }
+  }
+  waiting_ = std::move(kept);
+  waiting_count_ = waiting_.size();
+  for (const Waiting& one : waiting_) waiting_bytes_ += one.bytes.size();
+  for (const Run& run : refused) run.fail(status);
+}
+
 void OwnRecords::fail_all(const Status& status) {
   fail_waiting(status);
   for (Unanswered& run : unanswered_) {

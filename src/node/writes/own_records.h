@@ -111,6 +111,8 @@ class OwnRecords {
   Instant expire(Instant now);
   // Ends everything that still waits, as not applied.
   void fail_waiting(const Status& status);
+  // The same, except for the transactions that `passes` accepts. It gets them in order.
+  void fail_waiting(const Status& status, FunctionRef<bool(std::string_view)> passes);
   // Ends everything: what waits with `status`, what was sent as kUnknownOutcome.
   void fail_all(const Status& status);
 

@@ -43,7 +43,8 @@ std::string why_not_saving(const Result<NodeStatus>& status, std::string_view if
   if (!status.ok()) return save_error(status.status());
   if (status->cluster.empty()) return "LOADING this node has no data to save yet";
   if (status->disk.saving) return std::string(if_saving);
-  if (status->disk.state != DiskState::kPending) return {};
+  // After damage, the directory is pending until a snapshot is saved.
+  if (status->disk.state != DiskState::kPending || status->disk.damaged_files > 0) return {};
   return "ERR the data directory is not in use yet, because this node is joining or the upgrade is "
          "not finalized";
 }

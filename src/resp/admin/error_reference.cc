@@ -34,8 +34,8 @@ constexpr Failure kFailures[] = {
      "the [memory limit](../operating/memory.md#when-memory-is-full) is reached",
      "delete keys, or raise the limit"},
     {"MISCONF", "kUnavailable", "no",
-     "too many voters have a [full disk](../operating/persistence.md#bad-disks)",
-     "free space on the nodes that the message names"},
+     "too many voters have a [full disk](../operating/persistence.md#full-disks)",
+     "delete keys, or free space on the nodes that the message names"},
     {"INDOUBT", "kUnknownOutcome", "**perhaps**",
      "the write was sent, but its outcome did not become known in time", "see below"},
 };

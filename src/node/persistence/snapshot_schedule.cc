@@ -1,0 +1,106 @@
+#include "node/persistence/snapshot_schedule.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace ram::node {
+namespace {
+
+constexpr Duration kSnapshotPauseMin = std::chrono::seconds(1);
+constexpr Duration kSnapshotPauseMax = std::chrono::minutes(1);
+// Snapshots that fail write at most a megabyte a second, up to that pause.
+constexpr Duration kPausePerWastedByte = std::chrono::microseconds(1);
+// A restart may spend this long on replaying the log. A byte takes a few nanoseconds to save.
+constexpr Duration kReplayTimeMin = std::chrono::seconds(1);
+constexpr Duration kReplayTimePerByte = std::chrono::nanoseconds(50);
+// For the file's head, the manifest, and their padding.
+constexpr uint64_t kSnapshotExtraPages = 4;
+
+}  // namespace
+
+void SnapshotSchedule::note_data_size() {
+  peak_bytes_ = std::max<uint64_t>(peak_bytes_, node_.state_bytes());
+}
+
+void SnapshotSchedule::on_begun() {
+  begun_memory_ = node_.state_bytes();
+  begun_spare_ = spare_bytes();
+  begun_applied_ = node_.applied();
+}
+
+void SnapshotSchedule::on_measured(uint64_t bytes) {
+  known_memory_ = begun_memory_;
+  known_bytes_ = bytes;
+}
+
+void SnapshotSchedule::on_saved(Instant now) {
+  on_measured(directory_.snapshot_bytes());
+  peak_bytes_ = begun_memory_;
+  apply_time_ = {};
+  applied_ = begun_applied_;
+  saved_at_ = now;
+  failed_at_ = Instant::min();
+}
+
+void SnapshotSchedule::on_no_room(Instant now, uint64_t wasted_bytes) {
+  failed_at_ = now;
+  wasted_bytes_ = wasted_bytes;
+  failed_spare_ = begun_spare_;
+}
+
+uint64_t SnapshotSchedule::log_bytes_wanted() const {
+  return std::max<uint64_t>(node_.options().limits.snapshot_log_bytes, directory_.snapshot_bytes());
+}
+
+uint64_t SnapshotSchedule::log_bytes_left() const {
+  const uint64_t most = 2 * log_bytes_wanted();
+  return most - std::min(most, directory_.log_bytes() + directory_.unsynced_bytes());
+}
+
+bool SnapshotSchedule::is_due(Instant now) const {
+  // On a small volume the log stops at half of the free space. A snapshot needs the other half.
+  const disk::LogWriter::Summary& disk = directory_.summary();
+  const uint64_t room =
+      std::max({disk.free_bytes, disk.free_after_allocation, directory_.sizes().segment_bytes});
+  if (directory_.log_bytes() > std::min(log_bytes_wanted(), room)) return true;
+  return directory_.is_full() && node_.applied() > applied_ && now >= saved_at_ + kSnapshotPauseMin;
+}
+
+bool SnapshotSchedule::is_worthwhile() const {
+  const uint64_t memory = node_.state_bytes();
+  const uint64_t freed = peak_bytes_ - std::min(peak_bytes_, memory);
+  return freed > std::max<uint64_t>(memory, node_.options().limits.snapshot_log_bytes / 4) ||
+         apply_time_ > std::max(kReplayTimeMin, kReplayTimePerByte * static_cast<int64_t>(memory));
+}
+
+uint64_t SnapshotSchedule::expected_bytes() const {
+  const uint64_t memory = node_.state_bytes();
+  const uint64_t extra = kSnapshotExtraPages * directory_.sizes().page_bytes;
+  if (memory >= known_memory_) return known_bytes_ + (memory - known_memory_) + extra;
+  const double share = static_cast<double>(memory) / static_cast<double>(known_memory_);
+  return static_cast<uint64_t>(static_cast<double>(known_bytes_) * share) + extra;
+}
+
+int64_t SnapshotSchedule::spare_bytes() const {
+  return static_cast<int64_t>(directory_.summary().free_bytes) -
+         static_cast<int64_t>(expected_bytes());
+}
+
+bool SnapshotSchedule::is_low() const {
+  return directory_.summary().free_bytes < 2 * expected_bytes();
+}
+
+bool SnapshotSchedule::is_estimate_old() const {
+  const uint64_t memory = node_.state_bytes();
+  return std::max(memory, known_memory_) - std::min(memory, known_memory_) > known_memory_ / 8;
+}
+
+// The free space can be wrong, as under a quota or a limit on the size of files.
+bool SnapshotSchedule::may_try(Instant now) const {
+  if (now < failed_at_ + kSnapshotPauseMin) return false;
+  const auto wasted = static_cast<int64_t>(wasted_bytes_);
+  return now >= failed_at_ + std::min(kPausePerWastedByte * wasted, kSnapshotPauseMax) ||
+         spare_bytes() - wasted / 4 > failed_spare_;
+}
+
+}  // namespace ram::node

@@ -1,0 +1,74 @@
+// When a node should save a snapshot, and whether its disk has room for one.
+//
+// The size of the next snapshot is estimated from the last known size, and from how the data's
+// memory has changed since then. Growth counts in full, so the estimate errs on the large side.
+//
+// One thread.
+#pragma once
+
+#include <cstdint>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "disk/directory.h"
+#include "node/local_node.h"
+
+namespace ram::node {
+
+class SnapshotSchedule {
+ public:
+  // Both outlive this object.
+  SnapshotSchedule(const LocalNode& node, const disk::Directory& directory)
+      : node_(node), directory_(directory) {}
+
+  void on_loaded() { peak_bytes_ = directory_.snapshot_bytes(); }
+  void on_applied(Duration took) { apply_time_ += took; }
+  // Call it in each pass.
+  void note_data_size();
+  // A snapshot, or a run that only measures one, begins. It ends with one of the next three calls.
+  void on_begun();
+  void on_measured(uint64_t bytes);
+  void on_saved(Instant now);
+  void on_no_room(Instant now, uint64_t wasted_bytes);
+
+  // The log must not grow much further.
+  bool is_due(Instant now) const;
+  // A snapshot would free much space, or shorten a restart.
+  bool is_worthwhile() const;
+  // How much more the log may grow before the node takes no further writes.
+  uint64_t log_bytes_left() const;
+
+  uint64_t expected_bytes() const;
+  bool fits() const { return spare_bytes() >= 0; }
+  // The data may double until the next snapshot is due.
+  bool is_low() const;
+  // The data's size has changed too much for the estimate to be trusted.
+  bool is_estimate_old() const;
+  // False for a while after a snapshot has run out of room, unless there is clearly more now.
+  bool may_try(Instant now) const;
+
+ private:
+  uint64_t log_bytes_wanted() const;
+  int64_t spare_bytes() const;
+
+  const LocalNode& node_;
+  const disk::Directory& directory_;
+
+  // Since the last snapshot began.
+  uint64_t peak_bytes_ = 0;  // of the data's memory
+  Duration apply_time_{};
+  LogIndex applied_;
+  Instant saved_at_ = Instant::min();
+
+  LogIndex begun_applied_;
+  uint64_t begun_memory_ = 0;
+  int64_t begun_spare_ = 0;
+  uint64_t known_memory_ = 0;  // when a snapshot had `known_bytes_`
+  uint64_t known_bytes_ = 0;
+
+  Instant failed_at_ = Instant::min();
+  uint64_t wasted_bytes_ = 0;
+  int64_t failed_spare_ = 0;
+};
+
+}  // namespace ram::node
