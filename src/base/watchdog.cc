@@ -48,7 +48,8 @@ struct SharedPage {
   std::array<TargetList, 2> lists{};
 };
 
-// Signal handlers use both.
+// Signal handlers use these.
+pid_t watched = 0;  // the node, in the watchdog
 SharedPage* page = nullptr;
 std::atomic<pid_t> child{0};
 
@@ -93,12 +94,17 @@ void block_signals(int spared) {
 }
 
 // Also a signal handler, so it neither allocates nor locks.
-[[noreturn]] void report_crash(int /*signal*/) {
+[[noreturn]] void report_crash() {
   block_signals(0);
   // seq_cst: every reader of the node sees the flag before the token can reach anybody (R8.6).
   page->is_revoked.exchange(true, std::memory_order_seq_cst);
   send_notices();
   ::_exit(0);
+}
+
+// Anybody else who sends this signal means something else by it, such as log rotation.
+void on_dying_signal(int /*signal*/, siginfo_t* info, void* /*context*/) {
+  if (info->si_pid == watched || ::getppid() != watched) report_crash();
 }
 
 // Whoever reads the node's output must see its end when the node exits.
@@ -114,8 +120,10 @@ void close_descriptors() {
 }
 
 [[noreturn]] void watch(pid_t node) {
+  watched = node;
   struct sigaction action {};
-  action.sa_handler = report_crash;
+  action.sa_sigaction = on_dying_signal;
+  action.sa_flags = SA_SIGINFO | SA_RESTART;
   ::sigaction(kDyingSignal, &action, nullptr);
   // Terminals and service managers signal the whole group, and the node takes a while to stop.
   block_signals(kDyingSignal);
@@ -123,7 +131,7 @@ void close_descriptors() {
   ::prctl(PR_SET_NAME, "ram-watchdog");
   // Some emulators accept a robust mutex, and never release it.
   ::prctl(PR_SET_PDEATHSIG, kDyingSignal);
-  if (::getppid() != node || pthread_mutex_lock(&page->alive) == EOWNERDEAD) report_crash(0);
+  if (::getppid() != node || pthread_mutex_lock(&page->alive) == EOWNERDEAD) report_crash();
   ::_exit(1);
 }
 

@@ -63,7 +63,7 @@ class Watchdog(unittest.TestCase):
         secret = self.nodes.directory / "secret"
         secret.write_text(os.urandom(32).hex())
         cluster = self.nodes.cluster(3, ("--cluster-secret-file", str(secret)), NO_CORE_DUMPS)
-        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
+        for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGUSR1):
             for node in cluster:
                 os.kill(watchdogs.of(node), number)
         self.crash_and_restart(nodes.leader_of(cluster), cluster)
@@ -81,7 +81,7 @@ class Watchdog(unittest.TestCase):
             client.call("PING")
             wait_leased(victim)
             victim.pause()
-            os.kill(watchdogs.of(victim), signal.SIGUSR1)  # as a thread does that crashes
+            watchdogs.announce_crash(victim)
             nodes.wait_until(lambda: watchdogs.reports(leader, victim), "it is reported")
             write(leader, "new")
             client.send("GET", "key")

@@ -1,8 +1,11 @@
 """The watchdog processes of a test's nodes."""
 
+import ctypes
 import os
 import pathlib
+import platform
 import signal
+import struct
 from collections.abc import Sequence
 
 import nodes
@@ -25,6 +28,14 @@ def kill_without_notice(node: nodes.Node) -> None:
     """As a power loss does."""
     os.kill(of(node), signal.SIGKILL)
     node.kill()
+
+
+def announce_crash(node: nodes.Node) -> None:
+    """Signals the node's watchdog with the node as the sender, as a thread does that crashes."""
+    rt_sigqueueinfo = {"x86_64": 129, "aarch64": 138}[platform.machine()]
+    si_queue = -1
+    info = struct.pack("iii4xiI104x", signal.SIGUSR1, 0, si_queue, node.process.pid, os.getuid())
+    assert ctypes.CDLL(None).syscall(rt_sigqueueinfo, of(node), int(signal.SIGUSR1), info) == 0
 
 
 def wait_active(cluster: Sequence[nodes.Node]) -> None:
