@@ -53,7 +53,14 @@ Status read_first_line(std::string_view line, Program& program) {
 
 std::string sha1_of(std::string_view bytes) {
   unsigned char hash[SHA_DIGEST_LENGTH];
-  SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), hash);
+  // Unlike SHA1(), these functions use no global state, so they cannot fail, even during exit().
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+  SHA_CTX context;
+  SHA1_Init(&context);
+  SHA1_Update(&context, bytes.data(), bytes.size());
+  SHA1_Final(hash, &context);
+#pragma GCC diagnostic pop
   std::string digits;
   digits.reserve(2 * sizeof hash);
   for (const unsigned char byte : hash) {

@@ -1,5 +1,5 @@
 ram_layer(NAME tls
-  SOURCES bundle.cc context.cc credentials.cc live_context.cc secrets.cc
+  SOURCES bundle.cc context.cc credentials.cc live_context.cc openssl.cc secrets.cc
           session.cc sha256.cc validity.cc
   DEPENDS base
   PRIVATE_THIRD_PARTY openssl)

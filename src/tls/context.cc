@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "tls/bundle.h"
+#include "tls/openssl.h"
 #include "tls/session.h"
 
 namespace ram::tls {
@@ -132,11 +133,12 @@ Result<Context> Context::for_callers(const Credentials& credentials) {
 }
 
 Result<Context> Context::make(Kind kind, const Credentials& credentials) {
-  // By default OpenSSL shuts down in an atexit handler, which runs before the destructor of a
-  // global Node. This has no effect if the program has used OpenSSL already.
-  (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr);
+  const OpenSslUse use;
+  if (Status status = start_openssl(); !status.ok()) return status;
   ERR_clear_error();
-  const std::shared_ptr<SSL_CTX> ssl(SSL_CTX_new(TLS_method()), SSL_CTX_free);
+  const std::shared_ptr<SSL_CTX> ssl(SSL_CTX_new(TLS_method()), [](SSL_CTX* made) {
+    if (const OpenSslUse last; last) SSL_CTX_free(made);
+  });
   if (ssl == nullptr) {
     return Status::unavailable(
         "OpenSSL cannot be initialized; check its configuration (openssl.cnf)");

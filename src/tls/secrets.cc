@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/hex.h"
+#include "base/platform.h"
 
 namespace ram::tls {
 namespace {
@@ -18,9 +18,12 @@ constexpr std::string_view kSpaces = " \t\v\f";
 std::string hmac(std::string_view secret, std::string_view text) {
   std::string code(EVP_MAX_MD_SIZE, '\0');
   unsigned size = 0;
-  RAM_CHECK(HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
-                 reinterpret_cast<const unsigned char*>(text.data()), text.size(),
-                 reinterpret_cast<unsigned char*>(code.data()), &size) != nullptr);
+  if (HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()),
+           reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+           reinterpret_cast<unsigned char*>(code.data()), &size) == nullptr) {
+    // OpenSSL is shutting down. Nobody knows this code, so the handshake fails.
+    return hex_of(platform::random_word()) + hex_of(platform::random_word());
+  }
   code.resize(size);
   return code;
 }

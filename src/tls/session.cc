@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "tls/openssl.h"
 #include "tls/secrets.h"
 
 namespace ram::tls {
@@ -37,10 +38,11 @@ std::string common_name(const X509* certificate) {
   return has_controls(name) ? std::string() : name;
 }
 
+// Null: OpenSSL is shutting down, or is out of memory.
 SSL_SESSION* session_of(SSL* ssl, const std::string& key, std::string_view owner) {
   constexpr unsigned char kAes128GcmSha256[] = {0x13, 0x01};
   SSL_SESSION* session = SSL_SESSION_new();
-  RAM_CHECK(session != nullptr);
+  if (session == nullptr) return nullptr;
   RAM_CHECK(SSL_SESSION_set1_master_key(session, reinterpret_cast<const unsigned char*>(key.data()),
                                         key.size()) == 1);
   RAM_CHECK(SSL_SESSION_set_cipher(session, SSL_CIPHER_find(ssl, kAes128GcmSha256)) == 1);
@@ -151,7 +153,7 @@ struct Session::Callbacks {
     *identity = reinterpret_cast<const unsigned char*>(session.identity_.data());
     *size = session.identity_.size();
     *shown = session_of(ssl, key_of(secret, session.identity_), Context::kSessionOwner);
-    return 1;
+    return *shown != nullptr ? 1 : 0;
   }
   // Of one that is not known the handshake goes on, with certificates if there are any.
   static int find_secret(SSL* ssl, const unsigned char* identity, size_t size,
@@ -171,7 +173,9 @@ void Session::know_secrets(ssl_ctx_st* ssl) {
 }
 
 Session::Session(std::shared_ptr<const Context::Shared> shared, bool dials, std::string name)
-    : shared_(std::move(shared)), name_(std::move(name)), ssl_(SSL_new(shared_->ssl.get())) {
+    : shared_(std::move(shared)), name_(std::move(name)) {
+  const OpenSslUse use;
+  if (use) ssl_ = SSL_new(shared_->ssl.get());
   BIO* wire = ssl_ == nullptr ? nullptr : BIO_new(Callbacks::wire());
   if (wire == nullptr) {
     failure_ = "TLS failed: OpenSSL has shut down, or is out of memory";
@@ -196,7 +200,12 @@ Session::Session(std::shared_ptr<const Context::Shared> shared, bool dials, std:
 }
 
 Session::~Session() {
-  SSL_free(ssl_);
+  if (const OpenSslUse use; use) SSL_free(ssl_);
+}
+
+bool Session::may_go_on(const OpenSslUse& use) {
+  if (!use && failure_.empty()) failure_ = "TLS failed: " + std::string(kOpenSslHasShutDown);
+  return failure_.empty();
 }
 
 void Session::receive(std::string_view wire) {
@@ -204,7 +213,8 @@ void Session::receive(std::string_view wire) {
 }
 
 size_t Session::read(std::span<char> room) {
-  if (ended_ || !failure_.empty() || (!established_ && !shake_hands())) return 0;
+  const OpenSslUse use;
+  if (ended_ || !may_go_on(use) || (!established_ && !shake_hands())) return 0;
   ERR_clear_error();
   size_t size = 0;
   const size_t output_before = output_.size();
@@ -242,7 +252,8 @@ bool Session::shake_hands() {
 
 void Session::write(std::string_view plain) {
   RAM_CHECK(established_);
-  if (plain.empty() || !failure_.empty()) return;
+  const OpenSslUse use;
+  if (plain.empty() || !may_go_on(use)) return;
   ERR_clear_error();
   if (bytes_with_key_ >= bytes_per_key_ && SSL_version(ssl_) == TLS1_3_VERSION &&
       SSL_key_update(ssl_, SSL_KEY_UPDATE_NOT_REQUESTED) == 1) {
@@ -255,7 +266,8 @@ void Session::write(std::string_view plain) {
 }
 
 void Session::finish() {
-  if (!established_ || !failure_.empty()) return;
+  const OpenSslUse use;
+  if (!established_ || !may_go_on(use)) return;
   if ((SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) != 0) return;
   ERR_clear_error();
   (void)SSL_shutdown(ssl_);

@@ -22,6 +22,8 @@ struct ssl_st;
 
 namespace ram::tls {
 
+class OpenSslUse;
+
 // Who the other side proved to be.
 struct Proof {
   // What it called itself when it showed that it knows a secret; who dialled does not hear one.
@@ -72,15 +74,17 @@ class Session {
 
   // The context is to ask its sessions about secrets.
   static void know_secrets(ssl_ctx_st* ssl);
+  // False: the session has failed, perhaps just now.
+  bool may_go_on(const OpenSslUse& use);
   // True: done.
   bool shake_hands();
   // Why a call of OpenSSL did not succeed.
   void note(int result);
 
   const std::shared_ptr<const Context::Shared> shared_;
-  std::string name_;      // Context::dial
-  std::string identity_;  // that was shown
-  ssl_st* ssl_;           // null: OpenSSL could not make one, and the session has failed
+  std::string name_;       // Context::dial
+  std::string identity_;   // that was shown
+  ssl_st* ssl_ = nullptr;  // null: OpenSSL could not make one, and the session has failed
   std::string input_;
   size_t input_at_ = 0;
   std::string output_;

@@ -4,9 +4,11 @@
 #include <openssl/ssl.h>
 
 #include <array>
+#include <atomic>
 #include <cstdlib>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "tls/testing/test_certificates.h"
@@ -308,6 +310,28 @@ TEST(Session, ReplacesItsKeyAfterSoManyBytes) {
   const size_t size = session->read(room);
   session->finish();
   std::_Exit(size == 0 && !session->failure().empty() ? 0 : 1);
+}
+
+// The program has used OpenSSL first, so exit() shuts it down under a thread that shakes hands.
+[[noreturn]] void exit_during_handshakes() {
+  static std::atomic<int> succeeded = 0;
+  static std::atomic<int> failed = 0;
+  (void)std::atexit([] {
+    while (failed < 10) std::this_thread::yield();
+    std::_Exit(0);
+  });
+  (void)OPENSSL_init_ssl(0, nullptr);
+  const Context context = peers(knowing({kSecret}));
+  const std::jthread node([&context] {
+    while (true) ++(Pair(context, context, "n1").up() ? succeeded : failed);
+  });
+  while (succeeded < 3) std::this_thread::yield();
+  std::exit(2);
+}
+
+TEST(SessionDeathTest, FailsWithoutACrashWhileExitShutsOpenSslDown) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(exit_during_handshakes(), testing::ExitedWithCode(0), "");
 }
 
 TEST(SessionDeathTest, WorksWhileTheProcessExits) {

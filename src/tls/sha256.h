@@ -1,4 +1,4 @@
-// SHA-256 for the layers that do not link OpenSSL themselves. A pure function.
+// SHA-256 for all layers. A pure function.
 #pragma once
 
 #include <string>
