@@ -134,7 +134,9 @@ TEST_F(NodeCoreSplit, ImpossibleSplitsFailAtOnce) {
   EXPECT_EQ(split("b", kSlotCount).code(), Code::kInvalid);
   village.start(4);
   ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
-  EXPECT_EQ(split().message(), "node n4 runs without --shard; restart it with --shard a");
+  EXPECT_EQ(split().message(),
+            "node n4 is part of a program, and a program cannot embed a node of a shard; stop it, "
+            "and let it use a Redis client");
 }
 
 TEST_F(NodeCoreSplit, WaitCountsNoCopies) {

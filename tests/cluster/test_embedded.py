@@ -12,6 +12,7 @@ import nodes
 import resp
 
 PROGRAM = os.environ.get("RAM_EMBEDDED", "build/release/tests/cluster/embedded_server")
+EXAMPLE = os.environ.get("RAM_BUILD_DIR", "build/release") + "/examples/example_leader"
 
 
 def address(node):
@@ -117,6 +118,18 @@ class Embedded(unittest.TestCase):
         with self.subTest("scripts"):
             script = "return cjson.encode({cjson.decode('0.25') + tonumber('1.25'), 2})"
             self.assertEqual(node.ask("EVAL", script, 0), b"[1.5,2]")
+
+    def test_shard_init_warns_of_a_member_that_a_program_embeds(self):
+        (server,) = self.nodes.cluster(1)
+        (port,) = nodes.free_ports(1)
+        peer = f"127.0.0.1:{port}"
+        program = self.enterContext(subprocess.Popen([EXAMPLE, peer, server.peer],
+                                                     stdout=subprocess.DEVNULL))
+        self.addCleanup(program.kill)
+        nodes.wait_until(lambda: server.status()["members"] == 2, "the program has joined")
+        code, _, error = nodes.run("shard", "init", "a", address(server))
+        self.assertEqual(code, 0, error)
+        self.assertRegex(error, f"{peer} .*A program cannot embed a node of a shard")
 
     def test_the_peer_port_says_how_a_program_gets_a_client_port(self):
         node = self.start("a", *nodes.free_ports(1)).wait_ok()

@@ -93,9 +93,20 @@ Status ShardRequests::check_cluster(const std::string& name, bool needs_flag) co
   for (const consensus::Server& server : node_.replica().latest().servers) {
     const MemberDescription member = description_or_empty(server.description);
     if (member.is_copy || member.shard == name || (member.shard.empty() && !needs_flag)) continue;
-    return Status::invalid("node " + member.name + " runs " +
-                           (member.shard.empty() ? "without --shard" : "as shard " + member.shard) +
-                           "; restart it with --shard " + name);
+    // Each `ram serve` has a client address or a watchdog. A ram::Server has only the first.
+    const bool may_be_embedded = member.shard.empty() && member.token_hash.empty();
+    if (may_be_embedded && member.client.empty()) {
+      return Status::invalid("node " + member.name +
+                             " is part of a program, and a program cannot "
+                             "embed a node of a shard; stop it, and let it use a Redis client");
+    }
+    return Status::invalid(
+        "node " + member.name + " runs " +
+        (member.shard.empty() ? "without --shard" : "as shard " + member.shard) +
+        "; restart it with --shard " + name +
+        (may_be_embedded
+             ? ", or stop it if it is a ram::Server: a program cannot embed a node of a shard"
+             : ""));
   }
   return {};
 }
