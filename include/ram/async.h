@@ -8,7 +8,7 @@
 // values before it returns. The future is ready by the call's timeout, holds no exception, and may
 // be dropped or outlive the Node. Do not wait for it in a callback: the node would wait for itself.
 //
-// Thread-safe; handles, valid while their Node lives.
+// Thread-safe; handles, which may outlive their Node.
 #pragma once
 
 #include <chrono>
@@ -50,7 +50,7 @@ class RAM_EXPORT AsyncTable {
                                                                uint64_t revision,
                                                                std::string_view value,
                                                                WriteOptions options = {});
-  // `change` runs on the node's thread.
+  // `change` runs on the node's thread. If it throws, the result is kInvalid.
   std::future<Result<std::string>> update(std::string_view key, std::string_view absent,
                                           std::function<std::string(std::string_view)> change,
                                           WriteOptions options = {});
@@ -68,10 +68,10 @@ class RAM_EXPORT AsyncTable {
 
 class RAM_EXPORT AsyncNode {
  public:
-  explicit AsyncNode(Node& node) : node_(&node) {}
+  explicit AsyncNode(Node& node) : table_(node.table({})) {}
 
   std::future<Result<BatchResult>> commit(Batch batch, WriteOptions options = {});
-  // `program` runs on the node's thread.
+  // `program` runs on the node's thread. If it throws, the result is kInvalid.
   std::future<Result<uint64_t>> transact(std::function<void(Attempt&)> program,
                                          WriteOptions options = {});
   std::future<Status> fence(ReadOptions options = {});
@@ -79,7 +79,7 @@ class RAM_EXPORT AsyncNode {
                                         WriteOptions options = {});
 
  private:
-  Node* node_;
+  Table table_;  // stands for its node
 };
 
 inline AsyncTable async(Table table) {

@@ -94,7 +94,7 @@ class RAM_EXPORT Lock {
 
 // The leader is the candidate that holds the lock `key`.
 //
-// Thread-safe; a handle, valid while its Node lives.
+// Thread-safe; a handle, which may outlive its Node.
 class RAM_EXPORT Election {
  public:
   Election(Table table, std::string_view key) : table_(std::move(table)), key_(key) {}

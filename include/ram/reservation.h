@@ -57,7 +57,7 @@ struct ReservationOptions {
   std::optional<std::chrono::nanoseconds> timeout = {};
 };
 
-// Movable. Use it from one thread at a time. It may outlive its Node, but only to be destroyed.
+// Movable. Use it from one thread at a time. It may outlive its Node.
 class RAM_EXPORT Reservation {
  public:
   // Waits until other writes are held back, and `node` has applied all earlier ones. Nodes take

@@ -25,12 +25,13 @@
 // A key holds a string or a collection. get, fetch, take, update and add fail with kInvalid if it
 // holds a collection. put replaces a collection, and the other calls work on every kind.
 //
-// Thread-safe; a handle, cheap to copy, valid while its Node lives.
+// Thread-safe; a handle, cheap to copy. It may outlive its Node: calls then fail with kUnavailable.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -142,6 +143,7 @@ class RAM_EXPORT Table {
   // Sets `key` to change(value), or to change(absent) if it is absent; returns the new value.
   // `change` runs here, in the calling thread (the callback form: on the node's thread), once per
   // attempt: when another write came between, it runs again. It must have no effects of its own.
+  // If it throws, nothing is applied; the exception is passed on (the callback form: kInvalid).
   // The key keeps the end that it has, unless the options say another.
   Result<std::string> update(std::string_view key, std::string_view absent,
                              const std::function<std::string(std::string_view)>& change,
@@ -216,9 +218,11 @@ class RAM_EXPORT Table {
  private:
   friend class Node;
   friend class TableAccess;
-  Table(Node* node, std::string name) : node_(node), name_(std::move(name)) {}
+  Table(Node* node, std::string name, std::shared_ptr<const void> share = nullptr)
+      : node_(node), share_(std::move(share)), name_(std::move(name)) {}
 
   Node* node_;
+  std::shared_ptr<const void> share_;  // keeps `node_` valid
   std::string name_;
 };
 

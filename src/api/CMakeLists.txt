@@ -5,7 +5,7 @@ ram_layer(NAME api
           set.cc shard_calls.cc sorted_set.cc watch.cc
           collection.cc commit_queue.cc frozen_keys.cc detail.cc hash.cc
           moment_ranges.cc table_ranges.cc write_grouper.cc staged_parts.cc
-  DEPENDS runtime node machine value store changes channels owners base)
+  DEPENDS runtime options node machine value store changes channels owners base)
 # Alone, its helpers have one caller each and are inlined: tests/cost, "encode a SET".
 set_source_files_properties(batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 ram_test(NAME api SOURCES batch_test.cc write_grouper_test.cc DEPENDS api)

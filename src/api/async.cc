@@ -2,6 +2,8 @@
 
 #include <memory>
 
+#include "api/table_access.h"
+
 namespace ram {
 namespace {
 
@@ -127,27 +129,27 @@ std::future<Status> AsyncTable::clear(WriteOptions options) {
 
 std::future<Result<BatchResult>> AsyncNode::commit(Batch batch, WriteOptions options) {
   std::future<Result<BatchResult>> future;
-  node_->commit(std::move(batch), options, fulfil(future));
+  TableAccess::node(table_).commit(std::move(batch), options, fulfil(future));
   return future;
 }
 
 std::future<Result<uint64_t>> AsyncNode::transact(std::function<void(Attempt&)> program,
                                                   WriteOptions options) {
   std::future<Result<uint64_t>> future;
-  node_->transact(std::move(program), options, fulfil(future));
+  TableAccess::node(table_).transact(std::move(program), options, fulfil(future));
   return future;
 }
 
 std::future<Status> AsyncNode::fence(ReadOptions options) {
   std::future<Status> future;
-  node_->fence(options, fulfil(future));
+  TableAccess::node(table_).fence(options, fulfil(future));
   return future;
 }
 
 std::future<Result<uint64_t>> AsyncNode::publish(std::string_view channel, std::string_view text,
                                                  WriteOptions options) {
   std::future<Result<uint64_t>> future;
-  node_->publish(channel, text, options, fulfil(future));
+  TableAccess::node(table_).publish(channel, text, options, fulfil(future));
   return future;
 }
 

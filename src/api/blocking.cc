@@ -18,16 +18,15 @@ class [[gnu::visibility("hidden")]] Waiting::Inside final : public node::Waiter 
   Inside(const Table& table, Request request, std::shared_ptr<Consumer> consumer,
          Callback<Result<bool>> callback)
       : Waiter(std::move(request)),
+        table_(table),
         node_(TableAccess::node(table)),
         runtime_(*TableAccess::inside(table).runtime),
-        life_(TableAccess::inside(table).life),
         consumer_(std::move(consumer)),
         callback_(std::move(callback)) {}
 
   // From any thread, also after the node has gone.
   void post(node::Runtime::WaiterCall call) const {
-    const std::shared_lock lock(life_->mutex);
-    if (!life_->is_over) runtime_.change_waiter(std::move(call));
+    if (TableAccess::inside(table_).is_here().ok()) runtime_.change_waiter(std::move(call));
   }
 
   bool start() override {
@@ -63,9 +62,9 @@ class [[gnu::visibility("hidden")]] Waiting::Inside final : public node::Waiter 
   }
 
  private:
+  const Table table_;  // keeps the next two valid
   const Node& node_;
   node::Runtime& runtime_;
-  const std::shared_ptr<NodeLife> life_;
   const std::shared_ptr<Consumer> consumer_;
   Callback<Result<bool>> callback_;
   BatchAccess::Expected expected_;

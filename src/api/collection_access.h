@@ -30,6 +30,10 @@ void await_readable(const Collection& collection, ReadOptions options, OneField 
 template <class T, class Look>
 Result<T> look_at(const Collection& collection, const Look& look) {
   const Moment moment = TableAccess::node(collection.table()).moment();
+  // As in Node::Inside::with_moment().
+  if (const auto& node = TableAccess::inside(collection.table()); node.home.is_elsewhere()) {
+    return node.is_here();
+  }
   const View view = moment.find(collection.table(), collection.key());
   if (Status status = check_kind(collection, view); !status.ok()) return status;
   if constexpr (std::is_invocable_v<Look, View>) {

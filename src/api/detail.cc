@@ -10,7 +10,7 @@
 namespace ram {
 
 void Detail::with_frozen_keys(Node& node, std::shared_ptr<const void> user, UseFrozenKeys use) {
-  node::Runtime& runtime = *TableAccess::inside(node.table({})).runtime;
+  node::Runtime& runtime = *TableAccess::inside(node).runtime;
   runtime.look([&runtime, user = std::move(user), use = std::move(use)](
                    const Status& status, const node::NodeCore*, Instant) {
     status.ok() ? use_frozen_keys(runtime.writable_slot(), user, use) : use(status, nullptr);

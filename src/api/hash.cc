@@ -147,7 +147,7 @@ Value first_value(const Answer& list) {
 }  // namespace
 
 Hash Table::hash(std::string_view key) const {
-  return {*this, key};
+  return {node_->table(name_), key};
 }
 
 Result<std::optional<std::string>> Hash::get(std::string_view field, ReadOptions options) const {

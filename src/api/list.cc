@@ -111,7 +111,7 @@ List::Popped wait_for_one(const List& list, Batch batch, std::optional<ListEnd> 
 }  // namespace
 
 List Table::list(std::string_view key) const {
-  return {*this, key};
+  return {node_->table(name_), key};
 }
 
 List::Popped List::get(int64_t index, ReadOptions options) const {

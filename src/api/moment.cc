@@ -13,6 +13,7 @@
 #include "api/moment_inside.h"
 #include "api/server_port.h"
 #include "base/random.h"
+#include "base/users_table.h"
 #include "machine/attempt.h"
 #include "machine/shard_table.h"
 #include "ram/attempt.h"
@@ -263,6 +264,14 @@ struct MomentAccess {
     new (&views[i]) View(entry == nullptr ? View() : view_of(*entry, inside.copies));
   }
   return true;
+}
+
+std::optional<Found> find_user_row(const Moment& moment, std::string_view name) {
+  const store::Reading& reading = *MomentAccess::inside(moment).reading;
+  const auto* const logged = reading.store().logged_users().find(name, reading.revision());
+  if (logged == nullptr) return moment.get(kUsersTable, name);
+  if (!*logged) return std::nullopt;
+  return Found{.value = **logged, .revision = UINT64_MAX};
 }
 
 ServedSlots served_slots(const Moment& moment) {

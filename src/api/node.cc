@@ -1,14 +1,16 @@
 #include "ram/node.h"
 
 #include <mutex>
+#include <thread>
 #include <utility>
 
 #include "api/batch_access.h"
 #include "api/node_inside.h"
+#include "api/server_port.h"
 #include "api/table_access.h"
-#include "base/check.h"
 #include "base/limits.h"
 #include "base/waiter.h"
+#include "options/field_names.h"
 #include "value/answer.h"
 #include "value/operation.h"
 
@@ -25,11 +27,47 @@ Result<BatchResult> result_of(const Status& status, const value::Reply* reply,
   return BatchAccess::result_of(*reply, expected);
 }
 
-node::WriteDone write_done(BatchAccess::Expected expected, Callback<Result<BatchResult>> callback) {
-  return [expected = std::move(expected), callback = std::move(callback)](
+// `Inside` is Node::Inside.
+template <class Inside>
+node::WriteDone write_done(const Inside& inside, BatchAccess::Expected expected,
+                           Callback<Result<BatchResult>> callback) {
+  return [&inside, expected = std::move(expected), callback = std::move(callback)](
              const Status& status, const value::Reply* reply) {
+    if (!status.ok()) return callback(inside.worded(status));
     callback(result_of(status, reply, expected));
   };
+}
+
+// Two cache lines, with its counter.
+struct alignas(128) NodeShare {
+  std::shared_ptr<const void> whole;
+};
+
+size_t number_of_this_thread() {
+  static std::atomic<size_t> threads{0};
+  thread_local const size_t number = threads++;
+  return number;
+}
+
+// Frees the data of a destroyed node. A Moment that is still alive may refer to the node, which is
+// then kept until the destruction of a later one.
+void free_or_keep(std::shared_ptr<Runtime> runtime) {
+  struct Kept {
+    std::mutex mutex;
+    std::vector<std::shared_ptr<Runtime>> runtimes;
+  };
+  static auto* const kept = new Kept;  // never destroyed: a Node may be a global
+  // The readers of other nodes count too, but most of them end within microseconds.
+  for (int waited_ms = 0; waited_ms < 100; ++waited_ms) {
+    if (runtime->free_data()) {
+      runtime = nullptr;
+      break;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));  // tidy: sleep: readers tell nobody
+  }
+  const std::lock_guard lock(kept->mutex);
+  std::erase_if(kept->runtimes, [](const auto& earlier) { return earlier->free_data(); });
+  if (runtime != nullptr) kept->runtimes.push_back(std::move(runtime));
 }
 
 }  // namespace
@@ -38,6 +76,7 @@ node::WriteDone write_done(BatchAccess::Expected expected, Callback<Result<Batch
 
 Status Node::Inside::is_here() const {
   if (!home.is_elsewhere()) return {};
+  if (home.is_abandoned()) return Status::unavailable("the node has stopped; not applied");
   return Status::unavailable(
       "this process forked after the node had started, and the node lives in the parent; not "
       "applied; start nodes after fork() or daemon()");
@@ -62,7 +101,7 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
                      waiter.set(result_of(status, reply, expected));
                    },
                    allow_oom, std::move(writers)});
-  return waiter.wait();
+  return worded(waiter.wait());
 }
 
 void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback,
@@ -73,7 +112,7 @@ void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchRe
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return callback(transaction.status());
   runtime->submit({std::move(*transaction), deadline,
-                   write_done(std::move(expected), std::move(callback)), allow_oom,
+                   write_done(*this, std::move(expected), std::move(callback)), allow_oom,
                    std::move(writers), queueing});
 }
 
@@ -82,17 +121,18 @@ void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchRe
 Node::Node(std::unique_ptr<Inside> inside) : inside_(std::move(inside)) {}
 
 Node::~Node() {
-  if (inside_->home.is_elsewhere()) {
-    // Its thread cannot be joined here, and its locks may be held for ever.
-    (void)inside_.release();
-    return;
-  }
-  const bool destroyed_by_its_own_callback = !inside_->runtime->may_stop_here();
-  RAM_CHECK(!destroyed_by_its_own_callback);
-  // Callbacks that end now may still ask us for something; inside_ must not be gone yet.
+  // In a child of fork(), its thread cannot be joined, and its locks may be held for ever.
+  // `held_shares` then keeps all of it.
+  if (inside_.use_count() == 0 || inside_->home.is_elsewhere()) return;
+  if (!inside_->runtime->may_stop_here()) detail::abort_with(kDestroyedInCallback, {});
   (void)stop();
-  const std::lock_guard lock(inside_->life->mutex);
-  inside_->life->is_over = true;
+  {
+    const std::lock_guard lock(inside_->listening);
+    inside_->home.abandon();
+  }
+  inside_->runtime->retire();
+  free_or_keep({inside_, inside_->runtime.get()});
+  inside_->held_shares.clear();
 }
 
 Status Node::stop() {
@@ -101,7 +141,7 @@ Status Node::stop() {
     return Status::invalid(
         "stop() from a callback, which would wait for itself; call it in another thread");
   }
-  return inside_->runtime->stop();
+  return inside_->worded(inside_->runtime->stop());
 }
 
 Status Node::leave() {
@@ -110,21 +150,36 @@ Status Node::leave() {
     return Status::invalid(
         "leave() from a callback, which would wait for itself; call it in another thread");
   }
-  return inside_->runtime->leave();
+  return inside_->worded(inside_->runtime->leave());
 }
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
-  return TableAccess::start_node(std::move(options), {});
+  if (options.on_failure) {
+    options.on_failure = [told = std::move(options.on_failure)](const Status& failure) {
+      told(with_field_names(failure));
+    };
+  }
+  Result<std::unique_ptr<Node>> node = TableAccess::start_node(std::move(options), {});
+  if (!node.ok()) return with_field_names(node.status());
+  (*node)->inside_->names_fields = true;
+  return node;
 }
 
 Result<std::unique_ptr<Node>> TableAccess::start_node(NodeOptions options, ShardFlags shard) {
-  auto inside = std::make_unique<Node::Inside>();
-  inside->request_timeout = options.request_timeout;
-  inside->reads = options.reads;
+  auto made = std::make_unique<Node::Inside>();
+  Node::Inside& inside = *made;
+  inside.request_timeout = options.request_timeout;
+  inside.reads = options.reads;
   Result<std::unique_ptr<Runtime>> runtime = Runtime::start(std::move(options), std::move(shard));
   if (!runtime.ok()) return runtime.status();
-  inside->runtime = std::move(*runtime);
-  return std::unique_ptr<Node>(new Node(std::move(inside)));
+  inside.runtime = std::move(*runtime);
+  inside.twin.inside_ = std::shared_ptr<Node::Inside>(std::shared_ptr<void>(), &inside);
+  std::unique_ptr<Node> node(new Node(std::move(made)));
+  inside.whole = node->inside_;
+  for (std::weak_ptr<const void>& share : inside.shares) {
+    share = inside.held_shares.emplace_back(std::make_shared<NodeShare>(NodeShare{node->inside_}));
+  }
+  return node;
 }
 
 Status Node::wait_until_ok(std::chrono::nanoseconds timeout) {
@@ -135,7 +190,7 @@ Status Node::wait_until_ok(std::chrono::nanoseconds timeout) {
 
 Status Node::set_join(std::vector<std::string> addresses) {
   if (Status here = inside_->is_here(); !here.ok()) return here;
-  return inside_->runtime->set_join(std::move(addresses));
+  return inside_->worded(inside_->runtime->set_join(std::move(addresses)));
 }
 
 std::string Node::address() const {
@@ -146,7 +201,9 @@ std::string Node::name() const {
 }
 
 Table Node::table(std::string_view name) {
-  return Table(this, std::string(name));
+  std::shared_ptr<const void> share =
+      inside_->shares[number_of_this_thread() % Inside::kShares].lock();
+  return {&inside_->twin, std::string(name), share ? std::move(share) : inside_->whole.lock()};
 }
 
 // ---- writes ----
@@ -197,8 +254,8 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
       continue;
     }
     writes.push_back({std::move(*transaction), deadline,
-                      write_done(std::move(expected), std::move(call.callback)), allow_oom,
-                      std::move(writers)});
+                      write_done(*inside_, std::move(expected), std::move(call.callback)),
+                      allow_oom, std::move(writers)});
     if (call.restarts_timeout) {
       writes.back().queueing.patience = options.timeout.value_or(inside_->request_timeout);
     }
@@ -269,12 +326,12 @@ void look(Runtime& runtime, Callback<Result<T>> callback, See see) {
 
 void Node::status(Callback<Result<NodeStatus>> callback) const {
   if (!inside_->admits(callback)) return;
-  look(*inside_->runtime, std::move(callback),
-       [runtime = inside_->runtime.get(), reads = inside_->reads](const NodeCore&, Instant now) {
-         NodeStatus status = runtime->status(now);
-         status.reads = reads;
-         return status;
-       });
+  look(*inside_->runtime, std::move(callback), [&inside = *inside_](const NodeCore&, Instant now) {
+    NodeStatus status = inside.runtime->status(now);
+    status.reads = inside.reads;
+    status.waiting_for = inside.worded(Status::joining(status.waiting_for)).message();
+    return status;
+  });
 }
 Result<NodeStatus> Node::status() const {
   return inside_->wait_for<Result<NodeStatus>>(

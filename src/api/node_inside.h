@@ -3,6 +3,7 @@
 // Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <memory>
@@ -20,6 +21,7 @@
 #include "changes/index.h"
 #include "node/expiry/overdue_keys.h"
 #include "node/reads/read_path.h"
+#include "options/field_names.h"
 #include "ram/node.h"
 #include "runtime/runtime.h"
 #include "store/entry.h"
@@ -30,21 +32,50 @@ namespace ram {
 // Not OK: `options` say how long a key is to stay, and the call sets no single one.
 Status check_options(const WriteOptions& options);
 
-// For a thread that may outlive a Node: it holds `mutex`, shared, while it calls the Node.
-struct NodeLife {
-  std::shared_mutex mutex;
-  bool is_over = false;
-};
-
+// This outlives the program's Node for as long as a handle is left. The Node's destructor stops it,
+// frees its data, and abandons `home`, so that all calls fail.
+//
 // Hidden: as a member of Node it would be exported from the shared library.
 struct [[gnu::visibility("hidden")]] Node::Inside {
-  const HomeProcess home;
+  HomeProcess home;
   // Removals of overdue keys that reads have started, and that have not ended.
   mutable std::atomic<size_t> removals_under_way{0};
   std::unique_ptr<node::Runtime> runtime;
   Duration request_timeout{};
   Reads reads = Reads::kLocal;  // what no call asks less than
-  const std::shared_ptr<NodeLife> life = std::make_shared<NodeLife>();
+  // Errors name the fields of NodeOptions. A server's clients read the names of flags instead.
+  bool names_fields = false;
+  Status worded(const Status& status) const {
+    return names_fields ? with_field_names(status) : status;
+  }
+  template <class T>
+  Result<T> worded(Result<T> result) const {
+    if (!result.ok()) return worded(result.status());
+    return result;
+  }
+
+  // What handles call in place of the program's Node. Its `inside_` owns nothing.
+  Node twin{nullptr};
+  // Handles own this through one of several counters, chosen by their thread, so that threads which
+  // make a handle for each call do not contend. The Node's destructor clears `held_shares`.
+  static constexpr size_t kShares = 16;
+  std::array<std::weak_ptr<const void>, kShares> shares;
+  std::vector<std::shared_ptr<const void>> held_shares;
+  std::weak_ptr<const void> whole;  // for when a share has expired
+  // Held, shared, around listeners that run on other threads than the node's. They may call the
+  // program's Node, whose destructor therefore waits for this.
+  mutable std::shared_mutex listening;
+
+  // Calls `look` with a Moment, unless the node has been destroyed since a passage was open: its
+  // store is empty then. `look` returns a Result or a Status.
+  template <class Look>
+  auto with_moment(const Look& look) const->decltype(look(twin.moment())) {
+    const Moment moment = twin.moment();
+    if (home.is_elsewhere()) [[unlikely]] {
+      return is_here();
+    }
+    return look(moment);
+  }
 
   // When a call that begins now must have ended.
   Instant deadline(std::optional<std::chrono::nanoseconds> timeout) const {
@@ -104,7 +135,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   bool remove_overdue_fields(std::string_view table, std::string_view key, node::ReadFields fields,
                              Duration age) const;
 
-  // Not OK: this process forked from the node's, where the node stayed.
+  // Not OK: the node has been destroyed, or this process forked from the node's.
   Status is_here() const;
   // Not OK: a blocking call would wait for its own thread, or for one that is not here.
   Status may_block() const;
@@ -122,7 +153,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
     if (Status refused = may_block(); !refused.ok()) return refused;
     Waiter<T> waiter;
     call([&waiter](T ended) { waiter.set(std::move(ended)); });
-    return waiter.wait();
+    return worded(waiter.wait());
   }
   // Blocks only for a place that this node has not seen yet.
   Result<Watch> watch(changes::Topic topic, Callback<Result<Change>> listener,

@@ -12,13 +12,14 @@ namespace ram {
 namespace {
 
 const auto& inside_of_node(Node& node) {
-  return TableAccess::inside(node.table({}));
+  return TableAccess::inside(node);
 }
 
 }  // namespace
 
 struct [[gnu::visibility("hidden")]] Reservation::Inside {
-  Inside(Node & of, Nonce number) : node(of), life(inside_of_node(of).life), id(number) {}
+  Inside(Node & of, Nonce number)
+      : table(of.table({})), node(TableAccess::node(table)), id(number) {}
   Inside(const Inside&) = delete;
   Inside& operator=(const Inside&) = delete;
   ~Inside() {
@@ -31,12 +32,11 @@ struct [[gnu::visibility("hidden")]] Reservation::Inside {
 
   void release() {
     if (std::exchange(is_released, true)) return;
-    const std::shared_lock lock(life->mutex);
-    if (!life->is_over && inside_of_node(node).is_here().ok()) runtime().release(id);
+    if (inside_of_node(node).is_here().ok()) runtime().release(id);
   }
 
+  const Table table;  // keeps `node` valid
   Node& node;
-  const std::shared_ptr<NodeLife> life;  // shared: this may outlive the node
   const Nonce id;
   bool is_released = false;
 };

@@ -31,6 +31,10 @@ namespace ram {
 
 // ---- reads ----
 
+// The row of the users' table that a login goes by. After a restart it can be newer than `moment`
+// (store/logged_users.h); its revision is then UINT64_MAX. Requires: `moment` is no Attempt.
+RAM_EXPORT std::optional<Found> find_user_row(const Moment& moment, std::string_view name);
+
 // A linearizable read of one string in a single step. Node::may_read() and a Moment give the same
 // result, but each hashes the key and looks up the table.
 //
@@ -134,6 +138,12 @@ class RAM_EXPORT StagedParts {
   // attempt's guards, so that a conflict shows early.
   static std::vector<Batch> batches(const Attempt& attempt, Batch& cleanup);
 };
+
+// ---- life ----
+
+inline constexpr const char* kDestroyedInCallback =
+    "a node was destroyed in one of its own callbacks, and would wait for that thread for ever; "
+    "destroy it in another thread, and let callbacks capture a Table instead of a shared_ptr to it";
 
 // ---- options ----
 

@@ -82,7 +82,7 @@ Batch& SetEdits::pop(uint64_t count) {
 // ---- the handle ----
 
 Set Table::set(std::string_view key) const {
-  return {*this, key};
+  return {node_->table(name_), key};
 }
 
 Result<bool> Set::contains(std::string_view member, ReadOptions options) const {

@@ -12,7 +12,6 @@
 
 #include "api/table_access.h"
 #include "api/table_inside.h"
-#include "base/check.h"
 #include "base/home_process.h"
 #include "base/stoppable_thread.h"
 #include "base/stoppable_waiter.h"
@@ -42,6 +41,10 @@ Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
       cursor = moment.scan_all(name_, cursor, kKeysPerScan, copy);
     } while (cursor != 0);
   });
+  // As in Node::Inside::with_moment().
+  if (Status here = TableAccess::inside(*this).is_here(); !here.ok()) {
+    return Snapshot(std::move(here));
+  }
   std::sort(entries.begin(), entries.end());
   // A scan promises each key at least once.
   entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
@@ -53,13 +56,10 @@ Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
 // Changes come on the node's watch thread. This has a thread of its own to start over on, because
 // that waits for as long as the node has no quorum.
 struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
-  Inside(Table of, TableAccess::Followed what)
-      : table(std::move(of)),
-        node_life(TableAccess::inside(table).life),
-        followed(std::move(what)) {}
+  Inside(Table of, TableAccess::Followed what) : table(std::move(of)), followed(std::move(what)) {}
 
   // The listener may call the node. So this runs where ~Node waits for it: on the watch thread, or
-  // with `node_life` locked.
+  // with `listening` locked.
   void report(const Status& interruption) const {
     if (followed.on_interrupted) followed.on_interrupted(interruption);
   }
@@ -90,8 +90,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
 
   // One try after an interruption. Nothing: there is no point in another.
   std::optional<Status> start_over(const std::stop_token& stop) {
-    const std::shared_lock lock(node_life->mutex);
-    if (node_life->is_over) return std::nullopt;
+    const std::shared_lock lock(TableAccess::inside(table).listening);
     Node& node = TableAccess::node(table);
     const bool has_stopped = node.status().status().code() == Code::kUnavailable;
     if (has_stopped) return std::nullopt;
@@ -118,7 +117,6 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
 
   const HomeProcess home;
   const Table table;
-  const std::shared_ptr<NodeLife> node_life;
   const TableAccess::Followed followed;
   const StoppableWaiter<bool> interrupted;
   std::atomic<std::thread::id> listening_thread;  // the watch thread, while it is in a callback
@@ -145,9 +143,12 @@ SnapshotWatch::~SnapshotWatch() {
     return;
   }
   const std::thread::id caller = std::this_thread::get_id();
-  const bool destroyed_by_its_own_callback =
-      inside_->thread.is_current() || caller == inside_->listening_thread.load();
-  RAM_CHECK(!destroyed_by_its_own_callback);
+  if (inside_->thread.is_current() || caller == inside_->listening_thread.load()) {
+    detail::abort_with(
+        "a SnapshotWatch was destroyed in one of its own callbacks, and would wait for that "
+        "callback for ever; destroy it in another thread",
+        {});
+  }
 }
 
 Place SnapshotWatch::place() const {
@@ -160,6 +161,7 @@ Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
                                           const WatchOptions& options) {
   if (Status status = inside(table).may_block(); !status.ok()) return status;
   if (Status status = check_read(table.name(), followed.topic.key); !status.ok()) return status;
+  const std::shared_lock lock(inside(table).listening);
   SnapshotWatch result;
   result.inside_ = std::make_unique<SnapshotWatch::Inside>(table, std::move(followed));
   SnapshotWatch::Inside& watch = *result.inside_;
@@ -171,7 +173,9 @@ Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
     if (status.ok()) status = watch.load_and_watch();
   }
   if (!status.ok()) return status;
-  watch.thread.start("ram-snapshot", [&watch](const std::stop_token& stop) { watch.run(stop); });
+  status = watch.thread.start("ram-snapshot",
+                              [&watch](const std::stop_token& stop) { watch.run(stop); });
+  if (!status.ok()) return status;
   return result;
 }
 

@@ -158,7 +158,7 @@ std::vector<ScoredMember> SortedSetEdits::members_of(const Answer& answer) {
 // ---- reads of the handle ----
 
 SortedSet Table::sorted_set(std::string_view key) const {
-  return {*this, key};
+  return {node_->table(name_), key};
 }
 
 Result<std::optional<double>> SortedSet::score(std::string_view member, ReadOptions options) const {

@@ -161,12 +161,12 @@ Values values_in(const Moment& moment, std::string_view table,
 // ---- reads ----
 
 Result<std::optional<std::string>> Table::get(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, string_in);
+  return read(*node_->inside_, name_, key, options, string_in);
 }
 void Table::get(std::string_view key, ReadOptions options,
                 Callback<Result<std::optional<std::string>>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, string_in, std::move(callback));
+  read(*node_->inside_, name_, key, options, string_in, std::move(callback));
 }
 
 Result<Values> Table::get(std::span<const std::string_view> keys, ReadOptions options) const {
@@ -178,7 +178,8 @@ Result<Values> Table::get(std::span<const std::string_view> keys, ReadOptions op
       !status.ok()) {
     return status;
   }
-  return values_in(node_->moment(), name_, keys);
+  return inside.with_moment(
+      [&](const Moment& moment) -> Result<Values> { return values_in(moment, name_, keys); });
 }
 void Table::get(std::vector<std::string> keys, ReadOptions options,
                 Callback<Result<Values>> callback) const {
@@ -189,30 +190,32 @@ void Table::get(std::vector<std::string> keys, ReadOptions options,
   const Node::Inside& inside = *node_->inside_;
   const auto passage = inside.passage(options.reads, name_, keys);
   inside.pass(passage, options,
-              [node = node_, name = name_, keys = std::move(keys),
+              [&inside, name = name_, keys = std::move(keys),
                callback = std::move(callback)](const Status& status) {
                 if (!status.ok()) return callback(status);
                 const std::vector<std::string_view> views(keys.begin(), keys.end());
-                callback(values_in(node->moment(), name, views));
+                callback(inside.with_moment([&](const Moment& moment) -> Result<Values> {
+                  return values_in(moment, name, views);
+                }));
               });
 }
 
 Result<std::optional<Entry>> Table::fetch(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, string_entry_in);
+  return read(*node_->inside_, name_, key, options, string_entry_in);
 }
 void Table::fetch(std::string_view key, ReadOptions options,
                   Callback<Result<std::optional<Entry>>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, string_entry_in, std::move(callback));
+  read(*node_->inside_, name_, key, options, string_entry_in, std::move(callback));
 }
 
 Result<bool> Table::contains(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, is_in);
+  return read(*node_->inside_, name_, key, options, is_in);
 }
 void Table::contains(std::string_view key, ReadOptions options,
                      Callback<Result<bool>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, is_in, std::move(callback));
+  read(*node_->inside_, name_, key, options, is_in, std::move(callback));
 }
 
 Result<uint64_t> Table::size(ReadOptions options) const {

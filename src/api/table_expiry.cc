@@ -55,12 +55,12 @@ void Table::persist(std::string_view key, WriteOptions options, Callback<Result<
 }
 
 Result<Time> Table::time_to_live(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, time_left);
+  return read(*node_->inside_, name_, key, options, time_left);
 }
 void Table::time_to_live(std::string_view key, ReadOptions options,
                          Callback<Result<Time>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, time_left, std::move(callback));
+  read(*node_->inside_, name_, key, options, time_left, std::move(callback));
 }
 
 }  // namespace ram

@@ -68,29 +68,34 @@ inline std::optional<Entry> entry_in(const Moment& moment, std::string_view tabl
 template <class T>
 using Lookup = Result<T> (*)(const Moment& moment, std::string_view table, std::string_view key);
 
+template <class T, class Inside>
+Result<T> look_up(const Inside& inside, std::string_view table, std::string_view key,
+                  Lookup<T> lookup) {
+  return inside.with_moment([&](const Moment& moment) { return lookup(moment, table, key); });
+}
+
 // Blocks until what `key` must show is here, then looks it up.
 template <class T, class Inside>
-Result<T> read(const Inside& inside, const Node& node, std::string_view table, std::string_view key,
+Result<T> read(const Inside& inside, std::string_view table, std::string_view key,
                ReadOptions options, Lookup<T> lookup) {
   if (Status status = check_read(table, key); !status.ok()) return status;
-  if (Status status = inside.pass(inside.passage(options.reads, table, key), options);
-      !status.ok()) {
-    return status;
+  if (const auto passage = inside.passage(options.reads, table, key); !passage.open()) {
+    if (Status status = inside.pass(passage, options); !status.ok()) return status;
   }
-  return lookup(node.moment(), table, key);
+  return look_up(inside, table, key, lookup);
 }
 
 template <class T, class Inside>
-void read(const Inside& inside, const Node& node, const std::string& table, std::string_view key,
-          ReadOptions options, Lookup<T> lookup, Callback<Result<T>> callback) {
+void read(const Inside& inside, const std::string& table, std::string_view key, ReadOptions options,
+          Lookup<T> lookup, Callback<Result<T>> callback) {
   if (Status status = check_read(table, key); !status.ok()) return callback(std::move(status));
   const auto passage = inside.passage(options.reads, table, key);
-  if (passage.open()) return callback(lookup(node.moment(), table, key));
+  if (passage.open()) return callback(look_up(inside, table, key, lookup));
   inside.pass(passage, options,
-              [&node, table, key = std::string(key), lookup,
+              [&inside, table, key = std::string(key), lookup,
                callback = std::move(callback)](const Status& status) {
                 if (!status.ok()) return callback(status);
-                callback(lookup(node.moment(), table, key));
+                callback(look_up(inside, table, key, lookup));
               });
 }
 

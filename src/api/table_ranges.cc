@@ -19,7 +19,7 @@ Result<T> read_table(const Table& table, ReadOptions options, const Look& look) 
   Status status = check_read(table, {});
   if (status.ok()) status = node.pass(node.passage_of_table(options.reads, table), options);
   if (!status.ok()) return status;
-  return look(TableAccess::node(table).moment());
+  return node.with_moment(look);
 }
 
 // `look` may run after the call has returned, so it must own what it uses.
@@ -28,10 +28,11 @@ void read_table(const Table& table, ReadOptions options, Look look, Callback<Res
   const auto& node = TableAccess::inside(table);
   if (!node.admits(callback)) return;
   if (Status status = check_read(table, {}); !status.ok()) return callback(std::move(status));
-  node.pass(node.passage_of_table(options.reads, table), options,
-            [table, look = std::move(look), callback = std::move(callback)](const Status& passed) {
-              callback(passed.ok() ? look(TableAccess::node(table).moment()) : Result<T>(passed));
-            });
+  node.pass(
+      node.passage_of_table(options.reads, table), options,
+      [table, look = std::move(look), callback = std::move(callback)](const Status& passed) {
+        callback(passed.ok() ? TableAccess::inside(table).with_moment(look) : Result<T>(passed));
+      });
 }
 
 auto copier_of_rows(std::string table, KeyRange keys, RangeOptions options) {

@@ -5,6 +5,7 @@
 // any key, so it waits for all of them.
 
 #include <chrono>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "api/node_inside.h"
 #include "base/check.h"
 #include "base/retry_policy.h"
+#include "base/text.h"
 #include "ram/node.h"
 #include "ram/reservation.h"
 #include "store/reading.h"
@@ -29,6 +31,10 @@ using Program = std::function<void(Attempt&)>;
 Status check(const Program& program, const WriteOptions& options) {
   if (!program) return Status::invalid("the transaction function is empty; pass one");
   return check_options(options);
+}
+
+Status thrown_by_program(const std::string& what) {
+  return Status::invalid("the function threw an exception" + what + "; not applied");
 }
 
 uint64_t seed_at(Instant now) {
@@ -57,6 +63,19 @@ class Trials {
   Node& node() const { return node_; }
   Duration left() const { return deadline_ - now(); }
 
+  // For a program that has no caller to throw to: an exception becomes the result.
+  void catch_exceptions() {
+    program_ = [this, program = std::move(program_)](Attempt& attempt) {
+      try {  // tidy: exception: the program's, which must not unwind the node's thread
+        program(attempt);
+      } catch (const std::exception& error) {  // tidy: exception: the same
+        thrown_ = thrown_by_program(": " + printable(error.what()));
+      } catch (...) {  // tidy: exception: the same
+        thrown_ = thrown_by_program("");
+      }
+    };
+  }
+
   Next resume() { return follow(policy_.after_pause(budget())); }
 
   Next run() {
@@ -67,6 +86,10 @@ class Trials {
       reservation_->run([&] { program_(*attempt); });
     } else {
       program_(*attempt);
+    }
+    if (!thrown_.ok()) {
+      reservation_.reset();
+      return End(thrown_);
     }
     const Duration took = now() - began;
     std::optional<Batch> preparation = policy_.prepare(*attempt, time_);
@@ -162,7 +185,8 @@ class Trials {
 
   Node& node_;
   Inside& inside_;
-  const Program program_;
+  Program program_;
+  Status thrown_;
   const Instant deadline_;
   const Duration patience_;
   RetryPolicy policy_;
@@ -218,7 +242,7 @@ std::optional<Kind> Node::Inside::wrong_kind_of(const Attempt& attempt) {
 }
 
 bool Node::Inside::still_holds(const Attempt& attempt) const {
-  return attempt.edits_->attempt.holds(store::Reading(runtime->slot()));
+  return attempt.edits_->attempt.holds(store::Reading(runtime->slot())) && !home.is_elsewhere();
 }
 
 Attempt Node::attempt() const {
@@ -253,6 +277,7 @@ void Node::transact(Program program, WriteOptions options, Callback<Result<uint6
   if (!inside_->admits(callback)) return;
   if (Status wrong = check(program, options); !wrong.ok()) return callback(std::move(wrong));
   auto trials = std::make_shared<Trials<Inside>>(*this, *inside_, std::move(program), options);
+  trials->catch_exceptions();
   auto told = std::make_shared<Callback<Result<uint64_t>>>(std::move(callback));
   inside_->runtime->look(
       [&inside = *inside_, trials, told](const Status& seen, const node::NodeCore*, Instant) {

@@ -35,7 +35,7 @@ Result<Watch> Node::Inside::watch(changes::Topic topic, Callback<Result<Change>>
       if (!passed.ok()) return passed;
     }
   }
-  return runtime->watch(std::move(topic), options.after, std::move(listener));
+  return worded(runtime->watch(std::move(topic), options.after, std::move(listener)));
 }
 
 Result<Watch> Node::watch(Callback<Result<Change>> listener, WatchOptions options) {

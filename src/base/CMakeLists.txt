@@ -11,7 +11,7 @@ endif()
 ram_layer(NAME base
   SOURCES cgroup.cc check.cc cpu_count.cc followed_files.cc glob.cc hex.cc home_process.cc host.cc
           json_writer.cc large_pages.cc line_writer.cc log_format.cc memory_room.cc saved_text.cc
-          named_thread.cc platform.cc retry_policy.cc hash_slot.cc shard_rows.cc
+          named_thread.cc own_descriptors.cc platform.cc retry_policy.cc hash_slot.cc shard_rows.cc
           sized_thread.cc status.cc stderr_log.cc text.cc typed_address.cc ${platform_sources}
           long_hash.cc long_hash_avx2.cc
   PRIVATE_THIRD_PARTY spdlog xxhash)

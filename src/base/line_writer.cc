@@ -1,7 +1,6 @@
 #include "base/line_writer.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -31,25 +30,13 @@ void write_all(int descriptor, std::string_view bytes) {
   }
 }
 
-// The application's signals are for its own threads, and SIGPIPE is an error of write.
-SizedThread without_signals(std::function<void()> run) {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  SizedThread thread = named_thread("ram-log", std::move(run));
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return thread;
-}
-
 }  // namespace
 
 LineWriter::LineWriter(int descriptor, size_t queue_bytes_max,
                        std::function<std::string(uint64_t lost)> lost_line)
     : descriptor_(descriptor),
       queue_bytes_max_(queue_bytes_max),
-      lost_line_(std::move(lost_line)),
-      thread_(without_signals([this] { run(); })) {}
+      lost_line_(std::move(lost_line)) {}
 
 LineWriter::~LineWriter() {
   {
@@ -57,11 +44,20 @@ LineWriter::~LineWriter() {
     ending_ = true;
   }
   filled_.notify_one();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
 }
 
 void LineWriter::write(std::string line) {
   const std::lock_guard lock(mutex_);
+  if (!thread_.joinable()) {
+    Result<SizedThread> thread = try_named_thread("ram-log", [this] { run(); });
+    if (!thread.ok()) {
+      if (!write_within({}, descriptor_, line)) ++lost_;
+      return;
+    }
+    thread_ = *std::move(thread);
+    if (lost_ > 0) push(lost_line_(std::exchange(lost_, 0)));
+  }
   // Once one is lost so are all, until the queue is empty: one line says how many.
   if (lost_ > 0 || bytes_ + line.size() > queue_bytes_max_) {
     ++lost_;

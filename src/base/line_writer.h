@@ -1,7 +1,8 @@
 // Lines to a descriptor that may be blocked: a pipe that nobody reads, a terminal at Ctrl-S.
 //
 // They wait in a bounded queue for a thread of their own, so that nobody else ever does. Beyond the
-// bound they are dropped until the queue is empty; then one line says how many were.
+// bound they are dropped until the queue is empty; then one line says how many were. While
+// that thread cannot be started, the caller writes its line if the descriptor has room.
 #pragma once
 
 #include <chrono>

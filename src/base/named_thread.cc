@@ -1,36 +1,25 @@
 #include "base/named_thread.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/check.h"
 #include "base/floating_point.h"
+#include "base/limits.h"
+#include "base/line_writer.h"
+#include "base/log_format.h"
 #include "base/platform.h"
 
 namespace ram {
-namespace {
-
-void name_this_thread(const std::string& name) {
-  RAM_CHECK(name.size() <= kThreadNameBytesMax);
-  platform::set_thread_name(name.c_str());
-}
-
-}  // namespace
 
 void set_up_thread(const std::string& name) {
-  name_this_thread(name);
+  RAM_CHECK(name.size() <= kThreadNameBytesMax);
+  platform::set_thread_name(name.c_str());
   use_default_floating_point_mode();
-}
-
-InheritedThreadName::InheritedThreadName(const std::string& name) {
-  (void)pthread_getname_np(pthread_self(), before_.data(), before_.size());
-  name_this_thread(name);
-}
-
-InheritedThreadName::~InheritedThreadName() {
-  name_this_thread(before_.data());
 }
 
 size_t thread_stack_bytes() {
@@ -43,8 +32,16 @@ size_t thread_stack_bytes() {
   return std::max(default_bytes, kStackBytesMin);
 }
 
-SizedThread named_thread(std::string name, std::function<void()> body) {
-  return {std::move(name), thread_stack_bytes(), std::move(body)};
+Result<SizedThread> try_named_thread(const std::string& name, std::function<void()> body) {
+  return SizedThread::start(name, thread_stack_bytes(), std::move(body));
+}
+
+SizedThread named_thread(const std::string& name, std::function<void()> body) {
+  Result<SizedThread> thread = try_named_thread(name, std::move(body));
+  if (thread.ok()) return *std::move(thread);
+  write_within(kLogFlushMax, STDERR_FILENO,
+               log_line(Severity::kError, "ram: " + thread.status().message()));
+  std::_Exit(1);
 }
 
 }  // namespace ram

@@ -35,10 +35,11 @@ TEST(NamedThread, AStoppableOneIsStoppedAndJoinedByItsDestructor) {
   bool has_ended = false;
   {
     StoppableThread thread;
-    thread.start("ram-test", [&has_ended](const std::stop_token& stop) {
+    const Status started = thread.start("ram-test", [&has_ended](const std::stop_token& stop) {
       while (!stop.stop_requested()) std::this_thread::yield();
       has_ended = true;
     });
+    EXPECT_TRUE(started.ok());
     EXPECT_FALSE(thread.is_current());
   }
   EXPECT_TRUE(has_ended);

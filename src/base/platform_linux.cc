@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "base/check.h"
+#include "base/own_descriptors.h"
 #include "base/platform.h"
 
 #ifdef __SANITIZE_THREAD__
@@ -99,11 +100,11 @@ void set_timer(int timer, std::chrono::nanoseconds delay) {
 }
 
 int open_tcp_socket(int family) {
-  return ::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  return open_own([&] { return ::socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); });
 }
 
 int accept_socket(int listener, sockaddr* peer, socklen_t* size) {
-  return ::accept4(listener, peer, size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  return close_in_children(::accept4(listener, peer, size, SOCK_NONBLOCK | SOCK_CLOEXEC));
 }
 
 int preallocate(int file, off_t bytes) {

@@ -10,6 +10,7 @@
 #include <cstdlib>
 
 #include "base/check.h"
+#include "base/own_descriptors.h"
 #include "base/platform.h"
 
 namespace ram::platform {
@@ -78,7 +79,7 @@ void set_timer(int /*timer*/, std::chrono::nanoseconds /*delay*/) {
 }
 
 int open_tcp_socket(int family) {
-  return with_descriptor_flags(::socket(family, SOCK_STREAM, 0));
+  return open_own([&] { return with_descriptor_flags(::socket(family, SOCK_STREAM, 0)); });
 }
 
 int accept_socket(int listener, sockaddr* peer, socklen_t* size) {
@@ -89,7 +90,7 @@ int accept_socket(int listener, sockaddr* peer, socklen_t* size) {
     errno = ECONNABORTED;
     return -1;
   }
-  return with_descriptor_flags(socket);
+  return close_in_children(with_descriptor_flags(socket));
 }
 
 int preallocate(int file, off_t bytes) {

@@ -1,6 +1,7 @@
 #include "base/sized_thread.h"
 
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "base/check.h"
@@ -23,13 +24,38 @@ void* run_thread(void* argument) noexcept {
 
 }  // namespace
 
-SizedThread::SizedThread(std::string name, size_t stack_bytes, std::function<void()> body) {
-  auto start = std::make_unique<ThreadStart>(ThreadStart{std::move(name), std::move(body)});
+BlockedSignals::BlockedSignals() {
+  sigset_t blocked;
+  sigfillset(&blocked);
+  for (const int open : {SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP, SIGPROF}) {
+    sigdelset(&blocked, open);
+  }
+  RAM_CHECK(pthread_sigmask(SIG_BLOCK, &blocked, &before_) == 0);
+}
+
+BlockedSignals::~BlockedSignals() {
+  RAM_CHECK(pthread_sigmask(SIG_SETMASK, &before_, nullptr) == 0);
+}
+
+Result<SizedThread> SizedThread::start(const std::string& name, size_t stack_bytes,
+                                       std::function<void()> body) {
+  auto* const start = new ThreadStart{name, std::move(body)};
   pthread_attr_t attributes;
   RAM_CHECK(pthread_attr_init(&attributes) == 0);
   RAM_CHECK(pthread_attr_setstacksize(&attributes, stack_bytes) == 0);
-  RAM_CHECK(pthread_create(&thread_.emplace(), &attributes, run_thread, start.release()) == 0);
+  const BlockedSignals blocked;
+  pthread_t handle{};
+  const int error = pthread_create(&handle, &attributes, run_thread, start);
   RAM_CHECK(pthread_attr_destroy(&attributes) == 0);
+  if (error != 0) {
+    delete start;
+    return Status::unavailable("cannot start the thread " + name + ": " +
+                               std::generic_category().message(error) + "; " +
+                               std::string(kThreadLimitAdvice) + ", or on memory (ulimit -v)");
+  }
+  SizedThread thread;
+  thread.thread_ = handle;
+  return thread;
 }
 
 SizedThread::~SizedThread() {

@@ -17,10 +17,13 @@ class StoppableThread {
  public:
   ~StoppableThread() { stop_.request_stop(); }
 
-  // Requires: not yet started.
-  void start(std::string name, std::function<void(const std::stop_token&)> body) {
-    thread_ = named_thread(std::move(name),
-                           [run = std::move(body), stop = stop_.get_token()] { run(stop); });
+  // Requires: not yet started. Errors: as SizedThread::start().
+  Status start(const std::string& name, std::function<void(const std::stop_token&)> body) {
+    Result<SizedThread> thread =
+        try_named_thread(name, [run = std::move(body), stop = stop_.get_token()] { run(stop); });
+    if (!thread.ok()) return thread.status();
+    thread_ = *std::move(thread);
+    return {};
   }
   bool is_current() const { return thread_.is_current(); }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/own_descriptors.h"
 #include "cli/common/output.h"
 #include "cli/common/usage_error.h"
 #include "cli/common/verb.h"
@@ -91,6 +92,6 @@ int run(int argc, char** argv) {
 }  // namespace ram::cli
 
 int main(int argc, char** argv) {
-  ram::cli::keep_standard_descriptors();
+  ram::keep_standard_descriptors();
   return ram::cli::run(argc, argv);
 }

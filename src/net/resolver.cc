@@ -1,10 +1,11 @@
 #include "net/resolver.h"
 
 #include <netdb.h>
-#include <uv.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -15,6 +16,10 @@
 
 namespace ram::net {
 namespace {
+
+// Lookups that are under way in this process, each on its own thread.
+constexpr size_t kLookupsMax = 256;
+std::atomic<size_t> lookups{0};
 
 constexpr addrinfo kHints = {.ai_flags = 0, .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
 
@@ -36,7 +41,7 @@ Status cannot_resolve(const Address& address, const std::string& why) {
 
 Result<std::vector<Endpoint>> answer_of(const Address& address, addrinfo* found) {
   std::vector<Endpoint> endpoints = endpoints_of(found, address.port);
-  if (found != nullptr) uv_freeaddrinfo(found);
+  if (found != nullptr) freeaddrinfo(found);
   if (endpoints.empty()) return cannot_resolve(address, "it has no IP address");
   return endpoints;
 }
@@ -52,6 +57,12 @@ Result<std::vector<Endpoint>> resolve_now(const Address& address) {
   return cannot_resolve(address, error == EAI_SYSTEM ? reason_of(-errno) : gai_strerror(error));
 }
 
+// The way back to the loop, for a lookup that may outlive both it and the Resolver.
+struct Resolver::Return {
+  std::mutex mutex;
+  Loop* loop = nullptr;  // null: the Resolver is gone
+};
+
 struct Resolver::Inside {
   explicit Inside(Loop& on)
       : loop(on), later(on, Deferred::When::kBeforeOnPass, [this] { tell(std::move(*known)); }) {}
@@ -66,21 +77,22 @@ struct Resolver::Inside {
 
   Loop& loop;
   bool asking = false;
-  Address address;
   Answer answer;
-  uv_getaddrinfo_t request;
-  std::shared_ptr<Inside> held;  // while libuv has `request`
+  const std::shared_ptr<Return> way_back = std::make_shared<Return>();
 
   Deferred later;
   std::optional<Result<std::vector<Endpoint>>> known;  // for `later`
 };
 
-Resolver::Resolver(Loop& loop) : inside_(std::make_shared<Inside>(loop)) {}
+Resolver::Resolver(Loop& loop) : inside_(std::make_shared<Inside>(loop)) {
+  inside_->way_back->loop = &loop;
+}
 
 Resolver::~Resolver() {
   inside_->answer = nullptr;
   inside_->later.cancel();
-  if (inside_->held) uv_cancel(reinterpret_cast<uv_req_t*>(&inside_->request));
+  const std::lock_guard lock(inside_->way_back->mutex);
+  inside_->way_back->loop = nullptr;
 }
 
 bool Resolver::asking() const {
@@ -91,7 +103,6 @@ void Resolver::ask(const Address& address, Answer answer) {
   Inside& in = *inside_;
   RAM_CHECK(!in.asking);
   in.asking = true;
-  in.address = address;
   in.answer = std::move(answer);
 
   std::vector<Endpoint> literal = Endpoint::literal(address);
@@ -100,22 +111,23 @@ void Resolver::ask(const Address& address, Answer answer) {
     in.later.ask();
     return;
   }
-  in.request.data = &in;
-  const InheritedThreadName name("ram-resolve");  // libuv starts its pool with the first lookup
-  const int error = uv_getaddrinfo(
-      in.loop.uv(), &in.request,
-      [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-        const auto self = std::move(static_cast<Inside*>(request->data)->held);
-        if (status == 0) return self->tell(answer_of(self->address, found));
-        self->tell(cannot_resolve(self->address, reason_of(status)));
-      },
-      address.host.c_str(), nullptr, &kHints);
-  if (error == 0) {
-    in.held = inside_;
-  } else {
-    in.known = cannot_resolve(address, reason_of(error));
-    in.later.ask();
-  }
+  const auto look_up = [address, way_back = in.way_back, asker = std::weak_ptr(inside_)] {
+    const Result<std::vector<Endpoint>> result = resolve_now(address);
+    --lookups;
+    const std::lock_guard lock(way_back->mutex);
+    if (way_back->loop == nullptr) return;
+    way_back->loop->post([asker, result] {
+      if (const std::shared_ptr<Inside> self = asker.lock()) self->tell(result);
+    });
+  };
+  // Not libuv's pool, which aborts if it cannot start its threads, or is used during exit().
+  Result<SizedThread> thread = ++lookups <= kLookupsMax
+                                   ? try_named_thread("ram-resolve", look_up)
+                                   : Status::overloaded("the name server does not answer");
+  if (thread.ok()) return thread->detach();  // tidy: detach: a lookup cannot be interrupted
+  --lookups;
+  in.known = cannot_resolve(address, thread.status().message());
+  in.later.ask();
 }
 
 }  // namespace ram::net

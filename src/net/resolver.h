@@ -1,6 +1,6 @@
 // Finds the IP addresses of a host name without blocking the loop.
 //
-// The system's resolver works in a thread of libuv's pool, takes as long as it pleases (half a
+// The system's resolver works in a thread of its own, takes as long as it pleases (half a
 // minute while a name server is cut off) and cannot be interrupted. So at most one question per
 // Resolver is under way, and who asks keeps the last good answer for the time being.
 //
@@ -34,7 +34,8 @@ class Resolver {
 
  private:
   struct Inside;
-  std::shared_ptr<Inside> inside_;  // shared with the request that libuv has
+  struct Return;
+  std::shared_ptr<Inside> inside_;  // shared: an answer may destroy this Resolver
 };
 
 // All addresses of a host, in the order of preference of the system.

@@ -124,20 +124,23 @@ IoThread::IoThread(size_t number, OnTlsFailure on_tls_failure)
 
 IoThread::~IoThread() = default;
 
-void IoThread::start(ServerState& server) {
+Status IoThread::start(ServerState& server) {
   front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
   front_->channels().held_switches().start(make_port_prober(loop_));
   loop_.on_pass([this] { pass(); });
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
-  thread_ = named_thread("ram-io-" + std::to_string(number_), [this] {
+  Result<SizedThread> thread = try_named_thread("ram-io-" + std::to_string(number_), [this] {
     const CLocale locale;
     loop_.run();
   });
+  if (!thread.ok()) return thread.status();
+  thread_ = *std::move(thread);
+  return {};
 }
 
 void IoThread::join() {
   loop_.stop();
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
   peers_.clear();
   front_.reset();
 }

@@ -50,7 +50,7 @@ class IoThread {
   IoThread& operator=(const IoThread&) = delete;
 
   // `server` must exist until join() has returned.
-  void start(ServerState& server);
+  Status start(ServerState& server);
   // Ends the thread, and closes the connections that are left.
   void join();
 

@@ -99,6 +99,8 @@ struct Server::Inside {
   std::vector<std::unique_ptr<net::Listener>> listeners;
   std::string local_address, tls_address;  // the first of each kind
   std::optional<tls::LiveContext> tls_context;
+  std::mutex context_copy_mutex;
+  std::optional<tls::Context> context_copy;  // for other threads
   net::Timer sweep_timer;
   std::vector<std::unique_ptr<net::Stream>> rejected;
   net::Deferred remove_rejected;
@@ -172,6 +174,10 @@ void Server::Inside::look_at_bootstrap() {
 void Server::Inside::look_at_certificates() {
   if (!tls_context) return;
   tls_context->look(loop.clock().wall());
+  {
+    const std::lock_guard lock(context_copy_mutex);
+    context_copy = tls_context->now();
+  }
   const auto until_ms = static_cast<uint64_t>(tls_context->now().validity().until);
   if (until_ms != front().options().certificate_until_ms ||
       tls_context->trouble() != front().options().certificate_trouble) {
@@ -242,7 +248,7 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     Result<tls::LiveContext> context = tls::LiveContext::open(
         files, tls::Context::for_clients, tells_of_files ? static_cast<Log&>(in->log) : in->no_log);
     if (!context.ok()) return context.status();
-    in->tls_context.emplace(std::move(*context));
+    in->context_copy = in->tls_context.emplace(std::move(*context)).now();
   }
   if (!tls_listen.empty()) {
     if (Status status = in->open(tls_listen, "--tls-listen", true); !status.ok()) return status;
@@ -256,7 +262,14 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
   in->warn_of_strangers(listen, in->local_address);
   if (!tls_listen.empty()) in->warn_of_strangers(tls_listen, in->tls_address);
   // The first thread starts last, because it hands connections to the others.
-  for (size_t i = in->threads.size(); i > 0; --i) in->threads[i - 1]->start(*in->state);
+  for (size_t i = in->threads.size(); i > 0; --i) {
+    Status started = in->threads[i - 1]->start(*in->state);
+    if (started.ok()) continue;
+    in->listeners.clear();
+    for (const auto& thread : std::span(in->threads).subspan(i - 1)) thread->join();
+    in->state.reset();
+    return started;
+  }
   return std::unique_ptr<Server>(new Server(std::move(inside)));
 }
 
@@ -327,6 +340,11 @@ uint16_t Server::port() const {
 
 std::string Server::address() const {
   return inside_->local_address;
+}
+
+std::optional<tls::Context> Server::tls_context() const {
+  const std::lock_guard lock(inside_->context_copy_mutex);
+  return inside_->context_copy;
 }
 
 std::string Server::tls_address() const {

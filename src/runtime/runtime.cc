@@ -11,7 +11,9 @@
 #include "base/host.h"
 #include "base/limits.h"
 #include "base/named_thread.h"
+#include "base/own_descriptors.h"
 #include "base/platform.h"
+#include "base/reason.h"
 #include "base/timeouts.h"
 #include "base/watchdog.h"
 #include "net/address.h"
@@ -95,12 +97,15 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
                                                 ShardFlags shard) {
   if (Status status = check_options(options); !status.ok()) return status;
   if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
+  keep_standard_descriptors();
   if (Status status = net::Loop::check_room(); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   runtime->shard_ = std::move(shard);
   if (Status status = runtime->open_data_directory(); !status.ok()) return status;
   if (Status status = runtime->listen(); !status.ok()) return status;
-  runtime->thread_ = named_thread("ram-node", [&self = *runtime] { self.run(); });
+  Result<SizedThread> thread = try_named_thread("ram-node", [&self = *runtime] { self.run(); });
+  if (!thread.ok()) return thread.status();
+  runtime->thread_ = *std::move(thread);
   return runtime;
 }
 
@@ -108,6 +113,9 @@ Status Runtime::check(const NodeOptions& options, const ShardFlags& shard) {
   if (Status status = check_options(options); !status.ok()) return status;
   if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
   if (Status status = net::Loop::check_room(); !status.ok()) return status;
+  if (!options.data_dir.empty()) {
+    if (Status status = DataDirectory::check(options); !status.ok()) return status;
+  }
   const std::unique_ptr<Log> log = make_log(options);
   net::Loop loop;
   return net::PeerSecurity::open(loop, *log, security_of(options)).status();
@@ -143,13 +151,20 @@ Runtime::~Runtime() {
 
 Status Runtime::open_data_directory() {
   if (options_.data_dir.empty()) return {};
+  if (is_own_file(options_.data_dir + "/lock")) {
+    return with_reason(Reason::kDataDirectory,
+                       Status::invalid("data-dir: the data directory " + options_.data_dir +
+                                       " is in use by another node of this process; give each "
+                                       "node its own directory"));
+  }
   auto opened = DataDirectory::open(options_, [this] { loop_->wake(); });
   if (!opened.ok()) return opened.status();
   data_ = std::move(*opened);
-  name_ = data_->stored_name();
+  if (const std::string why = data_->why_unsafe(); !why.empty()) log_->warning(why);
+  if (options_.name.empty()) name_ = data_->stored_name();
   for (const char* file : {"/dump.rdb", "/appendonlydir", "/appendonly.aof"}) {
     const std::string path = options_.data_dir + file;
-    if (name_.empty() && ::access(path.c_str(), F_OK) == 0) {
+    if (data_->stored_name().empty() && ::access(path.c_str(), F_OK) == 0) {
       log_->warning("ram does not load " + path + " by itself; use `ram load` or --found-from");
     }
   }
@@ -208,6 +223,25 @@ Status Runtime::leave() {
                              "; this node is still a member, and keeps its data directory");
 }
 
+void Runtime::retire() {
+  listeners_.clear();
+  log_.reset();
+  options_ = {};
+  slot_.replace(std::make_unique<store::Store>(hash_seed_));
+  retired_epoch_ = store::epochs.advance();
+}
+
+bool Runtime::free_data() {
+  if (store::epochs.passed() < retired_epoch_) return false;
+  while (slot_.tick(SIZE_MAX)) continue;
+  return true;
+}
+
+Status Runtime::stopped(std::string_view outcome) const {
+  const std::string why = shows_failure_ ? ": " + failure_ : "";
+  return Status::unavailable("the node has stopped" + why + std::string(outcome));
+}
+
 void Runtime::shut_down(bool leaves) {
   std::call_once(stopped_, [this, leaves] {
     if (!thread_.joinable()) return;
@@ -239,6 +273,8 @@ bool Runtime::stop_if_failed() {
   if (failure.ok()) return false;
   has_failed_ = true;
   left_ = std::move(failure);
+  failure_ = left_.message();
+  shows_failure_ = true;
   log_->error("this node stops: " + left_.message());
   loop_->stop();
   return true;
@@ -259,21 +295,20 @@ void Runtime::run() {
   // The mailbox first: callbacks of the core's calls may try to hand in others.
   std::vector<Call> left;
   mailbox_.close(left);
-  for (Call& call : left) refuse(call, Status::unavailable("the node has stopped; not applied"));
+  for (Call& call : left) refuse(call, status_of(Pushed::kClosed));
   for (OkWait& wait : std::exchange(ok_waits_, {})) {
-    wait.done(Status::unavailable("the node has stopped"));
+    wait.done(stopped());
   }
   for (Alarm& alarm : std::exchange(alarms_, {})) {
-    alarm.done(Status::unavailable("the node has stopped"));
+    alarm.done(stopped());
   }
   directory_.reset();
   owners_->close();
-  const Status stopped = Status::unavailable("the node has stopped");
-  audience_->close(stopped);
-  watches_->history().close(stopped);
+  audience_->close(stopped());
+  watches_->history().close(stopped());
   core_.reset();  // which says that it is in no cluster
-  audience_->close(stopped);
-  watches_->history().close(stopped);
+  audience_->close(stopped());
+  watches_->history().close(stopped());
   links_.reset();
   timer_.reset();
   data_.reset();
@@ -405,7 +440,7 @@ void Runtime::pass() {
 #endif
   if (data_ && stop_if_failed()) return;
   watchdog_.turn(now, *core_, *links_, *log_);
-  if (directory_ && core_->cluster() && core_->node().is_described()) directory_.reset();
+  if (directory_ && core_->cluster() && core_->node().is_described()) directory_->slow_down();
   if (core_->membership().needs_successor()) {
     log_->info("this node restarts as a new incarnation");
     former_ = core_->membership().former();
@@ -448,7 +483,16 @@ void Runtime::turn_leaving(Instant now) {
   if (leave_deadline_ == kNever) return;
   const bool late = now >= leave_deadline_;
   if (!late && !core_->membership().has_left()) return;
-  if (core_->membership().departure().stays_member()) {
+  const bool stays_member = core_->membership().departure().stays_member();
+  const DiskInfo disk = core_->status(now).disk;
+  if (stays_member && late && disk.state == DiskState::kPending && disk.damaged_files > 0) {
+    left_ = Status::unavailable(
+        "stopped before its missing or damaged files were saved again, because --leave-timeout is "
+        "over; this node may not be able to restart from " +
+        options_.data_dir);
+    log_->error(left_.message());
+    loop_->stop();
+  } else if (stays_member) {
     log_->info("stopped; this node stays a member, and keeps its data in " + options_.data_dir);
     loop_->stop();
   } else if (core_->membership().has_left() || is_outsider(core_->status(now))) {
@@ -456,7 +500,7 @@ void Runtime::turn_leaving(Instant now) {
     loop_->stop();
   } else {
     left_ = Status::unavailable(
-        "stopped without having left: this node was not removed within leave-timeout, since that "
+        "stopped without having left: this node was not removed within --leave-timeout, since that "
         "needs a majority of the other voters; they still count it as a voter until it comes back "
         "or is evicted");
     log_->warning(left_.message());
@@ -539,7 +583,7 @@ Runtime::Call Runtime::input(Done done, Use use) {
   };
 }
 
-Status Runtime::status_of(Pushed pushed) {
+Status Runtime::status_of(Pushed pushed) const {
   switch (pushed) {
     case Pushed::kYes:
       return {};
@@ -548,7 +592,7 @@ Status Runtime::status_of(Pushed pushed) {
           "too many calls wait at this node (at most " + std::to_string(kMailboxCallsMax) +
           ", and " + std::to_string(kMailboxBytesMax >> 20U) + " MiB); try again after a pause");
     case Pushed::kClosed:
-      return Status::unavailable("the node has stopped; not applied");
+      return stopped("; not applied");
   }
   return {};
 }
@@ -718,7 +762,7 @@ Status Runtime::set_join(std::vector<std::string> addresses) {
   Call call = Look([this, list = std::move(addresses)](const Status& status, auto, auto) {
     if (!status.ok() || list == join_) return;
     join_ = list;
-    if (data_) core_->membership().suggest_addresses(canonical(join_));
+    core_->membership().suggest_addresses(canonical(join_));
     join_changed_ = news_ = true;
   });
   return status_of(mailbox_.push(call, 0));
@@ -745,16 +789,17 @@ Result<std::shared_ptr<Listening::Inside>> Runtime::listen(
 Result<Watch> Runtime::watch(changes::Topic topic, const std::optional<Place>& after,
                              changes::Watches::Listener listener) {
   const std::lock_guard lock(telling_);
-  if (tells_no_more_) return Status::unavailable("the node has stopped");
-  Result<Watch> made = watches_->watch(std::move(topic), after, std::move(listener));
-  if (made.ok() && !teller_.joinable()) {
-    teller_ = named_thread("ram-watch", [this] {
+  if (tells_no_more_) return stopped();
+  if (!teller_.joinable()) {
+    Result<SizedThread> thread = try_named_thread("ram-watch", [this] {
       teller_id_.store(std::this_thread::get_id());
       watches_->tell_until_stopped();
       teller_id_.store(std::thread::id());
     });
+    if (!thread.ok()) return thread.status();
+    teller_ = *std::move(thread);
   }
-  return made;
+  return watches_->watch(std::move(topic), after, std::move(listener));
 }
 
 // Requires: the history is closed.

@@ -106,6 +106,10 @@ class Runtime {
   Status stop();
   // The same, but that node leaves too.
   Status leave();
+  // After stop(): lets go of the program's functions, and replaces the store by an empty one.
+  void retire();
+  // After retire(). False: a reader may still use the data, or this object.
+  bool free_data();
 
   void submit(Write write);
   // All in this order, with nothing between them; or all fail at once. Moves from `writes`.
@@ -208,10 +212,12 @@ class Runtime {
   Call input(Done done, Use use);
   Call input(WaiterCall call);
   void push(Call call, size_t bytes = 0);
-  static Status status_of(Pushed pushed);
+  Status status_of(Pushed pushed) const;
+  // Why calls fail after the stop.
+  Status stopped(std::string_view outcome = {}) const;
   static void refuse(Call& call, const Status& why);
 
-  const NodeOptions options_;
+  NodeOptions options_;  // constant until retire()
   ShardFlags shard_;
   Former former_;  // of the incarnation that runs, or will
   const ReadClocks read_clocks_;
@@ -253,7 +259,7 @@ class Runtime {
   std::unique_ptr<DataDirectory> data_;  // null: memory-only
   std::unique_ptr<PeerLinks> links_;
   std::unique_ptr<NodeCore> core_;
-  std::unique_ptr<Directory> directory_;  // until the core is a member
+  std::unique_ptr<Directory> directory_;
   std::unique_ptr<net::Timer> timer_;
   WatchdogContact watchdog_;
   std::vector<Call> taken_;
@@ -263,6 +269,9 @@ class Runtime {
   Status left_;                 // written before the thread ends
   bool stayed_member_ = false;  // the same
   bool has_failed_ = false;
+  std::atomic<bool> shows_failure_{false};  // `failure_` has been written
+  std::string failure_;
+  uint64_t retired_epoch_ = 0;
   std::vector<Listener> listeners_;
   Instant next_look_{};
   bool news_ = false;  // something was fed to the core since it turned

@@ -19,6 +19,7 @@
 #include "server/descriptors.h"
 #include "server/io_threads.h"
 #include "tls/context.h"
+#include "tls/openssl.h"
 
 namespace ram::server {
 namespace {
@@ -125,7 +126,8 @@ http::ServerOptions page_of(const ServerOptions& options) {
           .site = {.hosts = std::move(hosts),
                    .insecure = options.insecure,
                    .shares_data = options.http_data},
-          .advertise = options.advertise_http};
+          .advertise = options.advertise_http,
+          .https_only = options.https_only};
 }
 
 // The RESP server reads these files only after the node has joined its cluster.
@@ -151,6 +153,11 @@ Status check_tls(const resp::ServerOptions& front) {
 Status check_parts(const Plan& plan) {
   if (Status bad = resp::Server::check(plan.front); !bad.ok()) return bad;
   if (Status bad = check_tls(plan.front); !bad.ok()) return bad;
+  if (plan.page.https_only && (plan.page.listen.empty() || plan.front.tls.certificate.empty())) {
+    return Status::invalid(
+        "--https-only: HTTPS needs a port and a certificate; add --http-listen, --tls-cert and "
+        "--tls-key");
+  }
   if (!plan.page.listen.empty()) {
     if (Status bad = http::Server::check(plan.page); !bad.ok()) return bad;
   }
@@ -161,6 +168,7 @@ Status check_parts(const Plan& plan) {
 
 Result<Plan> make_plan(ServerOptions options) {
   if (Status bad = check_values(options); !bad.ok()) return bad;
+  if (Status bad = tls::start_openssl(); !bad.ok()) return bad;
   options.log = shared_log(options);
   const Resources resources = Resources::of_this_process();
   options.io_threads = io_threads_of(options, resources);

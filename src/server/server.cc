@@ -2,8 +2,10 @@
 
 #include <utility>
 
-#include "base/check.h"
+#include "api/server_port.h"
 #include "base/home_process.h"
+#include "base/own_descriptors.h"
+#include "options/field_names.h"
 #include "server/plan.h"
 #include "server/service.h"
 
@@ -16,10 +18,11 @@ struct [[gnu::visibility("hidden")]] Server::Inside {
 };
 
 Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
+  keep_standard_descriptors();
   Result<server::Plan> plan = server::make_plan(std::move(options));
-  if (!plan.ok()) return plan.status();
+  if (!plan.ok()) return with_field_names(plan.status());
   Result<std::unique_ptr<server::Service>> service = server::Service::start(std::move(*plan));
-  if (!service.ok()) return service.status();
+  if (!service.ok()) return with_field_names(service.status());
   auto inside = std::make_unique<Inside>();
   inside->service = std::move(*service);
   return std::unique_ptr<Server>(new Server(std::move(inside)));
@@ -33,8 +36,7 @@ Server::~Server() {
     [[maybe_unused]] const Inside* const leaked = inside_.release();
     return;
   }
-  const bool destroyed_by_a_callback = stop().code() == Code::kInvalid;
-  RAM_CHECK(!destroyed_by_a_callback);
+  if (stop().code() == Code::kInvalid) detail::abort_with(kDestroyedInCallback, {});
 }
 
 Node& Server::node() {

@@ -114,14 +114,14 @@ TEST(EmbeddedServer, ReportsMistakesBeforeTheNodeStarts) {
   const auto other = Server::start(on_free_ports());
   ASSERT_TRUE(other.ok());
   const std::pair<const char*, std::function<void(ServerOptions&)>> mistakes[] = {
-      {"--listen", [&](ServerOptions& asked) { asked.listen = (*other)->address(); }},
-      {"--http-listen", [](ServerOptions& asked) { asked.http_listen = "nonsense"; }},
-      {"--tls-listen", [](ServerOptions& asked) { asked.tls_listen = "127.0.0.1:0"; }},
-      {"--tls-auth-clients", [](ServerOptions& asked) { asked.tls_auth_clients = true; }},
-      {"--password-file", [](ServerOptions& asked) { asked.password_file = "/no/such/file"; }},
-      {"max-clients", [](ServerOptions& asked) { asked.clients_max = 0; }},
-      {"client-timeout", [](ServerOptions& asked) { asked.client_timeout = 0s; }},
-      {"client-output", [](ServerOptions& asked) { asked.client_output_buffer_limit = "x"; }},
+      {"listen", [&](ServerOptions& asked) { asked.listen = (*other)->address(); }},
+      {"http_listen", [](ServerOptions& asked) { asked.http_listen = "nonsense"; }},
+      {"tls_listen", [](ServerOptions& asked) { asked.tls_listen = "127.0.0.1:0"; }},
+      {"tls_auth_clients", [](ServerOptions& asked) { asked.tls_auth_clients = true; }},
+      {"password_file", [](ServerOptions& asked) { asked.password_file = "/no/such/file"; }},
+      {"clients_max", [](ServerOptions& asked) { asked.clients_max = 0; }},
+      {"client_timeout", [](ServerOptions& asked) { asked.client_timeout = 0s; }},
+      {"client_output", [](ServerOptions& asked) { asked.client_output_buffer_limit = "x"; }},
   };
   for (const auto& [option, make] : mistakes) {
     ServerOptions options = on_free_ports();

@@ -6,7 +6,7 @@ endif()
 ram_test(NAME public_api
   SOURCES cluster_test.cc discovery_test.cc convenience_test.cc expiry_test.cc locks_test.cc
           messages_test.cc misuse_test.cc node_test.cc owners_test.cc sets_test.cc snapshots_test.cc
-          lists_test.cc ordered_tables_test.cc persistence_test.cc
+          lifetime_test.cc lists_test.cc ordered_tables_test.cc persistence_test.cc process_test.cc
           table_test.cc transact_test.cc watches_test.cc hashes_test.cc test_cluster.cc ${files}
   DEPENDS api TIMEOUT 120)
 

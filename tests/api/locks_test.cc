@@ -162,7 +162,7 @@ TEST_F(Locks, WaitsThatCouldNeverEndAreRefused) {
 
   TestCluster no_history(1, [](NodeOptions& options) { options.watch_history_bytes = 0; });
   EXPECT_THAT(Lock::acquire(no_history[0].table("t"), "k", "").status().message(),
-              HasSubstr("--watch-history 0"));
+              HasSubstr("watch_history_bytes 0"));
 }
 
 TEST_F(Locks, AnObserverSeesEachLeaderWithItsToken) {

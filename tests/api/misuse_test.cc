@@ -253,7 +253,7 @@ TEST(MisuseDeathTest, ANodeThatItsOwnCallbackDestroysEndsTheProcessWithItsReason
         node->status([&](const Result<NodeStatus>&) { node.reset(); });
         ended.get_future().wait();
       },
-      "destroyed_by_its_own_callback");
+      "destroyed in one of its own callbacks.*capture a Table");
 }
 
 TEST_F(Misuse, WhoDoesNotWantToKnowMayGiveNoCallback) {

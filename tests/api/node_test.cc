@@ -269,7 +269,7 @@ TEST(NodeStart, AnAddressThatIsTakenIsUnavailable) {
   const Result<std::unique_ptr<Node>> second = Node::start(options);
   ASSERT_FALSE(second.ok());
   EXPECT_EQ(second.status().code(), Code::kUnavailable);
-  EXPECT_THAT(second.status().message(), HasSubstr("cluster-listen"));
+  EXPECT_THAT(second.status().message(), HasSubstr("cluster_listen: "));
 }
 
 TEST(NodeStart, PortZeroPicksOneAndTheNameIsTheAddress) {

@@ -113,5 +113,19 @@ TEST_F(DataDir, AMemoryOnlyNodeSavesNothingAndLeavesWhenItStops) {
   EXPECT_TRUE(node->leave().ok());
 }
 
+// A copy of a running node's directory is what a crash leaves.
+TEST_F(DataDir, TheLockOfACrashedProcessIsFreeAtOnce) {
+  NodeOptions options = single("only");
+  const auto first = start(options);
+  const auto held = Lock::try_acquire(first->table("locks"), "job", "first");
+  ASSERT_TRUE(held.ok() && held->has_value());
+  std::filesystem::copy(options.data_dir, root_ + "/crashed");
+  options.data_dir = root_ + "/crashed";
+  const auto second = start(options);
+  const auto taken = Lock::try_acquire(second->table("locks"), "job", "second");
+  ASSERT_TRUE(taken.ok());
+  EXPECT_TRUE(taken->has_value());
+}
+
 }  // namespace
 }  // namespace ram::testing

@@ -203,8 +203,8 @@ TEST(SnapshotsDeathTest, AWatchThatItsOwnCallbackDestroysEndsTheProcessWithItsRe
     }
     cluster.destroy(0);
   };
-  EXPECT_DEATH(destroy_in_callback(true), "destroyed_by_its_own_callback");
-  EXPECT_DEATH(destroy_in_callback(false), "destroyed_by_its_own_callback");
+  EXPECT_DEATH(destroy_in_callback(true), "destroyed in one of its own callbacks");
+  EXPECT_DEATH(destroy_in_callback(false), "destroyed in one of its own callbacks");
 }
 
 TEST(SnapshotsOfACluster, AWatchResumesOnAnotherNodeWithoutASnapshot) {

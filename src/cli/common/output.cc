@@ -1,6 +1,5 @@
 #include "cli/common/output.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -58,14 +57,6 @@ int finish(std::string_view verb, std::string_view text) {
   return fail(kFailed, verb,
               std::string("standard output cannot be written: ") + std::strerror(error) +
                   "; the output was: " + std::string(text.substr(0, text.find('\n'))));
-}
-
-void keep_standard_descriptors() {
-  for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
-    if (fcntl(descriptor, F_GETFD) != -1 || errno != EBADF) continue;
-    // It gets the lowest number that is free, which is this one.
-    (void)open("/dev/null", descriptor == STDERR_FILENO ? O_WRONLY : O_RDONLY);
-  }
 }
 
 }  // namespace ram::cli

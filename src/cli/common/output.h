@@ -33,9 +33,4 @@ void note(std::string_view verb, std::string_view message);
 // the write fails, it prints an error and returns kFailed. A closed pipe is not a failure.
 int finish(std::string_view verb, std::string_view text);
 
-// Opens /dev/null on each of the descriptors 0 to 2 that is closed, so that no later file or socket
-// gets its number. Writes to a standard output that was closed still fail. Call it before opening
-// anything.
-void keep_standard_descriptors();
-
 }  // namespace ram::cli

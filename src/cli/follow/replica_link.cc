@@ -48,12 +48,13 @@ ReplicaLink::ReplicaLink(Connection connection, const std::string& id, uint64_t 
     resp::append_command(request, {"PSYNC", id, std::to_string(offset + 1)});
   }
   append_acknowledgement(request);  // until the first one, the source assumes offset 0
-  thread_.start("ram-replica", [this, request](const std::stop_token& stop) {
+  Status started = thread_.start("ram-replica", [this, request](const std::stop_token& stop) {
     Status why = receive_all(request, stop);
     const std::lock_guard lock(mutex_);
     ended_ = std::move(why);
     changed_.notify_all();
   });
+  if (!started.ok()) ended_ = std::move(started);
 }
 
 Status ReplicaLink::receive_all(const std::string& request, const std::stop_token& stop) {

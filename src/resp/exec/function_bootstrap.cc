@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/c_locale.h"
-#include "base/sized_thread.h"
+#include "base/named_thread.h"
 #include "net/clock_boot.h"
 #include "resp/exec/function_commands.h"
 #include "resp/exec/script_commands.h"
@@ -46,13 +46,17 @@ script::Ending run_library(const Clock& clock, std::string_view source, bool may
 }
 
 // The same on a thread that has the stack for it.
-script::Ending load(const Clock& clock, std::string_view source, bool may_use_server,
+script::Ending load(const Clock& clock, std::string_view source,
                     std::vector<script::RegisteredFunction>& functions, std::string& error) {
-  script::Ending ending = script::Ending::kDone;
-  {
-    const SizedThread thread("ram-lua-load", script::kStackBytes, [&] {
-      ending = run_library(clock, source, may_use_server, functions, error);
-    });
+  script::Ending ending = script::Ending::kFailed;
+  Result<SizedThread> thread = SizedThread::start("ram-lua-load", script::kStackBytes, [&] {
+    ending = run_library(clock, source, /*may_use_server=*/true, functions, error);
+  });
+  if (thread.ok()) {
+    thread->join();
+  } else {
+    Reply(error, Version::k2)
+        .error("TRYAGAIN " + thread.status().message() + "; nothing was applied");
   }
   return ending;
 }
@@ -68,8 +72,12 @@ bool loads_in_redis(std::string_view source) {
   const net::BootClock clock;
   std::vector<script::RegisteredFunction> functions;
   std::string error;
-  return function_bootstrap::load(clock, source, /*may_use_server=*/false, functions, error) ==
-         script::Ending::kDone;
+  script::Ending ending = script::Ending::kFailed;
+  named_thread("ram-lua-load", [&] {
+    ending =
+        function_bootstrap::run_library(clock, source, /*may_use_server=*/false, functions, error);
+  }).join();
+  return ending == script::Ending::kDone;
 }
 
 bool changes_libraries(const Command& command) {
@@ -79,8 +87,8 @@ bool changes_libraries(const Command& command) {
 void change_libraries(const Command& command, UpdateCall& call, Reply& reply) {
   const auto load = [&](std::string_view source,
                         std::vector<script::RegisteredFunction>& functions) {
-    const script::Ending ending = function_bootstrap::load(
-        *call.context.clock, source, /*may_use_server=*/true, functions, reply.output());
+    const script::Ending ending =
+        function_bootstrap::load(*call.context.clock, source, functions, reply.output());
     if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
       reply.error("ERR the library needs too much time or memory to load: at most " +
                   std::to_string(function_bootstrap::kLoadTimeMax.count()) + " s and " +

@@ -133,16 +133,18 @@ void ScriptRunner::go() {
   if (!is_given_.load(std::memory_order_relaxed) || !is_given_.exchange(false)) return;
   std::array<Pool*, 2 * std::tuple_size_v<Pools>> to_wake{};
   size_t count = 0;
+  std::vector<ScriptJob> refused;
   {
     const std::lock_guard lock(mutex_);
     for (Pool* const pool : all_) {
       if (pool->jobs.empty()) continue;
-      add_threads(*pool);
+      add_threads(*pool, refused);
       if (pool->idle > 0 && pool->jobs.size() >= pool->awaited) to_wake[count++] = pool;
     }
   }
   // Not under the lock: a thread that is woken often preempts this one, and would block on it.
   for (Pool* const pool : std::span(to_wake).first(count)) pool->changed.notify_all();
+  for (ScriptJob& job : refused) job.answer();
 }
 
 bool ScriptRunner::kill() {
@@ -195,8 +197,11 @@ void ScriptRunner::pass_on(ScriptJob job, PoolReason why) {
   Pool& pool = pool_at(*to);
   if (why == PoolReason::kConflicts) note_contended(job, clock_.now());
   pool.jobs.push(std::move(job));
-  add_threads(pool);
+  std::vector<ScriptJob> refused;
+  add_threads(pool, refused);
   pool.changed.notify_all();
+  lock.unlock();
+  for (ScriptJob& one : refused) one.answer();
 }
 
 // Without a script, a job's commands say whether it writes.
@@ -211,7 +216,7 @@ ScriptWorker::TakeReaders ScriptRunner::readers_of(Pool& pool) {
   };
 }
 
-void ScriptRunner::add_threads(Pool& pool) {
+void ScriptRunner::add_threads(Pool& pool, std::vector<ScriptJob>& refused) {
   size_t free = pool.idle;
   for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
        ++free) {
@@ -219,10 +224,23 @@ void ScriptRunner::add_threads(Pool& pool) {
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); },
         readers_of(pool), pool.id.kind == ScriptPool::kSlow ? nullptr : thread_off_cpu_time));
-    threads_.emplace_back(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
-      const CLocale locale;
-      work(pool, worker);
-    });
+    Result<SizedThread> thread =
+        SizedThread::start(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
+          const CLocale locale;
+          work(pool, worker);
+        });
+    if (thread.ok()) {
+      threads_.push_back(*std::move(thread));
+      continue;
+    }
+    pool.workers.pop_back();
+    // The jobs wait for a thread that the pool already has. The next job tries again.
+    if (!pool.workers.empty()) return;
+    for (ScriptJob& job : pool.jobs.take(pool.jobs.size())) {
+      job.refuse("TRYAGAIN " + thread.status().message() + "; nothing was applied");
+      refused.push_back(std::move(job));
+    }
+    return;
   }
 }
 

@@ -92,8 +92,9 @@ class ScriptRunner {
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, PoolReason why);
   ScriptWorker::TakeReaders readers_of(Pool& pool);
-  // Both require that mutex_ is held.
-  void add_threads(Pool& pool);
+  // Both require that mutex_ is held. If the pool cannot get any thread, its jobs move to
+  // `refused`, to be answered without the lock.
+  void add_threads(Pool& pool, std::vector<ScriptJob>& refused);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);
   void await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock);
   // The same with a delay, after the commit of a group that started at `began`.
