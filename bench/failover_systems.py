@@ -64,11 +64,13 @@ class Cluster:
 
 
 class RamCluster(Cluster):
+    PROGRAM = pathlib.Path(servers.RAM)
+
     def __init__(self, stack: contextlib.ExitStack) -> None:
         super().__init__(stack)
         self.title = peers.ram_title(servers.RAM)
         self._nodes = stack.enter_context(nodes.Nodes())
-        cluster = servers.followers_first(self._nodes.cluster(3))
+        cluster = servers.followers_first(self._nodes.cluster(3, program=self.PROGRAM))
         self.processes = [node.process for node in cluster]
         self.ports = [node.client_port for node in cluster]
 
@@ -76,6 +78,16 @@ class RamCluster(Cluster):
         guest = self._nodes.add("guest", *nodes.free_ports(2), [self._nodes.all[0].peer],
                                 ("--non-voting",))
         guest.start().wait_ok().pause()
+
+
+class EmbeddedCluster(RamCluster):
+    """Three programs with a ram::Server, which has no watchdog."""
+
+    PROGRAM = RamCluster.PROGRAM.parent / "tests" / "cluster" / "embedded_server"
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        super().__init__(stack)
+        self.title += ", embedded"
 
 
 class EtcdCluster(Cluster):
@@ -150,5 +162,5 @@ class SentinelCluster(Cluster):
         return resp.Client(int(port), ATTEMPT_SECONDS)
 
 
-SYSTEMS: dict[str, type[Cluster]] = {"ram": RamCluster, "etcd": EtcdCluster,
-                                     "valkey": SentinelCluster}
+SYSTEMS: dict[str, type[Cluster]] = {"ram": RamCluster, "embedded": EmbeddedCluster,
+                                     "etcd": EtcdCluster, "valkey": SentinelCluster}
