@@ -134,6 +134,15 @@ class Node:
         """What runs there from its next start on."""
         self._command[0] = str(program)
 
+    def rename(self, name):
+        """Its --name from its next start on; None: it has none."""
+        without = self._command[2] != "--name"
+        flags = ["--name", name] if name else []
+        self._command[2:2 if without else 4] = flags
+        self._told_always += len(flags) - (0 if without else 2)
+        self.name = name or self.peer
+        return self
+
     def told(self, *flags):
         """What it is told, besides what it was made with, from its next start on."""
         self._command[self._told_always:] = flags

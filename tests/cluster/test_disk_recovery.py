@@ -134,11 +134,12 @@ class Recover(DiskTest):
         ours, theirs = self.add("n1") + self.add("n2")
         for node in ours, theirs:
             ask(node.start().wait_ok(), "SET", "key", node.name)
-        clusters = theirs.status()["cluster"], ours.status()["cluster"]
         ours.kill()
         ours.told("--join", theirs.peer).start()
-        wait_logged(ours, "%s.*%s.*empty data directory" % clusters)
-        self.assertEqual(ask(ours.wait_ok(), "GET", "key"), b"n1")
+        wait_logged(ours, f"--join leads elsewhere: .*{theirs.status()['cluster']}")
+        self.assertEqual(ours.status()["state"], "joining")
+        ours.kill()
+        self.assertEqual(ask(ours.told().start().wait_ok(), "GET", "key"), b"n1")
 
 
 class FoundFrom(DiskTest):

@@ -19,6 +19,15 @@ constexpr Duration kMeetingLifetime = 3 * kMeetingProbeInterval;
 // Tells these questions from those of the bootstrap, which count up from 1.
 constexpr uint64_t kMeetingQuestionBit = uint64_t{1} << 61U;
 
+// Of a cluster without data directories nobody has a backup that could be recovered.
+bool has_no_directories(const LocalNode& node) {
+  const auto has_directory = [](const consensus::Server& server) {
+    const std::optional<MemberDescription> member = decode_description(server.description);
+    return !member || member->disk || member->disk_pending;
+  };
+  return node.has_replica() && std::ranges::none_of(node.replica().latest().servers, has_directory);
+}
+
 }  // namespace
 
 // ---- this node ----
@@ -90,7 +99,7 @@ bool Meetings::admit_claim(Instant now, const std::string& address, ClusterId he
     meet(now, address, heir);
     return false;
   }
-  if (surveyors_.contains(address)) return true;
+  if (surveyors_.contains(address) || has_no_directories(node_)) return true;
   claim.unconfirmed_since = std::min(claim.unconfirmed_since, now);
   if (now - claim.unconfirmed_since >= node_.timeouts().no_quorum) meet(now, address, heir);
   if (now >= next_confirmation_) {
