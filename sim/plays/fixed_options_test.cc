@@ -20,6 +20,7 @@ void restart_to_adopt(Place& place, Duration owner_timeout = 5s) {
   place.crash();
   place.set_options([owner_timeout](node::CoreOptions& options) {
     options.adopt_options = true;
+    options.server_status = [] { return ServerStatus(); };  // so its owners may outlive it
     options.parameters.failover_after = kNewFailover;
     options.parameters.owner_timeout = owner_timeout;
   });

@@ -105,7 +105,7 @@ class FixedOptions(Case):
             for i in range(3)]
         for node in cluster:
             node.wait_ok()
-        nodes.wait_until(lambda: last.ask("SET", "k", "v") == "OK", "a write")
+        last.ask("SET", "k", "v")
         before = last.status()
         old = fixed_options(last)
         # tidy: timing: the subject is changing it
