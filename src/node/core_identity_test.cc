@@ -220,6 +220,7 @@ TEST_F(IdentityCopies, ACopyStaysOutWhileItsOriginalRestarts) {
   ASSERT_TRUE(gets(3, HealthCode::kCopy)) << "the copy keeps asking";
   EXPECT_TRUE(
       reason(3, HealthCode::kCopy).starts_with("/data is a copy of n2, which runs at n2:1"));
+  EXPECT_EQ(village.lines_with("start it with --join"), 0U);
   const uint64_t operations = files(3).operations();
   const uint64_t member = status(2).id;
   kill(2);

@@ -52,7 +52,7 @@ template <class Message>
 void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Message&& message) {
   if constexpr (std::is_same_v<Message, MembershipQuery> || std::is_same_v<Message, JoinRequest>) {
     recovery_.answer_if_left_behind(now, from, heading.cluster);
-  } else if constexpr (std::is_same_v<Message, Standing>) {
+  } else if constexpr (std::is_same_v<Message, node::Standing>) {
     recovery_.on_standing(from, message);
   }
   if constexpr (Handles<Membership, Message>) {

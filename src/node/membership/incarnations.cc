@@ -189,6 +189,9 @@ void Incarnations::check_own(Instant now) {
   membership_.on_described();
   node_.leases().on_described(now);
   node_.log().info("the cluster has registered this node's restart; it serves clients again");
+  for (const auto& [code, text] : membership_.identity_reasons(now)) {
+    if (code == HealthCode::kNoJoin) node_.log().warning(text);
+  }
   node_.wake();
 }
 

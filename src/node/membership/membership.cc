@@ -88,10 +88,6 @@ bool Membership::turn_disk(Instant now) {
   Persistence& disk = *node_.persistence();
   if (founding_.is_saving() && disk.is_synced()) founding_.on_saved();
   const bool starts_replica = !spent() && !restart_.is_over() && restart_.turn(now);
-  if (starts_replica && restart_.is_over()) {
-    const std::string note = no_join_note(disk.found().members);
-    if (!note.empty()) node_.log().warning(note);
-  }
   if (restart_.own_cluster() && disk.found().is_copy && !spent()) {
     discard_data("the shard that this node has copied was recovered");
   }

@@ -80,7 +80,8 @@ std::vector<std::pair<HealthCode, std::string>> Membership::identity_reasons(Ins
     if (!text.empty()) reasons.emplace_back(code, std::move(text));
   };
   for (std::string& note : meetings_.notes(now)) add(HealthCode::kOtherCluster, std::move(note));
-  if (node_.is_member()) {
+  // A copy must not be advised to list the cluster of its original.
+  if (node_.is_member() && node_.is_described()) {
     add(HealthCode::kNoJoin, no_join_note(node_.replica().latest()));
     add(HealthCode::kSameName, same_name_note(node_.replica().latest()));
   }
