@@ -52,7 +52,7 @@ class Service(unittest.TestCase):
                 pass
             with node.connect() as client:
                 self.assertEqual(client.call("INCR", "starts"), start)
-                client.call("SETRANGE", "slow to load", 30 << 20, "x")
+                client.call("SETRANGE", "slow to load", 15 << 20, "x")
             self.assertEqual(node.kill(signal.SIGTERM), 0)
 
     def test_the_unit_is_confined(self):
