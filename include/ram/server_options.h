@@ -19,7 +19,7 @@ enum class RedisRoles : uint8_t {
 };
 
 // Some inherited options apply to the ports for clients, too:
-// - tls_cert, tls_key and tls_ca are used at tls_listen.
+// - tls_cert, tls_key and tls_ca are used at tls_listen, and for HTTPS at http_listen.
 // - `insecure` lets clients of other machines in without a password.
 // - advertise_client defaults to `listen`.
 // - `log` is also called from the server's threads, one call at a time. It must not stop the
@@ -71,6 +71,8 @@ struct ServerOptions : NodeOptions {
   // Use kLeader for clients that expect one master. Set it on every node that has a port for
   // clients.
   RedisRoles redis_roles = RedisRoles::kMaster;
+  // With tls_cert, http_listen speaks HTTPS too. This leaves plain HTTP only /health and /ready.
+  bool https_only = false;
 };
 
 }  // namespace ram

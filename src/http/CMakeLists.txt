@@ -7,7 +7,7 @@ add_custom_command(OUTPUT "${page}"
   VERBATIM)
 ram_layer(NAME http
   SOURCES authorization.cc connection_limiter.cc data_view.cc event_log.cc metrics.cc overview.cc
-          query.cc server.cc site.cc status_snapshot.cc value_page.cc "${page}"
-  DEPENDS access resp value net base
+          query.cc server.cc site.cc status_snapshot.cc tls_gateway.cc value_page.cc "${page}"
+  DEPENDS access resp value net tls base
   PRIVATE_THIRD_PARTY libmicrohttpd)
 ram_test(NAME http SOURCES site_test.cc DEPENDS http resp_fake)

@@ -124,6 +124,20 @@ function showCommands(data) {
   });
 }
 
+// `slow` is missing if the user may not see it.
+function showSlow({slow, at_ms: now}) {
+  put($('slow-note'), !slow ? 'Your user may not run SLOWLOG GET, and so may not see these.'
+      : slow.length === 0 ? 'The slow log is empty.' : 'From the slow log, which SLOWLOG RESET clears.');
+  each($('slow'), slow ?? [], (entry) => `${entry.id} ${entry.at_ms}`,
+      () => make('tr', '', rowHead(), make('td'), make('td'), make('td', 'medium where')), (row, entry) => {
+        const [command, took, when, client] = row.children;
+        put(command, entry.command);
+        put(took, waited(entry.microseconds));
+        put(when, `${time(now - entry.at_ms)} ago`);
+        put(client, entry.client);
+      });
+}
+
 // ---- nodes ----
 
 const markOf = (member) => member.state === 'silent' ? 'mark silent'
@@ -144,21 +158,23 @@ const readsOf = ({state, lease, lease_reason: why}) => {
 };
 
 // The address comes from another machine: it becomes a link only if it is a plain HOST:PORT.
-const linkOf = ({http}) => /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(http) ? `http://${http}/` : '';
+const linkOf = (scheme, {http}) =>
+    /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(http) ? `${scheme}//${http}/` : '';
 
 function showNodes({status, members}) {
   each($('marks'), members, (member) => member.id, () => make('span'),
       (mark, member) => { mark.className = `${markOf(member)}${member.leader ? ' leads' : ''}`; });
-  const hrefOf = (member) => member.id === status.id ? '' : linkOf(member);
+  // Without a certificate, HTTPS is that of a proxy, which the other nodes lack.
+  const scheme = status.certificate_until > 0 ? location.protocol : 'http:';
+  const hrefOf = (member) => member.id === status.id ? '' : linkOf(scheme, member);
   each($('nodes'), members, (member) => `${member.id} ${hrefOf(member)}`, (member) => {
     const name = make(hrefOf(member) ? 'a' : 'span', '', member.name);
     if (hrefOf(member)) name.href = hrefOf(member);
     const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where',
-      'wide where', 'wide where'];
+      'wide where'];
     return make('tr', '', rowHead(make('span'), name), ...cells.map((kind) => make('td', kind)));
   }, (row, member) => {
-    const [head, role, state, reads, commands, clients, lag, delay, where, version, disk] =
-        row.children;
+    const [head, role, state, reads, commands, clients, lag, delay, where, version] = row.children;
     const answers = member.state !== 'silent' && member.state !== 'joining';
     const figure = (value) => answers && value >= 0 ? amount(value) : '–';
     head.firstChild.className = markOf(member);
@@ -173,10 +189,25 @@ function showNodes({status, members}) {
     put(delay, member.delayed_ms > 0 ? waited(1000 * member.delayed_ms) : '–');
     put(where, member.client || member.address);
     put(version, member.version || '?');
-    put(disk, member.disk);
   });
   put($('nodes-note'), members.length === 0 ? 'This node is not in a cluster yet.'
       : 'Lag is in log entries. Delay is the total time that writes have waited for a node under this leader.');
+}
+
+function showResources({members}) {
+  each($('resources'), members, (member) => member.id,
+      (member) => make('tr', '', rowHead(), ...['', '', '', 'medium', ''].map((kind) => make('td', kind))),
+      (row, member) => {
+        const [name, memory, cpu, disk, files, free] = row.children;
+        const hasFigures = member.disk_bytes + member.disk_free_bytes > 0;
+        put(name, member.name);
+        put(memory, member.resident_bytes >= 0 ? bytes(member.resident_bytes) : '–');
+        put(cpu, member.cpu_percent >= 0 ? `${member.cpu_percent} %` : '–');
+        put(disk, member.state === 'silent' ? '–' : member.disk);
+        disk.className = {full: 'bad', pending: 'care'}[member.disk] ?? '';
+        put(files, hasFigures ? bytes(member.disk_bytes) : '–');
+        put(free, hasFigures ? bytes(member.disk_free_bytes) : '–');
+      });
 }
 
 // ---- the rest ----
@@ -234,10 +265,14 @@ function showEvents({events, at_ms: now}) {
       }, () => {});
 }
 
-function say(mood, headline, detail) {
+function say(mood, headline, detail, reasons = []) {
   $('news').className = mood;
   put($('headline'), headline);
+  $('headline').classList.toggle('long', headline.length > 70);
   putMessage($('detail'), detail);
+  each($('reasons'), [...reasons.entries()], ([place, {code}]) => `${place} ${code}`,
+      ([, {code, severity}]) => make('li', severity, make('b', '', `${code} (${severity})`), make('span')),
+      (row, [, {text}]) => putMessage(row.lastChild, text));
   const color = {fine: '0d7a70', care: 'c98a1b'}[mood] ?? 'c4372c';
   const icon = `data:image/svg+xml,${encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg"
       viewBox="0 0 16 16"><path fill="#${color}" d="M1 2h4v12H1zM6 2h4v12H6zM11 2h4v12h-4z"/></svg>`)}`;
@@ -247,14 +282,16 @@ function say(mood, headline, detail) {
 
 function show(data) {
   latest = data;
-  say(...shardNewsOf(data) ?? newsOf(data.status, data.members));
+  say(...newsOf(data), data.reasons);
   put($('name'), data.status.name);
   showFigures(data);
   chart.show(data.at_ms, data.pulse, data.events);
   showNodes(data);
+  showResources(data);
   showShards(data);
   showTables(data);
   showCommands(data);
+  showSlow(data);
   showEvents(data);
   pairs($('metrics'), Object.entries(data.status).map(([name, value]) => [name, value === '' ? '–' : value]));
 }

@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <cstdarg>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,7 +17,10 @@
 #include "base/callback_log.h"
 #include "base/host.h"
 #include "base/named_thread.h"
+#include "base/own_descriptors.h"
+#include "base/sized_thread.h"
 #include "http/connection_limiter.h"
+#include "http/tls_gateway.h"
 #include "net/address.h"
 #include "net/listening_socket.h"
 
@@ -86,17 +91,23 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
 
 }  // namespace
 
-// libmicrohttpd's thread at one socket, and who is there.
+// libmicrohttpd's thread at one socket or behind the TLS gateway, and its connections.
 class Server::Door {
  public:
-  Door(Site& site, Log& log) : site_(site), log_(log), limiter_(kConnectionsMax) {}
+  // `lacks_tls`: as in Request.
+  Door(Site& site, Log& log, bool lacks_tls)
+      : site_(site), log_(log), lacks_tls_(lacks_tls), limiter_(kConnectionsMax) {}
   ~Door() {
     if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
   }
   Door(const Door&) = delete;
 
-  // False: it cannot be; the log says why.
-  bool open(net::ListeningSocket socket);
+  // Without a socket it serves only what add() gives it. False: it cannot be; the log says why.
+  bool open(std::optional<net::ListeningSocket> socket);
+  // Takes over `socket`. Any thread.
+  void add(int socket, const net::Endpoint& peer) {
+    (void)MHD_add_connection(daemon_, socket, &peer.raw(), peer.raw_size());
+  }
 
  private:
   static Door& of(void* door) { return *static_cast<Door*>(door); }
@@ -106,11 +117,12 @@ class Server::Door {
 
   Site& site_;
   Log& log_;
+  const bool lacks_tls_;
   ConnectionLimiter limiter_;
   MHD_Daemon* daemon_ = nullptr;
 };
 
-bool Server::Door::open(net::ListeningSocket socket) {
+bool Server::Door::open(std::optional<net::ListeningSocket> socket) {
   const MHD_LogCallback on_line = [](void* door, const char* format, va_list arguments) {
     of(door).log(format, arguments);
   };
@@ -122,14 +134,19 @@ bool Server::Door::open(net::ListeningSocket socket) {
     of(door).change(connection, code);
   };
   const unsigned connections = kConnectionsMax + kComingMax;
+  unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG;
+  if (!socket) flags |= MHD_USE_NO_LISTEN_SOCKET;
+  const MHD_OPTION last_option = socket ? MHD_OPTION_LISTEN_SOCKET : MHD_OPTION_END;
+  const BlockedSignals blocked;  // the daemon's thread inherits the mask
   daemon_ = MHD_start_daemon(
-      MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, nullptr, nullptr,
-      on_request, this, MHD_OPTION_EXTERNAL_LOGGER, on_line, this, MHD_OPTION_LISTEN_SOCKET,
-      socket.descriptor(), MHD_OPTION_NOTIFY_CONNECTION, on_change, this,
-      MHD_OPTION_CONNECTION_LIMIT, connections, MHD_OPTION_CONNECTION_TIMEOUT, kSilenceSeconds,
-      MHD_OPTION_THREAD_STACK_SIZE, thread_stack_bytes(), MHD_OPTION_END);
+      flags, 0, nullptr, nullptr, on_request, this, MHD_OPTION_EXTERNAL_LOGGER, on_line, this,
+
+      MHD_OPTION_NOTIFY_CONNECTION, on_change, this, MHD_OPTION_CONNECTION_LIMIT, connections,
+      MHD_OPTION_CONNECTION_TIMEOUT, kSilenceSeconds, MHD_OPTION_THREAD_STACK_SIZE,
+      thread_stack_bytes(), last_option, socket ? socket->descriptor() : MHD_INVALID_SOCKET,
+      MHD_OPTION_END);
   if (daemon_ == nullptr) return false;
-  (void)socket.release();  // closed by the daemon
+  if (socket) (void)socket->release();  // closed by the daemon
   return true;
 }
 
@@ -142,13 +159,15 @@ MHD_Result Server::Door::answer(MHD_Connection* connection, const char* path, co
                                         .is_near = peer_of(connection).is_loopback(),
                                         .address = peer_of(connection).text(),
                                         .is_forwarded = is_forwarded(connection),
-                                        .query = query_of(connection)}));
+                                        .query = query_of(connection),
+                                        .lacks_tls = lacks_tls_}));
 }
 
 void Server::Door::change(MHD_Connection* connection, MHD_ConnectionNotificationCode change) {
   const int socket =
       MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
   if (change == MHD_CONNECTION_NOTIFY_CLOSED) return limiter_.leave(socket);
+  close_in_children(socket);
   const int gone = limiter_.enter(socket, peer_of(connection).host());
   // The daemon sees its end, and closes it.
   if (gone != ConnectionLimiter::kNone) (void)shutdown(gone, SHUT_RDWR);
@@ -166,12 +185,55 @@ struct Server::Inside {
   Inside(Node& node, resp::Server& front, const ServerOptions& options)
       : log(Severity::kDebug, options.log), site(node, front, options.site) {}
 
+  Status add_door(std::optional<net::ListeningSocket> socket, bool lacks_tls = false);
+  Status add_gateway(const resp::Server& front, bool is_https_only);
+  // Returns the port.
+  Result<uint16_t> listen(const net::Address& at);
+
   CallbackLog log;
   Site site;
   std::string address;
   std::string advertised;
   std::vector<std::unique_ptr<Door>> doors;
+  std::optional<TlsGateway> gateway;  // with a certificate; last, because it uses the doors
 };
+
+Status Server::Inside::add_door(std::optional<net::ListeningSocket> socket, bool lacks_tls) {
+  doors.push_back(std::make_unique<Door>(site, log, lacks_tls));
+  if (doors.back()->open(std::move(socket))) return {};
+  return Status::unavailable(std::string(kOption) + ": the HTTP server cannot start; " +
+                             std::string(kThreadLimitAdvice) +
+                             ", or find the cause with --log-level debug");
+}
+
+// With --https-only, plain connections go to a second door.
+Status Server::Inside::add_gateway(const resp::Server& front, bool is_https_only) {
+  if (Status status = add_door(std::nullopt); !status.ok()) return status;
+  if (is_https_only) {
+    if (Status status = add_door(std::nullopt, /*lacks_tls=*/true); !status.ok()) return status;
+  }
+  if (Status status = net::Loop::check_room(); !status.ok()) return status;
+  const auto serve = [this](int socket, const net::Endpoint& peer, bool has_tls) {
+    (has_tls ? doors.front() : doors.back())->add(socket, peer);
+  };
+  gateway.emplace(log,
+                  TlsGateway::Options{.connections_max = kConnectionsMax,
+                                      .silence_max = std::chrono::seconds(kSilenceSeconds),
+                                      .context = [&front] { return front.tls_context().value(); },
+                                      .serve = serve});
+  return {};
+}
+
+Result<uint16_t> Server::Inside::listen(const net::Address& at) {
+  if (gateway) return gateway->listen(at, kOption);
+  Result<std::vector<net::ListeningSocket>> sockets = net::listen_at(log, at, kOption);
+  if (!sockets.ok()) return sockets.status();
+  const uint16_t port = sockets->front().endpoint().port();
+  for (net::ListeningSocket& socket : *sockets) {
+    if (Status status = add_door(std::move(socket)); !status.ok()) return status;
+  }
+  return port;
+}
 
 Status Server::check(const ServerOptions& options) {
   for (const std::string& one : addresses_in(options.listen)) {
@@ -194,21 +256,23 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, resp::Server& front,
   if (Status status = check(options); !status.ok()) return status;
   auto inside = std::make_unique<Inside>(node, front, options);
   inside->advertised = options.advertise;
+  if (front.tls_context()) {
+    if (Status status = inside->add_gateway(front, options.https_only); !status.ok()) return status;
+  }
   for (const std::string& one : addresses_in(options.listen)) {
     net::Address address = *net::Address::parse(one);
-    Result<std::vector<net::ListeningSocket>> sockets =
-        net::listen_at(inside->log, address, kOption);
-    if (!sockets.ok()) return sockets.status();
-    address.port = sockets->front().endpoint().port();
+    const Result<uint16_t> port = inside->listen(address);
+    if (!port.ok()) return port.status();
+    address.port = *port;
     if (inside->address.empty()) inside->address = address.text();
-    for (net::ListeningSocket& socket : *sockets) {
-      inside->doors.push_back(std::make_unique<Door>(inside->site, inside->log));
-      if (inside->doors.back()->open(std::move(socket))) continue;
-      return Status::unavailable(std::string(kOption) + ": " + address.text() +
-                                 " cannot be served; --log-level debug says why");
-    }
   }
-  inside->log.info("page, metrics and probes at http://" + inside->address);
+  std::string line = "page, metrics and probes at http://" + inside->address;
+  if (inside->gateway) {
+    if (Status status = inside->gateway->start(); !status.ok()) return status;
+    line +=
+        (options.https_only ? " (probes only) and https://" : " and https://") + inside->address;
+  }
+  inside->log.info(line);
   return std::unique_ptr<Server>(new Server(std::move(inside)));
 }
 

@@ -3,6 +3,8 @@
 // Its threads are its own, one for each IP address that it listens at. Who is slow or silent keeps
 // nobody waiting, and takes nothing of the node or of its clients.
 //
+// If the front has a certificate, the same ports also speak HTTPS (tls_gateway.h).
+//
 // Thread-safe.
 #pragma once
 
@@ -23,6 +25,8 @@ struct ServerOptions {
   SiteOptions site;
   // HOST:PORT that the pages of other nodes link to; empty: derived from `listen`.
   std::string advertise;
+  // Plain HTTP gets only /health and /ready. Requires: the front has a certificate.
+  bool https_only = false;
   // Where log lines go, called from threads of its own; empty: nowhere.
   std::function<void(Severity, std::string_view)> log;
 };

@@ -59,45 +59,30 @@ const kEvents = {
 };
 const told = (event) => (kEvents[event.kind] ?? ((name) => `${event.kind} ${name}`))(event.member);
 
-// How many more voters may fail.
-const toleranceOf = (members) => {
-  const voters = members.filter((member) => member.role === 'voter');
-  const reachable = voters.filter((member) => member.state !== 'silent');
-  const spare = reachable.length - (Math.floor(voters.length / 2) + 1);
+const toleranceOf = ({failures_survived: spare}, members) => {
   if (members.length === 1) return 'No other node has the data.';
   return spare > 0 ? `${counted(spare, 'voter')} can fail without losing the quorum.`
       : 'If one more voter fails, the quorum is lost.';
 };
 
-// As newsOf(), for a node that is up but serves no slots.
-const shardNewsOf = ({status, shards}) => {
-  if (status.health === 'down') return undefined;
-  const own = shards.find((shard) => shard.own);
-  return {
-    copy: ['care', `This node is a copy of ${own?.name}`,
-      `It serves after \`ram shard split ${status.shard}\`.`],
-    waiting: ['care', `Shard ${status.shard} waits for its slots`, 'A split is in progress.'],
-    doubt: ['bad', `Shard ${status.shard} is in doubt`,
-      `It serves no keys. Run \`ram shard repair\`${own ? '' : ', or `ram shard init` if it is new'}.`],
-  }[status.shard_state];
-};
-
 // The cluster's health: [mood, headline, detail].
-const newsOf = (status, all) => {
-  const waiting = status.waiting_for ? `Waiting: ${status.waiting_for}.` : '';
+const newsOf = ({status, reasons, members: all}) => {
+  const isTold = reasons.some(({text}) => text.includes(status.waiting_for));
+  const waiting = status.waiting_for && !isTold ? `Waiting: ${status.waiting_for}.` : '';
   if (status.health === 'down') return ['bad', `Down: ${status.health_reason}`, waiting];
   const members = all.filter((member) => member.state !== 'joining');
   const nearlyFull = !status.memory_full && status.maxmemory_policy === 'noeviction' &&
       status.memory_bytes > 0.9 * status.memory_bytes_max;
   const detail = [
     `${counted(members.length, 'node')}${status.leader ? `; ${status.leader} is the leader` : ''}.`,
-    toleranceOf(members),
+    toleranceOf(status, members),
     status.durable && 'Writes are durable: they survive a power loss.',
     status.delayed_by && `Writes are waiting for ${status.delayed_by}.`,
     nearlyFull && 'Memory is nearly full.',
     waiting,
   ].filter(Boolean).join(' ');
   const subject = status.shard ? `Shard ${status.shard}` : 'The cluster';
-  return status.health === 'ok' ? ['fine', `${subject} is healthy`, detail]
-      : ['care', `Degraded: ${status.health_reason}`, detail];
+  if (status.health !== 'ok') return ['care', `Degraded: ${status.health_reason}`, detail];
+  return reasons.some(({code}) => code === 'shard-copy')
+      ? ['care', `${subject} has no slots yet`, detail] : ['fine', `${subject} is healthy`, detail];
 };

@@ -166,7 +166,11 @@ constexpr OptionRow kRows[] = {
      ""},
     {"http-data", kSecurity, &ServeOptions::http_data, "",
      "Show keys and values on the web page to other machines, too.\n"
-     "The page is not encrypted",
+     "Use it with --https-only",
+     ""},
+    {"https-only", kSecurity, &ServeOptions::https_only, "",
+     "With --tls-cert, the web page speaks HTTPS too. This refuses\n"
+     "plain HTTP, except for /health and /ready",
      ""},
     {"insecure", kSecurity, &NodeOptions::insecure, "",
      "Trust everyone who can reach this node: peers and clients\n"

@@ -14,11 +14,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "ram/node.h"
 #include "resp/session/options.h"
+#include "tls/context.h"
 #include "tls/credentials.h"
 
 namespace ram::resp {
@@ -91,6 +93,8 @@ class Server {
   std::string address() const;
   // The same with TLS; empty: none.
   std::string tls_address() const;
+  // The current TLS context for clients. Nothing: the node has no certificate.
+  std::optional<tls::Context> tls_context() const;
 
  private:
   struct Inside;

@@ -43,10 +43,12 @@ class Page(unittest.TestCase):
         deployment = self.enterContext(shards.Deployment(1, support.FLAGS))
         page = self.browser
         page.open(f"http://127.0.0.1:{port_of(*deployment.add_shard('a'))}/")
-        page.wait_for("#headline", "Shard a is in doubt")
+        page.wait_for("#headline", "this shard is in doubt")
+        page.wait_for("#reasons code", "ram shard init")
         deployment.must("init", "a")
         page.open(f"http://127.0.0.1:{port_of(*deployment.add_shard('b', parent='a'))}/")
-        page.wait_for("#headline", "copy of a")
+        page.wait_for("#headline", "Shard b has no slots yet")
+        page.wait_for("#reasons", "copy of shard a")
         deployment.split("b")
         page.wait_for("#shards", "8192–16383")
         self.save("shards")
@@ -68,15 +70,21 @@ class Page(unittest.TestCase):
         cluster = self.nodes.cluster(3, support.FLAGS)
         leader = nodes.leader_of(cluster)
         follower, last = (node for node in cluster if node is not leader)
+        leader.ask("CONFIG", "SET", "slowlog-log-slower-than", "0")
         for i in range(300):
             leader.ask("SET", f"key:{i}", "value")
             leader.ask("GET", f"key:{i}")
         leader.ask("RAM.IN", "<u>colors", "SET", "sky", "blue")
+        leader.ask("CONFIG", "SET", "slowlog-max-len", "5")
+        leader.ask("GET", "<u>slow")
+        leader.ask("CONFIG", "SET", "slowlog-log-slower-than", "-1")
         page.open(f"http://127.0.0.1:{port_of(leader)}/")
         page.wait_for("#headline", "The cluster is healthy")
         page.wait_for("#commands", "get")
         page.wait_for("#cluster-figures", "301")
         page.wait_for("#tables", "<u>colors")
+        page.wait_for("#slow", "get <u>slow")
+        nodes.wait_until(lambda: page.text("#resources").count(" %") == 3, "all show their CPU")
         nodes.wait_until(lambda: f"{nodes.leader_of(cluster).name} is the leader"
                          in page.text("#detail"), "the page names the leader")
         self.assertEqual(len(page.text("#time-axis").split()), 3)
@@ -102,6 +110,7 @@ class Page(unittest.TestCase):
         last.kill()
         page.wait_for("#headline", f"Degraded: voter {last.name} is unreachable")
         page.wait_for("#detail", "If one more voter fails")
+        page.wait_for("#reasons", "start it again")
         # A node that may vote would take over the dead one's vote, and end the degradation.
         self.nodes.add(name, *nodes.free_ports(2), [leader.peer], ["--non-voting"]).start()
         page.wait_for("#nodes", name)
@@ -126,7 +135,7 @@ class Page(unittest.TestCase):
             if node is not follower:
                 node.kill()
         page.wait_for("#headline", "Down: no quorum; voters")
-        self.assertEqual(page.text("#detail code"), "ram recover")
+        page.wait_for("#reasons code", "ram recover")
         self.save("no-quorum")
 
 

@@ -378,7 +378,8 @@ void Reporter::share_resources(Instant now) {
   if (node_.options().server_status) {
     const ServerStatus server = node_.options().server_status();
     const DiskStatus disk = disk_status_of(node_, now);
-    resources_.update(now, {node_.id(), server.clients * 0, 0, disk.bytes, disk.free_bytes});
+    resources_.update(
+        now, {node_.id(), server.resident_bytes, server.cpu_percent, disk.bytes, disk.free_bytes});
   }
   if (node_.machine().level() < kLevelFour) return;
   const std::vector<consensus::Server>& servers = node_.replica().latest().servers;
@@ -473,6 +474,8 @@ std::vector<Member> Reporter::members(Instant now) const {
     member.server = self_reported(server.id).server;
     if (const Resources* const used = resources_.of(server.id);
         used != nullptr && member.server && member.state != MemberState::kSilent) {
+      member.server->resident_bytes = used->resident_bytes;
+      member.server->cpu_percent = used->cpu_percent;
       member.disk_bytes = used->disk_bytes;
       member.disk_free_bytes = used->disk_free_bytes;
     }

@@ -89,9 +89,13 @@ void judge_voters(NodeStatus& status) {
   std::string names;
   for (const std::string& name : lost) names.append(names.empty() ? "" : ", ").append(name);
   const bool is_one = lost.size() == 1;
-  std::string advice = is_one ? "start it again" : "start them again";
-  advice += ", or repair the network";
-  if (has_quorum) advice += "; remove a node that is gone for good with `ram evict NAME`";
+  // Without a quorum, a memory-only voter that is started again cannot join.
+  const std::string advice =
+      has_quorum ? std::string(is_one ? "start it" : "start them") +
+                       " again, or repair the network; remove a node that is gone for good with "
+                       "`ram evict NAME`"
+                 : "check the network; after a crash, see docs/operating/quorum-loss.md before you "
+                   "start anything";
   add_health_reason(
       status, HealthCode::kVoterUnreachable,
       is_one ? "voter " + names + " is unreachable" : "voters " + names + " are unreachable",

@@ -545,7 +545,7 @@ TEST_F(Commands, Ram) {
 TEST_F(Commands, RamMembersHasAllFieldsOfTheContract) {
   ask("HELLO 3");
   const std::string members = ask("RAM.MEMBERS");
-  EXPECT_EQ(members.substr(0, 9), "*2\r\n%24\r\n");
+  EXPECT_EQ(members.substr(0, 9), "*2\r\n%28\r\n");
   for (const char* field : {"name",         "id",
                             "address",      "client",
                             "role",         "state",
@@ -563,7 +563,7 @@ TEST_F(Commands, RamMembersHasAllFieldsOfTheContract) {
     EXPECT_NE(members.find("\n" + encoded), std::string::npos) << field;
   }
   // n1 is a voter and up, n2 wants to be let in.
-  const std::string second = members.substr(members.find("%24", 9));
+  const std::string second = members.substr(members.find("%28", 9));
   EXPECT_NE(members.find("$4\r\nrole\r\n$5\r\nvoter\r\n$5\r\nstate\r\n$2\r\nup\r\n"),
             std::string::npos);
   EXPECT_NE(second.find("$4\r\nrole\r\n$7\r\njoining\r\n$5\r\nstate\r\n$7\r\njoining\r\n"),

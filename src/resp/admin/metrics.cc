@@ -140,6 +140,13 @@ Value server_figure(const Member& member) {
   return member.server ? Value((*member.server).*kField) : Value(int64_t{-1});
 }
 
+// -1: the member has not reported it.
+template <auto kField>
+Value resource(const Member& member) {
+  const bool is_known = member.server && member.server->resident_bytes > 0;
+  return is_known ? server_figure<kField>(member) : Value(int64_t{-1});
+}
+
 Value role_of(const Member& member) {
   if (member.state == MemberState::kJoining) return "joining";
   return member.voter ? "voter" : "standby";
@@ -560,6 +567,8 @@ constexpr MemberField kMemberFields[] = {
     {"commands_per_second", server_figure<&ServerStatus::commands_per_second>},
     {"clients", server_figure<&ServerStatus::clients>},
     {"disk", [](const Member& member) { return value_of(member.disk); }},
+    {"resident_bytes", resource<&ServerStatus::resident_bytes>},
+    {"cpu_percent", resource<&ServerStatus::cpu_percent>},
     {"disk_bytes", [](const Member& member) -> Value { return member.disk_bytes; }},
     {"disk_free_bytes", [](const Member& member) -> Value { return member.disk_free_bytes; }},
 };
