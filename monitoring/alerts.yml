@@ -1,6 +1,7 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
 # targets (docs/operating/monitoring.md). A job counts as ram's if it has `ram` as a word in its
-# name, or has had a node that answered within the last day.
+# name, or has had a node that answered within the last day. If a job has several shards, each
+# target needs a label `shard`.
 #
 # If a target has a label that ram also exports, Prometheus renames ram's to exported_NAME. So the
 # rules select by ram_cluster and ram_role, and by both forms of other labels. Nodes before version
@@ -22,25 +23,25 @@ groups:
       # With service discovery even `up` vanishes; the last line stands in for it.
       - alert: RamClusterDown
         expr: >-
-          (max by (job) (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
+          (max by (job, shard) (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
           or up and on (job) last_over_time(ram_info[1d]))
-          or 0 * max by (job) (last_over_time(ram_info[1h]))) == 0
+          or on (job) 0 * max by (job, shard) (last_over_time(ram_info[1h]))) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} answers"
+          summary: "No node of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} answers"
           description: >-
             Start the nodes. Without --data-dir their data is lost: start them from a backup
             (docs/operating/backup.md). Do not restart a node that still runs.
 
       - alert: RamClusterReplaced
         expr: >-
-          count by (job) (count by (job, ram_cluster) (last_over_time(ram_info{ram_cluster!=""}[30m])
+          count by (job, shard) (count by (job, shard, ram_cluster) (last_over_time(ram_info{ram_cluster!=""}[30m])
           or label_replace(last_over_time(ram_info{ram_cluster="", cluster=~"[0-9a-f]{32}"}[30m]),
           "ram_cluster", "$1", "cluster", "(.*)"))) > 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has a new cluster id: its data may be lost"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has a new cluster id: its data may be lost"
           description: >-
             Unless you ran `ram recover` or restored a backup, all nodes restarted and bootstrapped
             a new cluster, or some formed a second one. Check `ram status` at each node; if the
@@ -48,12 +49,12 @@ groups:
 
       - alert: RamNoMajority
         expr: >-
-          max by (job) (ram_state{state="no-quorum"} or ram_state{exported_state="no-quorum"})
-          - max by (job) (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 1
+          max by (job, shard) (ram_state{state="no-quorum"} or ram_state{exported_state="no-quorum"})
+          - max by (job, shard) (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 1
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no quorum: reads and writes fail"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has no quorum: reads and writes fail"
           description: >-
             Bring the network or the paused machines back. If nodes were killed, see
             docs/operating/quorum-loss.md before you start anything.
@@ -61,41 +62,43 @@ groups:
       # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
         expr: >-
-          ((sum by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"})
-          - floor(count by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) / 2) - 1)
-          and (count by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) > 1
-          or count by (job) (up) > 1)) < 1
+          ((sum by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"})
+          - floor(count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) / 2) - 1)
+          and (count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) > 1
+          or count by (job, shard) (up) > 1)) < 1
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "If {{ $labels.job }} loses one more voter, it loses its quorum"
+          summary: "If {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} loses one more voter, it loses its quorum"
           description: "Bring the unreachable voter back, or start a node in its place."
 
       # Reasons for the health `degraded` that last.
       - alert: RamVoterUnreachable
         expr: >-
-          max by (job) (ram_unreachable_voters
+          max by (job, shard) (ram_unreachable_voters
           and on (job, instance) (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 1) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} is degraded: {{ $value }} of its voters are unreachable"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: {{ $value }} of its voters are unreachable"
           description: "`ram status` at any node names them. Restart them, or repair the network."
 
       - alert: RamMemberImpaired
-        expr: max by (job) (ram_impairments) > 0
+        expr: >-
+          max by (job, shard) (ram_impairments
+          unless on (job, instance) ram_health_code{code=~"shard-new|shard-unserved"} == 1) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} is degraded: a node, link or disk works only in part"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: a node, link or disk works only in part"
           description: "`ram status` names it. See also docs/concepts/failover.md."
 
       - alert: RamMemoryFull
-        expr: max by (job) (ram_memory_full) == 1
+        expr: max by (job, shard) (ram_memory_full) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} is degraded: memory is full, and writes are refused"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: memory is full, and writes are refused"
           description: "Delete keys, or raise the memory limit (docs/operating/memory.md)."
 
       - alert: RamDiskFull
@@ -104,16 +107,112 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full"
-          description: "Free some space; no restart is needed. Writes fail if most disks are full."
+          description: "Delete keys, or free some space. Writes fail if most disks are full."
 
-      - alert: RamNotDurable
-        expr: >-
-          min by (job) (ram_disk_state{state="off"} or ram_disk_state{exported_state="off"})
-          + max by (job) (ram_durable) == 0
+      # By health code (docs/operating/monitoring.md#health-codes), from version 0.5 on.
+      - alert: RamCopy
+        expr: max by (job, shard, instance) (ram_health_code{code="copy"}) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "The data directory of {{ $labels.instance }} is a copy of a node that runs elsewhere"
+          description: "Stop the copy. If it is the original, stop the other node and restart this one."
+
+      - alert: RamWrongCluster
+        expr: max by (job, shard, instance) (ram_health_code{code="wrong-cluster"}) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve: its --join leads to another cluster"
+          description: "Correct --join, or empty the data directory of one side."
+
+      - alert: RamShardUnserved
+        expr: max by (job, shard) (ram_health_code{code="shard-unserved"}) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is a shard in doubt, and serves no keys"
+          description: "Run `ram shard repair` (docs/operating/shards.md)."
+
+      - alert: RamOtherCluster
+        expr: max by (job, shard) (ram_health_code{code="other-cluster"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has met another cluster: clients may see two stores"
+          description: "`ram status` names it. See docs/operating/quorum-loss.md#two-clusters."
+
+      - alert: RamShardNew
+        expr: max by (job, shard) (ram_health_code{code="shard-new"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is a shard without slots"
+          description: "Run `ram shard init` if it is new, or else `ram shard repair`."
+
+      - alert: RamDiskSlow
+        expr: max by (job, shard) (ram_health_code{code="disk-slow"}) == 1
+        for: 10s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: the disk of a voter hangs"
+          description: "`ram status` names the voter. Check its disk."
+
+      - alert: RamFewVoters
+        expr: max by (job, shard) (ram_health_code{code="few-voters"}) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "A node of {{ $labels.job }} has --data-dir, but the cluster is not durable"
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has fewer than three voters"
+          description: "Start the missing nodes, or correct --join and --expect."
+
+      - alert: RamDiskLow
+        expr: max by (job, shard, instance) (ram_health_code{code="disk-low"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has no room for the next snapshot"
+          description: "Free some space, or enlarge the file system."
+
+      - alert: RamNoJoin
+        expr: max by (job, shard, instance) (ram_health_code{code="no-join"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is a member of a cluster, but has no --join"
+          description: "Add the list that `ram status` gives, before the next restart."
+
+      - alert: RamSameName
+        expr: max by (job, shard) (ram_health_code{code="same-name"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Two nodes of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} have the same name"
+          description: "Give one of them another --name."
+
+      - alert: RamOptionsIgnored
+        expr: max by (job, shard, instance) (ram_health_code{code="options-ignored"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} ignores some of its options"
+          description: "`ram status` names them, and says how to apply them."
+
+      - alert: RamFilesDamaged
+        expr: increase(ram_disk_damaged_files_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} found files of its data directory deleted or damaged"
+          description: "It has saved its data again. Its log names the files; find the cause."
+
+      - alert: RamNotDurable
+        expr: >-
+          min by (job, shard) (ram_disk_state{state="off"} or ram_disk_state{exported_state="off"})
+          + max by (job, shard) (ram_durable) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has --data-dir, but the cluster is not durable"
           description: >-
             A power loss would lose data. `ram status` shows each member's disk
             (docs/operating/persistence.md).

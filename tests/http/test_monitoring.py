@@ -145,6 +145,32 @@ class Rules(unittest.TestCase):
         self.assert_fires(cluster(0, "ok", "off", "off"), RamNotDurable="warning")
         self.assert_fires(cluster(1, "ok", "ok", "full"), RamDiskFull="critical")
 
+    def test_health_codes_alert(self):
+        def reported(code, values="1x5"):
+            return [series("ram_health_code", values, instance=1, code=code, severity="note")]
+        for severity, codes in (("critical", "copy wrong-cluster shard-unserved other-cluster"),
+                                ("warning", "disk-slow few-voters disk-low no-join same-name "
+                                            "options-ignored shard-new")):
+            for code in codes.split():
+                name = "Ram" + code.title().replace("-", "")
+                self.assert_fires(reported(code), **{name: severity})
+        self.assert_fires(reported("other-cluster", "0 1x4"))
+        self.assert_fires([*reported("shard-unserved"),
+                           series("ram_impairments", "1x5", instance=1)],
+                          RamShardUnserved="critical")
+        self.assert_fires([series("ram_disk_damaged_files_total", "0 0 1x3")],
+                          RamFilesDamaged="warning")
+
+    def test_shards_of_one_job_are_judged_apart(self):
+        def shard(name, state):
+            labels = {"shard": name, "instance": name}
+            return [series("up", "1x5", **labels),
+                    series("ram_info", "1x5", ram_cluster=name, **labels),
+                    *(series("ram_state", f"{int(its == 'ok')} {int(its == state)}x4", state=its,
+                             **labels) for its in ("ok", "no-quorum"))]
+        self.assert_fires(shard("a", "ok") + shard("b", "ok"))
+        self.assert_fires(shard("a", "ok") + shard("b", "no-quorum"), RamNoMajority="critical")
+
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
         self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
@@ -161,9 +187,16 @@ class Monitoring(unittest.TestCase):
                         "ec_paramgen_curve:P-256", "-nodes", "-days", "10", "-subj", "/CN=node",
                         "-keyout", place / "key.pem", "-out", place / "certificate.pem"],
                        check=True, capture_output=True)
-        self.cluster = self.nodes.cluster(3, (
-            *support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
-            "--tls-key", str(place / "key.pem")))
+        flags = (*support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
+                 "--tls-key", str(place / "key.pem"))
+        peers = nodes.free_ports(3)
+        self.cluster = [
+            self.nodes.add(f"n{i}", *nodes.free_ports(1), peer,
+                           [f"127.0.0.1:{port}" for port in peers],
+                           (*flags, "--data-dir", str(place / f"n{i}"))).start()
+            for i, peer in enumerate(peers, start=1)]
+        for node in self.cluster:
+            node.wait_ok()
         settings = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(MONITORING / "alerts.yml")],
@@ -224,6 +257,8 @@ class Monitoring(unittest.TestCase):
                 for name, value in VARIABLES.items():
                     expression = expression.replace(name, value)
                 self.assertNotIn("$", expression)
+                if "ram_health_code" in expression:  # a healthy node reports none
+                    expression = expression.removesuffix(" > 0")
                 self.wait_for_numbers(expression)
         rules = yaml.safe_load((MONITORING / "alerts.yml").read_text("utf-8"))
         for rule in rules["groups"][0]["rules"]:
