@@ -125,6 +125,27 @@ TEST(SmallVolume, ThreeNodesWarnAndAreCuredByDeletes) {
   expect_well([](Script& s) { return is_cured_by_deletes(s, 3); }, with_long_logs(3));
 }
 
+TEST(SmallVolume, AFollowerThatHasFallenBehindIsCuredByDeletesToo) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& leader = s.leader();
+    Place& small = s.other(0, {&leader});
+    small.disk().set_volume_bytes(5 * kSegment + kSegment * 3 / 4);
+    s.pass(6s);
+    for (int i = 0; i < 80; ++i) s.expect(put_big(s, leader, i).ok(), "a write failed");
+    s.pass(2s);
+    s.expect(small.disk_status().state == DiskState::kFull, "the disk is not full");
+    s.expect(edit(s, leader, OperationKind::kClear, "").ok(), "the table is not cleared");
+    s.expect(s.pass_until([&] { return small.disk_status().state == DiskState::kOk; }),
+             "the follower stays full");
+    s.expect(s.written(leader, "key", "value"), "a write failed");
+    s.pass(1s);
+    expect_restart_with(s, small, "value");
+    return true;
+  };
+  expect_well(play, with_long_logs(3));
+}
+
 TEST(SmallVolume, DeletesThatFreeNothingLeaveRoomForOneThatDoes) {
   const Play play = [](Script& s) {
     if (!s.found()) return false;

@@ -231,7 +231,7 @@ class FullDisk(Disks):
         # One full disk of three stops nothing.
         for node in (leader, others[0]):
             self.mounts[node].free()
-        nodes.wait_until(lambda: not self.refusal(others[0], b"1"), "a write succeeds")
+        nodes.wait_until(lambda: not self.refusal(others[0], MEGABYTE + b"x"), "the data grows")
         self.write(others[0])
         self.mounts[others[1]].free()
         self.assert_complete(cluster)

@@ -22,6 +22,18 @@ constexpr Duration kRepairPauseMax = std::chrono::minutes(5);
 constexpr uint64_t kPieceFrameBytes = 16;
 constexpr uint64_t kTightSegments = 4;
 
+// A member whose log is full cannot take the entries that delete data. If the leader forgets the
+// next entry that the member needs, it sends its snapshot instead, which replaces that log.
+void send_snapshot_to_full_members(LocalNode& node, Instant now, LogIndex index) {
+  if (!node.leads()) return;
+  LogIndex forgotten;
+  for (const auto& [member, until] : node.full_until()) {
+    const LogIndex needed = node.replica().match(member).next();
+    if (needed < index) forgotten = std::max(forgotten, needed.next());
+  }
+  if (forgotten) node.replica().compact(now, index, index - forgotten);
+}
+
 }  // namespace
 
 void SnapshotSaver::request(FenceDone done) {
@@ -170,6 +182,7 @@ void SnapshotSaver::measure_piece() {
     view_.reset();
     stage_ = Stage::kIdle;
     schedule_.on_measured(piece_bytes_);
+    is_low_ = schedule_.is_low();
   }
   const bool is_too_large =
       is_done ? !schedule_.fits() : piece_bytes_ > directory_.summary().free_bytes;
@@ -249,6 +262,10 @@ bool SnapshotSaver::poll(Instant now) {
   }
   stage_ = Stage::kIdle;
   shortage_ = {};
+  // A larger one might not fit there either.
+  if (schedule_.is_worthwhile() && directory_.snapshot_bytes() < directory_.sizes().segment_bytes) {
+    send_snapshot_to_full_members(node_, now, index_);
+  }
   schedule_.on_saved(now);
   saved_at_ = node_.clock().wall();
   saved_revision_ = revision_;
@@ -284,7 +301,9 @@ std::string SnapshotSaver::advice_for(std::error_code cause) const {
     return "raise the limit on the size of files (ulimit -f) to " + mebibytes +
            " or more: " + cause.message();
   }
-  return "free some space or delete keys. This node needs " + mebibytes + ", and " +
+  const std::string cure =
+      node_.has_replica() ? "free some space or delete keys" : "free some space";
+  return cure + ". This node needs " + mebibytes + ", and " +
          std::to_string(directory_.summary().free_bytes >> 20U) + " MiB are free";
 }
 
