@@ -106,6 +106,36 @@ TEST(DurableVoters, DeadVotersLoseTheirVotesUntilThreeDisksRemain) {
   }
 }
 
+Swarm keeping(size_t voters, Swarm swarm) {
+  swarm.keep_voters = voters;
+  swarm.evict_after = 5s;
+  return swarm;
+}
+
+TEST(DurableVoters, FiveThatAreKeptSurviveTheLossOfAnyTwo) {
+  Script s(1, keeping(5, mixed("ddddd")));
+  ASSERT_TRUE(s.found());
+  for (const size_t i : {3U, 4U}) s.at(i).crash();
+  s.pass(10s);  // neither demoted nor evicted
+  ASSERT_EQ(members(s.at(2)).voters(), 5U) << "votes were taken";
+  ASSERT_TRUE(s.written(s.at(2), "key", "value"));
+  s.lose_power();
+  for (const size_t i : {2U, 3U, 4U}) s.at(i).start();
+  EXPECT_TRUE(s.pass_until([&] { return Script::value(s.at(4), "key") == "value"; }));
+  EXPECT_EQ(s.failure(), "");
+}
+
+TEST(DurableVoters, AStandbyTakesOverAlsoWithFewerVotersThanAreKept) {
+  Script s(1, keeping(5, mixed("ddd", "d")));
+  ASSERT_TRUE(s.found(3));
+  s.at(2).crash();
+  s.pass(1s);
+  s.at(3).start();
+  EXPECT_TRUE(s.pass_until([&] { return votes(s.at(0), s.at(3).member()); })) << "no vote moves";
+  EXPECT_EQ(members(s.at(0)).voters(), 3U);
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(DurableVoters, AJoinerVotesOnlyOnceItsDiskHasItsId) {
   Script s(1, mixed("mmm", "d"));
   ASSERT_TRUE(s.found(3));

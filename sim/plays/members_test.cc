@@ -269,5 +269,56 @@ TEST(Members, OneThatReachesAnyMemberComesAndGoes) {
   }
 }
 
+std::shared_ptr<std::optional<Status>> evict_and_tell(Place& at, const Place& target) {
+  auto ended = std::make_shared<std::optional<Status>>();
+  at.deliver([name = target.name(), ended](node::NodeCore& core, Instant now) {
+    core.operate(now, node::AdminKind::kEvict, name, kNever,
+                 [ended](const Status& status) { *ended = status; });
+  });
+  return ended;
+}
+
+// The request is repeated with each heartbeat, also while the remaining follower pauses.
+TEST(Evictions, OneThatWasAcceptedIsNotRefusedAndThenDone) {
+  Script s(1, Script::durable());
+  ASSERT_TRUE(s.found());
+  Place& leader = s.leader();
+  Place& dead = s.other(0, {&leader});
+  dead.crash();
+  s.pass(std::chrono::seconds(1));
+  s.other(1, {&leader}).pause(std::chrono::milliseconds(210));
+  const auto ended = evict_and_tell(leader, dead);
+  ASSERT_TRUE(s.pass_until([&] { return leader.core().replica()->committed().voters() == 2; }));
+  ASSERT_TRUE(s.pass_until([&] { return ended->has_value(); }));
+  EXPECT_EQ((*ended)->message(), "");
+  EXPECT_EQ(s.failure(), "");
+}
+
+TEST(Evictions, TheLateRefusalOfAnEarlierLeaderDoesNotCount) {
+  Script s(1, Script::durable(5));
+  ASSERT_TRUE(s.found());
+  Place& old = s.leader();
+  Place& asker = s.other(2, {&old});
+  Place& target = s.other(3, {&old});
+  const auto is_refusal = [](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::AdminRefusal>(frame.message);
+  };
+  s.keep(is_refusal);
+  s.lose(is_refusal);
+  const auto ended = evict_and_tell(asker, target);
+  ASSERT_TRUE(s.pass_until([&] { return s.kept(); }));
+  const NodeId old_id = old.member();
+  target.crash();
+  s.isolate(old);
+  ASSERT_TRUE(s.pass_until([&] {
+    const NodeId leader = asker.core().replica()->leader();
+    return leader && leader != old_id;
+  }));
+  s.give();
+  ASSERT_TRUE(s.pass_until([&] { return ended->has_value(); }));
+  EXPECT_EQ((*ended)->message(), "");
+  EXPECT_EQ(s.failure(), "");
+}
+
 }  // namespace
 }  // namespace ram::sim

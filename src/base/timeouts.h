@@ -81,6 +81,10 @@ struct Timeouts {
   Duration delay_window = 80 * delay_min;
   Duration member_delay_max = delay_window / 10;
   Duration leader_delay_max = delay_window / 2;
+  // A disk whose write has waited for the first time is delayed, and gets no leadership from
+  // another disk. After the second it is slow, which the health reports.
+  Duration disk_delay = failover_after / 2;
+  Duration disk_slow = std::max<Duration>(2 * failover_after, std::chrono::seconds(5));
   // How far a node lets cluster time run ahead of the leader's last word on it.
   Duration time_extrapolation = 2 * heartbeat;
   // Ephemeral keys must outlast an election.

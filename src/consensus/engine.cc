@@ -308,6 +308,10 @@ EngineTime Engine::deadline() const {
   return raft_timeout(raft_.get());
 }
 
+EngineTime Engine::election_timer_start() const {
+  return raft_->election_timer_start;
+}
+
 Engine::State Engine::state() const {
   switch (raft_->state) {
     case RAFT_LEADER:

@@ -119,6 +119,7 @@ class Engine {
   void restart_election_timer(EngineTime now);
 
   EngineTime deadline() const;
+  EngineTime election_timer_start() const;
   State state() const;
   bool pre_voting() const;  // a candidate, not yet in earnest
   Term term() const;

@@ -120,7 +120,10 @@ void Replica::attach(Instant now, Storage* storage, LogIndex from) {
 void Replica::synced(Instant now, Ticket ticket) {
   tick(now);
   if (!disk_) return;
-  if (is_election_held()) engine_.restart_election_timer(time_);
+  if (is_election_held()) {
+    engine_.restart_election_timer(time_);
+    candidate_wait_.on_vote_synced(time_);
+  }
   disk_->on_synced(ticket);
   persist();
   finish();
@@ -139,7 +142,7 @@ void Replica::receive(Instant now, NodeId from, Message message) {
 void Replica::on_time(Instant now) {
   if (is_election_held()) engine_.restart_election_timer(tick(now));
   // An early one makes a leader think ill of followers that had no time to answer.
-  if (tick(now) >= engine_.deadline()) {
+  if (tick(now) >= engine_deadline()) {
     turn_.end();
     take(engine_.timeout(time_), {});
   } else if (may_take_turn() && turn_.take(now_)) {
@@ -150,8 +153,15 @@ void Replica::on_time(Instant now) {
 
 Instant Replica::next_deadline() const {
   if (!started_) return kNever;
-  return std::min(start_ + std::chrono::milliseconds(engine_.deadline() - 1),
+  return std::min(start_ + std::chrono::milliseconds(engine_deadline() - 1),
                   may_take_turn() ? turn_.deadline() : kNever);
+}
+
+EngineTime Replica::engine_deadline() const {
+  if (!is_in_election()) return engine_.deadline();
+  const EngineTime start = engine_.election_timer_start();
+  return start +
+         candidate_wait_.stretch(engine_.deadline() - start, whole_ms(options_.election_timeout));
 }
 
 void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked) {
@@ -254,6 +264,11 @@ void Replica::compact(Instant now, LogIndex applied, size_t trailing) {
 }
 
 // ---- questions ----
+
+bool Replica::is_syncing(NodeId member) const {
+  const auto flow = flows_.find(member);
+  return flow != flows_.end() && flow->second.is_syncing();
+}
 
 LogIndex Replica::verified() const {
   if (installing_) return LogIndex();

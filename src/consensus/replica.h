@@ -22,9 +22,11 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "base/ids.h"
 #include "base/limits.h"
 #include "base/timeouts.h"
+#include "consensus/candidate_wait.h"
 #include "consensus/configuration.h"
 #include "consensus/election_turn.h"
 #include "consensus/engine.h"
@@ -93,6 +95,10 @@ class Replica {
   void presume_leader_dead(Instant now);
   // Starts a pre-vote now, or repeats it. It has no effect in a real election, or on a leader.
   void campaign(Instant now);
+  // Call it regularly. A candidate waits for slow disks only while connected voters can elect it.
+  void review_election(FunctionRef<bool(NodeId)> is_connected) {
+    if (is_in_election()) candidate_wait_.review(id_, latest_, is_connected);
+  }
   // What is on its way to `member` is lost: the stream that carried it broke.
   void lost(Instant now, NodeId member);
   // Once at the end of each pass of the loop, after its submits and receives: what was appended
@@ -149,6 +155,8 @@ class Replica {
   NodeId handing_to() const { return engine_.transferee(); }  // none: no hand-over is under way
   // Leader: what `member` is known to have; 0 if not known.
   LogIndex match(NodeId member) const { return engine_.match(member); }
+  // Leader: `member` last said that it has further entries, which wait for its disk.
+  bool is_syncing(NodeId member) const;
   const Configuration& latest() const { return latest_; }        // newest in the log
   const Configuration& committed() const { return committed_; }  // newest committed
   LogIndex committed_configuration_index() const { return engine_.committed_change(); }
@@ -221,6 +229,9 @@ class Replica {
   }
   // The engine would ignore a turn while entries are not synced.
   bool may_take_turn() const { return !disk_ || disk_->is_idle(); }
+  // A candidate that has passed its pre-vote.
+  bool is_in_election() const { return is_candidate() && !engine_.pre_voting(); }
+  EngineTime engine_deadline() const;
   // An election has not begun while its messages are held, so it cannot time out.
   bool is_election_held() const { return disk_ && !disk_->is_vote_synced() && !is_leader(); }
 
@@ -250,6 +261,7 @@ class Replica {
   bool configuration_moved_ = false;           // those two are to be read anew
 
   ElectionTurn turn_{id_, latest_};
+  CandidateWait candidate_wait_;
 
   std::map<NodeId, Flow> flows_;  // leader: to the others
   std::vector<std::pair<NodeId, Message>> outbox_;

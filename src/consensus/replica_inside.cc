@@ -119,6 +119,9 @@ void Replica::pass(NodeId from, InstallSnapshot& m, const Verdict& verdict) {
 }
 
 void Replica::pass(NodeId from, RequestVote& m, const Verdict& verdict) {
+  // The answer would leave together with the held vote, and depose the winner of that vote.
+  if (m.pre_vote && is_election_held()) return;
+  if (!m.pre_vote && m.term == term_ && is_in_election()) candidate_wait_.on_rival(from);
   EngineStep& step = engine_.receive(time_, from, m, verdict.as_voter);
   if (m.pre_vote && turn_.is_enabled() && !step.messages.empty()) {
     const auto* answer = std::get_if<RequestVoteResult>(&step.messages.back().message);
@@ -135,6 +138,7 @@ void Replica::pass(NodeId from, RequestVote& m, const Verdict& verdict) {
 
 void Replica::pass(NodeId from, RequestVoteResult& m, const Verdict& verdict) {
   if (m.pre_vote && m.granted && turn_.has_yielded()) return;
+  if (!m.pre_vote && !m.granted && m.term == term_) candidate_wait_.on_refusal(from);
   take(engine_.receive(time_, from, m, verdict.as_voter), {});
 }
 
@@ -152,6 +156,7 @@ void Replica::hear_leader(NodeId from, Term of_term) {
   leader_ = from;
   leader_heard_ = now_;
   turn_.on_leader_heard(now_, from);
+  candidate_wait_.on_leader();
 }
 
 // docs/internals/read-leases.md R2, for a message of `of_term` which said that entry `index` has
@@ -285,8 +290,11 @@ void Replica::note_term() {
     leader_ = NodeId();
     turn_.end();
     flows_.clear();
+    if (is_in_election()) candidate_wait_.on_election(time_);
   }
-  if (!is_leader()) {
+  if (is_leader()) {
+    candidate_wait_.on_leader();
+  } else {
     barrier_ = LogIndex();
     flows_.clear();
   }

@@ -17,6 +17,8 @@ constexpr Duration kReadingMax = milliseconds(1);
 constexpr Duration kSkew = 2 * kReadingMax;
 // People and time services slew what is less.
 constexpr Duration kLeapMin = milliseconds(10);
+// Many machines measure a suspend with a real-time clock that counts whole seconds.
+constexpr Duration kSuspendError = seconds(1);
 // Over which rates are compared: kSkew of it is little.
 constexpr Duration kRateWindow = seconds(10);
 // CLOCK_MONOTONIC_RAW is a crystal that nobody corrects: the kernel allows for 500 ppm of error,
@@ -47,8 +49,11 @@ ClockFinding ClockWatch::compare(const ClockReading& reading) const {
     const Duration raw = reading.raw - then.raw;
     if (too_far_apart(slewed, raw)) return {.kind = Kind::kRate, .by = slewed, .against = raw};
   }
-  if (boot - monotonic > kSkew) return {.kind = Kind::kSuspend, .by = boot - monotonic};
-  if (wall - boot > kLeapMin) return {.kind = Kind::kWallLeap, .by = wall - boot};
+  const Duration leap = std::max(wall - boot, Duration());
+  if (boot - monotonic > kSkew) {
+    return {.kind = Kind::kSuspend, .by = boot - monotonic, .uncounted = kSuspendError + leap};
+  }
+  if (leap > kLeapMin) return {.kind = Kind::kWallLeap, .by = leap, .uncounted = leap};
   return {};
 }
 

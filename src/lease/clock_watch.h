@@ -31,9 +31,10 @@ struct ClockFinding {
     kRate,  // it is slewed by more than a node's share of the clock drift
   };
   Kind kind = Kind::kNone;
-  Duration by{};        // how far; kRate: what CLOCK_MONOTONIC advanced
-  Duration against{};   // kRate: what CLOCK_MONOTONIC_RAW advanced meanwhile
-  Instant sound_until;  // when our clock was last seen to be right
+  Duration by{};         // how far; kRate: what CLOCK_MONOTONIC advanced
+  Duration against{};    // kRate: what CLOCK_MONOTONIC_RAW advanced meanwhile
+  Duration uncounted{};  // with doubt(): the most time that our clock may have missed
+  Instant sound_until;   // when our clock was last seen to be right
 
   bool doubt() const { return kind == Kind::kSuspend || kind == Kind::kWallLeap; }
   bool distrust() const {

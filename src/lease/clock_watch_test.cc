@@ -145,6 +145,7 @@ TEST(ClockWatch, SuspendIsADoubtAndNoMore) {
   const ClockFinding found = machine.beat();
   EXPECT_EQ(found.kind, Kind::kSuspend);
   EXPECT_EQ(found.by, 8h);
+  EXPECT_EQ(found.uncounted, 1s) << "the rest was counted";
   EXPECT_LE(found.sound_until, awake);
   EXPECT_GT(found.sound_until, awake - 1ms);
   EXPECT_TRUE(found.doubt());
@@ -160,6 +161,13 @@ TEST(ClockWatch, AWallClockThatLeapsAheadIsADoubtAndNoMore) {
   EXPECT_EQ(found.by, 3s);
   EXPECT_TRUE(found.doubt());
   EXPECT_EQ(machine.beat(1min).kind, Kind::kNone);
+}
+
+TEST(ClockWatch, ASuspendDoesNotHideALeapOfTheWallClock) {
+  Watched machine;
+  machine.boot += 2s;
+  machine.wall += 1min;
+  EXPECT_EQ(machine.beat().uncounted, 59s);
 }
 
 TEST(ClockWatch, AWallClockThatIsSetBackOrByLittleIsFine) {

@@ -58,6 +58,50 @@ TEST_F(Owned, KeysGoWithTheirOwnerAndNoOthers) {
   EXPECT_FALSE(lost_at);
 }
 
+class OwnedWithClockStep : public Owned {
+ protected:
+  void step_wall_clock(size_t at, Duration step) {
+    const Instant now = village.now();
+    const Duration shown = now - Instant();
+    ClockReading reading{now, shown, shown, shown, now};
+    reading.wall += stepped_;
+    village.core(at).look_at_clocks(reading);
+    reading.wall += step;
+    stepped_ += step;
+    village.core(at).look_at_clocks(reading);
+  }
+  Duration owner_timeout() { return village.core(0).node().machine().parameters().owner_timeout; }
+
+ private:
+  Duration stepped_{};
+};
+
+TEST_F(OwnedWithClockStep, OnlyAStepOfTheOwnerTimeoutEndsAConnectedOwner) {
+  const size_t at = follower();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  for (const Duration step : {Duration(20ms), owner_timeout() / 2, owner_timeout() / 2}) {
+    step_wall_clock(at, step);
+    village.run(100ms);
+    ASSERT_FALSE(lost_at) << "a small step has ended the owner";
+  }
+  EXPECT_EQ(village.read(0, "a"), "mine");
+  step_wall_clock(at, owner_timeout());
+  EXPECT_TRUE(lost_at) << "the step did not count";
+  EXPECT_TRUE(village.until([&] { return is_gone(0, "a"); }));
+}
+
+TEST_F(OwnedWithClockStep, APartitionedOwnerIsToldSoonerByTheStep) {
+  const size_t at = follower();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  village.cut_off(at, true);
+  const Instant cut = village.now();
+  step_wall_clock(at, owner_timeout() / 2);
+  ASSERT_TRUE(village.until([&] { return lost_at.has_value(); }));
+  EXPECT_LT(*lost_at - cut, owner_timeout() / 2);
+}
+
 TEST_F(Owned, WhatIsOnItsWayWhenItsOwnerGoesGoesToo) {
   const size_t at = follower();
   std::optional<Owner> one = owner(at);

@@ -67,6 +67,8 @@ void NodeCore::heartbeat(Instant now) {
   incarnations_.check_own(now);
   ephemeral_.beat();
   failover_.beat(now);
+  node_.replica().review_election(
+      [&](NodeId voter) { return availability_.is_heard(now, voter, node_.timeouts().silence); });
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
   usage_sharing_.beat();
@@ -86,6 +88,7 @@ void NodeCore::heartbeat(Instant now) {
                                            node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
+  membership_.meetings().beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   beat_shards(now);
   admin_.ask_leader(now);
   const bool leads = node_.leads() && node_.leader_watch().led();
@@ -100,7 +103,7 @@ void NodeCore::heartbeat(Instant now) {
   });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
-  if (persistence_) persistence_->leader().beat(now, membership_);
+  if (persistence_) persistence_->leader().beat(now, membership_, disk_reports_);
   tell_time();
   if (waits_for_disk()) return;
   log_time(now, ClusterClock::kStampEvery);

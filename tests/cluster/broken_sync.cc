@@ -1,6 +1,7 @@
 // For LD_PRELOAD. While the file named by SKIP_SYNCS_IF exists, fdatasync() does nothing. While the
 // one named by FAIL_SYNCS_IF exists, it fails. With KILL_AT_CALL=N, the process is killed at its
-// Nth write or sync of a file.
+// Nth write or sync of a file. While the file named by DELAY_SYNCS_IF exists, fdatasync() takes a
+// second longer, and while the one named by HANG_SYNCS_IF exists, it does not return.
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -37,6 +38,8 @@ extern "C" [[gnu::visibility("default")]] int fsync(int file) {
 
 extern "C" [[gnu::visibility("default")]] int fdatasync(int file) {
   count_call();
+  if (is_switched_on("DELAY_SYNCS_IF")) ::usleep(1'000'000);  // tidy: sleep: a slow disk
+  while (is_switched_on("HANG_SYNCS_IF")) ::usleep(10'000);   // tidy: sleep: a hung disk
   if (is_switched_on("SKIP_SYNCS_IF")) return 0;
   if (!is_switched_on("FAIL_SYNCS_IF")) return static_cast<int>(::syscall(SYS_fdatasync, file));
   errno = EIO;

@@ -88,6 +88,12 @@ void EphemeralKeys::lose_all(const std::string& why) {
                " notified, and the keys are removed");
 }
 
+void EphemeralKeys::on_uncounted_time(Instant now, Duration gap) {
+  if (!lease_.is_held()) return;
+  lease_.age_by(gap);
+  if (now >= next_deadline()) lose_all("the clock may have stood still for the owner timeout");
+}
+
 void EphemeralKeys::follow_shard(const machine::Machine& machine) {
   const std::optional<ShardSelf>& self = machine.shards().self;
   if (!self) return;
@@ -129,6 +135,7 @@ void EphemeralKeys::end_owners() {
 
 // Whether this node is to end what the owners at another have, if it leads as of `now`.
 bool EphemeralKeys::is_given_up(Instant now, NodeId origin, const Surroundings& node) const {
+  if (node.leads_in && origin == dead_origin_) return true;
   const Instant silent_since =
       std::min(node.admission.last_heard_from(origin), marks_.since(origin));
   return node.leads_in && origin != self_ && now - silent_since >= rules_.timeout;

@@ -52,6 +52,8 @@ class EphemeralKeys {
   // it.
   void watch(Instant now, const char* why_lost, FenceAsker& asker);
   void lose_all(const std::string& why);
+  // This node's clock may have stood still for `gap`. That counts like a pause of the process.
+  void on_uncounted_time(Instant now, Duration gap);
   // Ends the owners of keys in stopped or unserved slots. Call it before a read barrier passes the
   // change: a split's child counts the owner timeout from its election, so no later proof holds.
   void follow_shard(const machine::Machine& machine);
@@ -73,6 +75,12 @@ class EphemeralKeys {
 
   // Some of ours have gone, and all that they wrote was handed in.
   void end_owners();
+  // The owners of this earlier incarnation have died with it, so their keys need no timeout.
+  void on_owners_dead(NodeId origin) {
+    if (!origin || origin == self_) return;
+    dead_origin_ = origin;
+    is_due_ = true;
+  }
   // With each heartbeat: there may be more to remove.
   void beat() { is_due_ = true; }
 
@@ -115,6 +123,7 @@ class EphemeralKeys {
   bool own_are_due_ = false;  // ours are looked through until nothing is found
   size_t own_kept_ = 0;       // rows that were left then
   bool is_due_ = false;       // others' may be
+  NodeId dead_origin_;
   Sweep sweep_;
   bool proposes_ = false;  // something for a sweep is under way
 

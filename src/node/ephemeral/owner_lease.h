@@ -32,6 +32,13 @@ class OwnerLease {
   // Requires: is_held(); nobody ends anything sooner than `span` after a proof.
   Instant until(Duration span) const { return sure_from_ + span; }
 
+  // Our clock has missed `gap`, so the proofs, and the question under way, are older than it shows.
+  // Requires: is_held().
+  void age_by(Duration gap) {
+    sure_from_ -= gap;
+    asked_ -= gap;
+  }
+
   // Whether to ask for another proof now; one is under way at a time.
   bool wants_proof(Instant now, Duration every) const {
     return is_held() && !asks_ && now - std::max(asked_, sure_from_) >= every;

@@ -47,7 +47,6 @@ void AdminRequests::add(Pending pending) {
 
 void AdminRequests::settle(const std::function<bool(const Pending&)>& is_done) {
   if (open_.empty() && refusals_.empty()) return;
-  end_refused();
   std::vector<Done> done;
   std::erase_if(open_, [&](auto& entry) {
     if (!is_done(entry.second)) return false;
@@ -55,6 +54,7 @@ void AdminRequests::settle(const std::function<bool(const Pending&)>& is_done) {
     return true;
   });
   for (const Done& each : done) each(Status());
+  end_refused();  // last, because a refusal does not undo what has been done
 }
 
 void AdminRequests::end_refused() {

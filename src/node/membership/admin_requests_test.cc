@@ -46,6 +46,15 @@ TEST_F(AdminRequestsTest, LeadershipThatHasMovedIsNotMovedOn) {
   EXPECT_EQ(asked(2), 0u);
 }
 
+TEST_F(AdminRequestsTest, WhatIsDoneIsNotReportedAsRefused) {
+  add(AdminKind::kEvict, NodeId(3));
+  requests_.ask(NodeId(1),
+                [&](const AdminRequest& request) { requests_.on_refusal(request.nonce, "no"); });
+  requests_.settle([](const AdminRequests::Pending&) { return true; });
+  ASSERT_TRUE(ended_);
+  EXPECT_TRUE(ended_->ok());
+}
+
 TEST_F(AdminRequestsTest, ARefusalEndsOnlyWhatItIsOf) {
   add(AdminKind::kEvict, NodeId(3));
   const auto is_done = [](const AdminRequests::Pending&) { return false; };

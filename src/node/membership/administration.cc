@@ -94,9 +94,11 @@ void Administration::on_message(Instant now, const Peer& from, const Heading& he
   if (!refused.empty()) node_.peers().post_to(from.id, AdminRefusal{request.nonce, refused});
 }
 
-void Administration::on_message(Instant, const Peer& /*from*/, const Heading& heading,
+void Administration::on_message(Instant, const Peer& from, const Heading& heading,
                                 const AdminRefusal& refusal) {
-  if (node_.accepts(heading)) requests_.on_refusal(refusal.nonce, refusal.reason);
+  // The present leader may have accepted what an earlier one refused.
+  if (!node_.accepts(heading) || from.id != node_.leader()) return;
+  requests_.on_refusal(refusal.nonce, refusal.reason);
 }
 
 }  // namespace ram::node

@@ -114,10 +114,12 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
   if (!stalled(now, member)) {
     // Who leads since a moment ago does not know yet; it is asked again.
     if (!heard_.contains(member)) return {};
+    evicted_.erase(member);
     return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
            " ago; `ram leave` at that node removes it";
   }
-  if (!without(now, member, replica)) {
+  // An accepted eviction goes on when the majority is back, so its repeats must not be refused.
+  if (!evicted_.contains(member) && !without(now, member, replica)) {
     return "the cluster would lose its quorum: a majority of the remaining voters is unreachable";
   }
   evicted_[member] = now;
@@ -268,6 +270,7 @@ std::optional<Configuration> Admission::next_change(Instant now, const Replica& 
   if (auto next = let_go(now, replica)) return next;
   if (auto next = add_joiner(replica)) return next;
   if (auto next = promote(now, replica)) return next;
+  if (auto next = pass_on_vote(now, replica)) return next;
   if (auto next = give_up(now, replica)) return next;
   if (auto next = demote(now, replica)) return next;
   const NodeId surplus = surplus_voter(now, replica);
@@ -352,7 +355,7 @@ bool Admission::may_lose_vote_unasked(Instant now, const Server& server,
   const std::vector<NodeId> standbys = current_standbys(now, replica);
   const bool has_successor = !standbys.empty() && members.voters() <= rules_.voters_max &&
                              has_disk(members.find(standbys.front())->description);
-  return disks_allow_demotion(members, server, has_successor);
+  return disks_allow_demotion(members, server, has_successor, rules_.disk_voters_kept);
 }
 
 // A voter is let go when another has taken its place, if one can. (A leader that leaves is never
@@ -441,6 +444,62 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
   });
   if (takes_one_more && !all_can) return {};
   return next;
+}
+
+// ---- the vote of a voter with a disk that stops ----
+
+// Whether the others tolerate as many failures without that vote, or have a successor for it.
+bool Admission::can_spare_vote(const Configuration& members, NodeId voter) const {
+  const Server* server = members.find(voter);
+  if (server == nullptr || server->role != Role::kVoter || !has_disk(server->description)) {
+    return false;
+  }
+  const size_t voters = members.voters();
+  return voters > kDiskVotersMin && (voters % 2 == 0 || voters > rules_.voters_max) &&
+         disks_allow_demotion(members, *server, /*has_successor=*/false, rules_.disk_voters_kept);
+}
+
+bool Admission::can_succeed(const Configuration& members, const Server& standby,
+                            NodeId voter) const {
+  return standby.id != voter && standby.role == Role::kStandby && may_vote(standby.description) &&
+         has_disk(standby.description) && members.voters() <= rules_.voters_max &&
+         can_spare_vote(with_role(members, standby.id, Role::kVoter), voter);
+}
+
+bool Admission::can_pass_on_vote(Instant now, const Configuration& members, NodeId voter,
+                                 FunctionRef<bool(const Server&)> is_up) const {
+  const auto is_successor = [&](const Server& server) {
+    // A follower does not forget old requests with each heartbeat.
+    const auto leaver = leaving_.find(server.id);
+    const bool stays = leaver == leaving_.end() ||
+                       now - leaver->second.asked > rules_.timeouts.membership_request_lifetime;
+    return stays && !has_crashed(server.id) && is_up(server) && can_succeed(members, server, voter);
+  };
+  return can_spare_vote(members, voter) || std::ranges::any_of(members.servers, is_successor);
+}
+
+// The voter still answers, so its successor is promoted first. In the other order, a successor that
+// is stopped a moment later would leave the cluster with too few voters.
+std::optional<Configuration> Admission::pass_on_vote(Instant now, const Replica& replica) const {
+  if (level_ < kLevelFour) return {};
+  const Configuration& members = replica.latest();
+  const auto answers = [&](NodeId id) {
+    return was_heard(id) && stalled_for(now, id) <= rules_.timeouts.missed_heartbeats;
+  };
+  for (const auto& [id, leaver] : leaving_) {
+    if (id == replica.id() || leaver.when != Leaving::kSoon) continue;
+    if (can_spare_vote(members, id)) {
+      Configuration next = with_role(members, id, Role::kStandby);
+      if (has_live_majority(now, next, replica.id())) return next;
+    } else if (answers(id)) {
+      for (const NodeId standby : current_standbys(now, replica)) {
+        if (answers(standby) && can_succeed(members, *members.find(standby), id)) {
+          return with_role(members, standby, Role::kVoter);
+        }
+      }
+    }
+  }
+  return {};
 }
 
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an

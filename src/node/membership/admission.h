@@ -16,11 +16,13 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "consensus/replica.h"
+#include "node/membership/voter_rules.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
@@ -35,6 +37,7 @@ class Admission {
         owner_timeout{};  // for so long its owners may have keys, wherever it is (node/ephemeral)
     Duration demote_after =
         Duration::max();  // a voter that is silent for so long may lose its vote
+    size_t disk_voters_kept = kDiskVotersMin;  // --keep-voters
   };
 
   explicit Admission(Rules rules) : rules_(rules) {}
@@ -85,6 +88,10 @@ class Admission {
   // in any more, whatever it asked for before. Of use to whoever leads next, too.
   void leave(Instant now, NodeId node, Leaving when);
   bool leaving(NodeId node) const { return leaving_.contains(node); }
+  // Whether a leader can take the vote of `voter`, which stops, from `members`. Any member may ask.
+  // `is_up` says whether a standby is reachable.
+  bool can_pass_on_vote(Instant now, const consensus::Configuration& members, NodeId voter,
+                        FunctionRef<bool(const consensus::Server&)> is_up) const;
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);
@@ -161,6 +168,11 @@ class Admission {
                                                   const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> demote(Instant now,
                                                  const consensus::Replica& replica) const;
+  bool can_spare_vote(const consensus::Configuration& members, NodeId voter) const;
+  bool can_succeed(const consensus::Configuration& members, const consensus::Server& standby,
+                   NodeId voter) const;
+  std::optional<consensus::Configuration> pass_on_vote(Instant now,
+                                                       const consensus::Replica& replica) const;
   std::string source_for(Instant now, NodeId id, Joiner& joiner,
                          const consensus::Replica& replica) const;
 

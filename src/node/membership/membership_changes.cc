@@ -109,6 +109,8 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
     const consensus::Server* then = next.find(server.id);
     if (then != nullptr && then->role != server.role) {
       if (then->role == Role::kVoter) return who(server) + " gets a vote";
+      if (admission_.leaving(server.id))
+        return who(server) + " becomes a standby, because it stops";
       if (may_vote(server.description) && !admission_.stalled(now, server.id)) {
         return who(server) + " becomes a standby, because of --max-voters";
       }
@@ -116,6 +118,11 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
              (may_vote(server.description) ? "unreachable" : "non-voting");
     }
     if (then != nullptr && then->description != server.description) {
+      const auto before = decode_description(server.description);
+      const auto after = decode_description(then->description);
+      if (before && after && before->name != after->name) {
+        return who(server) + " is renamed to " + after->name;
+      }
       const bool adds_disk = has_disk(then->description) && !has_disk(server.description);
       return who(server) + (adds_disk ? " registers its disk" : " registers its watchdog");
     }

@@ -61,7 +61,16 @@ void Membership::turn_stopping(Instant now) {
     departure_.close();
   }
   if (departure_.says_so(now, node_.timeouts())) say_farewell(now, Leaving::kSoon);
-  const bool is_done = !hands_over && node_.leader() && is_idle();
+  // The leader may need this node to commit the changes that move its vote, or another's.
+  const auto can_pass_on_vote = [&](const consensus::Configuration& members) {
+    return node_.machine().level() >= kLevelFour &&
+           admission_.can_pass_on_vote(now, members, node_.id(), [&](const Server& standby) {
+             return !silence_marks_.is_marked(incarnation_of(standby));
+           });
+  };
+  const bool is_done = !hands_over && node_.leader() && is_idle() &&
+                       !can_pass_on_vote(node_.replica().latest()) &&
+                       !can_pass_on_vote(node_.replica().committed());
   const bool lacks_leader = node_.silence(now) >= node_.timeouts().silence;
   if (!departure_.is_overdue(now, node_.timeouts()) && !is_done && !lacks_leader) return;
   snapshots_.stop_sending("this node stops");
@@ -89,7 +98,7 @@ bool Membership::someone_stays(Instant now) const {
 }
 
 void Membership::turn_leaving(Instant now) {
-  if (!departure_.under_way() || restart_.is_starting()) return;
+  if (!departure_.under_way() || (restart_.is_starting() && !restart_.is_withheld())) return;
   if (!restart_.is_over()) {
     node_.log().warning(
         "this node has no member id with which to leave, and keeps its files; `ram evict` at "

@@ -9,9 +9,6 @@
 namespace ram::node {
 namespace {
 
-// With fewer, one damaged disk could lose writes.
-constexpr size_t kDiskVotersKept = 3;
-
 bool is_disk_voter(const consensus::Server& server) {
   return server.role == consensus::Role::kVoter && has_disk(server.description);
 }
@@ -36,11 +33,12 @@ bool disks_allow_promotion(const consensus::Configuration& members,
 }
 
 bool disks_allow_demotion(const consensus::Configuration& members, const consensus::Server& member,
-                          bool has_successor) {
+                          bool has_successor, size_t kept) {
   if (!is_disk_voter(member) || !is_durable(members)) return true;
   const size_t disks = count_disk_voters(members) - 1;
   const bool stays_durable = 2 * disks > members.voters() - 1;
-  return stays_durable && disks + (has_successor ? 1 : 0) >= kDiskVotersKept;
+  // A successor restores the number, so it also helps a cluster that is below `kept`.
+  return stays_durable && (has_successor ? disks + 1 >= kDiskVotersMin : disks >= kept);
 }
 
 }  // namespace ram::node

@@ -4,10 +4,15 @@
 // Pure functions.
 #pragma once
 
+#include <cstddef>
+
 #include "base/level.h"
 #include "consensus/configuration.h"
 
 namespace ram::node {
+
+// With fewer voters that have a disk, one damaged disk could lose writes.
+inline constexpr size_t kDiskVotersMin = 3;
 
 // Whether a majority of the voters have a disk.
 bool is_durable(const consensus::Configuration& members);
@@ -18,8 +23,8 @@ bool disks_allow_promotion(const consensus::Configuration& members,
                            bool replaces_last_voter = false);
 
 // Whether the disks allow the leader to demote or evict `member` unasked. `has_successor`: a
-// standby with a disk is ready to take the vote.
+// standby with a disk is ready to take the vote. Without one, `kept` voters with disks must remain.
 bool disks_allow_demotion(const consensus::Configuration& members, const consensus::Server& member,
-                          bool has_successor);
+                          bool has_successor, size_t kept);
 
 }  // namespace ram::node

@@ -1,6 +1,7 @@
 #include "node/persistence/disk_reports.h"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -15,6 +16,12 @@ namespace {
 
 bool is_own_disk_full(const LocalNode& node) {
   return node.persistence() != nullptr && node.persistence()->is_full();
+}
+
+std::string slow_disk_text(const LocalNode& node) {
+  const auto limit = std::chrono::floor<std::chrono::seconds>(node.timeouts().disk_slow);
+  return " is slow: a write has waited for more than " + std::to_string(limit.count()) +
+         " s; check that volume, or replace the node";
 }
 
 }  // namespace
@@ -35,20 +42,70 @@ DiskStatus::State disk_state_of(const LocalNode& node, const consensus::Server& 
   return described && described->disk ? DiskStatus::State::kOk : DiskStatus::State::kOff;
 }
 
-// ---- full disks ----
+std::vector<std::string> slow_disk_reasons(const LocalNode& node, Instant now) {
+  std::vector<std::string> reasons;
+  for (const auto& [id, until] : node.slow_until()) {
+    const consensus::Server* const server = node.replica().latest().find(id);
+    if (now >= until || server == nullptr || server->role != consensus::Role::kVoter) continue;
+    if (const auto description = decode_description(server->description)) {
+      reasons.push_back("the disk of " + description->name + slow_disk_text(node));
+    }
+  }
+  return reasons;
+}
+
+// ---- full and slow disks ----
+
+DiskReport::State DiskReports::own_state() const {
+  if (is_own_disk_full(node_)) return DiskReport::State::kFull;
+  if (node_.machine().level() < kLevelFour) return DiskReport::State::kOk;
+  if (waited_ >= node_.timeouts().disk_slow) return DiskReport::State::kSlow;
+  if (waited_ >= node_.timeouts().disk_delay) return DiskReport::State::kDelayed;
+  return DiskReport::State::kOk;
+}
+
+// Only the time in which this node ran counts, because it may not have seen a finished sync yet.
+void DiskReports::time_own_disk(Instant now) {
+  const Persistence* const disk = node_.persistence();
+  if (disk == nullptr) return;
+  const Timeouts& timeouts = node_.timeouts();
+  const Duration gap = std::min(now - std::exchange(last_beat_, now), timeouts.own_pause);
+  const bool waits = std::exchange(last_progress_, disk->last_progress()) == disk->last_progress();
+  const bool was_slow = waited_ >= timeouts.disk_slow;
+  waited_ = waits && !disk->is_full() ? waited_ + gap : Duration();
+  if (waited_ >= timeouts.disk_slow) {
+    node_.slow_until()[node_.id()] = now + timeouts.no_quorum;
+    if (was_slow) return;
+    node_.log().warning("the disk of " + disk->found().directory + slow_disk_text(node_));
+  } else if (was_slow && !waits) {
+    node_.log().info("the disk has finished the write that was overdue");
+  }
+}
+
+bool DiskReports::has_better_disk(NodeId member) const {
+  if (node_.slow_until().contains(member)) return false;
+  // As long as this leader takes records, the others commit them without its disk.
+  return !delayed_until_.contains(member) || is_own_disk_full(node_) ||
+         node_.persistence()->leader().is_holding();
+}
 
 void DiskReports::beat(Instant now, IsReachable is_reachable) {
   const consensus::Configuration& latest = node_.replica().latest();
   const auto is_gone = [&](const auto& entry) { return latest.find(entry.first) == nullptr; };
   std::erase_if(members_, is_gone);
   std::erase_if(queries_, is_gone);
-  std::erase_if(node_.full_until(), [&](const auto& entry) { return entry.second <= now; });
+  const auto has_expired = [&](const auto& entry) { return entry.second <= now; };
+  std::erase_if(node_.full_until(), has_expired);
+  std::erase_if(node_.slow_until(), has_expired);
+  std::erase_if(delayed_until_, has_expired);
   for (auto& [id, member] : members_) member.is_asked = false;
 
-  const bool is_full = is_own_disk_full(node_);
-  if (std::exchange(was_full_, is_full) || is_full) {
+  time_own_disk(now);
+  const DiskReport report{{}, own_state()};
+  const bool is_full = report.state == DiskReport::State::kFull;
+  if (std::exchange(was_full_, is_full) || report.state != DiskReport::State::kOk) {
     for (const consensus::Server& server : latest.servers) {
-      if (server.id != node_.id()) node_.peers().post_to(server.id, DiskReport{{}, is_full});
+      if (server.id != node_.id()) node_.peers().post_to(server.id, report);
     }
   }
   write_refusal_ =
@@ -73,17 +130,21 @@ Status DiskReports::find_write_refusal(Instant now, IsReachable is_reachable) co
     if (own == nullptr || !own->is_blocked() || node_.leads()) return {};
     names = node_.options().name;
   }
-  return with_reason(
-      Reason::kDisksFull,
-      Status::unavailable(std::string(kDiskFullOn) + names +
-                          "; writes are refused until space is freed there; not applied"));
+  return with_reason(Reason::kDisksFull,
+                     Status::unavailable(std::string(kDiskFullOn) + names +
+                                         "; delete keys, or free space there; not applied"));
 }
 
 void DiskReports::on_message(Instant now, const Peer& from, const Heading& heading,
                              const DiskReport& report) {
   if (!node_.accepts_from_member(from, heading)) return;
-  if (report.is_full) {
-    node_.full_until()[from.id] = now + node_.timeouts().no_quorum;
+  // A delay counts for a while after the sync, so that a run of slow syncs is one condition.
+  const Instant until = now + node_.timeouts().no_quorum;
+  if (report.state == DiskReport::State::kFull) {
+    node_.full_until()[from.id] = until;
+  } else if (report.state != DiskReport::State::kOk) {
+    (report.state == DiskReport::State::kSlow ? node_.slow_until() : delayed_until_)[from.id] =
+        until;
   } else {
     node_.full_until().erase(from.id);
     if (!report.synced && node_.leads()) node_.replica().lost(now, from.id);  // it has room again
@@ -133,7 +194,7 @@ void DiskReports::serve(Instant now) {
     const bool has_entry =
         node_.applied() >= query.index || node_.replica().term_at(query.index) == query.term;
     if (!has_entry || synced_here() < query.index) return false;
-    node_.peers().post_to(asker, DiskReport{query.index, is_own_disk_full(node_)});
+    node_.peers().post_to(asker, DiskReport{query.index, own_state()});
     return true;
   });
   end_waits(now);

@@ -1,11 +1,13 @@
-// What members tell each other about their disks: which are full, and how far they are synced.
-// A node without a disk takes part too, because its clients write to the disks of the others.
+// What members tell each other about their disks: which are full or slow, and how far they are
+// synced. A node without a disk takes part too, because its clients write to the disks of the
+// others.
 //
 // One thread.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -17,6 +19,8 @@ namespace ram::node {
 DiskStatus disk_status_of(const LocalNode& node, Instant now);
 DiskStatus::State disk_state_of(const LocalNode& node, const consensus::Server& member,
                                 Instant now);
+// For the health: what is wrong and what to do, for each voter whose disk is slow.
+std::vector<std::string> slow_disk_reasons(const LocalNode& node, Instant now);
 
 class DiskReports {
  public:
@@ -36,6 +40,8 @@ class DiskReports {
   void beat(Instant now, IsReachable is_reachable);
   // Not OK while a majority of the voters would need a full disk. Updated with each heartbeat.
   const Status& write_refusal() const { return write_refusal_; }
+  // Whether `member` would lead better than this node, whose disk is delayed or full.
+  bool has_better_disk(NodeId member) const;
 
   void on_message(Instant now, const Peer& from, const Heading& heading, const SyncQuery& query);
   void on_message(Instant now, const Peer& from, const Heading& heading, const DiskReport& report);
@@ -53,6 +59,8 @@ class DiskReports {
     bool is_asked = false;
   };
 
+  void time_own_disk(Instant now);
+  DiskReport::State own_state() const;
   void serve(Instant now);
   LogIndex synced_here() const;
   size_t synced_elsewhere(LogIndex index) const;
@@ -62,6 +70,11 @@ class DiskReports {
   std::vector<Wait> waits_;              // by index
   std::map<NodeId, Synced> members_;     // their answers
   std::map<NodeId, SyncQuery> queries_;  // the oldest unanswered one of each member
+  std::map<NodeId, Instant> delayed_until_;
+  // The disk's last progress at the previous heartbeat, and for how long this node has run since.
+  Instant last_progress_{};
+  Instant last_beat_{};
+  Duration waited_{};
   bool was_full_ = false;
   Status write_refusal_;
 };

@@ -6,6 +6,7 @@
 
 #include "machine/record.h"
 #include "node/membership/membership.h"
+#include "node/persistence/disk_reports.h"
 #include "node/persistence/persistence.h"
 
 namespace ram::node {
@@ -39,7 +40,7 @@ void LeaderDisk::release(FunctionRef<void(SharedBytes& record)> submit) {
   }
 }
 
-void LeaderDisk::beat(Instant now, Membership& membership) {
+void LeaderDisk::beat(Instant now, Membership& membership, const DiskReports& reports) {
   const Persistence& disk = *node_.persistence();
   if (!disk.is_logging()) return;
   if (disk.is_full()) held_since_ = now;
@@ -54,6 +55,8 @@ void LeaderDisk::beat(Instant now, Membership& membership) {
   const consensus::Replica& replica = node_.replica();
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == node_.id() || node_.full_until().contains(server.id)) continue;
+    // An election takes three syncs, and gains nothing if the successor's disk is no better.
+    if (!reports.has_better_disk(server.id)) continue;
     const LogIndex match = replica.match(server.id);
     if (match < replica.commit() || (!takes_no_records && match <= replica.synced_index()))
       continue;

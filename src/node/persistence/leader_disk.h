@@ -1,5 +1,5 @@
 // What a leader does while its own disk is slow or full: it holds back the records for which the
-// log has no room, and hands over to a voter that is up to date.
+// log has no room, and hands over to a voter that is up to date, and has a better disk.
 //
 // One thread.
 #pragma once
@@ -13,6 +13,7 @@
 
 namespace ram::node {
 
+class DiskReports;
 class Membership;
 
 class LeaderDisk {
@@ -26,7 +27,7 @@ class LeaderDisk {
   // Passes on the held records that have room, in their order.
   void release(FunctionRef<void(SharedBytes& record)> submit);
   // With each heartbeat of a leader.
-  void beat(Instant now, Membership& membership);
+  void beat(Instant now, Membership& membership, const DiskReports& reports);
 
  private:
   bool has_room(const SharedBytes& record) const;

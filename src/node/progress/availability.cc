@@ -93,10 +93,11 @@ void Availability::watch_majority(Instant now) {
     // Snapshots come from any member, so another leader would not help.
     const bool installs =
         answers && progress.last_answer().counts == ProgressAnswer::Counts::kSnapshot;
-    // Nor would it with a full disk, and this one can still serve reads.
+    // Nor would it with a full or slow disk, and this one can still serve reads.
     const bool is_full = answers && node_.full_until().contains(id);
+    const bool syncs = answers && node_.replica().is_syncing(id);
     if (!answers) --answering;
-    if (progress.stalled_for() >= patience && !installs && !is_full) --progressing;
+    if (progress.stalled_for() >= patience && !installs && !is_full && !syncs) --progressing;
   }
   const bool others_can_elect = latest.voters() > latest.majority();
   if (progressing >= latest.majority() || !others_can_elect) {

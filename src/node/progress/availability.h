@@ -70,6 +70,10 @@ class Availability {
   bool is_stalled(Instant now, NodeId member) const;
   // Adds the impairments to an otherwise complete status.
   void report(Instant now, NodeStatus& status) const;
+  // Whether any message of `member` has arrived within `patience`.
+  bool is_heard(Instant now, NodeId member, Duration patience) const;
+  // For a node without a leader. Empty: no majority of the voters is connected to it.
+  std::string why_no_leader(Instant now) const;
 
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ProgressQuery& query);

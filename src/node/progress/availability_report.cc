@@ -1,9 +1,12 @@
 // The leader's findings, as it sends them to the other nodes, and as `health` shows them.
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "node/peer/member_description.h"
 #include "node/progress/availability.h"
+#include "node/report/text.h"
 
 namespace ram::node {
 namespace {
@@ -92,6 +95,29 @@ bool Availability::is_stalled(Instant now, NodeId member) const {
   return now < impairments_until_ && std::ranges::any_of(impairments_, [&](const Impairment& one) {
            return one.kind == Impairment::Kind::kStalled && one.node == member;
          });
+}
+
+bool Availability::is_heard(Instant now, NodeId member, Duration patience) const {
+  const std::optional<Instant> heard = node_.peers().last_heard(member);
+  return heard && now - *heard < patience;
+}
+
+std::string Availability::why_no_leader(Instant now) const {
+  const consensus::Configuration& latest = node_.replica().latest();
+  std::vector<std::string> names;
+  bool has_disks = false;
+  for (const consensus::Server& server : latest.servers) {
+    const bool is_connected =
+        server.id == node_.id() || is_heard(now, server.id, node_.timeouts().leaderless_silence);
+    if (server.role != consensus::Role::kVoter || !is_connected) continue;
+    names.push_back(name_of(server.id));
+    has_disks |= has_disk(server.description);
+  }
+  if (names.size() < latest.majority()) return {};
+  return "a majority of the voters is connected (" + as_line(names) +
+         "), but has not elected a leader yet; " +
+         (has_disks ? "each vote waits for a sync, so check their disks, and then their links"
+                    : "check the links between them, in both directions");
 }
 
 void Availability::report(Instant now, NodeStatus& status) const {

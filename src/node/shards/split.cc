@@ -154,7 +154,7 @@ void Split::cancel(Instant now) {
   if (why_cancelled_.empty()) {
     why_cancelled_ = "the nodes of " + log_.split().name + " (" + as_line(names) +
                      ") reported no leader within twice --failover-after; check that they run, "
-                     "and that they reach each other";
+                     "that they reach each other, and that their disks are not slow";
     node_.log().warning("cancelling the split: " + why_cancelled_);
   }
   log_.propose(now, log_.self().in_state(ShardState::kServing));
