@@ -206,8 +206,9 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   const DiskInfo& disk = snapshot.node.disk;
   for (const StatusSnapshot::Sample& sample : snapshot.metrics) {
     // A zero would look like a full disk.
-    const bool is_unknown = disk.state == DiskState::kOff || disk.loading;
-    if (!is_unknown || sample.metric->name != "disk_free_bytes") write_metric(sample, out);
+    const bool is_unknown =
+        sample.metric->name == "disk_free_bytes" && (disk.state == DiskState::kOff || disk.loading);
+    write_metric(is_unknown ? StatusSnapshot::Sample{sample.metric, int64_t{-1}} : sample, out);
   }
   out.family(families::kKeys);
   out.sample({}, snapshot.keys);

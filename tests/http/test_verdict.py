@@ -63,8 +63,6 @@ class Verdict(unittest.TestCase):
 
     def test_a_cluster_becomes_durable_as_advised(self):
         cluster = self.nodes.cluster(3, support.FLAGS)
-        if nodes.DURABLE:
-            return
         for node in cluster:
             node.kill(signal.SIGTERM)
             node.told("--data-dir", str(self.nodes.directory / node.name)).start()

@@ -420,7 +420,7 @@ constexpr Metric kMetrics[] = {
      .help = "The size of the files in the data directory.",
      .of_node = disk_field<&DiskInfo::bytes>},
     {.name = "disk_free_bytes", .section = Section::kPersistence, .measure = Measure::kBytes,
-     .help = "The free space on the data directory's file system; 0 if it is not known.",
+     .help = "The free space on the data directory's file system. Unknown: 0, or NaN in /metrics.",
      .of_node = disk_field<&DiskInfo::free_bytes>},
     {.name = "disk_damaged_files", .section = Section::kPersistence, .measure = Measure::kCount,
      .help = "Files of the data directory that were found deleted, replaced or damaged.",
