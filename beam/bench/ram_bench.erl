@@ -125,7 +125,8 @@ get_cases() ->
         ++ [{"binary", Key, Bytes(Size)} || Size <- [100, 1000, 10000, 20000, 100000]]
         ++ [{"binary in a map", Key, #{body => Bytes(Size)}} || Size <- [10000, 100000]]
         ++ [{"list of maps", Key, lists:map(Row, lists:seq(1, N))} || N <- [13, 100, 130, 1300]]
-        ++ [{"map of integers", Key, maps:from_keys(lists:seq(1, 14000), 1)}].
+        ++ [{"list of integers", Key, lists:seq(1, 20000)},
+            {"map of integers", Key, maps:from_keys(lists:seq(1, 14000), 1)}].
 
 get_times(Key, Value, Milliseconds) ->
     ok = ram:put(Key, Value),

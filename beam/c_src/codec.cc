@@ -32,6 +32,13 @@ Term decode_term(ErlNifEnv* env, const Term* arguments) {
   return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
 }
 
+Term decode_terms(ErlNifEnv* env, const Term* arguments) {
+  const DecodedRun run =
+      decode_run(env, get_bytes(env, arguments[0]), get_unsigned(env, arguments[1]), arguments[2]);
+  return make_tuple(env, enif_make_uint64(env, run.terms), enif_make_uint64(env, run.bytes),
+                    run.list);
+}
+
 Term send_term(ErlNifEnv* env, const Term* arguments) {
   const ErlNifPid to = get_pid(env, arguments[0]);
   enif_send(env, &to, nullptr, arguments[1]);

@@ -8,6 +8,7 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <string>
 
 #include "beam/c_src/call.h"
 #include "beam/c_src/external_format.h"
@@ -19,6 +20,8 @@ namespace {
 constexpr size_t kInlineDecodeBytesMax = 8192;
 // A longer encoding is decoded here only if it has few terms, such as a map with a large binary.
 constexpr size_t kTermsOfLongEncodingMax = 256;
+// A run of terms ends with the one that passes this.
+constexpr size_t kRunBytes = 4096;
 
 // An atom is never freed, and is the same term in every environment.
 class AtomCache {
@@ -47,6 +50,68 @@ class AtomCache {
   std::array<Slot, 256> slots_{};
 };
 
+// About how many nanoseconds the VM needs for these terms. Returns nullopt as soon as that is too
+// long for one step, or at a rare type.
+std::optional<size_t> estimate_decoding(std::string_view in) {
+  constexpr size_t kNanosecondsMax = 500'000;
+  constexpr size_t kPerTerm = 12;
+  constexpr size_t kPerAtom = 120;
+  constexpr size_t kPerHashedKey = 250;
+  constexpr size_t kUnhashedKeysMax = 32;
+  constexpr size_t kPerCharacter = 4;
+  size_t time = 0;
+  while (!in.empty()) {
+    size_t rest = 0;  // of this term's bytes, without its elements
+    switch (const uint64_t tag = take_word(in, 1)) {
+      case kNilExt:
+        break;
+      case kSmallIntegerExt:
+      case kSmallTupleExt:
+        rest = 1;
+        break;
+      case kIntegerExt:
+      case kListExt:
+      case kLargeTupleExt:
+        rest = 4;
+        break;
+      case kNewFloatExt:
+        rest = 8;
+        break;
+      case kSmallBigExt:
+        rest = 1 + take_word(in, 1);
+        break;
+      case kBinaryExt:
+        rest = take_word(in, 4);
+        break;
+      case kStringExt:
+        rest = take_word(in, 2);
+        time += rest * kPerCharacter;
+        break;
+      case kAtomExt:
+      case kSmallAtomUtf8Ext:
+        rest = take_word(in, tag == kAtomExt ? 2 : 1);
+        time += kPerAtom;
+        break;
+      case kMapExt:
+        if (const size_t keys = take_word(in, 4); keys > kUnhashedKeysMax) {
+          time += keys * kPerHashedKey;
+        }
+        break;
+      default:
+        return std::nullopt;
+    }
+    take_bytes(in, rest);
+    time += kPerTerm;
+    if (time > kNanosecondsMax) return std::nullopt;
+  }
+  return time;
+}
+
+AtomCache& atom_cache() {
+  static constinit thread_local AtomCache cache;
+  return cache;
+}
+
 class SmallTermDecoder {
  public:
   SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in, size_t terms_max)
@@ -55,6 +120,12 @@ class SmallTermDecoder {
   std::optional<Term> decode() {
     Term term = 0;
     return read(term, 0) && in_.empty() ? std::optional(term) : std::nullopt;
+  }
+
+  // Decodes the first term, and returns its bytes, or 0 to give up.
+  size_t decode_first(Term& term) {
+    const size_t before = in_.size();
+    return read(term, 0) ? before - in_.size() : 0;
   }
 
  private:
@@ -162,19 +233,46 @@ class SmallTermDecoder {
 std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
   if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return std::nullopt;
   if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return std::nullopt;
-  static constinit thread_local AtomCache cache;
-  if (bytes.size() > kInlineDecodeBytesMax) {
-    charge(env, bytes.size() / kCopyBytesPerPercent);
-    return SmallTermDecoder(env, cache, bytes.substr(1), kTermsOfLongEncodingMax).decode();
-  }
-  charge_codec(env, bytes.size());
-  if (const auto term = SmallTermDecoder(env, cache, bytes.substr(1), SIZE_MAX).decode()) {
-    return term;
+  const bool is_long = bytes.size() > kInlineDecodeBytesMax;
+  is_long ? charge(env, bytes.size() / kCopyBytesPerPercent) : charge_codec(env, bytes.size());
+  SmallTermDecoder decoder(env, atom_cache(), bytes.substr(1),
+                           is_long ? kTermsOfLongEncodingMax : SIZE_MAX);
+  if (const auto term = decoder.decode()) return term;
+  if (is_long) {
+    constexpr size_t kNanosecondsPerPercent = 2000;
+    const std::optional<size_t> time = estimate_decoding(bytes.substr(1));
+    if (!time) return std::nullopt;
+    charge(env, *time / kNanosecondsPerPercent);
   }
   const auto* const data = reinterpret_cast<const unsigned char*>(bytes.data());
   Term term = 0;
   if (enif_binary_to_term(env, data, bytes.size(), &term, 0) != bytes.size()) return std::nullopt;
   return term;
+}
+
+DecodedRun decode_run(ErlNifEnv* env, std::string_view bytes, size_t terms_max, Term list) {
+  // A copy, because the VM needs the mark before each term. It overwrites a byte that is done with.
+  std::string window(1, kExternalMark);
+  window.append(bytes.substr(0, kRunBytes + kInlineDecodeBytesMax));
+  AtomCache& cache = atom_cache();
+  DecodedRun run{.list = list};
+  while (run.terms < terms_max && run.bytes < kRunBytes) {
+    const std::string_view in = std::string_view(window).substr(1 + run.bytes);
+    Term term = 0;
+    size_t used = SmallTermDecoder(env, cache, in, SIZE_MAX).decode_first(term);
+    if (used == 0) {
+      window[run.bytes] = kExternalMark;
+      const auto* const marked = reinterpret_cast<const unsigned char*>(&window[run.bytes]);
+      const size_t with_mark = enif_binary_to_term(env, marked, 1 + in.size(), &term, 0);
+      if (with_mark == 0) break;
+      used = with_mark - 1;
+    }
+    run.list = enif_make_list_cell(env, term, run.list);
+    run.bytes += used;
+    ++run.terms;
+  }
+  charge_codec(env, run.terms == 0 ? window.size() / 4 : run.bytes);
+  return run;
 }
 
 }  // namespace ram::beam

@@ -3,6 +3,7 @@
 // Thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string_view>
 
@@ -16,5 +17,14 @@ inline constexpr char kExternalMark = static_cast<char>(131);
 // As binary_to_term/1, and charges the process for the work. Returns nullopt if `bytes` are not
 // exactly one term, or might take too long for a call that cannot yield.
 std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes);
+
+struct DecodedRun {
+  size_t terms = 0;
+  size_t bytes = 0;
+  Term list = 0;
+};
+
+// As ram_nif:decode_terms/3, and charges the process for the work.
+DecodedRun decode_run(ErlNifEnv* env, std::string_view bytes, size_t terms_max, Term list);
 
 }  // namespace ram::beam

@@ -18,6 +18,7 @@ enum ExternalTag : uint8_t {
   kIntegerExt = 98,
   kAtomExt = 100,
   kSmallTupleExt = 104,
+  kLargeTupleExt = 105,
   kNilExt = 106,
   kStringExt = 107,
   kListExt = 108,

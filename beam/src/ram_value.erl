@@ -12,7 +12,6 @@
 -define(SERIALIZED_BYTES_MAX, (64 bsl 20)).
 -define(OBJECT, 130).
 -define(EXTERNAL, 131).
--define(COMPRESSED, 80).
 
 -spec encode(term()) -> binary().
 encode(Integer) when ?IS_INT64(Integer) ->
@@ -110,18 +109,10 @@ key_of_object(Key, KeyPosition, <<?OBJECT, _/binary>> = Bytes) ->
 key_of_object(Key, _, _) ->
     Key.
 
-%% The NIF is faster for small terms, but only `binary_to_term/2' yields.
 external(External, Otherwise) ->
-    case ram_nif:decode_term(External) of
-        {ok, Term} ->
-            Term;
-        error ->
-            try binary_to_term(External, [used]) of
-                {Term, Used} when Used =:= byte_size(External) -> Term;
-                _ -> Otherwise
-            catch
-                error:badarg -> Otherwise
-            end
+    case ram_external:decode(External) of
+        {ok, Term} -> Term;
+        error -> Otherwise
     end.
 
 %% Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.

@@ -10,7 +10,8 @@ all() ->
      values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
      ordered_keys_have_their_golden_bytes, ordered_keys_compare_as_their_terms_do,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
-     random_values_decode, terms_decode_as_the_vm_decodes_them].
+     random_values_decode, terms_decode_as_the_vm_decodes_them,
+     large_terms_decode_as_the_vm_decodes_them, large_terms_decode_in_many_steps].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -172,3 +173,29 @@ terms_decode_as_the_vm_decodes_them(_) ->
     [?assertEqual(try binary_to_term(Bytes) catch error:badarg -> Bytes end,
                   ram_value:decode(Bytes), Bytes)
      || Bytes <- Malformed ++ Encoded ++ Cut].
+
+large_terms_decode_as_the_vm_decodes_them(_) ->
+    Many = [ram_test:term(2) || _ <- lists:seq(1, 2000)],
+    Large = [Many, list_to_tuple(Many), maps:from_list(lists:enumerate(Many)), Many ++ tail,
+             rand:bytes(30000), binary_to_list(rand:bytes(30000)), <<1:240001>>, 1 bsl 240000,
+             fun() -> Many end, nested(20000), gb_sets:from_list(lists:seq(1, 10000))],
+    Terms = lists:append([[Term, {first, Term, last}, [Term, 1 | Term], #{Term => Term}]
+                          || Term <- Large]),
+    Encoded = [term_to_binary(Term) || Term <- Terms],
+    Twice = <<131, 116, 2:32, 106, 106, 106, 109, 30000:32, 0:240000>>,  % the key [] is repeated
+    [?assert(try binary_to_term(Bytes, [used]) of
+                 {Term, Used} when Used =:= byte_size(Bytes) -> {ok, Term};
+                 _ -> error
+             catch
+                 error:badarg -> error
+             end =:= ram_external:decode(Bytes))
+     || Whole <- [Twice, term_to_binary(Many, [compressed]) | Encoded],
+        Bytes <- [Whole, <<Whole/binary, 0>>, binary:part(Whole, 0, byte_size(Whole) - 1)]].
+
+%% A time slice has 4,000 reductions. `binary_to_term/1' would take this megabyte in one.
+large_terms_decode_in_many_steps(_) ->
+    Bytes = term_to_binary({ok, #{rows => [#{id => N} || N <- lists:seq(1, 70000)]}}),
+    {_, Before} = process_info(self(), reductions),
+    {ok, _} = ram_value:decode(Bytes),
+    {_, After} = process_info(self(), reductions),
+    ?assert((After - Before) div 4000 > byte_size(Bytes) div 20000).

@@ -36,6 +36,7 @@ connect() ->
     connect().
 
 obey(Workers) ->
+    ok = io:setopts([list]),  % Elixir chooses binaries
     case io:get_line("") of
         "pause\n" -> prep_stop(Workers), io:format("paused~n");
         "check\n" -> reporting(fun check/0), io:format("checked~n");
