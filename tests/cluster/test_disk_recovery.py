@@ -119,14 +119,9 @@ class Recover(DiskTest):
         survivor.kill()
         ahead.kill()
 
-        copy = self.nodes.directory / "copy"
-        copy.mkdir()
-        for path in self.files(ahead, "*.damaged"):
-            path.rename(copy / path.stem)
-        reader = self.nodes.add(ahead.name, *nodes.free_ports(2), flags=("--data-dir", str(copy)))
-        wait_no_quorum(reader.start())
         dump = self.nodes.directory / "lost.ram"
-        code, _, error = nodes.run("dump", f"127.0.0.1:{reader.client_port}", "--stale", "-o", dump)
+        code, _, error = nodes.run("dump", "--data-dir", self.nodes.directory / ahead.name,
+                                   "--damaged", "-o", dump)
         self.assertEqual(code, 0, error)
         self.assertIn(b"only copy", dump.read_bytes())
 

@@ -351,15 +351,44 @@ class Dump(unittest.TestCase):
         self.ram(*words)  # an empty cluster has one
         self.assertIn(b"ram dump whole, keys: 0", self.file.read_bytes())
 
-    def test_a_dump_that_is_refused_leaves_that_of_another_alone(self):
+    def test_a_dump_that_is_refused_leaves_no_file(self):
         node = self.one_node()
-        part = self.file.with_name(self.file.name + ".part")
-        part.write_text("what the other has so far", encoding="ascii")
         with node.connect() as other:
             other.call("RAM.DUMP", "START")
             said = self.ram("dump", f"127.0.0.1:{node.client_port}", "--output", self.file, code=1)
         self.assertIn("another client is running a dump", said)
-        self.assertEqual(part.read_text(encoding="ascii"), "what the other has so far")
+        self.assertEqual(list(self.nodes.directory.glob("dump.ram*")), [])
+
+    def test_two_dumps_to_one_name_do_not_mix(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(nodes.PATIENCE)
+        slow = self.begin([nodes.BINARY, "dump", f"127.0.0.1:{listener.getsockname()[1]}",
+                           "--output", self.file], env=nodes.ENVIRONMENT)
+        with listener.accept()[0] as node, node.makefile("rb") as asked:
+            self.assertIn(b"START\r\n", asked)  # reads up to that line
+            node.sendall(b"+OK\r\n")
+            self.assertIn(b"NEXT\r\n", asked)
+            self.ram("dump", f"127.0.0.1:{self.one_node().client_port}", "--output", self.file)
+            quick = self.file.read_bytes()
+            node.sendall(b"$4\r\nslow\r\n")
+            self.assertIn(b"NEXT\r\n", asked)
+            self.assertEqual(self.file.read_bytes(), quick)
+            node.sendall(b"$-1\r\n")
+            self.assertEqual(slow.wait(nodes.PATIENCE), 0)
+        self.assertEqual(self.file.read_bytes(), b"slow")
+
+    def test_a_dump_is_private_whatever_was_left_beside_it(self):
+        address = f"127.0.0.1:{self.one_node().client_port}"
+        other = self.nodes.directory / "other"
+        other.write_text("not a dump", encoding="ascii")
+        other.chmod(0o644)
+        for link in (pathlib.Path.symlink_to, pathlib.Path.hardlink_to):
+            part = self.file.with_name(self.file.name + ".part")
+            part.unlink(missing_ok=True)
+            link(part, other)
+            self.ram("dump", address, "--output", self.file)
+            self.assertEqual(self.file.lstat().st_mode, 0o100600)
+            self.assertEqual(other.read_text(encoding="ascii"), "not a dump")
 
     def test_the_first_format_is_read_for_ever(self):
         target = self.one_node()
