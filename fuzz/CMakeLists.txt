@@ -31,7 +31,7 @@ foreach(target IN ITEMS
 endforeach()
 ram_fuzz(NAME fuzz_data_directory
   SOURCES data_directory_fuzz.cc ${PROJECT_SOURCE_DIR}/src/disk/testing/simulated_file_system.cc
-  DEPENDS disk CORPUS corpus/data_directory)
+  DEPENDS node CORPUS corpus/data_directory)
 
 if(TARGET fuzz_frame AND NOT RAM_FUZZ)
   add_test(NAME fuzz_frame_long_inputs
