@@ -303,10 +303,10 @@ TEST(StatusReport, ARestartIsAllowedByCodes) {
 TEST(StatusReport, ListsEachReasonAndNoteAsText) {
   const StatusReport report(
       array({text("health"), text("down"), text("health_codes"), text("copy,no-join"),
-             text("health_advice"), text("copy: /a | b: c\x1b is a copy; stop | no-join: add one")}),
+             text("health_advice"), text("copy: /a | b: c\x1b is a copy; stop | no-join: add it")}),
       array({}));
   EXPECT_THAT(report.table(), HasSubstr("\nreason  copy: /a | b: c\\x1b is a copy; stop\n"
-                                        "note    no-join: add one\n"));
+                                        "note    no-join: add it\n"));
 }
 
 TEST(TableSizes, AreReadFromInfoKeyspace) {
