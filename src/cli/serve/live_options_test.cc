@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <memory>
+
+#include "ram/node.h"
 #include "resp/session/options.h"
 
 namespace ram::cli {
@@ -13,12 +16,14 @@ class LiveOptionsTest : public testing::Test {
     return options_.change(values, front_).message();
   }
   std::string get(std::string_view wanted) const {
-    for (const auto& [name, value] : options_.all()) {
+    for (const auto& [name, value] : options_.all(*node_)) {
       if (name == wanted) return value;
     }
     return "none";
   }
 
+  const std::unique_ptr<Node> node_ =
+      *Node::start({.cluster_listen = "127.0.0.1:0", .log_from = Severity::kError});
   LiveOptions options_{ServeOptions(), 100};
   resp::FrontOptions front_;
 };
