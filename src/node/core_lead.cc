@@ -88,7 +88,8 @@ void NodeCore::heartbeat(Instant now) {
                                            node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
-  membership_.meetings().beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
+  membership_.meetings().beat(now,
+                              [this](NodeId member) { return reporter_.is_reachable(member); });
   beat_shards(now);
   admin_.ask_leader(now);
   const bool leads = node_.leads() && node_.leader_watch().led();
