@@ -75,4 +75,8 @@ check() ->
       end, Files).
 
 reporting(Fun) ->
-    try Fun() catch Class:Reason:Stack -> io:format("failed ~0p~n", [{Class, Reason, Stack}]) end.
+    try
+        Fun()
+    catch
+        Class:Reason:Stack -> io:format("failed ~0p~n", [{Class, Reason, Stack, ram:status()}])
+    end.
