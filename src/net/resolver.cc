@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/named_thread.h"
+#include "base/pin_library.h"
 #include "net/loop.h"
 #include "net/text.h"
 
@@ -120,6 +121,7 @@ void Resolver::ask(const Address& address, Answer answer) {
       if (const std::shared_ptr<Inside> self = asker.lock()) self->tell(result);
     });
   };
+  pin_library();  // the thread may outlive the node
   // Not libuv's pool, which aborts if it cannot start its threads, or is used during exit().
   Result<SizedThread> thread = ++lookups <= kLookupsMax
                                    ? try_named_thread("ram-resolve", look_up)

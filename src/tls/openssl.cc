@@ -8,6 +8,8 @@
 #include <atomic>
 #include <string>
 
+#include "base/pin_library.h"
+
 namespace ram::tls {
 namespace {
 
@@ -29,6 +31,7 @@ void await_openssl_users() {
 Status start_openssl() {
   const OpenSslUse use;
   if (!use) return Status::unavailable(std::string(kOpenSslHasShutDown));
+  pin_library();  // OpenSSL cannot be made to forget await_openssl_users()
   // Its atexit handler would run before the destructor of a global Node, which still needs TLS. The
   // flag has no effect if the program has used OpenSSL already.
   static const bool is_started = OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1 &&
