@@ -124,7 +124,9 @@ Node::~Node() {
   // In a child of fork(), its thread cannot be joined, and its locks may be held for ever.
   // `held_shares` then keeps all of it.
   if (inside_.use_count() == 0 || inside_->home.is_elsewhere()) return;
-  if (!inside_->runtime->may_stop_here()) detail::abort_with(kDestroyedInCallback, {});
+  if (!inside_->runtime->may_stop_here() || Inside::listened_here == inside_.get()) {
+    detail::abort_with(kDestroyedInCallback, {});
+  }
   (void)stop();
   {
     const std::lock_guard lock(inside_->listening);

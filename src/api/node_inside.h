@@ -65,6 +65,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   // Held, shared, around listeners that run on other threads than the node's. They may call the
   // program's Node, whose destructor therefore waits for this.
   mutable std::shared_mutex listening;
+  // The node whose `listening` this thread holds, the innermost one; or null.
+  static inline thread_local const void* listened_here = nullptr;
 
   // Calls `look` with a Moment, unless the node has been destroyed since a passage was open: its
   // store is empty then. `look` returns a Result or a Status.

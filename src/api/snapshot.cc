@@ -53,6 +53,27 @@ Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
 
 // ---- a snapshot, then its changes ----
 
+namespace {
+
+// The node's destructor waits for this scope, or aborts if it runs inside it.
+class ListenerScope {
+ public:
+  explicit ListenerScope(const Table& table)
+      : lock_(TableAccess::inside(table).listening),
+        current_(TableAccess::inside(table).listened_here),
+        outer_(std::exchange(current_, &TableAccess::inside(table))) {}
+  ListenerScope(const ListenerScope&) = delete;
+  ListenerScope& operator=(const ListenerScope&) = delete;
+  ~ListenerScope() { current_ = outer_; }
+
+ private:
+  const std::shared_lock<std::shared_mutex> lock_;
+  const void*& current_;
+  const void* const outer_;
+};
+
+}  // namespace
+
 // Changes come on the node's watch thread. This has a thread of its own to start over on, because
 // that waits for as long as the node has no quorum.
 struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
@@ -90,7 +111,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
 
   // One try after an interruption. Nothing: there is no point in another.
   std::optional<Status> start_over(const std::stop_token& stop) {
-    const std::shared_lock lock(TableAccess::inside(table).listening);
+    const ListenerScope scope(table);
     Node& node = TableAccess::node(table);
     const bool has_stopped = node.status().status().code() == Code::kUnavailable;
     if (has_stopped) return std::nullopt;
@@ -161,7 +182,7 @@ Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
                                           const WatchOptions& options) {
   if (Status status = inside(table).may_block(); !status.ok()) return status;
   if (Status status = check_read(table.name(), followed.topic.key); !status.ok()) return status;
-  const std::shared_lock lock(inside(table).listening);
+  const ListenerScope scope(table);
   SnapshotWatch result;
   result.inside_ = std::make_unique<SnapshotWatch::Inside>(table, std::move(followed));
   SnapshotWatch::Inside& watch = *result.inside_;

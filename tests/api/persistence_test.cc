@@ -119,9 +119,16 @@ TEST_F(DataDir, TheLockOfACrashedProcessIsFreeAtOnce) {
   const auto first = start(options);
   const auto held = Lock::try_acquire(first->table("locks"), "job", "first");
   ASSERT_TRUE(held.ok() && held->has_value());
-  std::filesystem::copy(options.data_dir, root_ + "/crashed");
-  options.data_dir = root_ + "/crashed";
+  const std::string crashed = root_ + "/crashed";
+  ASSERT_TRUE(eventually([&] {
+    std::filesystem::remove_all(crashed);
+    std::error_code was_renamed_meanwhile;
+    std::filesystem::copy(options.data_dir, crashed, was_renamed_meanwhile);
+    return !was_renamed_meanwhile;
+  }));
+  options.data_dir = crashed;
   const auto second = start(options);
+  ASSERT_EQ(second->status()->disk.start, DiskStart::kResumed);
   const auto taken = Lock::try_acquire(second->table("locks"), "job", "second");
   ASSERT_TRUE(taken.ok());
   EXPECT_TRUE(taken->has_value());

@@ -207,6 +207,17 @@ TEST(SnapshotsDeathTest, AWatchThatItsOwnCallbackDestroysEndsTheProcessWithItsRe
   EXPECT_DEATH(destroy_in_callback(false), "destroyed in one of its own callbacks");
 }
 
+TEST(SnapshotsDeathTest, ANodeThatOnSnapshotDestroysEndsTheProcessWithItsReason) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto destroy_in_callback = [] {
+    TestCluster cluster(1);
+    (void)cluster[0].table("t").follow(
+        "", {.on_snapshot = [&cluster](const Snapshot&) { cluster.destroy(0); },
+             .on_change = [](const Change&) {}});
+  };
+  EXPECT_DEATH(destroy_in_callback(), "a node was destroyed in one of its own callbacks");
+}
+
 TEST(SnapshotsOfACluster, AWatchResumesOnAnotherNodeWithoutASnapshot) {
   TestCluster cluster(2);
   Table table = cluster[0].table("t");
