@@ -23,6 +23,22 @@ std::error_code find_kept_name(FileSystem& files, std::string& name) {
   return {};
 }
 
+// Frees the space after the last batch of each segment, once. The files keep their lengths and read
+// as zeros there, so this is safe before the manifest changes, for which there may be no room.
+bool free_unused_space(FileSystem& files, IoErrors& errors, std::vector<Segment>& segments) {
+  for (Segment& segment : segments) {
+    if (segment.room() == 0) continue;
+    const std::string name = segment_name(segment.number);
+    std::error_code error = files.erase_range(name, segment.used, segment.bytes);
+    if (!error) error = files.sync(name);
+    files.close(name);
+    segment.bytes = segment.used;
+    if (error != std::errc::no_such_file_or_directory) errors.attempt(error, "erase", name);
+    if (!errors.failure().ok()) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 void LogWriter::reset(Inventory inventory) {
@@ -33,6 +49,10 @@ void LogWriter::reset(Inventory inventory) {
 
 bool LogWriter::resume(uint64_t starts) {
   if (!close_log() || !delete_removed_manifest()) return false;
+  if (files_.free_bytes() < sizes_.reserve_bytes &&
+      !free_unused_space(files_, errors_, stored_.manifest.segments)) {
+    return false;
+  }
   log_ = stored_.manifest;
   log_.starts = starts;
   std::vector<std::string> unused;

@@ -220,7 +220,7 @@ class FullDisk(Disks):
             wait_info(node, "ram_disk", "full")
             wait_logged(node, "is full; free some space")
 
-        # An election needs no room, and a node that starts waits for it.
+        # An election needs no room. A restart leaves too little for the next snapshot.
         leader = nodes.leader_of(cluster)
         leader.kill()
         others = [node for node in cluster if node is not leader]
@@ -255,6 +255,15 @@ class FullDisk(Disks):
             self.mounts[node].free()
         self.assertEqual(load.result()[0], 0, load.result())
         self.assertEqual(ask(node, "GET", "a"), b"1")
+
+    def test_a_node_starts_without_a_free_byte(self):
+        node, = self.cluster(1, mounts.Tmpfs)
+        self.write(node)
+        node.kill()
+        self.mounts[node].fill()
+        self.assert_complete([node.start()])
+        self.write(node)
+        self.assert_resumes([node])
 
     def test_a_snapshot_without_room_fails_and_leaves_no_file(self):
         node, = self.cluster(1, mounts.Tmpfs)
