@@ -19,6 +19,9 @@ namespace {
 
 // Only the head of a request is read, and libmicrohttpd refuses a longer one than this.
 constexpr size_t kRequestBytesMax = size_t{64} << 10U;
+// While libmicrohttpd is busy, it queues the sockets that it is given without a limit. So a relay
+// outlives its client until that socket is closed, and relays are limited too.
+constexpr size_t kRelaysPerConnection = 3;
 
 }  // namespace
 
@@ -63,8 +66,8 @@ void TlsGateway::accept(std::unique_ptr<net::Stream> client) {
   Relay& relay = *(relays_[id] = std::make_unique<Relay>(loop_));
   relay.client = std::move(client);
   relay.first_bytes.start(options_.silence_max, [this, id] { drop(id); });
-  const auto on_data = [this, &relay](std::string_view bytes) {
-    if (relay.server == nullptr && !connect(relay)) {
+  const auto on_data = [this, id, &relay](std::string_view bytes) {
+    if (relay.server == nullptr && !connect(id, relay)) {
       relay.client->finish(options_.silence_max);
       return bytes.size();
     }
@@ -89,7 +92,8 @@ void TlsGateway::accept(std::unique_ptr<net::Stream> client) {
 }
 
 // From here on, libmicrohttpd times the request.
-bool TlsGateway::connect(Relay& relay) {
+bool TlsGateway::connect(int id, Relay& relay) {
+  if (relays_.size() > kRelaysPerConnection * options_.connections_max) return false;
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()) != 0) return false;
   for (const int end : ends) (void)fcntl(close_in_children(end), F_SETFD, FD_CLOEXEC);
@@ -100,7 +104,10 @@ bool TlsGateway::connect(Relay& relay) {
     client.write(bytes);
     return bytes.size();
   };
-  const auto on_closed = [this, &client](std::string_view) { client.finish(options_.silence_max); };
+  const auto on_closed = [this, id, &client](std::string_view) {
+    if (client.closed()) return drop(id);
+    client.finish(options_.silence_max);
+  };
   relay.server->start({.on_data = on_data, .on_closed = on_closed});
   options_.serve(ends[1], client.peer(), client.sealed());
   return true;
@@ -108,7 +115,15 @@ bool TlsGateway::connect(Relay& relay) {
 
 void TlsGateway::drop(int id) {
   limiter_.leave(id);
-  relays_.erase(id);
+  const auto found = relays_.find(id);
+  if (found == relays_.end()) return;
+  const Relay& relay = *found->second;
+  if (relay.server == nullptr || relay.server->closed()) {
+    relays_.erase(found);
+    return;
+  }
+  relay.client->close();
+  relay.server->finish(options_.silence_max);
 }
 
 }  // namespace ram::http

@@ -48,7 +48,7 @@ class TlsGateway {
   struct Relay;
 
   void accept(std::unique_ptr<net::Stream> client);
-  bool connect(Relay& relay);
+  bool connect(int id, Relay& relay);
   void drop(int id);
 
   Log& log_;
