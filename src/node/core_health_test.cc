@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "node/report/event_watch.h"
+#include "node/report/verdict.h"
 #include "node/testing/test_village.h"
 
 namespace ram::node {
@@ -214,6 +215,19 @@ TEST(CoreHealth, AnUnreachableStandbyIsReportedButDegradesNothing) {
   const size_t asked = (standby + 1) % 6;
   EXPECT_EQ(cluster.take(asked), Events{named_event("member-lost", standby)});
   EXPECT_TRUE(cluster.status(asked).unreachable_voters.empty());
+}
+
+// After a restart, the table of a shard may be in the part of the log that is not applied yet.
+TEST(CoreHealth, OnlyACurrentNodeReportsThatItsShardHasLostItsData) {
+  const auto health_in = [](NodeState state) {
+    NodeStatus status;
+    status.state = state;
+    status.role = NodeRole::kFollower;
+    judge(status, std::vector<Finding>{{HealthCode::kShardUnserved, "in doubt", "repair it"}});
+    return status.health;
+  };
+  EXPECT_EQ(health_in(NodeState::kJoining), Health::kDegraded);
+  EXPECT_EQ(health_in(NodeState::kOk), Health::kDown);
 }
 
 }  // namespace

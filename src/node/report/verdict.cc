@@ -157,10 +157,9 @@ void node::judge(NodeStatus& status, std::span<const Finding> findings) {
   judge_state(status, /*is_explained=*/std::ranges::any_of(findings, [](const Finding& found) {
                 return found.code == HealthCode::kCopy || found.code == HealthCode::kWrongCluster;
               }));
-  const bool is_up = status.health != Health::kDown;
   for (const Finding& found : findings) {
     // A node that is not current may only lack the table of its shard so far.
-    if (found.code == HealthCode::kShardUnserved && !is_up) continue;
+    if (found.code == HealthCode::kShardUnserved && status.state != NodeState::kOk) continue;
     add_health_reason(status, found.code, found.summary, found.advice);
   }
   judge_voters(status);
