@@ -160,7 +160,8 @@ void links(ControlCall& call, Reply&) {
 
 void write_state(const Topology& topology, Reply& reply) {
   if (topology.why_unlisted.code() == Code::kJoining) return refuse_topology(topology, reply);
-  const bool is_ok = serves_keys(topology.status);
+  // A stopping node lists no shard if it has no other node to send its clients to.
+  const bool is_ok = serves_keys(topology.status) && !topology.shards.empty();
   size_t nodes = 0;
   for (const ListedShard& shard : topology.shards) nodes += shard.nodes.size();
   std::string text = is_ok ? "cluster_state:ok\r\n" : "cluster_state:fail\r\n";
