@@ -34,9 +34,14 @@ read_for_update(Table, Key, Deadline) ->
     Epoch = ram_nif:epoch(),
     {Stored, Change} = read(Table, Key, Deadline),
     case ram_nif:epoch() of
-        Epoch -> {Stored, [{if_epoch, Epoch}, {if_unchanged, Table, Key, Change}]};
+        Epoch -> {Stored, [{if_epoch, Epoch}, condition(Table, Key, Stored, Change)]};
         _ -> read_for_update(Table, Key, Deadline)
     end.
+
+%% An absent key shares its last change with other keys and whole tables, by a hash. If one of
+%% those is busy, `if_unchanged' never holds.
+condition(Table, Key, none, _) -> {if_absent, Table, Key};
+condition(Table, Key, _, Change) -> {if_unchanged, Table, Key, Change}.
 
 %% @doc Reads what this node has applied.
 -spec read_now(binary(), binary()) -> {stored(), ram_nif:revision()}.

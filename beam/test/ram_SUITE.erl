@@ -12,6 +12,7 @@ all() ->
      many_atoms_keep_their_own_values,
      tables_are_separate, raw_tables_convert_nothing, keys_expire, ttls_are_kept_or_replaced,
      concurrent_updates_add_up, an_exception_in_update_is_the_callers,
+     other_writes_do_not_conflict_with_a_new_key,
      a_queued_update_times_out_without_a_late_reply, no_reply_comes_late,
      a_transaction_sees_its_own_writes, an_exception_aborts_a_transaction,
      a_transaction_never_sees_two_revisions, a_transaction_that_always_conflicts_gives_up,
@@ -158,6 +159,17 @@ an_exception_in_update_is_the_callers(_) ->
     ok = ram:put(key, 1),
     ?assertExit(mine, ram:update(key, 0, fun(_) -> exit(mine) end)),
     ?assertEqual(1, ram:get(key)).
+
+%% Locks, names and fills are taken on these conditions, too. Clearing a table changes the last
+%% change of every absent key, as each write to a table does for one absent key in 4,096.
+other_writes_do_not_conflict_with_a_new_key(_) ->
+    ok = ram:put(other, 1),
+    Deadline = ram_deadline:in(60000),
+    {none, Conditions} = ram_node:read_for_update(<<"new">>, <<"key">>, Deadline),
+    Create = Conditions ++ [{put, <<"new">>, <<"key">>, <<"value">>}],
+    ok = ram:clear(#{}),
+    ?assertMatch({ok, _, _}, ram_node:commit(Create, Deadline)),
+    ?assertEqual(conflict, ram_node:commit(Create, Deadline)).
 
 a_queued_update_times_out_without_a_late_reply(_) ->
     ok = ram:put(key, 0),
