@@ -14,6 +14,7 @@
 -define(LOADING_TICK_MS, 10).
 -define(QUORUM_TICK_MS, 50).
 -define(SURVEY_TIMEOUT_MS, 2000).
+-define(VOTERS_FOR_ONE_FAILURE, 3).
 
 -type result() :: ok | {error, term()}.
 
@@ -193,12 +194,14 @@ status() ->
     case {ram_node:status(), ram_node:members()} of
         {#{leader := Leader, health_codes := Codes} = Status, Members} when is_list(Members) ->
             Others = ram_cluster:other_clusters(),
+            Voters = names([Member || #{voter := true} = Member <- Members]),
+            Notes = [other_cluster || Others =/= []] ++ [few_voters || are_too_few(Voters)],
             Status#{leader := case Leader of <<>> -> undefined; _ -> name(Leader) end,
                     waiting_for := waiting_for(Status),
                     health_reason := health_reason(Status),
-                    health_codes := lists:uniq(Codes ++ [other_cluster || Others =/= []]),
+                    health_codes := lists:uniq(Codes ++ Notes),
                     members => names(Members),
-                    voters => names([Member || #{voter := true} = Member <- Members]),
+                    voters => Voters,
                     other_clusters => Others};
         {{error, overloaded, Text}, _} ->
             ram_error:raise({not_applied, overloaded}, Text);
@@ -208,6 +211,13 @@ status() ->
               other_clusters => [], waiting_for => Why, health => down, health_codes => [],
               health_reason => <<"this node is stopped; it waits for ", Why/binary>>}
     end.
+
+%% The node itself cannot tell: it does not know `expect', and its list has only running members.
+are_too_few(Voters) ->
+    Expect = ram_config:expect(),
+    Wanted = min(Expect, application:get_env(ram, max_voters, Expect)),
+    is_integer(Expect) andalso Wanted >= ?VOTERS_FOR_ONE_FAILURE andalso
+        Voters =/= [] andalso length(Voters) < ?VOTERS_FOR_ONE_FAILURE.
 
 health_reason(#{health_reason := Reason, waiting_for := <<>>}) ->
     ram_wording:translate(Reason);

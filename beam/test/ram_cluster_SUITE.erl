@@ -12,7 +12,7 @@
 all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
-     no_cluster_is_started_beside_a_paused_member,
+     no_cluster_is_started_beside_a_paused_member, fewer_voters_than_expected_are_noted,
      a_survivor_recovers, nothing_read_before_a_recovery_is_used_after_it,
      a_bootstrap_logs_no_warning, distribution_may_start_after_the_application,
      names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
@@ -88,6 +88,15 @@ nodes_that_connect_late_form_one_cluster(_) ->
     ok = erpc:receive_response(Early),
     await_members(Vms),
     ?assertEqual([1, 1, 1, 1], on_all(Vms, fun() -> ram:get(key) end)).
+
+fewer_voters_than_expected_are_noted(_) ->
+    [A, B, C] = Vms = start_all([a, b, c], #{expect => 3}),
+    HasNote = fun() -> lists:member(few_voters, map_get(health_codes, status(A))) end,
+    ok = call(A, ram, start_cluster, [name([A, B])]),
+    ?assert(HasNote()),
+    ok = call(A, ram, add_node, [name(C)]),
+    await_members(Vms),
+    eventually(fun() -> not HasNote() end).
 
 a_rolling_deploy_under_new_names_keeps_the_data(_) ->
     Settings = #{expect => 2},
