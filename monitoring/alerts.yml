@@ -20,12 +20,15 @@ groups:
           description: "Restart it; it rejoins and catches up by itself."
 
       # The series of a node vanish with it, so the rules below see nothing when all nodes are down.
-      # With service discovery even `up` vanishes; the last line stands in for it.
+      # With service discovery even `up` vanishes; the last lines stand in for it, for a job and
+      # for one of its shards.
       - alert: RamClusterDown
         expr: >-
           (max by (job, shard) (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
           or up and on (job) last_over_time(ram_info[1d]))
-          or on (job) 0 * max by (job, shard) (last_over_time(ram_info[1h]))) == 0
+          or on (job) 0 * max by (job, shard) (last_over_time(ram_info[1h]))
+          or 0 * max by (job, shard) (last_over_time(up{shard!=""}[1h])
+          and on (job) last_over_time(ram_info[1h]))) == 0
         for: 30s
         labels: {severity: critical}
         annotations:

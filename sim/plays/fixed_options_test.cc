@@ -5,6 +5,7 @@
 #include <chrono>
 #include <string>
 
+#include "node/membership/fixed_options.h"
 #include "sim/plays/test_play.h"
 #include "store/reading.h"
 #include "value/transaction_codec.h"
@@ -80,6 +81,10 @@ TEST(FixedOptions, OneOfSeveralMembersKeepsTheClusters) {
   restart_to_adopt(s.at(0));
   ASSERT_TRUE(s.settle());
   EXPECT_EQ(failover_of(s.at(0)), failover_of(s.at(1))) << "two members have different times";
+  EXPECT_NE(
+      node::ignored_options_note(s.at(0).core().node())
+          .find("--adopt-options had no effect, because this node did not restart as the only"),
+      std::string::npos);
   EXPECT_EQ(s.failure(), "");
 }
 

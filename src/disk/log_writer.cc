@@ -147,6 +147,15 @@ uint64_t LogWriter::choose_segment_bytes() {
   free_bytes_ = files_.free_bytes();
   const uint64_t usable = free_bytes_ - std::min(free_bytes_, sizes_.reserve_bytes);
   if (usable >= sizes_.segment_bytes) return sizes_.segment_bytes;
+  // A half-used last segment counts as a full disk. If a further snapshot would free nothing, only
+  // a segment that adds the missing part ends that state.
+  const uint64_t room = summary().room;
+  uint64_t unsaved = 0;
+  for (const Segment& segment : log_.segments) unsaved += segment.used - segment.begin;
+  if (room > 0 && room <= sizes_.segment_bytes / 4 * 3 && unsaved <= sizes_.reserve_bytes) {
+    const uint64_t missing = sizes_.segment_bytes - room;
+    if (usable >= missing + log_.snapshot_bytes) return missing - missing % sizes_.page_bytes;
+  }
   const bool is_enough =
       summary().room == 0 && usable > sizes_.reserve_bytes + sizes_.reserve_bytes / 4;
   return is_enough ? usable - usable % sizes_.page_bytes : 0;

@@ -215,6 +215,27 @@ TEST_F(Upkeep, SegmentsLeaveRoomForTheSnapshotThatFreesThem) {
   EXPECT_FALSE(directory_.is_full());
 }
 
+TEST_F(Upkeep, AHalfUsedOnlySegmentGetsAShortSuccessorAfterASnapshot) {
+  SimulatedFileSystem files;
+  files.set_capacity(kTestSizes.segment_bytes + 2500);
+  TestDirectory directory(files);
+  directory.bootstrap();
+  const Strings written(3, "small");
+  for (size_t index = 1; index <= written.size(); ++index) {
+    directory.add(index, "small");
+    directory.settle();
+  }
+  directory.save(written);
+  directory.settle();
+  ASSERT_EQ(directory.snapshot_state(), SnapshotState::kSaved);
+  ASSERT_TRUE(directory.is_full());
+  files.set_capacity(files.used_bytes() + kTestSizes.reserve_bytes + kTestSizes.segment_bytes -
+                     100);
+  directory.watch_for(15);
+  EXPECT_FALSE(directory.is_full());
+  EXPECT_EQ(directory.load_all().strings, written);
+}
+
 TEST_F(Upkeep, AStartMakesDoWithAShortSegment) {
   files_.set_capacity(files_.used_bytes() + 7000);
   add(13);  // which leaves one page of the second segment

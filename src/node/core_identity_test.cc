@@ -254,6 +254,7 @@ TEST_F(IdentityCopies, ANodeWhoseListLeadsToTheLeaderKeepsAsking) {
   start(3, {"cluster:1"}, named("n2"));
   ASSERT_TRUE(is_refused(3));
   village.run(1s);
+  EXPECT_NE(status(3).waiting_for.find("/data may be a copy"), std::string::npos);
   EXPECT_TRUE(takes_the_seat(3, 2)) << "it has stopped asking";
 }
 
@@ -264,6 +265,7 @@ TEST_F(IdentityCopies, ANodeAtItsStoredAddressKeepsAsking) {
   start(2, {});
   ASSERT_TRUE(is_refused(2));
   village.run(1s);
+  EXPECT_EQ(status(2).waiting_for.find("may be a copy"), std::string::npos);
   EXPECT_TRUE(takes_the_seat(2, 3)) << "it has stopped asking";
 }
 
@@ -451,6 +453,7 @@ TEST_F(IdentityStarts, WithNoBootstrapAnEmptyNodeOnlyJoins) {
     village.run(1s);
     for (size_t at = 0; at < 4; ++at) ASSERT_EQ(status(at).cluster, "") << "it has bootstrapped";
     EXPECT_NE(status(flagged).waiting_for.find("--no-bootstrap"), std::string::npos);
+    EXPECT_NE(status(flagged).waiting_for.find("--found-from"), std::string::npos);
   }
   start(1, kThree);
   ASSERT_TRUE(three_serve());

@@ -97,6 +97,13 @@ Status NodeCore::refusal(Instant now) const {
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     const std::string advice = "; `ram status` says what it waits for";
+    if (membership_.restart().is_withheld()) {
+      const std::string cause = membership_.restart().is_withheld_copy()
+                                    ? "its data directory is a copy of a running node's"
+                                    : "its --join leads to another cluster";
+      return Status::joining("this node waits for an operator, because " + cause +
+                             "; `ram status` says what to do");
+    }
     if (!membership_.restart().is_over()) {
       return Status::joining("this node is starting from its data directory" + advice);
     }

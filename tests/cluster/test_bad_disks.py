@@ -256,6 +256,21 @@ class FullDisk(Disks):
         self.assertEqual(load.result()[0], 0, load.result())
         self.assertEqual(ask(node, "GET", "a"), b"1")
 
+    def test_a_volume_with_room_for_one_segment_continues_after_a_flush(self):
+        node, = self.cluster(1, lambda path: mounts.Tmpfs(path, 24))
+        for key in range(240):
+            try:
+                node.ask("SET", key, MEGABYTE[:100_000])
+            except (resp.CommandError, resp.NotApplied, resp.Unknown):
+                if disk_info(node, "ram_disk") == "full":
+                    break
+        wait_info(node, "ram_disk", "full")
+        node.ask("FLUSHALL")
+        node.ask("SAVE")
+        wait_info(node, "ram_disk", "ok")
+        self.write(node)
+        self.assert_resumes([node])
+
     def test_a_node_starts_without_a_free_byte(self):
         node, = self.cluster(1, mounts.Tmpfs)
         self.write(node)

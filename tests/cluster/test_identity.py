@@ -150,10 +150,14 @@ class Clusters(WithDirectories):
         for node in others:
             wait_code(node, "wrong-cluster")
             self.assertEqual(ram("status", node, "--check")[0], 4)
-            self.assertRaisesRegex(resp.NotApplied, "^LOADING", node.ask, "SET", "k", "x")
+            self.assertRaisesRegex(resp.NotApplied, "^LOADING .*leads to another cluster",
+                                   node.ask, "SET", "k", "x")
+            self.assertIn("`ram dump --data-dir`", node.status()["health_advice"])
         wait_code(first, "other-cluster")
         self.assertEqual(ram("status", first, "--check")[0], 0)
 
+        ram("leave", others[0])
+        nodes.wait_until(lambda: "it leaves no cluster" in others[0].log(), "it says why it stops")
         stop(*others)
         for node in others:
             self.directory(node).rename(self.directory(node).with_suffix(".old"))
@@ -201,6 +205,24 @@ class Clusters(WithDirectories):
             self.directory(node).with_suffix(".volume").rename(self.directory(node))
         start(*cluster)
         self.assertEqual(ask(cluster[2], "GET", "k"), b"old")
+
+    def test_no_bootstrap_without_a_directory_is_a_warning(self):
+        node = self.nodes.add("n1", *nodes.free_ports(2), flags=("--no-bootstrap",)).start()
+        nodes.wait_until(lambda: "--no-bootstrap is set without --data-dir" in node.log(),
+                         "it warns")
+
+    def test_a_durable_minority_is_told_to_start_the_others(self):
+        first, *others = cluster = self.three()
+        wait_durable(cluster)
+        for node in others:
+            node.kill()
+        wait_code(first, "no-quorum")
+        wait_code(first, "voter-unreachable")
+        text = ram("status", first)[1]
+        self.assertRegex(text, "(?m)^reason +no-quorum: ")
+        self.assertRegex(text, "(?m)^reason +voter-unreachable: .* with the same --data-dir")
+        start(*others)
+        self.assertEqual(ask(first, "GET", "k"), b"old")
 
     def test_a_majority_waits_for_a_silent_address_but_not_for_one_that_refuses(self):
         first, second, third = cluster = self.three()

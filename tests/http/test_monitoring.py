@@ -170,6 +170,8 @@ class Rules(unittest.TestCase):
                              **labels) for its in ("ok", "no-quorum"))]
         self.assert_fires(shard("a", "ok") + shard("b", "ok"))
         self.assert_fires(shard("a", "ok") + shard("b", "no-quorum"), RamNoMajority="critical")
+        vanished = [series(name, "1 1 stale", shard="b") for name in ("up", "ram_info")]
+        self.assert_fires(shard("a", "ok") + vanished, RamClusterDown="critical")
 
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")

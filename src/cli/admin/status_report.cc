@@ -276,8 +276,6 @@ std::string StatusReport::summary() const {
                   duration_of(status_.number("uptime_ms")));
   if (!status_.text("health").empty()) row("health", health_line());
   for (const Advice& one : advice()) {
-    // The line `waiting` is often long, and appears below.
-    if (!waiting_for().empty() && one.text.ends_with("; waiting: " + waiting_for())) continue;
     row(one.is_note ? "note" : "reason", one.code + ": " + one.text);
   }
   // A node that joins does so in both.

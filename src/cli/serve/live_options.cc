@@ -33,6 +33,16 @@ constexpr Live kLive[] = {
      }},
 };
 
+std::string why_not_live(const std::string& name) {
+  constexpr std::string_view kFixed[] = {"failover-after", "owner-timeout", "max-voters", "leases",
+                                         "clock-drift"};
+  if (std::ranges::count(kFixed, name) == 0) {
+    return "it cannot be changed at run time; restart the node with --" + name;
+  }
+  return "it cannot be changed at run time or by a plain restart, because it belongs to the "
+         "cluster; see 'Options that are fixed at bootstrap' in docs/operating/configuration.md";
+}
+
 }  // namespace
 
 std::vector<std::pair<std::string, std::string>> LiveOptions::all(const Node& node) const {
@@ -57,8 +67,7 @@ Status LiveOptions::change(const std::map<std::string, std::string>& values,
   for (const auto& [name, value] : values) {
     const bool live = std::ranges::find(kLive, name, &Live::option) != std::end(kLive);
     const std::string wrong =
-        live ? read_option(*find_option(name), value, changed)
-             : "it cannot be changed at run time; restart the node with --" + name;
+        live ? read_option(*find_option(name), value, changed) : why_not_live(name);
     if (!wrong.empty()) return Status::invalid(std::string(name).append(": ").append(wrong));
   }
   if (values.contains("script-timeout")) changed.script_timeout = changed.script_limit;

@@ -47,5 +47,12 @@ TEST_F(LiveOptionsTest, ChangeAllOrNothing) {
   EXPECT_EQ(get("max-clients"), "10000");
 }
 
+TEST_F(LiveOptionsTest, PointToTheProcedureForFixedOptions) {
+  for (const char* name :
+       {"failover-after", "owner-timeout", "max-voters", "leases", "clock-drift"}) {
+    EXPECT_TRUE(change({{name, "1"}}).ends_with("docs/operating/configuration.md")) << name;
+  }
+}
+
 }  // namespace
 }  // namespace ram::cli

@@ -98,6 +98,12 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
   options.log = log_to_stderr();
   options.io_threads = server::io_threads_of(options, server::Resources::of_this_process());
   raise_client_limit(options.clients_max, options.io_threads, options.log);
+  if (options.no_bootstrap && options.data_dir.empty()) {
+    options.log(Severity::kWarning,
+                "--no-bootstrap is set without --data-dir, so this node can only join a running "
+                "cluster; if all nodes have the flag, none starts again after a full stop. Add "
+                "--data-dir, or drop the flag");
+  }
   options.memory_bytes_max_is_set = sources.is_set("max-memory");
   if (options.memory_bytes_max_is_set || !options.non_voting) {
     options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,

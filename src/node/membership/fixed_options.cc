@@ -109,7 +109,14 @@ std::string ignored_options_note(const LocalNode& node) {
            "start this node with the cluster's values, or bootstrap a new cluster from a dump";
   }
   const std::string raise = node.machine().level() < kLevelFour ? "run `ram raise`, " : "";
-  return what + "start this node with the cluster's values, or to change them, " + raise +
+  std::string no_effect;
+  if (node.options().adopt_options) {
+    no_effect = std::string("--adopt-options had no effect, because ") +
+                (raise.empty() ? "this node did not restart as the only member; "
+                               : "the cluster's upgrade is not finalized; ");
+  }
+  return what + no_effect + "start this node with the cluster's values, or to change them, " +
+         raise +
          "make it the only member (`ram leave` at the others) and restart it with --adopt-options";
 }
 

@@ -177,7 +177,8 @@ std::string Founding::waiting_for(Instant now) const {
     return "a cluster to join" + (self_.list.empty() ? "" : " at " + as_line(self_.list)) +
            (may_vote(self_.description)
                 ? ": this node has no data, and --no-bootstrap forbids a new cluster; restart it "
-                  "on its data directory, or without that flag to start empty"
+                  "on its data directory, or without that flag to start empty or to restore the "
+                  "dump of --found-from"
                 : ": this node is non-voting, and does not bootstrap one");
   }
   for (const auto& [address, answer] : answers_) {

@@ -101,8 +101,11 @@ void Membership::turn_leaving(Instant now) {
   if (!departure_.under_way() || (restart_.is_starting() && !restart_.is_withheld())) return;
   if (!restart_.is_over()) {
     node_.log().warning(
-        "this node has no member id with which to leave, and keeps its files; `ram evict` at "
-        "another node removes its former member");
+        restart_.is_withheld()
+            ? "this node was waiting for an operator, so it leaves no cluster; it stops, and "
+              "keeps its files"
+            : "this node has no member id with which to leave, and keeps its files; `ram evict` at "
+              "another node removes its former member");
     departure_ = Departure();
     stop();
     return;

@@ -311,7 +311,8 @@ std::string Restart::why_not_resumed() const {
 std::pair<HealthCode, std::string> Restart::why_withheld() const {
   if (!is_withheld_copy()) {
     return {HealthCode::kWrongCluster,
-            withheld_for_ + "; correct --join, or " + std::string(kKeepOneCluster)};
+            withheld_for_ + "; correct --join, or " + std::string(kKeepOneCluster) +
+                ". To compare or save a side first, stop its node and run `ram dump --data-dir`"};
   }
   return {HealthCode::kCopy,
           withheld_for_ +
@@ -362,6 +363,14 @@ std::string Restart::waiting_for(Instant now) const {
   }
   if (lacks_quorum(now)) return "a leader: " + advice(now);
   if (is_withheld()) return "an operator: " + withheld_for_;
+  const std::string& name = node_.options().name;
+  // At the end of time no listed node names a leader, so this ignores where the list leads.
+  if (may_be_copy(Instant::max()) &&
+      joining_.refusal().starts_with("name " + name + " is in use by ")) {
+    return joining_.refusal() + "; " + found().directory +
+           " may be a copy of that node's data directory. This node takes the place of that one "
+           "as soon as it stops or restarts, so stop this node now if it is a copy";
+  }
   if (stage_ != Stage::kAsking) return "";
   const std::vector<std::string> silent = silent_addresses(now);
   return silent.empty() ? "a leader" : "other members; no answer from " + as_line(silent);

@@ -90,12 +90,18 @@ void judge_voters(NodeStatus& status) {
   for (const std::string& name : lost) names.append(names.empty() ? "" : ", ").append(name);
   const bool is_one = lost.size() == 1;
   // Without a quorum, a memory-only voter that is started again cannot join.
-  const std::string advice =
-      has_quorum ? std::string(is_one ? "start it" : "start them") +
-                       " again, or repair the network; remove a node that is gone for good with "
-                       "`ram evict NAME`"
-                 : "check the network; after a crash, see docs/operating/quorum-loss.md before you "
-                   "start anything";
+  std::string advice = is_one ? "start it again" : "start them again";
+  if (has_quorum) {
+    advice += ", or repair the network; remove a node that is gone for good with `ram evict NAME`";
+  } else if (status.disk.state != DiskState::kOff) {
+    advice +=
+        " with the same --data-dir, or repair the network; if a voter has no data directory "
+        "or is gone for good, see docs/operating/quorum-loss.md";
+  } else {
+    advice =
+        "check the network; after a crash, see docs/operating/quorum-loss.md before you "
+        "start anything";
+  }
   add_health_reason(
       status, HealthCode::kVoterUnreachable,
       is_one ? "voter " + names + " is unreachable" : "voters " + names + " are unreachable",
