@@ -273,5 +273,31 @@ TEST(LostFiles, ACleanStopSavesThemAgain) {
   expect_well(play, Script::durable(1));
 }
 
+TEST(LostFiles, ACleanStopAlsoSavesEntriesThatAreNotApplied) {
+  expect_well_on_disks([](Script& s) {
+    if (!s.found() || !s.written(s.leader(), "key", "value") || !s.settle()) return false;
+    Place& leader = s.leader();
+    s.isolate(leader);
+    s.write(leader, "other", "value");
+    s.pass(20ms);
+    const LogIndex last = leader.core().replica()->last();
+    if (last == leader.core().applied()) return false;
+    for (const std::string& name : leader.disk().files()) {
+      if (name.starts_with("log-")) leader.disk().remove(name);
+    }
+    leader.stop();
+    s.expect(s.pass_until([&] { return !leader.lives(); }) && leader.exit_status().ok(),
+             "the node does not stop cleanly");
+    if (!s.failure().empty()) return true;
+    leader.lose_power();
+    leader.start();
+    s.expect(s.pass_until([&] { return leader.core().replica() != nullptr; }) &&
+                 leader.disk_status().start == DiskStart::kResumed &&
+                 leader.core().replica()->last() >= last,
+             "the node cannot resume with its whole log");
+    return true;
+  });
+}
+
 }  // namespace
 }  // namespace ram::sim::disk_upkeep

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "disk/io_errors.h"
+#include "disk/segment.h"
 #include "node/persistence/stored_values.h"
 
 namespace ram::node {
@@ -32,6 +33,22 @@ void send_snapshot_to_full_members(LocalNode& node, Instant now, LogIndex index)
     if (needed < index) forgotten = std::max(forgotten, needed.next());
   }
   if (forgotten) node.replica().compact(now, index, index - forgotten);
+}
+
+// The entries after a snapshot would keep a damaged segment in use, so copies supersede them.
+// The copies must be one group, which no crash can tear.
+void rewrite_log_from(const LocalNode& node, disk::Directory& directory, LogIndex first) {
+  const consensus::EntryLog& log = node.replica().log();
+  uint64_t bytes = 0;
+  for (LogIndex index = first; log.has(index); ++index) {
+    bytes += disk::kRecordOverheadMax + log.at(index).payload.size();
+  }
+  if (bytes == 0 || bytes > directory.sizes().batch_bytes) return;
+  if (directory.unsynced_bytes() > 0 || !directory.has_room(bytes)) return;
+  for (LogIndex index = first; log.has(index); ++index) {
+    const consensus::LogEntry& entry = log.at(index);
+    directory.append({index, entry.term, static_cast<uint8_t>(entry.kind), entry.payload});
+  }
 }
 
 }  // namespace
@@ -144,7 +161,9 @@ bool SnapshotSaver::has_reached(const Goal& goal, Instant now) const {
   // The check may be queued behind entries that wait for room.
   if (now >= goal.deadline) return true;
   const bool has_stopped = repairs_left_.has_value();  // so it applies nothing more
-  return (covers_log || has_stopped) && directory_.synced() >= goal.checked;
+  const bool can_rewrite =
+      has_stopped && directory_.summary().room > 0 && directory_.unsynced_bytes() == 0;
+  return (covers_log || can_rewrite) && directory_.synced() >= goal.checked;
 }
 
 void SnapshotSaver::begin_if_due(Instant now, bool is_needed) {
@@ -205,6 +224,9 @@ void SnapshotSaver::begin_reading() {
   view_ = node_.machine().freeze(node_.options().limits.state_piece_bytes);
   if (!view_) return;
   if (goal_) view_->omit_replies();
+  if (goal_ && !install_ && directory_.is_damaged()) {
+    rewrite_log_from(node_, directory_, token->index.next());
+  }
   revision_ = view_->revision();
   schedule_.on_begun();
   begin(Stage::kReading, *token, node_.applied_term());
