@@ -23,9 +23,17 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
     return false;
   }
   const bool anybody = kind != AdminKind::kEvict && name.empty();
+  const auto heard = [&](NodeId member) -> std::optional<Instant> {
+    return member == node_.id() ? now : node_.peers().last_heard(member);
+  };
   for (const Server& server : node_.replica().latest().servers) {
     const auto description = decode_description(server.description);
-    if (!anybody && description && description->name == name) pending.target = server.id;
+    if (anybody || !description || description->name != name) continue;
+    // Of two members with one name, an eviction means the one that is gone.
+    if (pending.target && kind == AdminKind::kEvict && heard(pending.target) <= heard(server.id)) {
+      continue;
+    }
+    pending.target = server.id;
   }
   if (!anybody && !pending.target) {
     pending.done(Status::invalid("there is no member '" + name + "'; `ram status` lists them"));

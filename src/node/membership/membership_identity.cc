@@ -31,7 +31,10 @@ std::string same_name_note(const consensus::Configuration& members) {
     const auto [first, is_new] = address_by_name.emplace(member->name, member->address);
     if (is_new) continue;
     return "two members are named " + member->name + ", at " + first->second + " and " +
-           member->address + "; restart one of them with --rename and another --name";
+           member->address +
+           "; restart one of them with --rename and another --name, or if one is gone for good, "
+           "remove it with `ram evict " +
+           member->name + "`";
   }
   return "";
 }

@@ -83,6 +83,12 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   }
   if (const Persistence* const disk = node_.persistence()) {
     add_finding(found, HealthCode::kDiskLow, disk->low_space());
+    // Voters are judged below. Without room, a new member never gets its vote.
+    if (status.state == NodeState::kJoining && status.role <= NodeRole::kStandby &&
+        disk->is_full()) {
+      found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + node_.options().name,
+                       "free some space there, so that it can join"});
+    }
   }
   if (!node_.has_replica()) return found;
   find_disk_trouble(node_, now, status.durable, found);
