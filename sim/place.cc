@@ -1,5 +1,6 @@
 #include "sim/place.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/hex.h"
@@ -123,6 +124,8 @@ void Place::live() {
   if (process_->has_watchdog) options.token_hash = plain_hash(token());
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
   options.rename = disk_.was_renamed();
+  // A cluster that 0.1 has bootstrapped has an owner timeout that no flag has set.
+  options.given.owner_timeout = std::ranges::count(swarm_.levels, kLevelZero) == 0;
   options.keep_voters = swarm_.keep_voters;
   if (configure_) configure_(options);
   world_.line(name(), " starts as ", process_->id.value, ", of level ",

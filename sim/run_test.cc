@@ -63,6 +63,20 @@ TEST(Run, AClusterOfOneAndItsJoiners) {
   }
 }
 
+TEST(Run, AnOperatorMakesMistakesAndFollowsTheAdvice) {
+  RunCounters sum;
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    const RunOptions options{
+        .seed = seed, .length = 6s, .disks = seed % 4 != 0, .has_operator = true};
+    const RunResult result = run(options);
+    EXPECT_EQ(result.failure, "") << replay_line(options);
+    sum.add(result.counters);
+  }
+  EXPECT_GE(sum.mistakes, 12u);
+  EXPECT_GT(sum.advice_steps, 0u);
+  EXPECT_GT(sum.survival_tests, 0u);
+}
+
 // Kills the process that writes a trace.
 class FatalTrace final : public std::streambuf {
   int_type overflow(int_type /*character*/) override {

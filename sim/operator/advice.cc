@@ -112,9 +112,9 @@ bool Advice::act(Place& place, const HealthReason& reason) {
     case HealthCode::kVoterUnreachable:
       return start_missing() || evict_dead_members(place);
     case HealthCode::kSameName:
-      return evict_dead_members(place);
+      return stop_copies() || evict_dead_members(place);
     case HealthCode::kFewVoters:
-      return start_missing();
+      return start_missing() || correct_list(place);
     case HealthCode::kWrongCluster:
     case HealthCode::kOtherCluster:
       return separate_clusters();
@@ -128,6 +128,9 @@ bool Advice::act(Place& place, const HealthReason& reason) {
     case HealthCode::kDiskSlow:
       return repair_disks();
     case HealthCode::kLoading:
+    case HealthCode::kLeaving:
+    case HealthCode::kElecting:
+      // No process can start or stop on a frozen volume.
       return place.disk().is_hung() && repair_disks();
     default:
       return false;  // it passes by itself
@@ -154,10 +157,10 @@ bool Advice::start_missing() {
   return has_acted;
 }
 
-// A node that has got the real cluster's data meanwhile keeps its new directory.
+// A node that has joined the real cluster meanwhile keeps its new directory.
 bool Advice::mount_volume(Place& place) {
   std::optional<DiskImage>& volume = fleet_.at(place).left_volume;
-  if (fleet_.is_real(cluster_at(place))) volume.reset();
+  if (place.disk().member() && fleet_.is_real(place.disk().cluster())) volume.reset();
   if (!volume) return false;
   fleet_.kill(place);
   volume->node_name = place.name();
@@ -184,7 +187,7 @@ bool Advice::recover(Place& place) {
 
 // Those that no machine will bring back.
 bool Advice::evict_dead_members(Place& at) {
-  if (!at.lives() || at.core().replica() == nullptr) return false;
+  if (!serves(at)) return false;
   for (const consensus::Server& server : at.core().replica()->committed().servers) {
     const auto runs_it = [&](const Place* place) { return place->member() == server.id; };
     const auto has_it = [&](const Place* place) { return place->disk().member() == server.id; };
@@ -206,21 +209,20 @@ bool Advice::evict_dead_members(Place& at) {
 
 bool Advice::separate_clusters() {
   if (empty_other_clusters() || correct_any_list() || stop_copies() || start_missing()) return true;
-  // A cluster keeps calling its dead members at their addresses.
-  Fleet::Group callers = fleet_.all(Purpose::kStranger);
-  if (Place* const leader = fleet_.leader()) callers.push_back(leader);
-  for (Place* caller : callers) {
-    if (evict_dead_members(*caller)) return true;
-  }
-  return false;
+  Place* const leader = fleet_.leader();
+  return leader != nullptr && evict_dead_members(*leader);
 }
 
+// The unrelated cluster goes too, if a server has joined it.
 bool Advice::empty_other_clusters() {
   Fleet::Group strays = fleet_.servers();
   std::erase_if(strays, [this](const Place* place) {
     return !cluster_at(*place) || fleet_.is_real(cluster_at(*place));
   });
   for (Place* place : strays) {
+    for (Place* stranger : fleet_.all(Purpose::kStranger)) {
+      if (cluster_at(*stranger) == cluster_at(*place)) fleet_.kill(*stranger);
+    }
     fleet_.kill(*place);
     place->disk().wipe();
     place->set_join(fleet_.server_list());

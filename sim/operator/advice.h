@@ -1,5 +1,5 @@
 // The operator repairs its fleet, and does only what the health codes prescribe
-// (docs/operating/monitoring.md). It never stops the unrelated cluster, which is somebody else's.
+// (docs/operating/monitoring.md).
 #pragma once
 
 #include <cstdint>

@@ -121,6 +121,10 @@ bool Fleet::is_whole() const {
     const consensus::Server* const self = members.find(place->member());
     if (replica == nullptr || self == nullptr || replica->installing()) return false;
     if (replica->committed() != members || replica->latest() != members) return false;
+    if (place->disk().is_small() &&
+        (reports(*place, HealthCode::kDiskFull) || reports(*place, HealthCode::kDiskLow))) {
+      return false;
+    }
     if (!place->core().node().is_described() || place->status().state != NodeState::kOk)
       return false;
     if (is_durable() && (!place->disk().member() || !node::has_disk(self->description) ||
@@ -219,6 +223,13 @@ void Fleet::fail(const std::string& why) {
     text += "cluster " + status.cluster + ", leader " + status.leader + ", " +
             std::to_string(status.voters) + " voters of " + std::to_string(status.members) +
             ", list " + node::as_line(place->join());
+    if (place->disk().is_small()) {
+      text += "\n    " + std::to_string(status.disk.free_bytes) + " bytes are free, beside";
+      for (const std::string& file : place->disk().files()) {
+        text += " " + file + " " + std::to_string(place->disk().used_bytes(file)) + "/" +
+                std::to_string(place->disk().size(file));
+      }
+    }
     for (const HealthReason& reason : status.reasons) {
       text += "\n    " + std::string(health_code_name(reason.code)) + ": " + reason.text;
     }

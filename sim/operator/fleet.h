@@ -72,7 +72,8 @@ class Fleet {
   bool has_no_bootstrap() const { return no_bootstrap_; }
   // Null: none.
   Place* leader() const;
-  // All voters are running servers, and all running servers are members that could restart.
+  // All voters are running servers, and all running servers are members that could restart and
+  // have room.
   bool is_whole() const;
   // Whether the real cluster keeps its data and its quorum if `victims` lose theirs.
   bool may_lose(const Faults::Victims& victims) const;

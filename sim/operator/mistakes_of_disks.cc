@@ -244,6 +244,7 @@ void Operator::fill_with_log() {
       return submit(any_server(), filler(value::OperationKind::kPut, 0)).ok();
     };
     fleet_.expect(is_written, seconds(30), "a disk that the log has filled stays full");
+    if (random_.one_in(2 * writes) && fleet_.is_whole()) cut_power();
   }
 }
 
@@ -258,6 +259,7 @@ void Operator::fill_with_data() {
     fleet_.wait(milliseconds(300));
   }
   if (random_.one_in(3)) return;  // it is left to the advice
+  if (random_.one_in(3)) cut_power();
   for (size_t key = 0; key < keys && !world_.failed(); ++key) {
     const auto is_erased = [&] {
       return submit(any_server(), filler(value::OperationKind::kErase, key)).ok();

@@ -68,7 +68,7 @@ Operator::Operator(Fleet& fleet, Advice& advice, Safety& safety, Tallies& tallie
 void Operator::bootstrap(bool is_alone) {
   const Fleet::Group servers = fleet_.servers();
   for (Place* place : servers) {
-    if (is_alone) place->set_join({});
+    if (is_alone || servers.size() == 1) place->set_join({});
     fleet_.start(*place);
   }
   const auto is_up = [this](const Place* place) {
