@@ -195,6 +195,9 @@ void Operator::wipe_running_node() {
 
 // Each sync takes longer than an election timeout.
 void Operator::throttle_disks() {
+  // The simulated throttle also slows the checks of a full disk, which sync nothing.
+  const auto is_small = [](const Place* place) { return place->disk().is_small(); };
+  if (std::ranges::any_of(fleet_.servers(), is_small)) return;
   const Duration slowdown = fleet_.election() + duration_up_to(random_, 2 * fleet_.election());
   for (Place* place : fleet_.servers()) place->disk().set_slowdown(slowdown);
   cut_power();

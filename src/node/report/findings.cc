@@ -47,6 +47,23 @@ void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
                     "disk; restart each voter that has no --data-dir with one, one at a time");
 }
 
+// The disk of a node without a vote harms nobody else, but it can keep that node from joining.
+void find_own_disk_trouble(const LocalNode& node, Instant now, std::vector<Finding>& found) {
+  const consensus::Server* const self =
+      node.has_replica() ? node.replica().latest().find(node.id()) : nullptr;
+  if (self != nullptr && self->role == consensus::Role::kVoter) return;
+  const std::string& name = node.options().name;
+  if (node.persistence()->is_full()) {
+    found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + name,
+                     "free some space there, so that it can join"});
+  }
+  const auto slow = node.slow_until().find(node.id());
+  if (slow != node.slow_until().end() && now < slow->second) {
+    found.push_back({HealthCode::kDiskSlow, "the disk of " + name + " is slow",
+                     "check that volume, or replace the node"});
+  }
+}
+
 void find_few_voters(const LocalNode& node, const std::vector<std::string>& list,
                      std::vector<Finding>& found) {
   const consensus::Configuration& members = node.replica().latest();
@@ -83,12 +100,7 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   }
   if (const Persistence* const disk = node_.persistence()) {
     add_finding(found, HealthCode::kDiskLow, disk->low_space());
-    // Voters are judged below. Without room, a new member never gets its vote.
-    if (status.state == NodeState::kJoining && status.role <= NodeRole::kStandby &&
-        disk->is_full()) {
-      found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + node_.options().name,
-                       "free some space there, so that it can join"});
-    }
+    if (status.state == NodeState::kJoining) find_own_disk_trouble(node_, now, found);
   }
   if (!node_.has_replica()) return found;
   find_disk_trouble(node_, now, status.durable, found);
