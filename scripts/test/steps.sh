@@ -44,6 +44,8 @@ seed_modes=(
   '60 --from 30001 --seconds 10 --delay-stable'
   '60 --from 40001 --seconds 10 --disks'
   '15 --from 60001 --seconds 10 --disks --collections'
+  '150 --from 80001 --seconds 15 --operator --disks'
+  '45 --from 90001 --seconds 15 --operator'
   '60 --from 1 --shards'
   '15 --from 20001 --shards --disks'
 )

@@ -110,10 +110,9 @@ class OperatorRun {
     const WorldTime healed_at = world_.now();
     advice_.follow();
     counters.heal_ms = static_cast<uint64_t>((world_.now() - healed_at) / milliseconds(1));
-    // A small volume could fill up again at any time, and only a voter reports a hung one.
+    // A small volume could fill up again at any time.
     for (Place* const place : scene_.places) {
       place->disk().set_volume_bytes(disk::SimulatedFileSystem::kUnlimited);
-      place->disk().set_hung(false);
     }
     if (operator_.test_failures_survived()) {
       ++counters.survival_tests;

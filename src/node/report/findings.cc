@@ -47,13 +47,15 @@ void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
                     "disk; restart each voter that has no --data-dir with one, one at a time");
 }
 
-// The disk of a node without a vote harms nobody else, but it can keep that node from joining.
-void find_own_disk_trouble(const LocalNode& node, Instant now, std::vector<Finding>& found) {
+// The disk of a node without a vote harms nobody else, but it can keep that node from joining
+// or from serving.
+void find_own_disk_trouble(const LocalNode& node, Instant now, bool is_joining,
+                           std::vector<Finding>& found) {
   const consensus::Server* const self =
       node.has_replica() ? node.replica().latest().find(node.id()) : nullptr;
   if (self != nullptr && self->role == consensus::Role::kVoter) return;
   const std::string& name = node.options().name;
-  if (node.persistence()->is_full()) {
+  if (is_joining && node.persistence()->is_full()) {
     found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + name,
                      "free some space there, so that it can join"});
   }
@@ -100,7 +102,7 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   }
   if (const Persistence* const disk = node_.persistence()) {
     add_finding(found, HealthCode::kDiskLow, disk->low_space());
-    if (status.state == NodeState::kJoining) find_own_disk_trouble(node_, now, found);
+    find_own_disk_trouble(node_, now, status.state == NodeState::kJoining, found);
   }
   if (!node_.has_replica()) return found;
   find_disk_trouble(node_, now, status.durable, found);
