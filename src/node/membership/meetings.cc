@@ -47,7 +47,8 @@ bool Meetings::is_ancestor(ClusterId cluster) const {
 bool Meetings::is_only_member() const {
   if (node_.has_replica()) return node_.leads() && node_.replica().latest().servers.size() == 1;
   const Found& found = node_.persistence()->found();
-  return found.start == DiskStatus::Start::kResumed && found.members.servers.size() == 1;
+  return found.start == DiskStatus::Start::kResumed && found.members.servers.size() == 1 &&
+         found.members.find(found.member) != nullptr;
 }
 
 bool Meetings::is_heir(ClusterId cluster) const {

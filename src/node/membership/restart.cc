@@ -117,6 +117,8 @@ bool Restart::names_this_node(const std::vector<std::string>& list) const {
 // Describes the cluster that an only member's --join means instead of its own; empty: none.
 std::string Restart::conflict(Instant now) const {
   if (!keeps_id() || found().members.servers.size() != 1) return "";
+  // A joiner may have saved a snapshot from before its admission, which lists only the leader.
+  if (found().members.find(found().member) == nullptr) return "";
   if (!node_.options().shard.empty() || list_.is_replaced()) return "";
   for (const auto& [address, question] : questions_) {
     if (now >= question.conflict_until) continue;
