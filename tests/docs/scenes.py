@@ -45,7 +45,7 @@ class Scene:
     # ---- typing ----
 
     def type(self, command):
-        if command.startswith("ram serve"):
+        if command.startswith("ram serve") and "--check-config" not in command:
             self._serve_as_written(command)
             return
         for program, ready in BACKGROUND.items():
