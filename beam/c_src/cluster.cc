@@ -95,7 +95,21 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
   return make_list(env, codes);
 }
 
-Term make_status(ErlNifEnv* env, const NodeStatus& node, const std::string& address) {
+// A newcomer that waits for its vote calls itself joining, for as long as a voter is down. With a
+// read lease it is current and serves, so its state is ok here, and joining does not make it down.
+void count_lease_as_joined(NodeStatus& node) {
+  if (node.state != NodeState::kJoining || !node.lease) return;
+  node.state = NodeState::kOk;
+  std::erase_if(node.reasons,
+                [](const HealthReason& reason) { return reason.code == HealthCode::kJoining; });
+  node.health = Health::kOk;
+  for (const HealthReason& reason : node.reasons) {
+    node.health = std::max(node.health, reason.severity);
+  }
+}
+
+Term make_status(ErlNifEnv* env, NodeStatus node, const std::string& address) {
+  count_lease_as_joined(node);
   const auto number = [env](uint64_t value) { return enif_make_uint64(env, value); };
   return make_map(
       env, {{"state", make_underscored_atom(env, state_name(node.state))},

@@ -106,14 +106,9 @@ watch(Table, Key, Deadline) ->
         {error, Code, Text} -> fail(write, Code, Text)
     end.
 
-%% @doc A newcomer that waits for its vote calls itself `joining', for as long as a voter is down.
-%% With a read lease it is current and serves, so here it is `ok'.
 -spec status() -> #{atom() => term()} | stopped | ram_nif:failure().
 status() ->
-    case ask(fun ram_nif:status/1) of
-        #{state := joining, lease := true} = Status -> Status#{state := ok};
-        Status -> Status
-    end.
+    ask(fun ram_nif:status/1).
 
 -spec members() ->
     [#{name := binary(), address := binary(), voter := boolean()}] | stopped | ram_nif:failure().

@@ -107,7 +107,8 @@ a_rolling_deploy_under_new_names_keeps_the_data(_) ->
     Replace = fun(Newcomer, [Leaving | Staying] = Running) ->
         connect([Newcomer | Running]),
         ok = call(Newcomer, fun ram:start/0),
-        await(Newcomer),
+        ?assertNotMatch(#{state := ok, health_codes := [joining | _]},
+                        call(Newcomer, fun() -> ok = ram:await(30000), ram:status() end)),
         _ = call(Newcomer, ram, incr, [deploys, 1]),
         ok = call(Leaving, fun init:stop/0),  % as SIGTERM does
         await_members(Staying ++ [Newcomer]),

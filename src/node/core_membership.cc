@@ -79,7 +79,8 @@ void NodeCore::start_founded(Instant now) {
     node_.log().warning(
         "the data directory " + disk->path() +
         " did not exist, so the cluster is new and empty; if this is not its first start, stop it "
-        "and check the volumes. After the first start, --no-bootstrap prevents this");
+        "and check the volumes. After the first start, " +
+        (node_.options().server_status ? "--no-bootstrap" : "no_bootstrap") + " prevents this");
   }
 }
 

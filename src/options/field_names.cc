@@ -23,6 +23,11 @@ constexpr std::pair<std::string_view, std::string_view> kRenamedFields[] = {
 // Advice that only makes sense on a command line, and what replaces it.
 constexpr std::pair<std::string_view, std::string_view> kCommandLinePhrases[] = {
     {" (--join A:1,B:2)", ""},
+    {"name one to join (--join HOST:PORT)", "set join to the address of a member"},
+    {" (--join HOST:PORT)", ""},
+    {"a cluster-secret-file, or tls-cert, tls-key and tls-ca",
+     "--cluster-secret-file, or --tls-cert, --tls-key and --tls-ca"},
+    {"there is no cluster-secret-file", "there is no --cluster-secret-file"},
     {" (--advertise HOST:PORT)", ""},
     {"pass insecure (--insecure)", "set insecure"},
     {"--cluster-tls required", "--cluster-tls"},

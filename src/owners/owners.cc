@@ -36,7 +36,8 @@ Owner::~Owner() {
 }
 
 bool Owner::holds() const {
-  return inside_ != nullptr && !inside_->has_lost.load() && inside_->owners->is_vouched_for();
+  if (inside_ == nullptr || inside_->home.is_elsewhere()) return false;
+  return !inside_->has_lost.load() && inside_->owners->is_vouched_for();
 }
 
 void Owner::require_written_by() {

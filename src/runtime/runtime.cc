@@ -79,6 +79,14 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
           .tls_required = options.cluster_tls_required};
 }
 
+// A server uses these files for its clients, even if its peers do not.
+bool ignores_tls_files(const NodeOptions& options) {
+  const tls::Files files = security_of(options).files;
+  if (options.server_status || files.has_secrets()) return false;
+  if (tls::peers_show_certificates(files, options.cluster_secret_optional)) return false;
+  return !files.certificate.empty() || !files.key.empty() || !files.authorities.empty();
+}
+
 // A node that has yet to resume from its disk is a member, although its role is kJoining.
 bool is_outsider(const NodeStatus& status) {
   return status.role == NodeRole::kJoining && !status.disk.loading &&
@@ -187,6 +195,11 @@ Status Runtime::listen() {
   Result<std::unique_ptr<net::PeerSecurity>> security =
       net::PeerSecurity::open(*loop_, *log_, security_of(options_));
   if (!security.ok()) return security.status();
+  if (ignores_tls_files(options_)) {
+    log_->warning(
+        "this node does not use TLS, because only some of tls_cert, tls_key and tls_ca are set; "
+        "set all three, or cluster_secret_file");
+  }
   links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(),
                                        Timeouts(options_.failover_after).silence,
                                        PeerLinks::Events{on_frame, on_link_up, on_crash_notice},

@@ -12,6 +12,7 @@
 #include <thread>
 #include <utility>
 
+#include "ram/lock.h"
 #include "runtime/listening.h"
 #include "tests/api/test_cluster.h"
 
@@ -29,6 +30,34 @@ class Misuse : public ::testing::Test {
   Node& node_ = cluster_[0];
   Table table_ = node_.table("t");
 };
+
+// ---- options ----
+
+TEST(MisusedOptions, ACertificateWithoutACaGetsAWarning) {
+  std::string log;
+  NodeOptions options{.cluster_listen = "127.0.0.1:0"};
+  options.tls_cert = "node.crt";
+  options.tls_key = "node.key";
+  options.log = [&log](Severity, std::string_view line) { log += line; };
+  ASSERT_TRUE(Node::start(options).ok());
+  EXPECT_THAT(log, HasSubstr("this node does not use TLS"));
+
+  log.clear();
+  options.server_status = [] { return ServerStatus(); };
+  ASSERT_TRUE(Node::start(options).ok());
+  EXPECT_THAT(log, ::testing::Not(HasSubstr("TLS")));
+}
+
+TEST(MisusedOptions, AdviceNamesFields) {
+  NodeOptions options{.cluster_listen = "127.0.0.1:0"};
+  options.cluster_tls_required = true;
+  EXPECT_THAT(Node::start(options).status().message(),
+              HasSubstr("set cluster_secret_file, or tls_cert, tls_key and tls_ca"));
+  options.cluster_tls_required = false;
+  options.non_voting = true;
+  EXPECT_THAT(Node::start(options).status().message(),
+              HasSubstr("set join to the address of a member"));
+}
 
 // ---- after fork() ----
 
@@ -74,6 +103,17 @@ class Told {
 
 std::string same(std::string_view old) {
   return std::string(old);
+}
+
+TEST_F(Misuse, AfterAForkOnlyTheParentHoldsItsLock) {
+  Result<Lock> lock = Lock::acquire(table_, "lock", "parent", {.timeout = kPatience});
+  ASSERT_TRUE(lock.ok()) << lock.status().message();
+  const int code = in_a_child([&lock] {
+    ASSERT_FALSE(lock->holds());
+    EXPECT_TRUE(lock->wait_until_lost({}));
+  });
+  EXPECT_EQ(code, 0);
+  EXPECT_TRUE(lock->holds());
 }
 
 TEST_F(Misuse, AfterAForkNoBlockingCallWaitsForTheNodeThatStayedInTheParent) {
