@@ -265,7 +265,10 @@ a_cache_that_fails_is_bypassed(_) ->
     end,
     lists:foreach(FillUp, [100000, 1000, 1]),
     ?assertEqual(computed, ram:get_or_store(key, fun() -> computed end)),  % and so is the claim
-    ?assertMatch(#{health := degraded, health_codes := [memory_full]}, ram:status()),
+    eventually(fun() ->
+        maps:with([health, health_codes], ram:status()) =:=
+            #{health => degraded, health_codes => [memory_full]}
+    end),
     ?assertError({not_applied, out_of_memory},
                  ram:get_or_store(key, fun() -> ram:put(by_the_fun, Large) end)),
     Filler = begin ok = ram:clear(#{}), start_filler(key) end,

@@ -158,7 +158,7 @@ class LostFiles(Upkeep):
             node.process.terminate()
         for node in cluster:
             self.assertEqual(node.process.wait(nodes.PATIENCE), 0)
-            self.assertIn("the file was deleted or replaced", node.log())
+            self.assertIn("a data file is missing or damaged", node.log())
         self.assert_resumes(cluster)
 
     def test_a_stop_that_cannot_save_them_again_fails(self):
