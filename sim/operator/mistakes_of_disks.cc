@@ -3,7 +3,9 @@
 #include <map>
 #include <memory>
 #include <utility>
+#include <vector>
 
+#include "base/reason.h"
 #include "disk/manifest.h"
 #include "sim/operator/operator.h"
 
@@ -23,6 +25,18 @@ Edit filler(value::OperationKind kind, size_t number) {
   return {.kind = kind,
           .key = {"filler", std::to_string(number)},
           .value = std::string(has_value ? kFillerBytes : 0, 'f')};
+}
+
+// Submits the edits as one transaction, and waits for the outcome.
+Status submit_together(Fleet& fleet, Place& place, std::vector<Edit> edits) {
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  const std::string bytes = encode({.conditions = {}, .edits = std::move(edits)});
+  place.deliver([bytes, outcome](node::NodeCore& core, Instant now) {
+    core.submit(now, bytes, now + seconds(5),
+                [outcome](const Status& status, const value::Reply*) { *outcome = status; });
+  });
+  fleet.wait_until([&] { return outcome->has_value(); }, seconds(10));
+  return outcome->value_or(Status::unavailable("no answer"));
 }
 
 }  // namespace
@@ -227,14 +241,7 @@ Fleet::Group Operator::shrink_volumes() {
 }
 
 Status Operator::submit(Place& place, const Edit& edit) {
-  const auto outcome = std::make_shared<std::optional<Status>>();
-  const std::string bytes = encode({.conditions = {}, .edits = {edit}});
-  place.deliver([bytes, outcome](node::NodeCore& core, Instant now) {
-    core.submit(now, bytes, now + seconds(5),
-                [outcome](const Status& status, const value::Reply*) { *outcome = status; });
-  });
-  fleet_.wait_until([&] { return outcome->has_value(); }, seconds(10));
-  return outcome->value_or(Status::unavailable("no answer"));
+  return submit_together(fleet_, place, {edit});
 }
 
 // One key is overwritten until the log has filled the volumes several times. The nodes must make
@@ -263,9 +270,20 @@ void Operator::fill_with_data() {
   }
   if (random_.one_in(3)) return;  // it is left to the advice
   if (random_.one_in(3)) cut_power();
-  for (size_t key = 0; key < keys && !world_.failed(); ++key) {
+  // The last room in the log is kept for commands that free a sixteenth of the data. The operator
+  // deletes key by key until a refusal advises larger commands.
+  size_t keys_per_command = 1;
+  for (size_t erased = 0; erased < keys && !world_.failed();) {
     const auto is_erased = [&] {
-      return submit(any_server(), filler(value::OperationKind::kErase, key)).ok();
+      const size_t end = std::min(keys, erased + keys_per_command);
+      std::vector<Edit> edits;
+      for (size_t key = erased; key < end; ++key) {
+        edits.push_back(filler(value::OperationKind::kErase, key));
+      }
+      const Status status = submit_together(fleet_, any_server(), std::move(edits));
+      if (status.ok()) erased = end;
+      if (reason_of(status) == Reason::kDisksFull) keys_per_command = 1 + keys / 8;
+      return status.ok();
     };
     fleet_.expect(is_erased, seconds(30), "data has filled the disks, and cannot be deleted");
   }

@@ -130,9 +130,11 @@ Status DiskReports::find_write_refusal(Instant now, IsReachable is_reachable) co
     if (own == nullptr || !own->is_blocked() || node_.leads()) return {};
     names = node_.options().name;
   }
-  return with_reason(Reason::kDisksFull,
-                     Status::unavailable(std::string(kDiskFullOn) + names +
-                                         "; delete keys, or free space there; not applied"));
+  return with_reason(
+      Reason::kDisksFull,
+      Status::unavailable(
+          std::string(kDiskFullOn) + names +
+          "; delete keys, many with each command, or free space there; not applied"));
 }
 
 void DiskReports::on_message(Instant now, const Peer& from, const Heading& heading,

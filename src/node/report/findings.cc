@@ -35,7 +35,7 @@ void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
     if (state != DiskState::kFull) continue;
     if (const auto description = decode_description(server.description)) {
       found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + description->name,
-                       "delete keys, or free some space there"});
+                       "delete keys, many with each command, or free some space there"});
     }
   }
   if (!is_wanted || is_durable) return;
