@@ -156,8 +156,9 @@ class Clusters(WithDirectories):
         wait_code(first, "other-cluster")
         self.assertEqual(ram("status", first, "--check")[0], 0)
 
-        ram("leave", others[0])
-        nodes.wait_until(lambda: "it leaves no cluster" in others[0].log(), "it says why it stops")
+        code, _, error = ram("leave", others[0])
+        self.assertEqual(code, 1)
+        self.assertIn("waits for an operator", error)
         stop(*others)
         for node in others:
             self.directory(node).rename(self.directory(node).with_suffix(".old"))
