@@ -89,6 +89,7 @@ Term make_underscored_atom(ErlNifEnv* env, std::string_view name) {
 
 Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons) {
   std::vector<Term> codes;
+  codes.reserve(reasons.size());
   for (const HealthReason& reason : reasons) {
     codes.push_back(make_underscored_atom(env, health_code_name(reason.code)));
   }

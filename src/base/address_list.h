@@ -26,8 +26,7 @@ inline std::vector<std::string> addresses_in(std::string_view list) {
     addresses.emplace_back(list.substr(begin, end - begin));
     begin = end + 1;
   }
-  std::ranges::stable_partition(addresses,
-                                [](const std::string& one) { return !is_on_loopback(one); });
+  std::ranges::stable_sort(addresses, {}, is_on_loopback);
   return addresses;
 }
 

@@ -62,7 +62,7 @@ std::string PeerLinks::refusals() const {
   }
   std::string line;
   for (const auto& [why, addresses] : who) {
-    line += (line.empty() ? "no link to " : "; no link to ") + addresses + ": " + why;
+    line.append(line.empty() ? "" : "; ").append("no link to " + addresses).append(": " + why);
   }
   return line;
 }

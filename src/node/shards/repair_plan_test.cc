@@ -8,7 +8,7 @@
 namespace ram::node {
 namespace {
 
-class RepairPlan : public testing::Test {
+class RepairPlan : public ::testing::Test {
  protected:
   using Kind = RepairStep::Kind;
 
