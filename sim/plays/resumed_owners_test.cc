@@ -85,5 +85,15 @@ TEST(ResumedOwners, ThoseOfOneOfSeveralVotersGetTheOwnerTimeout) {
   expect_owner_timeout(s);
 }
 
+// It leads while the log still describes its previous incarnation, as a sole voter does.
+TEST(ResumedOwners, ThoseOfAVoterThatIsElectedAgainGetTheOwnerTimeout) {
+  Script s(1, patient(3));
+  ASSERT_TRUE(s.found() && s.settle());
+  s.lose([leader = s.leader().number()](size_t from, size_t, const node::Frame& frame) {
+    return from != leader && raft_message<consensus::RequestVote>(frame) != nullptr;
+  });
+  expect_owner_timeout(s);
+}
+
 }  // namespace
 }  // namespace ram::sim::resumed_owner_plays

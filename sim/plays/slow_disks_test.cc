@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "node/persistence/disk_reports.h"
@@ -80,6 +81,34 @@ TEST(SlowDisks, AnImpatientVoterDoesNotDeposeTheWinner) {
   EXPECT_EQ(s.failure(), "");
 }
 
+// Such an answer would leave together with the vote, and could depose the winner of that vote.
+TEST(SlowDisks, AVoterIgnoresPreVotesUntilItsVoteIsSynced) {
+  Script s(1, Script::durable(5));
+  ASSERT_TRUE(s.found() && s.settle());
+  s.leader().crash();
+  const std::vector<Place*> rest = living(s, 5);
+  Place& slow = *rest[2];
+  const Term before = Script::term(slow);
+  for (const size_t i : {2U, 3U}) rest[i]->disk().stall();
+  ASSERT_TRUE(s.pass_until([&] { return Script::term(slow) > before; }));
+  bool was_asked = false;
+  bool has_answered = false;
+  s.lose([&](size_t from, size_t to, const node::Frame& frame) {
+    const auto* request = raft_message<consensus::RequestVote>(frame);
+    const auto* answer = raft_message<consensus::RequestVoteResult>(frame);
+    was_asked |= to == slow.number() && request != nullptr && request->pre_vote;
+    has_answered |= from == slow.number() && answer != nullptr && answer->pre_vote;
+    return false;
+  });
+  EXPECT_TRUE(s.pass_until([&] { return was_asked; }));
+  s.pass(10ms);
+  slow.disk().unstall();
+  s.pass(100ms);
+  s.lose({});
+  EXPECT_FALSE(has_answered) << "it answered a pre-vote";
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(SlowDisks, APartitionDoesNotProlongTheNextElection) {
   Script s(1, Script::durable());
   ASSERT_TRUE(s.found() && s.settle());
@@ -119,6 +148,23 @@ TEST(SlowDisks, EquallySlowDisksKeepTheirLeaderAndItsLease) {
     }
     EXPECT_EQ(s.failure(), "");
   }
+}
+
+// Without the followers' counts of received bytes, only their early answers show that they work.
+TEST(SlowDisks, ALeaderWaitsForFollowersThatSayTheyAreSyncing) {
+  Script s(1, Script::durable());
+  ASSERT_TRUE(s.found() && s.settle());
+  Place& leader = s.leader();
+  const Term term = Script::term(leader);
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::ProgressAnswer>(frame.message);
+  });
+  for (Place* place : living(s, 3)) place->disk().set_slowdown(2s);
+  const auto ended = s.write(leader, "key", "value");
+  ASSERT_TRUE(s.pass_until([&] { return ended->has_value() || !Script::has_lease(leader); }));
+  EXPECT_TRUE(Script::has_lease(leader)) << "the leader has given up";
+  EXPECT_EQ(Script::term(leader), term) << "the leader has given up";
+  EXPECT_EQ(s.failure(), "");
 }
 
 TEST(SlowDisks, ALeaderThatCanTakeNoMoreWritesHandsOverToADelayedDisk) {

@@ -36,6 +36,19 @@ TEST(CandidateWait, DoublesFromTheSecondFailureUpToALimitUntilALeaderIsHeard) {
   EXPECT_EQ(wait.stretch(600, 500), 19'200U);
 }
 
+TEST(CandidateWait, APartitionEndsTheDoubling) {
+  Configuration members;
+  for (uint64_t id = 1; id <= 3; ++id) members.servers.push_back({NodeId(id), "", Role::kVoter});
+  CandidateWait wait;
+  for (int election = 0; election < 4; ++election) wait.on_election(0);
+  wait.review(NodeId(1), members, [](NodeId id) { return id == NodeId(2); });
+  EXPECT_EQ(wait.stretch(600, 500), 2'400U) << "a majority is still connected";
+  wait.review(NodeId(1), members, [](NodeId) { return false; });
+  EXPECT_EQ(wait.stretch(600, 500), 600U) << "the election is late";
+  wait.on_election(0);
+  EXPECT_EQ(wait.stretch(600, 500), 600U) << "the election is late";
+}
+
 TEST(CandidateWait, AfterASplitVoteOnlyOneTriesAgainEarly) {
   EXPECT_EQ(wait_after_split_vote(NodeId(1), NodeId(2), false), 500U) << "it waits in vain";
   EXPECT_EQ(wait_after_split_vote(NodeId(2), NodeId(1), false), 2'500U);
