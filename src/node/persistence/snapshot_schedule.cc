@@ -16,6 +16,12 @@ constexpr Duration kReplayTimePerByte = std::chrono::nanoseconds(50);
 // For the file's head, the manifest, and their padding.
 constexpr uint64_t kSnapshotExtraPages = 4;
 
+// The last entry that a snapshot begun now would replace. A follower can apply an entry before its
+// commit index reaches it, and the segment with that entry stays until a later snapshot.
+LogIndex last_replaceable_index(const LocalNode& node) {
+  return std::min(node.applied(), node.replica().commit());
+}
+
 }  // namespace
 
 void SnapshotSchedule::note_data_size() {
@@ -25,7 +31,7 @@ void SnapshotSchedule::note_data_size() {
 void SnapshotSchedule::on_begun() {
   begun_memory_ = node_.state_bytes();
   begun_spare_ = spare_bytes();
-  begun_applied_ = node_.applied();
+  begun_applied_ = last_replaceable_index(node_);
 }
 
 void SnapshotSchedule::on_measured(uint64_t bytes) {
@@ -63,7 +69,8 @@ bool SnapshotSchedule::is_due(Instant now) const {
   const uint64_t room =
       std::max({disk.free_bytes, disk.free_after_allocation, directory_.sizes().segment_bytes});
   if (directory_.log_bytes() > std::min(log_bytes_wanted(), room)) return true;
-  return directory_.is_full() && node_.applied() > applied_ && now >= saved_at_ + kSnapshotPauseMin;
+  return directory_.is_full() && last_replaceable_index(node_) > applied_ &&
+         now >= saved_at_ + kSnapshotPauseMin;
 }
 
 bool SnapshotSchedule::is_worthwhile() const {
