@@ -2,7 +2,7 @@
 #
 #   docker build --tag ram:local .
 #
-# docs/operating/docker.md says how to run it. DEBIAN may be 12 or 13.
+# docs/operating/deploy.md says how to run it. DEBIAN may be 12 or 13.
 ARG DEBIAN=12
 
 FROM debian:${DEBIAN}-slim AS build

@@ -1,4 +1,4 @@
-# Three ram nodes on one machine. docs/operating/docker.md explains this file.
+# Three ram nodes on one machine. docs/operating/deploy.md explains this file.
 #
 #   docker compose build && docker compose up --wait
 #   export REDISCLI_AUTH=$(docker compose exec -T n1 cat /run/ram/password)

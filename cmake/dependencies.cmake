@@ -53,7 +53,7 @@ if(ram_missing)
   list(JOIN ram_missing "\n  " ram_missing)
   message(FATAL_ERROR "ram needs libraries that are not installed:\n  ${ram_missing}\n"
     "Remedy: on Debian, ${PROJECT_SOURCE_DIR}/scripts/install_packages build; for other "
-    "distributions docs/operating/build.md lists the packages.")
+    "distributions docs/operating/install.md lists the packages.")
 endif()
 
 # xxHash is compiled inline. Unless GCC unrolls its inner loop, a long input takes twice the time.

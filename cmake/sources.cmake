@@ -33,7 +33,7 @@ function(ram_source_error name problem)
            "  export RAM_LUA_SOURCE=${ram_lua_url}\n")
   endif()
   message(FATAL_ERROR "ram needs the source of ${ram_${name}_title}, but ${problem}.\n"
-    "${remedy}docs/operating/build.md has the details.")
+    "${remedy}docs/operating/install.md has the details.")
 endfunction()
 
 # Sets `out` to the SHA-256 of the list that `sha256sum` prints for the pinned files.

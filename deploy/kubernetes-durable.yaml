@@ -1,5 +1,5 @@
 # kubernetes.yaml with a volume for each pod, so that the data survives a stop of all of them. Apply
-# one file or the other. See docs/operating/kubernetes.md.
+# one file or the other. See docs/operating/deploy.md.
 
 # Gives each pod a stable name, also before it is ready: peers find each other here.
 apiVersion: v1

@@ -1,4 +1,4 @@
-# Three ram nodes on Kubernetes. docs/operating/kubernetes.md has the commands, and the reason for
+# Three ram nodes on Kubernetes. docs/operating/deploy.md has the commands, and the reason for
 # each setting. They need the Secret `ram`, with the keys `secret` and `password`.
 
 # Gives each pod a stable name, also before it is ready: peers find each other here.

@@ -1,5 +1,5 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
-# targets (docs/operating/monitoring.md). A job counts as ram's if it has `ram` as a word in its
+# targets (docs/operating/monitor.md). A job counts as ram's if it has `ram` as a word in its
 # name, or has had a node that answered within the last day. If a job has several shards, each
 # target needs a label `shard`.
 #
@@ -60,7 +60,7 @@ groups:
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has no quorum: reads and writes fail"
           description: >-
             Bring the network or the paused machines back. If nodes were killed, see
-            docs/operating/quorum-loss.md before you start anything.
+            docs/operating/recover.md before you start anything.
 
       # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: a node, link or disk works only in part"
-          description: "`ram status` names it. See also docs/concepts/failover.md."
+          description: "`ram status` names it. See also docs/concepts/failure-modes.md."
 
       - alert: RamMemoryFull
         expr: max by (job, shard) (ram_memory_full) == 1
@@ -102,7 +102,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: memory is full, and writes are refused"
-          description: "Delete keys, or raise the memory limit (docs/operating/memory.md)."
+          description: "Delete keys, or raise the memory limit (docs/operating/plan.md)."
 
       - alert: RamDiskFull
         expr: (ram_disk_state{state="full"} or ram_disk_state{exported_state="full"}) == 1
@@ -112,7 +112,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Delete keys, or free some space. Writes fail if most disks are full."
 
-      # By health code (docs/operating/monitoring.md#health-codes), from version 0.5 on.
+      # By health code (docs/operating/monitor.md#health-codes), from version 0.5 on.
       - alert: RamCopy
         expr: max by (job, shard, instance) (ram_health_code{code="copy"}) == 1
         for: 10s
@@ -143,7 +143,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has met another cluster: clients may see two stores"
-          description: "`ram status` names it. See docs/operating/quorum-loss.md#two-clusters."
+          description: "`ram status` names it. See docs/operating/recover.md#two-clusters."
 
       - alert: RamShardNew
         expr: max by (job, shard) (ram_health_code{code="shard-new"}) == 1
@@ -218,7 +218,7 @@ groups:
           summary: "A node of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has --data-dir, but the cluster is not durable"
           description: >-
             A power loss would lose data. `ram status` shows each member's disk
-            (docs/operating/persistence.md).
+            (docs/operating/plan.md).
 
       - alert: RamNodeNotServing
         expr: (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 0

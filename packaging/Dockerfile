@@ -3,7 +3,7 @@
 #
 #   packaging/deb && docker build --tag ram:local --file packaging/Dockerfile build/packages
 #
-# Add --build-arg DEBIAN=13 if the package was built on Debian 13. See docs/operating/docker.md.
+# Add --build-arg DEBIAN=13 if the package was built on Debian 13. See docs/operating/deploy.md.
 ARG DEBIAN=12
 
 FROM debian:${DEBIAN}-slim

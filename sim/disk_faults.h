@@ -1,7 +1,7 @@
 // The faults that a run with disks adds: crashes in the middle of a disk job, power losses of one
 // machine or of all, graceful stops, and slow, full, failing, damaged, wiped and moved disks.
 //
-// They stay within the promise of docs/operating/persistence.md. A node that can resume may crash
+// They stay within the promise of docs/operating/plan.md. A node that can resume may crash
 // at any time. Any other crash, and any damage, loses a member, so Faults::may_lose() must agree.
 #pragma once
 

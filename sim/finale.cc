@@ -22,10 +22,10 @@ using Ending = StoreOperation::Ending;
 // After healing everything is well within this time, or the run has failed.
 constexpr Duration kHealMax = seconds(60);
 
-// A standby has taken over the vote of a dead voter within this time (docs/concepts/failover.md).
+// A standby has taken over the vote of a dead voter within this time (docs/concepts/failure-modes.md).
 constexpr Duration kTakeoverMax = seconds(10);
 
-// The keys of an owner that has gone are gone within this time (docs/concepts/locks.md). Where
+// The keys of an owner that has gone are gone within this time (docs/programming/locks.md). Where
 // writes are slow, so many more of its node may follow, one after the other: a removal is one,
 // which waits for another (node/ephemeral/ephemeral_keys.cc), and for those two of an owner that
 // went before.

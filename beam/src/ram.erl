@@ -3,7 +3,7 @@
 %% Every node holds all the data. Reads and writes are linearizable: a call sees every write that
 %% returned before it began, on whichever node. A read normally comes from local memory, and a
 %% write waits for a majority. With the setting `data_dir', the data also survives a restart of
-%% all nodes. docs/beam.md is the guide.
+%% all nodes. docs/embedding/beam.md is the guide.
 %%
 %% ```
 %% ok = ram:start_cluster([node() | nodes()]),
@@ -94,7 +94,7 @@
                     revision | memory | max_memory | reads_local | reads_waited | reads_asked
                         | reads_refused | writes | expired_keys | evicted_keys | disk_bytes
                         => non_neg_integer()}.
-%% The optional fields are missing while the state is `stopped'. docs/operating/monitoring.md lists
+%% The optional fields are missing while the state is `stopped'. docs/operating/monitor.md lists
 %% the health codes; here they have underscores, as in `no_quorum'.
 
 -type fencing_token() :: pos_integer().

@@ -673,7 +673,7 @@ a_weak_cookie_is_no_secret_beyond_loopback(_) ->
     ?assertMatch({error, _}, ram_config:default_secret(Long, Outside, ["inet6_tls"])).
 
 the_manuals_examples_run(_) ->
-    Examples = [Code || Page <- ["README.md", "docs/beam.md", "docs/beam-applications.md"],
+    Examples = [Code || Page <- ["README.md", "docs/embedding/beam.md"],
                         {ok, Text} <- [file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/" ++ Page)],
                         {match, Blocks} <- [re:run(Text, "```erlang\n(.*?)```",
                                                    [global, dotall, {capture, [1], list}])],

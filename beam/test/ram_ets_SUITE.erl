@@ -348,7 +348,7 @@ tuning_options_and_table_calls_work(_) ->
     ?assert(lists:member(tuned, ram_ets:all())).
 
 each_function_of_ets_is_present_or_listed(_) ->
-    {ok, Guide} = file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/docs/beam.md"),
+    {ok, Guide} = file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/docs/embedding/beam.md"),
     Own = ram_ets:module_info(exports),
     IsListed = fun(Name, Arity) ->
         Text = lists:concat([Name | [lists:concat(["/", Arity]) || lists:keymember(Name, 1, Own)]]),

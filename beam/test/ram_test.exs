@@ -176,7 +176,7 @@ defmodule RamTest do
   end
 
   test "the manual's recipes" do
-    page = File.read!(Path.join(__DIR__, "../../docs/beam-applications.md"))
+    page = File.read!(Path.join(__DIR__, "../../docs/embedding/beam.md"))
 
     [sessions, access] =
       for [code] <- Regex.scan(~r/^defmodule .*?^end$/ms, page),

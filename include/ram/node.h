@@ -60,7 +60,7 @@ RAM_EXPORT std::string_view role_name(NodeRole role);
 enum class NoLease : uint8_t {
   kHolds,       // it does
   kOff,         // the cluster was founded without leases
-  kClock,       // its clock misbehaved (docs/concepts/clocks.md)
+  kClock,       // its clock misbehaved (docs/concepts/consistency.md)
   kJoining,     // it is no member yet
   kInstalling,  // it is taking over a state
   kNoLeader,
@@ -135,7 +135,7 @@ enum class Health : uint8_t {
 };
 RAM_EXPORT std::string_view health_name(Health health);  // "ok" "degraded" "down"
 
-// docs/operating/monitoring.md says what each code means. Later versions may append codes.
+// docs/operating/monitor.md says what each code means. Later versions may append codes.
 enum class HealthCode : uint8_t {
   // Down.
   kLoading,

@@ -1,5 +1,5 @@
 // The operator repairs its fleet, and does only what the health codes prescribe
-// (docs/operating/monitoring.md).
+// (docs/operating/monitor.md).
 #pragma once
 
 #include <cstdint>

@@ -28,7 +28,7 @@ def secret_file(directory, name, *secrets):
 
 
 class Authority:
-    """Issues certificates, as docs/operating/tls.md says."""
+    """Issues certificates, as docs/operating/secure.md says."""
 
     KEY = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
 

@@ -12,7 +12,7 @@ import unittest.mock
 
 import nodes
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/tls.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/secure.md"
 FAILED, WRONG_USAGE = 1, 2
 
 

@@ -1,5 +1,5 @@
 """Memory-only, durable and sharded clusters of version 0.4.0 are upgraded under load, by the steps
-of docs/operating/upgrade.md. They can go back until the level rises, and then refuse 0.4.0."""
+of docs/operating/maintain.md. They can go back until the level rises, and then refuse 0.4.0."""
 
 import signal
 import subprocess

@@ -277,7 +277,7 @@ class Scene:
     @step
     def celery_app(self):
         """app.py has the page's settings, the password, and a task that prints."""
-        settings = marks.fenced(marks.ROOT / "docs/operating/job-queues.md", "app.conf.update")
+        settings = marks.fenced(marks.ROOT / "docs/programming/queues.md", "app.conf.update")
         (self.directory() / "app.py").write_text(f"""import celery, os
 app = celery.Celery("app")
 {settings}

@@ -1,4 +1,4 @@
-"""The snippets of docs/cpp.md compile, as one file, against the public headers.
+"""The snippets of docs/embedding/cpp.md compile, as one file, against the public headers.
 
     test_cpp_guide.py [COMPILER]
 """
@@ -15,7 +15,7 @@ COMPILER = sys.argv[1] if len(sys.argv) > 1 else "c++"
 
 class Guide(unittest.TestCase):
     def test_the_snippets_compile(self):
-        page = (ROOT / "docs/cpp.md").read_text("utf-8")
+        page = (ROOT / "docs/embedding/cpp.md").read_text("utf-8")
         snippets = re.findall(r"^```cpp\n(.*?)^```$", page, re.M | re.S)
         self.assertGreater(len(snippets), 1)
         done = subprocess.run(

@@ -1,4 +1,4 @@
-"""The recipes of docs/recipes.md, taken out of the page and run against real nodes."""
+"""The recipes of docs/programming/recipes.md, taken out of the page and run against real nodes."""
 
 import concurrent.futures
 import contextlib
@@ -17,7 +17,7 @@ sys.path.insert(0, str(ROOT / "tests/cluster"))
 
 import nodes  # noqa: E402  (found through the line above)
 
-PAGE = ROOT / "docs/recipes.md"
+PAGE = ROOT / "docs/programming/recipes.md"
 recipes = types.ModuleType("recipes")
 exec("\n".join(re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S)),
      vars(recipes))

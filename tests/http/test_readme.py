@@ -13,7 +13,7 @@ import unittest
 
 from support import get, nodes
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/tls.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/secure.md"
 # All but the last digit of a port, which is the number of the node.
 TENS = re.compile(r"(?<=127\.0\.0\.1:)\d{3}(?=\d|\$n)|(?<=-p )\d{3}(?=\d)")
 

@@ -31,7 +31,7 @@ class Verdict(unittest.TestCase):
 
     def test_the_gate_of_a_rolling_restart_stays_shut_while_a_node_is_missing(self):
         gate = re.findall(r"ram status \S+ --wait (.*few-voters)",
-                          (DOCS / "restart.md").read_text("utf-8"))[0].split()
+                          (DOCS / "maintain.md").read_text("utf-8"))[0].split()
         first, *_, last = self.nodes.cluster(3, support.FLAGS)
         nodes.wait_until(lambda: first.status()["failures_survived"] == 1, "one may fail")
         last.kill(signal.SIGTERM)
@@ -96,7 +96,7 @@ class Verdict(unittest.TestCase):
         codes = re.findall(r'ram_health_code{code="(.*)",severity="(.*)"} 0',
                            get(port_of(node), "/metrics")[2])
         table = re.findall(r"(?m)^\| `([a-z-]+)` \| (down|degraded|note) \|",
-                           (DOCS / "monitoring.md").read_text("utf-8"))
+                           (DOCS / "monitor.md").read_text("utf-8"))
         self.assertCountEqual(table, codes)
         every_code = ",".join(code for code, _ in codes)
         self.assertEqual(status(node, "--wait", "--fail-on", every_code)[0], OK)

@@ -13,7 +13,7 @@ import resp  # found through support
 ROOT = pathlib.Path(__file__).parents[2]
 
 
-# As docs/recipes.md has it.
+# As docs/programming/recipes.md has it.
 def hold(ports, key, name):
     """At each step, yields the fencing token if this program holds the lock, or else None."""
     while True:
@@ -42,7 +42,7 @@ def hold(ports, key, name):
 
 class Own(unittest.TestCase):
     def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/recipes.md").read_text(encoding="utf-8")
+        manual = (ROOT / "docs/programming/recipes.md").read_text(encoding="utf-8")
         self.assertIn(inspect.getsource(hold), manual)
 
     def test_one_at_a_time_holds_a_lock(self):

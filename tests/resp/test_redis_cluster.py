@@ -206,7 +206,7 @@ class Protocol(unittest.TestCase):
         self.assertEqual(self.leader.ask("COMMAND", "INFO", "spublish")[0][3:6], [1, 1, 1])
 
     def test_the_user_of_the_manual_can_connect(self):
-        manual = pathlib.Path(__file__).parents[2] / "docs/operating/clients.md"
+        manual = pathlib.Path(__file__).parents[2] / "docs/programming/clients.md"
         rights, = re.findall(r"`ACL SETUSER shop (.*?)`", manual.read_text())
         self.leader.ask("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@read", "+@write",
                         "+@connection", "-@dangerous", *rights.split())

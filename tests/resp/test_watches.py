@@ -13,7 +13,7 @@ from support import nodes
 ROOT = pathlib.Path(__file__).parents[2]
 
 
-# As docs/concepts/watches.md has it.
+# As docs/programming/pubsub.md has it.
 def follow(ports, key):
     """Yields each change of `key` once, in order, across node failures. None means: read it now."""
     place = []
@@ -52,7 +52,7 @@ class Watches(unittest.TestCase):
         self.nodes = self.enterContext(nodes.Nodes())
 
     def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/concepts/watches.md").read_text(encoding="utf-8")
+        manual = (ROOT / "docs/programming/pubsub.md").read_text(encoding="utf-8")
         self.assertIn(inspect.getsource(follow), manual)
 
     def test_who_was_away_too_long_reads_anew_and_misses_nothing_after_that(self):

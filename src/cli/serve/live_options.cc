@@ -40,7 +40,7 @@ std::string why_not_live(const std::string& name) {
     return "it cannot be changed at run time; restart the node with --" + name;
   }
   return "it cannot be changed at run time or by a plain restart, because it belongs to the "
-         "cluster; see 'Options that are fixed at bootstrap' in docs/operating/configuration.md";
+         "cluster; see 'Options that are fixed at bootstrap' in docs/operating/deploy.md";
 }
 
 }  // namespace

@@ -50,7 +50,7 @@ TEST_F(LiveOptionsTest, ChangeAllOrNothing) {
 TEST_F(LiveOptionsTest, PointToTheProcedureForFixedOptions) {
   for (const char* name :
        {"failover-after", "owner-timeout", "max-voters", "leases", "clock-drift"}) {
-    EXPECT_TRUE(change({{name, "1"}}).ends_with("docs/operating/configuration.md")) << name;
+    EXPECT_TRUE(change({{name, "1"}}).ends_with("docs/operating/deploy.md")) << name;
   }
 }
 

@@ -46,7 +46,7 @@ void ClockReport::say(Instant now, const lease::ClockFinding& found, Duration le
     case Kind::kWallLeap:
       return log.warning("the wall clock was set ahead by " + in_ms(found.by) +
                          ": the machine may have been paused, so the node drops its lease and "
-                         "asks for another (docs/concepts/clocks.md)");
+                         "asks for another (docs/concepts/consistency.md)");
     case Kind::kBack:
     case Kind::kStep:
     case Kind::kRate:

@@ -86,7 +86,7 @@ NodeStatus Reporter::figures(Instant now) const {
       status.waiting_for =
           "the cluster of " + seen.front() +
           " to let this node in; if that node is in state no-quorum, `ram status` there "
-          "says what to do (docs/operating/quorum-loss.md)";
+          "says what to do (docs/operating/recover.md)";
     }
     if (membership_.joining().refusal().empty() && seen.empty() && !membership_.may_bootstrap()) {
       status.waiting_for =

@@ -72,7 +72,7 @@ void judge_state(NodeStatus& status, bool is_explained) {
     return add(HealthCode::kElecting, "an election is in progress", "wait for the new leader");
   }
   const std::string advice = waiting + (waiting.empty() ? "" : "; ") +
-                             "if this lasts, see docs/operating/troubleshooting.md";
+                             "if this lasts, see docs/operating/recover.md";
   if (status.role == NodeRole::kJoining) {
     return add(HealthCode::kJoining, "this node is joining", is_explained ? "" : advice);
   }
@@ -96,10 +96,10 @@ void judge_voters(NodeStatus& status) {
   } else if (status.disk.state != DiskState::kOff) {
     advice +=
         " with the same --data-dir, or repair the network; if a voter has no data directory "
-        "or is gone for good, see docs/operating/quorum-loss.md";
+        "or is gone for good, see docs/operating/recover.md";
   } else {
     advice =
-        "check the network; after a crash, see docs/operating/quorum-loss.md before you "
+        "check the network; after a crash, see docs/operating/recover.md before you "
         "start anything";
   }
   add_health_reason(

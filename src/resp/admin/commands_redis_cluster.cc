@@ -203,7 +203,7 @@ constexpr uint32_t kAlways = kLoading | kStale | kInScripts;
 const Command kRows[] = {
     row("cluster", "subcommand ...", -2, kLoading | kStale | kContainer, "O(1)",
         "With `--redis-cluster`, describes the nodes to clients of Redis Cluster as one shard that "
-        "has all slots (docs/operating/clients.md). With `--shard`, it lists all shards. Otherwise "
+        "has all slots (docs/programming/clients.md). With `--shard`, it lists all shards. Otherwise "
         "every subcommand fails.",
         "an error, for subcommands that are not listed here", if_enabled<other_subcommand>),
     row("cluster|help", "", 2, kAlways, "O(n), n: subcommands", "Prints this help.",

@@ -9,7 +9,7 @@
 // told of the node that is asked alone, at the address that it came to.
 //
 // Source: redis.io, "Sentinel client spec", and what the libraries named in
-// docs/operating/clients.md read.
+// docs/programming/clients.md read.
 #include <algorithm>
 #include <charconv>
 #include <string>
@@ -228,7 +228,7 @@ constexpr uint32_t kAboutUs = kLoading | kStale | kUnsharded;
 const Command kRows[] = {
     row("sentinel", "subcommand ...", -2, kContainer, "",
         "Answers as a Redis Sentinel does, so that clients can find a node and fail over "
-        "(docs/operating/clients.md). Any master name is accepted.",
+        "(docs/programming/clients.md). Any master name is accepted.",
         "", {}, "0.2.0"),
     row("sentinel|ckquorum", "name", 3, kAboutUs, "O(n), n: members",
         "Checks that a majority of the voters is reachable.",

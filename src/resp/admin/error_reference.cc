@@ -27,14 +27,14 @@ constexpr Failure kFailures[] = {
     {"TRYAGAIN", "kOverloaded", "no", "a queue is full", "retry after a pause"},
     {"TRYAGAIN", "kUnavailable", "no",
      "an [optimistic "
-     "transaction](../concepts/transactions.md#optimistic-transactions-and-conflicts) kept "
+     "transaction](../programming/transactions.md#optimistic-transactions-and-conflicts) kept "
      "conflicting until its deadline",
-     "see [TRYAGAIN](../concepts/transactions.md#tryagain); the message has the cause"},
+     "see [TRYAGAIN](../programming/transactions.md#tryagain); the message has the cause"},
     {"OOM", "kOutOfMemory", "no",
-     "the [memory limit](../operating/memory.md#when-memory-is-full) is reached",
+     "the [memory limit](../operating/plan.md#when-memory-is-full) is reached",
      "delete keys, or raise the limit"},
     {"MISCONF", "kUnavailable", "no",
-     "too many voters have a [full disk](../operating/persistence.md#full-disks)",
+     "too many voters have a [full disk](../operating/plan.md#full-disks)",
      "delete keys, or free space on the nodes that the message names"},
     {"INDOUBT", "kUnknownOutcome", "**perhaps**",
      "the write was sent, but its outcome did not become known in time", "see below"},
@@ -57,12 +57,12 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"INVALIDOBJ", "the key holds a corrupt HyperLogLog"},
     {"MOVED",
      "another shard has the key, or the node is leaving and has "
-     "[`--redis-cluster`](../operating/clients.md#redis-cluster-clients); retry on the named node, "
+     "[`--redis-cluster`](../programming/clients.md#redis-cluster-clients); retry on the named node, "
      "as cluster clients do"},
     {"NOAUTH", "the connection must authenticate first (`AUTH`)"},
-    {"NOGROUP", "the stream or its [consumer group](../concepts/streams.md) does not exist"},
+    {"NOGROUP", "the stream or its [consumer group](../programming/queues.md#streams) does not exist"},
     {"NOPERM",
-     "the user lacks the [right](../operating/users.md) to the command, table, key or channel"},
+     "the user lacks the [right](../operating/secure.md) to the command, table, key or channel"},
     {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
     {"READONLY", "the table is in [import mode](../operating/migrate-from-redis.md#import-mode)"},
     {"NOQUORUM", "`SENTINEL CKQUORUM` found that this node cannot reach a majority"},
@@ -70,12 +70,12 @@ constexpr ProtocolError kProtocolErrors[] = {
      "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},
     {"NOTBUSY", "`SCRIPT KILL` or `FUNCTION KILL` found nothing to stop on this node"},
     {"UNBLOCKED",
-     "`CLIENT UNBLOCK ... ERROR` ended a [blocked command](../concepts/lists.md#blocking-pops), "
+     "`CLIENT UNBLOCK ... ERROR` ended a [blocked command](../programming/queues.md#blocking-pops), "
      "the stream of a blocked `XREADGROUP` is gone, or the client closed its sending side during "
      "`WAIT` or `WAITAOF`"},
     {"WRONGPASS", "the user or password is wrong, or the user is disabled"},
     {"WRONGTYPE",
-     "the key holds another [data type](../concepts/data-types.md) than the command needs"},
+     "the key holds another [data type](../concepts/data-model.md#data-types-strings-and-collections) than the command needs"},
 };
 
 constexpr std::string_view kHead = R"(# Errors
@@ -89,10 +89,10 @@ whether the write was **not applied** or **perhaps applied**.
 
 constexpr std::string_view kMiddle = R"(
 An error that says `needs ram X on all nodes` has applied nothing:
-[finish the upgrade](../operating/upgrade.md).
+[finish the upgrade](../operating/maintain.md#upgrade-and-downgrade).
 
 A script that fails with an error of its own, and a `MULTI` in which one command fails,
-[keep their other writes](../concepts/transactions.md). A script can also invent error codes.
+[keep their other writes](../programming/transactions.md). A script can also invent error codes.
 
 ## Errors of the Redis protocol only
 
@@ -122,7 +122,7 @@ most once: inside the cluster a write is resent as often as needed, and duplicat
 A connection that breaks before the reply leaves the same doubt.
 
 A retry by the caller is a new write. Do not let a client retry automatically unless the write is
-idempotent. Use [`RAM.ONCE`](../concepts/transactions.md#idempotent-retries-ramonce) or a
+idempotent. Use [`RAM.ONCE`](../programming/transactions.md#idempotent-retries-ramonce) or a
 compare-and-set to make it so.
 
 ## Timeouts
@@ -131,7 +131,7 @@ A Redis command times out when the cluster makes no progress for
 [`--request-timeout`](options.md#defaults). The default is long enough to wait out a usual failover.
 A C++ or Erlang call waits for at most its timeout. A write that times out is in doubt only if it
 had been sent. Scripts have [their own limit](limits.md#scripts), and
-[blocking commands](../concepts/lists.md#blocking-pops) their own timeout.
+[blocking commands](../programming/queues.md#blocking-pops) their own timeout.
 
 For a Redis write, that time restarts whenever its node applies an earlier write. So a deep
 pipeline only takes longer, as do the writes that are queued behind it on the same node.

@@ -58,7 +58,7 @@ The pages give replies in RESP3 terms. In RESP2 a map is a flat array. The flags
 )";
 
 constexpr std::string_view kTransactionsIntro = R"(
-Every command is a [transaction](../../concepts/transactions.md) of its own. The commands between
+Every command is a [transaction](../../programming/transactions.md) of its own. The commands between
 `MULTI` and `EXEC` form one transaction, over any keys and tables. Reads see the writes of the
 commands before them. As in Redis, a command that fails does not undo the others.
 
@@ -75,7 +75,7 @@ Differences from Redis:
   not known yet.
 - `FLUSHALL` and `FLUSHDB` count as a change of a watched key, even if that key is absent.
 - Some transactions that write are
-  [optimistic](../../concepts/transactions.md#optimistic-transactions-and-conflicts): they run again
+  [optimistic](../../programming/transactions.md#optimistic-transactions-and-conflicts): they run again
   after a conflict, and fail with `TRYAGAIN` if they keep conflicting. These are the ones with a
   script, a command marked "optimistic" in this reference, a read of a whole table, `RAM.GETREV`, or
   a read such as `GETRANGE` or `GETBIT` of a value above 4 KiB. While `keymiss` notifications are
@@ -85,7 +85,7 @@ Differences from Redis:
 constexpr std::string_view kPubsubIntro = R"(
 A message that is published on any node reaches the subscribers on all nodes, in one order, and
 never before the data that was written before it. Messages are not stored. A connected subscriber
-misses none: if it might have, its connection is closed. [Pub/sub](../../concepts/pubsub.md) has the
+misses none: if it might have, its connection is closed. [Pub/sub](../../programming/pubsub.md) has the
 details, and covers keyspace notifications.
 
 A RESP2 client that has subscriptions or watches (`RAM.WATCH`) may only start and end those, and
@@ -95,7 +95,7 @@ send `PING`, `QUIT` and `RESET`.
 constexpr std::string_view kScriptingIntro = R"(
 Scripts are Lua 5.1 with the libraries of Redis 7: `redis`, `cjson`, `cmsgpack`, `bit` and `struct`.
 As in Valkey, `server` is another name for `redis`, and `os.clock()` measures elapsed seconds.
-A script runs on the node that was asked, as one [transaction](../../concepts/transactions.md). It
+A script runs on the node that was asked, as one [transaction](../../programming/transactions.md). It
 may use any key, declared or not. Clients that run no scripts never wait for one.
 
 Differences from Redis:
@@ -115,7 +115,7 @@ Differences from Redis:
   do not see the script's own writes.
 - Settings of `cjson`, such as `cjson.encode_sparse_array`, last until the script ends.
 
-All of this also applies to [functions](../../concepts/functions.md). `FUNCTION LOAD`, `DELETE`,
+All of this also applies to [functions](../../programming/transactions.md#functions). `FUNCTION LOAD`, `DELETE`,
 `FLUSH` and `RESTORE` apply to all nodes.
 )";
 
@@ -221,7 +221,7 @@ ReferencePage metrics_page() {
 A node reports each metric under up to three names: in `RAM.STATUS`, in `INFO`, and in `/metrics`
 (`--http-listen`) for Prometheus. Times in `/metrics` are in seconds. A counter only grows while the
 process runs. `INFO` also has the other fields that Redis clients look for.
-[Monitoring](../operating/monitoring.md) says which metrics to watch.
+[Monitoring](../operating/monitor.md) says which metrics to watch.
 
 | RAM.STATUS | INFO | /metrics | meaning |
 |---|---|---|---|

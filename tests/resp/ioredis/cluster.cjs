@@ -1,4 +1,4 @@
-// A client of Redis Cluster, unchanged, with the options of docs/operating/clients.md.
+// A client of Redis Cluster, unchanged, with the options of docs/programming/clients.md.
 // Run by test_redis_cluster.py:
 //
 //   NODE_PATH=.../node_modules node cluster.cjs ioredis|node-redis PORT

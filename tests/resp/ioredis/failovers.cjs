@@ -1,4 +1,4 @@
-// Clients of ioredis with the options of docs/operating/clients.md. For each line of input, each
+// Clients of ioredis with the options of docs/programming/clients.md. For each line of input, each
 // client makes a write, and then "written" is printed. A client that gives up ends the program.
 // Run by test_ioredis.py:
 //

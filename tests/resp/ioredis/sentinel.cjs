@@ -3,7 +3,7 @@
 //
 //   NODE_PATH=.../node_modules node sentinel.cjs ioredis|node-redis PORT PORT PORT
 //
-// RAM_TEST_SIGNAL is what the node gets. The options are those of docs/operating/clients.md.
+// RAM_TEST_SIGNAL is what the node gets. The options are those of docs/programming/clients.md.
 
 'use strict';
 
