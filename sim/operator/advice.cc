@@ -181,7 +181,9 @@ bool Advice::stop_copies() {
 // Only if the data of the missing nodes is really gone.
 bool Advice::recover(Place& place) {
   if (!fleet_.has_lost_majority() || cluster_at(place) != fleet_.cluster()) return false;
-  for (const Place* server : fleet_.servers()) fleet_.at(*server).may_recover = true;
+  for (const Purpose purpose : {Purpose::kServer, Purpose::kCopy}) {
+    for (const Place* other : fleet_.all(purpose)) fleet_.at(*other).may_recover = true;
+  }
   return fleet_.recover(place);
 }
 

@@ -145,7 +145,8 @@ void Operator::change_options() {
 void Operator::adopt_options(const machine::Parameters& options) {
   Place& last = any_server();
   const Fleet::Group servers = fleet_.running_servers();
-  if (last.status().members != servers.size()) return;
+  // A copy would join under the name of a node that has left.
+  if (last.status().members != servers.size() || !fleet_.all(Purpose::kCopy).empty()) return;
   for (Place* place : servers) {
     if (place == &last) continue;
     place->set_enabled(false);

@@ -115,7 +115,7 @@ bool Operator::make(const Mistake& mistake) {
 // The effects of earlier mistakes often remain.
 bool Operator::make_whole() {
   fleet_.calm();
-  // By then no frame from before is on its way.
+  // Delayed frames arrive first.
   fleet_.wait(fleet_.swarm().rough.late > 0 ? fleet_.swarm().rough.late_max : Duration());
   const auto is_whole = [this] { return fleet_.is_whole(); };
   if (fleet_.wait_until(is_whole, seconds(10))) return true;
