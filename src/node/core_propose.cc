@@ -84,8 +84,9 @@ void NodeCore::send_own_records(Instant now) {
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
-  // Until the next heartbeat, fast writers could use up the room that deletes need.
-  if (persistence_ && persistence_->has_more_full_disks()) {
+  // Until the next heartbeat, fast writers could use up the room that deletes need, and a disk that
+  // INFO shows as ok again would still refuse writes.
+  if (persistence_ && persistence_->have_full_disks_changed()) {
     disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   }
   if (!disk_reports_.write_refusal().ok())

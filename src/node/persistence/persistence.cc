@@ -336,9 +336,9 @@ bool Persistence::is_full() const {
   return directory_.is_full() && usable_log_bytes() < wanted + wanted / 16;
 }
 
-bool Persistence::has_more_full_disks() {
+bool Persistence::have_full_disks_changed() {
   const size_t count = node_.full_until().size() + (is_full() ? 1 : 0);
-  return count > std::exchange(full_disks_, count);
+  return count != std::exchange(full_disks_, count);
 }
 
 // Deleting takes room in the log too. The last of it is kept for writes that delete much.

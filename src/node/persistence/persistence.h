@@ -95,8 +95,8 @@ class Persistence final : public consensus::Storage {
   Status failure() const;
   void on_wrong_shard(std::string why) { found_.wrong_shard = std::move(why); }
   bool is_full() const;
-  // Whether more disks of the cluster are full than at the last call.
-  bool has_more_full_disks();
+  // Whether the number of full disks in the cluster has changed since the last call.
+  bool have_full_disks_changed();
   // While this disk is full: how many bytes of data a write of this size must free to be admitted.
   // Nothing: it cannot be.
   std::optional<int64_t> bytes_to_free(size_t write_bytes) const;
