@@ -1,12 +1,24 @@
-// The table in which `ram load` keeps its resume positions. Each of its batches writes to it.
+// The tables in which loaders keep their resume positions. Each batch of a loader writes to its
+// own.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
+
+#include "base/table_name.h"
 
 namespace ram {
 
+// Of `ram load`.
 inline constexpr std::string_view kLoadTable = "ram.load";
-// The same for `ram load --follow`, with the state of the migration.
+// Of `ram load --follow`, with the state of the migration.
 inline constexpr std::string_view kFollowTable = "ram.import";
+// Of `ram serve --found-from`.
+inline constexpr auto kBootstrapTableBytes = system_table_name("founding");
+inline constexpr std::string_view kBootstrapTable{kBootstrapTableBytes.data(),
+                                                  kBootstrapTableBytes.size()};
+
+// What a loader may take beyond the memory limit, so that the dump of a full cluster fits again.
+inline constexpr int64_t kLoadOverheadBytes = 16 << 10;
 
 }  // namespace ram

@@ -21,8 +21,6 @@ constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
 constexpr auto kNoHurry = 3s;
-// What the table of the bootstrap may take beyond the memory limit.
-constexpr size_t kOwnKeysBytes = size_t{16} << 10U;
 
 // The part of `text` up to the next blank, which it loses.
 std::string_view take_word(std::string_view& text) {
@@ -294,9 +292,9 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
 Result<BatchResult> DumpBootstrap::commit_until_known(const Batch& edits) {
   do {
     Batch batch = edits;
-    // The dump of a full cluster must load under the same limit, beside the bootstrap's own keys.
+    // A full cluster may have been a little over its limit. So the last batch may exceed it too.
     if (const Result<NodeStatus> status = node_.status();
-        status.ok() && status->memory_bytes <= status->memory_bytes_max + kOwnKeysBytes) {
+        status.ok() && status->memory_bytes <= status->memory_bytes_max + kLoadOverheadBytes) {
       batch.allow_oom();
     }
     Result<BatchResult> done = node_.commit(std::move(batch));

@@ -243,6 +243,7 @@ Growth SizeOverlay::total() const {
   for (const auto& [name, use] : tables_) {
     if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
     if (name == value::kStagedTable) growth.staged = use.name_bytes + use.value_bytes;
+    growth.is_load |= name == kBootstrapTable;
     if (is_system_table(name) && name != value::kLibrariesTable) continue;
     growth.is_load |= name == kLoadTable ||
                       (name == value::kLibrariesTable && table_bytes(store_, kLoadTable) > 0);

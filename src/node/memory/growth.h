@@ -34,7 +34,7 @@ struct Growth {
   bool edits_collections = false;
   // Whether such an edit may remove elements.
   bool removes_elements = false;
-  // Whether it is a batch of `ram load`, or stores a function library during a load.
+  // Whether it is a batch of a loader, or stores a function library during a load.
   bool is_load = false;
 };
 

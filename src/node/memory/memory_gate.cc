@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/limits.h"
+#include "base/load_table.h"
 #include "base/table_name.h"
 #include "node/memory/eviction_rules.h"
 #include "node/memory/growth.h"
@@ -18,8 +19,6 @@ namespace {
 
 // The windows of all members together are the limit divided by this.
 constexpr int64_t kWindowsDivisor = 16;
-// What `ram load` may take beyond the limit, for its table of resume positions.
-constexpr int64_t kLoadOverheadBytes = 16 << 10;
 
 // Small enough that sums cannot overflow.
 int64_t signed_bytes(size_t bytes) {

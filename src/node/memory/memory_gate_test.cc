@@ -109,6 +109,18 @@ TEST(MemoryAdmission, ALoadExceedsTheLimitOnlyByItsPosition) {
   EXPECT_LE(cluster.peak, kLimit + (16 << 10) + kValueBytes);
 }
 
+TEST(MemoryAdmission, ABootstrapFromADumpHasTheSameMargin) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  cluster.fill(1);
+  const auto load = [&](size_t i) {
+    return Transaction()
+        .put("new" + key_of(i), cluster.value)
+        .in(std::string(kBootstrapTable))
+        .put("position", "1");
+  };
+  EXPECT_GT(cluster.pipeline(10, load, 1), 0U);
+}
+
 TEST(MemoryAdmission, PipelinesAtAllNodesOvershootByASixteenthAtMost) {
   LimitedCluster cluster(WhenFull::kRefuse);
   cluster.fill();

@@ -5,13 +5,11 @@
 #include <string_view>
 
 #include "base/limits.h"
-#include "base/table_name.h"
+#include "base/load_table.h"
 
 namespace ram::resp {
 
-inline constexpr auto kBootstrapTableBytes = system_table_name("founding");
-inline constexpr std::string_view kBootstrapTable{kBootstrapTableBytes.data(),
-                                                  kBootstrapTableBytes.size()};
+using ram::kBootstrapTable;
 inline constexpr std::string_view kBootstrapKey = "state";
 
 // What a waiting node reports.
