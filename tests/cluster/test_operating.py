@@ -73,8 +73,7 @@ class Users(unittest.TestCase):
             nodes.wait_until(lambda: is_ok(*default), "the node is ok")
             with node.connect() as client:
                 client.call("AUTH", KEY)
-                lines = lines_of_manual(r"^> (ACL SETUSER .*)$")
-                for line in lines[:4]:
+                for line in lines_of_manual(r"^> (ACL SETUSER .*)$"):
                     self.assertEqual(client.call(*line.split()), b"OK", line)
             self.assertTrue(is_ok(*default))
             with node.connect() as shop:
@@ -82,10 +81,12 @@ class Users(unittest.TestCase):
                 self.assertEqual(shop.call("SENTINEL", "get-master-addr-by-name", "mymaster"),
                                  [b"127.0.0.1", str(node.client_port).encode()])
                 shop.call("SET", "shop:1", "1")
-            with node.connect() as root:
-                root.call("AUTH", "root", "root-secret")
-                for line in lines[4:]:
-                    self.assertEqual(root.call(*line.split()), b"OK", line)
+            with node.connect() as client:
+                client.call("AUTH", KEY)
+                client.call("ACL", "SETUSER", "root", "on", ">root-secret", "+@all")
+                client.call("AUTH", "root", "root-secret")
+                line, = lines_of_manual(r"`(ACL SETUSER default off)`")
+                self.assertEqual(client.call(*line.split()), b"OK")
             self.assertFalse(is_ok(*default))
             self.assertTrue(is_ok("--user", "watch", "--password-file",
                                   file_of("watch", "watch-secret")))

@@ -12,14 +12,15 @@ import unittest.mock
 
 import nodes
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/secure.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operating"
 FAILED, WRONG_USAGE = 1, 2
 
 
 def commands_of_manual(containing):
-    blocks = re.findall(r"```sh\n(.*?)```", MANUAL.read_text(), re.DOTALL)
+    pages = (MANUAL / "deploy.md").read_text() + (MANUAL / "secure.md").read_text()
+    blocks = re.findall(r"```sh\n(.*?)```", pages, re.DOTALL)
     block, = (block for block in blocks if containing in block)
-    return block.replace("10.0.0.1", "127.0.0.1")
+    return block.replace("10.0.0.", "127.0.0.")
 
 
 class Tls(unittest.TestCase):

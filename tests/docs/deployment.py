@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import tomllib
 
 import nodes
 import resp
@@ -59,6 +60,9 @@ class Deployment:
             words = (process / "cmdline").read_text().split("\0")
             if words[1:2] != ["serve"]:
                 return None
+            if file := flag(words, "--config"):
+                for key, value in tomllib.loads((process / "cwd" / file).read_text()).items():
+                    words += [f"--{key}", value]
             logins = list(self.logins)
             if file := flag(words, "--password-file"):
                 logins.append(("default", (process / "cwd" / file).read_text().strip()))

@@ -1,6 +1,6 @@
 """What a page takes for granted before a block, and what its prose tells the reader to do.
 
-A mark names the methods that have `@step`, with `-` for `_`. Nodes start by the command of
+A mark names the methods that have `@step`, with `-` for `_`. Nodes start with the options of
 deploy.md. n1 to n3 are the cluster, or shard a; b1 to b3 are shard b.
 """
 
@@ -10,6 +10,7 @@ import re
 import shlex
 import shutil
 import signal
+import tomllib
 
 import marks
 import nodes
@@ -77,14 +78,20 @@ class Scene:
     def _peers(self, letter):
         return ",".join(f"{self._host(f'{letter}{number}')}:7379" for number in (1, 2, 3))
 
+    def _configuration(self, name):
+        """The ram.toml of deploy.md, changed for that node as the page says."""
+        return "".join(line if line.startswith("join ") else
+                       line.replace("n1", name).replace("10.0.0.1", self._host(name))
+                       for line in marks.fenced(DEPLOY, 'name = "n1"').splitlines(keepends=True))
+
     def _options(self, name, given):
-        """$OPTIONS: the flags of deploy.md and of the mode, without those that are given."""
-        words = shlex.split(marks.fenced(DEPLOY, "--name n1").replace("\\\n", ""), comments=True)
-        options = {option: value.replace("10.0.0.1", self._host(name))
-                   for option, value in zip(words[2::2], words[3::2])}
-        options |= {"--name": name, "--join": self._peers(name[0])}
-        if self.mode == "durable":
-            options["--data-dir"] = f"/var/lib/ram/{name}"
+        """$OPTIONS: the options of deploy.md without TLS and HTTP, and those of the mode.
+        It has none of those that are given."""
+        settings = tomllib.loads(self._configuration(name))
+        keys = ["name", "listen", "cluster-listen", "cluster-secret-file", "password-file"]
+        options = {f"--{key}": settings[key]
+                   for key in keys + ["data-dir"] * (self.mode == "durable")}
+        options["--join"] = self._peers(name[0])
         if self.mode == "sharded" and "--shard" not in given:
             options |= ({"--shard": "a"} if name[0] == "n" else
                         {"--shard": name[0], "--split-from": self._peers("a")})
@@ -199,6 +206,19 @@ class Scene:
 
     def directory(self):
         return pathlib.Path(self.terminal.run("pwd").strip())
+
+    @step
+    def certificates(self):
+        """The CA and the certificates of deploy.md are in the current directory."""
+        self.terminal.run(marks.fenced(DEPLOY, "/CN=ram-ca"))
+
+    @step
+    def services(self):
+        """Runs what the systemd unit runs, for each node. Only n1 has the unit's file name."""
+        for name, file in (("n1", "ram"), ("n2", "n2"), ("n3", "n3")):
+            path = pathlib.Path(f"/etc/ram/{file}.toml")
+            path.write_text(self._configuration(name))
+            self._jobs[name] = self.terminal.start(f"ram serve --config {path}")
 
     @step
     def seed(self):
