@@ -93,6 +93,12 @@ bool is_outsider(const NodeStatus& status) {
          status.disk.start != DiskStart::kResumed;
 }
 
+Status check_may_start(const NodeOptions& options, const ShardFlags& shard) {
+  if (Status status = check_options(options); !status.ok()) return status;
+  if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
+  return net::Loop::check_room();
+}
+
 }  // namespace
 
 // ---- life ----
@@ -103,10 +109,8 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ShardFlags 
 
 Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks read_clocks,
                                                 ShardFlags shard) {
-  if (Status status = check_options(options); !status.ok()) return status;
-  if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
   keep_standard_descriptors();
-  if (Status status = net::Loop::check_room(); !status.ok()) return status;
+  if (Status status = check_may_start(options, shard); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   runtime->shard_ = std::move(shard);
   if (Status status = runtime->open_data_directory(); !status.ok()) return status;
@@ -118,9 +122,7 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
 }
 
 Status Runtime::check(const NodeOptions& options, const ShardFlags& shard) {
-  if (Status status = check_options(options); !status.ok()) return status;
-  if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
-  if (Status status = net::Loop::check_room(); !status.ok()) return status;
+  if (Status status = check_may_start(options, shard); !status.ok()) return status;
   if (!options.data_dir.empty()) {
     if (Status status = DataDirectory::check(options); !status.ok()) return status;
   }
