@@ -41,8 +41,8 @@ class Loop {
   static Status check_room();
 
   Loop();
-  // Requires: not running, every stream, listener and resolver on it destroyed. Waits for a name
-  // being resolved, which cannot be interrupted. What is still posted is destroyed without a call.
+  // Requires: not running, every stream, listener and resolver on it destroyed. What is still
+  // posted is destroyed without a call.
   ~Loop();
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
