@@ -11,6 +11,7 @@ import gc
 import sys
 from typing import Any
 
+from lost_shards import LostShards
 from node_rules import Founders, LeasedRead, LockOwner, MapRow, PipelinedWrites
 from slot_handover import SlotHandover
 from state_search import Rules, search
@@ -27,6 +28,10 @@ QUICK: dict[str, tuple[Rules[Any], str]] = {
     "three-repaired": (SlotHandover(slots=3, splits=2, recoveries=1), ""),
     "false-death": (SlotHandover(slots=2, splits=1, may_lie=True), "deaf"),
     "lost-child": (SlotHandover(slots=2, splits=2, may_lose_child=True), "noepoch"),
+    "moved": (SlotHandover(slots=2, splits=1, recoveries=2, may_move=True), "emptychild"),
+    "restores": (LostShards(shards=3, losses=2),
+                 "waitempty waitbare norows dumpusers anyuser keepuser othercluster"),
+    "two-restores": (LostShards(shards=2, losses=2, runs_at_once=2), "latebatch lateusers"),
     "reads": (LeasedRead(), "untouched checkfirst dumprange"),
     "pipeline": (PipelinedWrites(), "tryagain"),
     "locks": (LockOwner(), "lateowner"),
@@ -38,14 +43,19 @@ LONG: dict[str, tuple[Rules[Any], str]] = {
     "three-repaired-twice": (SlotHandover(slots=3, splits=2, recoveries=2), "fencechildren"),
     "three-lost-child": (SlotHandover(slots=3, splits=3, may_lose_child=True), ""),
     "lost-and-repaired": (SlotHandover(slots=3, splits=2, recoveries=1, may_lose_child=True), ""),
+    "three-moved": (SlotHandover(slots=3, splits=2, recoveries=1, may_move=True), ""),
     "retries-repaired": (SlotHandover(slots=2, splits=2, recoveries=2), ""),
 }
 # Each violation, and the injected bugs that must cause it.
 VIOLATIONS = {
     "two shards serve a slot": "nogrant latecancel nodoubt nofence oldgrant laterepair ghoststart "
-                               "childfirst noepoch fencechildren",
-    "serves a slot without its last write": "frontcheck stopexpires anychild lategrant earlysweep",
-    "it can never settle": "nocancel hearsay deaf idlerow nofsync straggler copyfiles",
+                               "childfirst noepoch fencechildren emptychild",
+    "serves a slot without its last write": "frontcheck stopexpires anychild lategrant earlysweep "
+                                            "othercluster",
+    "it can never settle": "nocancel hearsay deaf idlerow nofsync straggler copyfiles waitempty "
+                           "waitbare norows",
+    "a restore overwrites a client's write": "latebatch",
+    "a deleted user is back": "dumpusers anyuser keepuser lateusers",
     "is in doubt without a disaster": "grandchild",
     "a read is not linearizable": "untouched checkfirst dumprange",
     "writes are reordered": "tryagain",

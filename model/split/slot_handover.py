@@ -37,6 +37,7 @@ class Repair(NamedTuple):
 
     asked: int
     found: Map  # the started shards, and those of their maps
+    emptied: int = 0  # the shards whose members have all answered that they have no data
 
 
 class Shard(NamedTuple):
@@ -146,6 +147,7 @@ class SlotHandover(Rules[Deployment]):
     repairs_at_once: int = 1
     may_lie: bool = False  # the operator declares a running child dead
     may_lose_child: bool = False  # a granted child loses all its nodes
+    may_move: bool = False  # the old addresses of a running shard have nodes without data
 
     def initial(self) -> Deployment:
         everything = (1 << self.slots) - 1
@@ -252,11 +254,19 @@ class SlotHandover(Rules[Deployment]):
         for run in shard.repairs:
             rest = shard._replace(repairs=shard.repairs - {run})
             unasked = bits((1 << len(state.shards)) - 1 & ~run.asked)
-            if not unasked:
+            # Only the row of a started shard keeps its slots, wherever it may run.
+            if not unasked and (all(has(run.found, other) for other in bits(run.emptied))
+                                or self.bug == "emptychild"):
                 yield self.end_repair(state, number, rest, run.found)
+            elif not unasked:
+                yield f"the repair of {number} is refused", state.update(number, rest)
             for other in unasked[:1]:
+                if self.may_move and state.shards[other].phase != "gone":
+                    further = Repair(run.asked | 1 << other, run.found, run.emptied | 1 << other)
+                    yield f"the repair of {number} finds no data at {other}", state.update(
+                        number, rest._replace(repairs=rest.repairs | {further}))
                 for label, after, found in self.question(state, number, other):
-                    further = Repair(run.asked | 1 << other, merged(run.found | found))
+                    further = Repair(run.asked | 1 << other, merged(run.found | found), run.emptied)
                     yield f"the repair of {number} {label} {other}", after.update(
                         number, rest._replace(repairs=rest.repairs | {further}))
 
