@@ -22,7 +22,7 @@ using Ending = StoreOperation::Ending;
 // After healing everything is well within this time, or the run has failed.
 constexpr Duration kHealMax = seconds(60);
 
-// A standby has taken over the vote of a dead voter within this time (docs/concepts/failure-modes.md).
+// A standby has the vote of a dead voter within this time (docs/concepts/failure-modes.md).
 constexpr Duration kTakeoverMax = seconds(10);
 
 // The keys of an owner that has gone are gone within this time (docs/programming/locks.md). Where

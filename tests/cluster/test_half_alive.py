@@ -309,7 +309,7 @@ class Measured(unittest.TestCase):
             self.below(0.9, "write pause, s", wait_for_write(follower))
 
     def test_votes_are_not_relayed(self):
-        """The limit that docs/concepts/failure-modes.md states, and its end when one path is back."""
+        """The limit that docs/concepts/failure-modes.md states, and its end when a path is back."""
         with cluster(size=5) as (_, leader, hub, *spokes):
             NETWORK.isolate(hub.place)
             leader.ask("SET", "k", "v")

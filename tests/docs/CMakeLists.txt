@@ -6,6 +6,9 @@ endif()
 ram_script_test(NAME docs_links
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_links.py
   LABELS quick TIMEOUT 60)
+ram_script_test(NAME docs_words
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_words.py
+  LABELS quick TIMEOUT 60)
 ram_script_test(NAME docs_error_codes
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_error_codes.py
   LABELS quick TIMEOUT 60)
@@ -17,6 +20,9 @@ ram_script_test(NAME docs_marks
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Marks Commands
   LABELS quick TIMEOUT 60)
 if(TARGET ram)
+  ram_script_test(NAME docs_command_line
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_command_line.py
+    LABELS process TIMEOUT 60)
   ram_script_test(NAME docs_recipes
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py
     LABELS process TIMEOUT 300)

@@ -259,6 +259,10 @@ class Scene:
         self.deployment.wait_healthy()
 
     @step
+    def wipe(self, name):
+        self.terminal.run(f"rm -rf /var/lib/ram/{name}")
+
+    @step
     def lose_quorum(self, letter):
         """Nodes 2 and 3 die at once, and lose their directories."""
         self.deployment.wait_healthy()

@@ -1,5 +1,6 @@
 """Every relative link in a Markdown file leads to a file that exists, and to a heading in it. Every
-page of the manual is in its index."""
+page of the manual is in its index. Every page that a message, a help text or an alert names
+exists too."""
 
 import collections
 import os
@@ -10,6 +11,8 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOT_OURS = {"build", "third_party", "node_modules"}
+SHIPPED = ("src", "include", "beam/src", "beam/lib", "beam/c_src", "monitoring", "deploy",
+           "packaging", "examples", "cmake")
 
 
 def pages(root):
@@ -40,11 +43,22 @@ def links(page):
             yield link, (page.parent / path if path else page).resolve(), anchor
 
 
+def leads_somewhere(target, anchor):
+    return target.exists() and (not anchor or target.suffix != ".md" or anchor in anchors(target))
+
+
 def broken_links(root):
     return [f"{page.relative_to(root)}: {link}" for page in sorted(pages(root))
-            for link, target, anchor in links(page)
-            if not target.exists()
-            or (anchor and target.suffix == ".md" and anchor not in anchors(target))]
+            for link, target, anchor in links(page) if not leads_somewhere(target, anchor)]
+
+
+def broken_citations(root):
+    """The broken paths of pages in sources, alerts and packaging."""
+    return [f"{file.relative_to(root)}: {found[0]}"
+            for folder in SHIPPED for file in sorted((root / folder).rglob("*")) if file.is_file()
+            for found in re.finditer(r"\b(docs/[\w/-]+\.md)(?:#([\w-]+))?",
+                                     file.read_text("utf-8", errors="replace"))
+            if not leads_somewhere(root / found[1], found[2])]
 
 
 class Links(unittest.TestCase):
@@ -52,6 +66,9 @@ class Links(unittest.TestCase):
 
     def test_no_link_is_broken(self):
         self.assertEqual(broken_links(ROOT), [])
+
+    def test_messages_help_texts_and_alerts_name_pages_that_exist(self):
+        self.assertEqual(broken_citations(ROOT), [])
 
     def test_the_index_lists_every_page(self):
         index = ROOT / "docs/README.md"
@@ -66,6 +83,15 @@ class Links(unittest.TestCase):
             "[good](#use-ramown-now) [web](https://example.org) [two\nlines](none) [b](#comment)\n",
             "utf-8")
         self.assertEqual(broken_links(root), ["a.md: none", "a.md: #comment"])
+
+    def test_a_missing_heading_in_a_message_is_found(self):
+        root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for folder in ("docs", "src"):
+            (root / folder).mkdir()
+        page = pathlib.PurePath("docs", "a.md")
+        (root / page).write_text("# Here\n", "utf-8")
+        (root / "src/a.cc").write_text(f'"see {page}#here, {page}#gone."', "utf-8")
+        self.assertEqual(broken_citations(root), [f"src/a.cc: {page}#gone"])
 
 
 if __name__ == "__main__":

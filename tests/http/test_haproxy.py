@@ -13,7 +13,7 @@ import unittest
 import support
 from support import nodes, port_of
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/monitor.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/programming/clients.md"
 HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
 
 

@@ -34,7 +34,7 @@ constexpr Failure kFailures[] = {
      "the [memory limit](../operating/plan.md#when-memory-is-full) is reached",
      "delete keys, or raise the limit"},
     {"MISCONF", "kUnavailable", "no",
-     "too many voters have a [full disk](../operating/plan.md#full-disks)",
+     "too many voters have a [full disk](../operating/recover.md#full-disks)",
      "delete keys, or free space on the nodes that the message names"},
     {"INDOUBT", "kUnknownOutcome", "**perhaps**",
      "the write was sent, but its outcome did not become known in time", "see below"},
@@ -57,10 +57,12 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"INVALIDOBJ", "the key holds a corrupt HyperLogLog"},
     {"MOVED",
      "another shard has the key, or the node is leaving and has "
-     "[`--redis-cluster`](../programming/clients.md#redis-cluster-clients); retry on the named node, "
+     "[`--redis-cluster`](../programming/clients.md#redis-cluster-clients); retry on the named "
+     "node, "
      "as cluster clients do"},
     {"NOAUTH", "the connection must authenticate first (`AUTH`)"},
-    {"NOGROUP", "the stream or its [consumer group](../programming/queues.md#streams) does not exist"},
+    {"NOGROUP",
+     "the stream or its [consumer group](../programming/queues.md#streams) does not exist"},
     {"NOPERM",
      "the user lacks the [right](../operating/secure.md) to the command, table, key or channel"},
     {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
@@ -70,12 +72,14 @@ constexpr ProtocolError kProtocolErrors[] = {
      "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},
     {"NOTBUSY", "`SCRIPT KILL` or `FUNCTION KILL` found nothing to stop on this node"},
     {"UNBLOCKED",
-     "`CLIENT UNBLOCK ... ERROR` ended a [blocked command](../programming/queues.md#blocking-pops), "
+     "`CLIENT UNBLOCK ... ERROR` ended a [blocked "
+     "command](../programming/queues.md#blocking-pops), "
      "the stream of a blocked `XREADGROUP` is gone, or the client closed its sending side during "
      "`WAIT` or `WAITAOF`"},
     {"WRONGPASS", "the user or password is wrong, or the user is disabled"},
     {"WRONGTYPE",
-     "the key holds another [data type](../concepts/data-model.md#data-types-strings-and-collections) than the command needs"},
+     "the key holds another [data type](../concepts/data-model.md#data-types) than the command "
+     "needs"},
 };
 
 constexpr std::string_view kHead = R"(# Errors
@@ -89,7 +93,7 @@ whether the write was **not applied** or **perhaps applied**.
 
 constexpr std::string_view kMiddle = R"(
 An error that says `needs ram X on all nodes` has applied nothing:
-[finish the upgrade](../operating/maintain.md#upgrade-and-downgrade).
+[finish the upgrade](../operating/maintain.md#upgrade).
 
 A script that fails with an error of its own, and a `MULTI` in which one command fails,
 [keep their other writes](../programming/transactions.md). A script can also invent error codes.

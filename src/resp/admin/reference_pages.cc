@@ -57,6 +57,84 @@ The pages give replies in RESP3 terms. In RESP2 a map is a flat array. The flags
 | `no_mandatory_keys` | may have no keys |
 )";
 
+constexpr std::string_view kStringIntro = R"(
+`SETRANGE`, `APPEND`, `SETBIT` and `BITFIELD` replicate only their edit, and never conflict. The
+first such edit of a string above 16 KiB splits it into pages, which costs one copy. From then on an
+edit or a partial read costs only the pages that it touches, and a read of the whole value costs a
+copy.
+)";
+
+constexpr std::string_view kHashIntro = R"(
+The order of the fields is unspecified, but the same on all nodes. `HSET` of the same value counts
+as a change, and aborts a `WATCH`.
+
+The commands for [TTLs on fields](../../programming/ttl.md#ttls-on-hash-fields) accept the options
+of both Redis and Valkey. While many expired fields of one hash are being removed, a script or a
+read of the whole hash waits, and `HSCAN` can still show them.
+)";
+
+constexpr std::string_view kListIntro = R"(
+[Queues](../../programming/queues.md#blocking-pops) says what a failure does to a blocking pop.
+
+Access by index and `LTRIM` take O(log n), at any position. Above about 130,000 elements, `LREM` and
+`LINSERT` are optimistic. If another client adds that many at the same moment, they can fail with
+`ERR` and change nothing; send them again.
+)";
+
+constexpr std::string_view kSetIntro = R"(
+The order of a set is unspecified, but the same on all nodes. Unlike in Redis, a small set of
+integers is not sorted.
+)";
+
+constexpr std::string_view kSortedSetIntro = R"(
+Counting or removing a range takes O(log n), however many members it covers. Unlike in Redis, the
+score `-0` is always stored as `0`, and `ZSCAN` writes scores as `ZSCORE` does.
+)";
+
+constexpr std::string_view kStreamIntro = R"(
+[Queues](../../programming/queues.md#streams) says what a failure does to a consumer group.
+
+Ids always rise. `XADD *` takes the time from the leader's wall clock, or the next sequence number
+if that clock is behind. Idle times count in [cluster time](../../programming/ttl.md), so no change
+of a clock lets `XCLAIM` take an entry early. An exact trim costs no more than one with `~`.
+
+| option of a delete or trim | an entry that a group has not yet read or acknowledged |
+|---|---|
+| `KEEPREF` (default) | is deleted, and its id stays pending |
+| `DELREF` | is deleted, and its id is no longer pending |
+| `ACKED` | stays, so the stream can exceed `MAXLEN` |
+
+Differences from Redis:
+
+- A blocked reader misses an entry that is removed before it is served, as by the `MAXLEN` of the
+  `XADD` that added it.
+- A change of a group, such as `XACK`, is a change of the key for `WATCH`, watches and tracking.
+- Trimming with `~` keeps up to 99 extra entries and 4 KiB, but not always as many as Redis.
+- `DUMP` gives the entries that `XNACK` has released to a consumer named `released`.
+- `XINFO STREAM` computes its `radix-tree-` figures from the length.
+- A consumer's `idle` and `inactive` restart after `ram load` and `RESTORE`.
+)";
+
+constexpr std::string_view kGeoIntro = R"(
+Positions are stored in a sorted set, with the same scores as in Redis and Valkey.
+
+Search with `GEOSEARCH` or the `_RO` commands, which are local reads. The others can write, so they
+are optimistic. A search examines all members in and near its area, unless it has `COUNT n ANY`.
+Members at the same distance can come in another order than in Redis, and nodes with different C
+libraries can disagree about a member at the very edge.
+)";
+
+constexpr std::string_view kGenericIntro = R"(
+`SORT ... ALPHA` compares bytes, like Redis with `LC_COLLATE=C`, and orders elements of equal weight
+by their own bytes. A `BY` or `GET` pattern with `*` needs the right to read all keys.
+)";
+
+constexpr std::string_view kServerIntro = R"(
+`MONITOR` shows the commands of one node's Redis clients as they start, which is not their commit
+order. It shows a script's commands once, when the script has finished. It cuts arguments after
+64 KiB, a line after 1 MiB, and a script's lines after 4 MiB.
+)";
+
 constexpr std::string_view kTransactionsIntro = R"(
 Every command is a [transaction](../../programming/transactions.md) of its own. The commands between
 `MULTI` and `EXEC` form one transaction, over any keys and tables. Reads see the writes of the
@@ -74,19 +152,24 @@ Differences from Redis:
   that the same transaction or script has written replies with revision 0, because the revision is
   not known yet.
 - `FLUSHALL` and `FLUSHDB` count as a change of a watched key, even if that key is absent.
+- With `--watch-history 0`, the deletion of an unrelated key can abort a `WATCH` of an absent key.
 - Some transactions that write are
-  [optimistic](../../programming/transactions.md#optimistic-transactions-and-conflicts): they run again
-  after a conflict, and fail with `TRYAGAIN` if they keep conflicting. These are the ones with a
-  script, a command marked "optimistic" in this reference, a read of a whole table, `RAM.GETREV`, or
-  a read such as `GETRANGE` or `GETBIT` of a value above 4 KiB. While `keymiss` notifications are
-  on, all are optimistic. Other transactions never conflict.
+  [optimistic](../../programming/transactions.md#optimistic-transactions-and-conflicts): they run
+  again after a conflict, and fail with `TRYAGAIN` if they keep conflicting. These are the ones with
+  a script, a command marked "optimistic" in this reference, a read of a whole table or a range,
+  `RAM.GETREV`, `XPENDING`, `XINFO CONSUMERS`, or a read such as `GETRANGE` or `GETBIT` of a value
+  above 4 KiB. While `keymiss` notifications are on, all are optimistic. Others never conflict.
 )";
 
 constexpr std::string_view kPubsubIntro = R"(
 A message that is published on any node reaches the subscribers on all nodes, in one order, and
 never before the data that was written before it. Messages are not stored. A connected subscriber
-misses none: if it might have, its connection is closed. [Pub/sub](../../programming/pubsub.md) has the
-details, and covers keyspace notifications.
+misses none: if it might have, its connection is closed. [Pub/sub](../../programming/pubsub.md) has
+the details, and covers keyspace notifications.
+
+Unlike in Redis, clients cannot publish on the server's own channels: those of Sentinel,
+`__redis__:invalidate`, `__keyspace@*` and `__keyevent@*`. The event `new` is never sent for a key
+that is overwritten. A RESP3 subscriber that is closed gets the reason in the push `ram.closed`.
 
 A RESP2 client that has subscriptions or watches (`RAM.WATCH`) may only start and end those, and
 send `PING`, `QUIT` and `RESET`.
@@ -95,8 +178,9 @@ send `PING`, `QUIT` and `RESET`.
 constexpr std::string_view kScriptingIntro = R"(
 Scripts are Lua 5.1 with the libraries of Redis 7: `redis`, `cjson`, `cmsgpack`, `bit` and `struct`.
 As in Valkey, `server` is another name for `redis`, and `os.clock()` measures elapsed seconds.
-A script runs on the node that was asked, as one [transaction](../../programming/transactions.md). It
-may use any key, declared or not. Clients that run no scripts never wait for one.
+A script runs on the node that was asked, as one [transaction](../../programming/transactions.md).
+Without shards, it may use any key, declared or not. Other clients wait for it only during a
+[reservation](../../programming/transactions.md#reservations).
 
 Differences from Redis:
 
@@ -115,15 +199,35 @@ Differences from Redis:
   do not see the script's own writes.
 - Settings of `cjson`, such as `cjson.encode_sparse_array`, last until the script ends.
 
-All of this also applies to [functions](../../programming/transactions.md#functions). `FUNCTION LOAD`, `DELETE`,
-`FLUSH` and `RESTORE` apply to all nodes.
+All of this also applies to [functions](../../programming/transactions.md#functions).
+`FUNCTION LOAD`, `DELETE`, `FLUSH` and `RESTORE` apply to all nodes. A library's top-level code may
+run for `--script-timeout`. Of a function's flags, only `no-writes` and `allow-oom` have an effect.
 )";
 
-// Most pages have none.
+struct Intro {
+  Group group;
+  std::string_view text;
+};
+
+constexpr Intro kIntros[] = {
+    {Group::kString, kStringIntro},
+    {Group::kHash, kHashIntro},
+    {Group::kList, kListIntro},
+    {Group::kSet, kSetIntro},
+    {Group::kSortedSet, kSortedSetIntro},
+    {Group::kStream, kStreamIntro},
+    {Group::kGeo, kGeoIntro},
+    {Group::kGeneric, kGenericIntro},
+    {Group::kServer, kServerIntro},
+    {Group::kTransactions, kTransactionsIntro},
+    {Group::kPubsub, kPubsubIntro},
+    {Group::kScripting, kScriptingIntro},
+};
+
+// Some pages have none.
 std::string_view intro_of(Group group) {
-  if (group == Group::kTransactions) return kTransactionsIntro;
-  if (group == Group::kPubsub) return kPubsubIntro;
-  return group == Group::kScripting ? kScriptingIntro : "";
+  const Intro* found = std::ranges::find(kIntros, group, &Intro::group);
+  return found == std::end(kIntros) ? "" : found->text;
 }
 
 // "client|list" becomes "CLIENT LIST".
