@@ -447,6 +447,8 @@ class Differential(unittest.TestCase):
                                theirs.call("COMMAND", "INFO", *names), strict=True):
             if mine[0] in (b"zrank", b"zrevrank"):
                 redis[1] = -3  # WITHSCORE, as in Redis 7.2
+            if mine[0] == b"cluster|countkeysinslot":  # it scans the keys
+                redis[2], redis[6] = [b"readonly"], [b"@read", *redis[6]]
             with self.subTest(mine[0]):
                 if mine[0] in SORT_COMMANDS:
                     self.assertEqual(mine[:2] + mine[3:7], redis[:2] + redis[3:7])

@@ -6,6 +6,6 @@ ram_folder(
           commands_tracking.cc commands_transactions.cc commands_watches.cc health.cc metrics.cc
           commands_functions.cc reference_pages.cc server_info.cc
           commands_redis_cluster.cc encoding_settings.cc error_reference.cc shard.cc topology.cc
-          commands_persistence.cc
+          commands_persistence.cc commands_slot_stats.cc
   TESTS commands_dump_test.cc commands_own_test.cc commands_sentinel_test.cc commands_test.cc
         commands_persistence_test.cc metrics_test.cc)

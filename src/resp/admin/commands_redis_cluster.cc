@@ -96,7 +96,11 @@ std::string node_line(const Topology& topology, const ListedShard& shard, const 
                      "@" + std::to_string(node.peer_port) + " ";
   if (node.id == topology.status.id) text += "myself,";
   text += is_master ? "master" : "slave";
-  if (!is_master && !node.takes_clients()) text += ",fail";
+  if (!is_master && !node.takes_clients()) {
+    text += ",fail";
+  } else if (shard.is_silent) {
+    text += ",fail?";
+  }
   text += " " + (is_master ? "-" : redis_node_id(master.id));
   text += " 0 0 " + std::to_string(shard.epoch);
   text += node.state == MemberState::kSilent ? " disconnected" : " connected";
@@ -169,8 +173,8 @@ void write_state(const Topology& topology, Reply& reply) {
     text.append("cluster_").append(name).append(":" + std::to_string(value) + "\r\n");
   };
   add("slots_assigned", kSlotCount);
-  add("slots_ok", is_ok ? kSlotCount : 0);
-  add("slots_pfail", 0);
+  add("slots_ok", is_ok ? kSlotCount - topology.silent_slots : 0);
+  add("slots_pfail", is_ok ? topology.silent_slots : 0);
   add("slots_fail", is_ok ? 0 : kSlotCount);
   add("known_nodes", std::max<size_t>(nodes, 1));
   add("size", std::max<size_t>(topology.shards.size(), 1));
@@ -181,6 +185,15 @@ void write_state(const Topology& topology, Reply& reply) {
 
 void write_own_id(const Topology& topology, Reply& reply) {
   reply.bulk(redis_node_id(topology.status.id));
+}
+
+void write_shard_id(const Topology& topology, Reply& reply) {
+  constexpr size_t kDigits = 40;
+  reply.bulk(std::string(kDigits - topology.shard_id.size(), '0') + topology.shard_id);
+}
+
+void asking(ControlCall&, Reply& reply) {
+  reply.ok();
 }
 
 void key_slot(ControlCall& call, Reply& reply) {
@@ -194,23 +207,27 @@ void other_subcommand(ControlCall& call, Reply& reply) {
 template <ControlHandler handler>
 void if_enabled(ControlCall& call, Reply& reply) {
   if (call.server().options()->redis_cluster) return handler(call, reply);
-  // Some clients compare the whole line with that of Redis.
-  reply.error("ERR This instance has cluster support disabled");
+  reply.error(kClusterDisabled);
 }
 
 constexpr uint32_t kAlways = kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
+    row("asking", "", 1, kAlways | kFast, "O(1)",
+        "Accepted with `--redis-cluster`, but has no effect. ram never replies ASK.", "OK",
+        if_enabled<asking>, "0.5.0")
+        .also_in("connection"),
     row("cluster", "subcommand ...", -2, kLoading | kStale | kContainer, "O(1)",
         "With `--redis-cluster`, describes the nodes to clients of Redis Cluster as one shard that "
-        "has all slots (docs/programming/clients.md). With `--shard`, it lists all shards. Otherwise "
+        "has all slots (docs/programming/clients.md). With `--shard`, it lists all shards. "
+        "Otherwise "
         "every subcommand fails.",
         "an error, for subcommands that are not listed here", if_enabled<other_subcommand>),
     row("cluster|help", "", 2, kAlways, "O(n), n: subcommands", "Prints this help.",
         "array of lines", if_enabled<command_help>, "0.3.0"),
     row("cluster|info", "", 2, kAlways, "O(n), n: members",
         "The state of the cluster. `cluster_state` is `ok` if this node can serve clients, and "
-        "`fail` otherwise.",
+        "`fail` otherwise. `cluster_slots_pfail` counts the slots of silent shards.",
         "text", if_enabled<with_topology<write_state>>, "0.3.0"),
     row("cluster|keyslot", "name", 3, kAlways, "O(n), n: the length of the name",
         "The hash slot that clients compute for a key.", "integer", if_enabled<key_slot>, "0.3.0"),
@@ -221,9 +238,13 @@ const Command kRows[] = {
     row("cluster|myid", "", 2, kAlways, "O(n), n: members",
         "The ID of this node, in 40 digits. It changes when the node restarts.", "bulk",
         if_enabled<with_topology<write_own_id>>, "0.3.0"),
+    row("cluster|myshardid", "", 2, kAlways, "O(n), n: members",
+        "The ID of this node's shard, in 40 digits.", "bulk",
+        if_enabled<with_topology<write_shard_id>>, "0.5.0"),
     row("cluster|nodes", "", 2, kAlways, "O(n), n: members",
         "One line for each node that has a client port. A node that is unreachable, catching up or "
-        "leaving has the flag `fail`.",
+        "leaving has the flag `fail`, and the nodes of a silent shard have `fail?`. The epoch is "
+        "the Raft term of the node's shard.",
         "text; an error if this node cannot serve clients",
         if_enabled<with_topology<if_serving<write_nodes>>>, "0.3.0"),
     row("cluster|replicas", "node-id", 3, kAlways | kAdmin, "O(n), n: members",

@@ -10,12 +10,17 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/shard_rows.h"
 #include "ram/node.h"
 
 namespace ram::resp {
+
+// Some clients compare the whole line with that of Redis.
+inline constexpr std::string_view kClusterDisabled =
+    "ERR This instance has cluster support disabled";
 
 // A member's id in Redis' form, which has 40 digits.
 std::string redis_node_id(uint64_t member);

@@ -1,7 +1,10 @@
 #include "resp/admin/topology.h"
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "base/hex.h"
 #include "resp/admin/health.h"
 #include "resp/session/connection.h"
 #include "resp/session/redirect.h"
@@ -10,8 +13,23 @@
 namespace ram::resp {
 namespace {
 
+void list_other_shard(const ShardRow& row, SlotRange slots, Topology& topology) {
+  ListedShard shard{slots, shard_of(row), row.version.applied.value};
+  for (const OtherShard& heard : topology.status.other_shards) {
+    if (heard.name != row.name) continue;
+    shard.epoch = heard.term;
+    shard.is_silent = heard.silent;
+  }
+  if (shard.is_silent) topology.silent_slots += slots.size();
+  if (!shard.nodes.empty()) topology.shards.push_back(std::move(shard));
+}
+
 void list_shards(const ShardView& view, Topology& topology) {
-  if (is_up(topology.status) || view.table().self) {
+  // Unlike the cluster id, the split id outlasts a recovery.
+  const std::optional<ShardSelf>& self = view.table().self;
+  topology.shard_id =
+      self ? hex_of(self->split_id.high) + hex_of(self->split_id.low) : topology.status.cluster;
+  if (is_up(topology.status) || self) {
     topology.why_unlisted = view.why_unserved();
   }
   if (!topology.why_unlisted.ok() || topology.nodes.empty()) return;
@@ -21,8 +39,8 @@ void list_shards(const ShardView& view, Topology& topology) {
     if (one.row == nullptr) {
       topology.shards.push_back(
           {one.slots, topology.nodes, topology.status.applied, topology.status.term});
-    } else if (std::vector<ShardNode> nodes = shard_of(*one.row); !nodes.empty()) {
-      topology.shards.push_back({one.slots, std::move(nodes), one.row->version.applied.value});
+    } else {
+      list_other_shard(*one.row, one.slots, topology);
     }
   }
 }

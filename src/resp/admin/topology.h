@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "ram/node.h"
@@ -20,7 +21,8 @@ struct ListedShard {
   SlotRange slots;
   std::vector<ShardNode> nodes;  // the master first; not empty
   uint64_t applied = 0;
-  uint64_t epoch = 0;
+  uint64_t epoch = 0;  // its Raft term; 0: unknown
+  bool is_silent = false;
 };
 
 struct Topology {
@@ -29,6 +31,8 @@ struct Topology {
   // By slot. Empty if this node does not serve; if its shard is the reason, `why_unlisted` has it.
   std::vector<ListedShard> shards = {};
   Status why_unlisted = {};
+  uint64_t silent_slots = 0;  // also of shards that have no node to list
+  std::string shard_id = {};  // at most 32 hexadecimal digits
 
   // The master, if that is another node.
   const ShardNode* other_master() const {

@@ -56,14 +56,14 @@ constexpr uint32_t kImports = kWrite | kAdmin | kAllTables | kSolo;
 const Command kRows[] = {
     row("ram.import", "subcommand ...", -2, kContainer, "",
         "Controls import mode, which `ram load --follow` uses.", "", {}, "0.4.0"),
-    row("ram.import|begin", "table [table ...]", -3, kImports | kUnsharded, {}, "O(n), n: tables",
+    row("ram.import|begin", "table [table ...]", -3, kImports, {}, "O(n), n: tables",
         "Puts empty tables into import mode: their keys do not expire, and writes fail with "
         "READONLY. If a table has keys and is not in import mode yet, the whole MULTI fails.",
         "OK", begin_import, "0.4.0"),
     row("ram.import|end", "", 2, kImports, {}, "O(n), n: tables",
         "Ends import mode for all tables.", "OK", end_import, "0.4.0"),
     help_row("ram.import|help"),
-    row("ram.import|write", "", 2, kImports | kUnsharded, {}, "O(1)",
+    row("ram.import|write", "", 2, kImports, {}, "O(1)",
         "Lets the rest of its MULTI write to tables in import mode, and store deadlines that are "
         "in the past. As the first command, it also makes the MULTI fail as a whole if any command "
         "fails.",

@@ -1,11 +1,27 @@
 #include "resp/exec/attempt_run.h"
 
+#include <algorithm>
+#include <string_view>
+
 #include "api/server_port.h"
 #include "ram/attempt.h"
 #include "resp/exec/import_transaction.h"
 #include "resp/registry/request_slots.h"
 
 namespace ram::resp {
+namespace {
+
+// Only scripts and the patterns of SORT use keys that a request does not name.
+std::string_view non_local_key_error(const Transaction& transaction) {
+  const bool has_pattern = std::ranges::any_of(transaction.commands, [](const Deferred& one) {
+    return one.command().needs(one.words()).reads_all_keys;
+  });
+  if (!has_pattern) return kNonLocalKey;
+  return "ERR a BY or GET pattern of SORT names a key of another shard; nothing was applied. Give "
+         "the pattern the hash tag of the sorted key";
+}
+
+}  // namespace
 
 void CommandReplies::reset(size_t commands) {
   each.clear();
@@ -54,7 +70,7 @@ AttemptRun::AttemptRun(const RequestContext& context, Attempt& attempt,
   // In the other states, it may have been a flush, or a key that will be served again.
   const ShardState state = served_slots(call_.attempt).state;
   const bool is_final = state == ShardState::kServing || state == ShardState::kStopped;
-  refusal_ = is_final ? kNonLocalKey : kNotServedLine;
+  refusal_ = is_final ? non_local_key_error(transaction_) : kNotServedLine;
   return End::kNotServed;
 }
 

@@ -28,8 +28,9 @@ struct Row {
 
 constexpr Row kRows[] = {
     {{kVaries},
-     " client|info client|list cluster|info cluster|links cluster|nodes cluster|replicas "
-     "cluster|shards cluster|slaves cluster|slots dump hrandfield hscan object|encoding "
+     " client|info client|list cluster|info cluster|links cluster|myshardid cluster|nodes "
+     "cluster|replicas cluster|shards cluster|slaves cluster|slots dump hrandfield hscan "
+     "object|encoding "
      "object|freq object|idletime object|refcount pttl spop srandmember sscan lastsave time ttl "
      "xadd "
      "xautoclaim xclaim xinfo|consumers xpending xtrim zrandmember zscan "},
@@ -57,6 +58,7 @@ constexpr Row kRows[] = {
     {{kToShards, "response_policy:agg_logical_and"}, " script|exists "},
     {{kVaries, kToShards, kSpecial},
      " function|stats info memory|doctor memory|malloc-stats memory|stats "},
+    {{kVaries, kToShards}, " cluster|slot-stats "},
     {{kVaries, "request_policy:special"}, " scan "},
 };
 

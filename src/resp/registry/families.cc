@@ -92,6 +92,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kServer, latency_commands);
   RAM_FAMILY(kServer, sentinel_commands);
   RAM_FAMILY(kServer, redis_cluster_commands);
+  RAM_FAMILY(kServer, slot_stats_commands);
   RAM_FAMILY(kRam, ram_commands);
   RAM_FAMILY(kRam, ordered_table_commands);
   RAM_FAMILY(kRam, dump_commands);

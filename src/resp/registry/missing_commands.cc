@@ -30,13 +30,12 @@ constexpr MissingCommands kMissing[] = {
               "VSETATTR VSIM"},
     {.why = "(not supported by ram: every node accepts writes, so clients need no redirects)",
      .names = "CLIENT|CAPA"},
-    {.why = "(not supported by ram: keys are not indexed by slot; use SCAN and DBSIZE)",
-     .names = "CLUSTER|COUNTKEYSINSLOT CLUSTER|FLUSHSLOT CLUSTER|GETKEYSINSLOT CLUSTER|SLOT-STATS "
-              "CLUSTERSCAN"},
+    {.why = "(not supported by ram: keys are not indexed by slot; use SCAN)",
+     .names = "CLUSTER|FLUSHSLOT CLUSTER|GETKEYSINSLOT CLUSTERSCAN"},
     {.why = "(not supported by ram: only ram shard split moves slots)",
      .names = "CLUSTER|ADDSLOTS CLUSTER|ADDSLOTSRANGE CLUSTER|CANCELSLOTMIGRATIONS "
               "CLUSTER|DELSLOTS CLUSTER|DELSLOTSRANGE CLUSTER|FLUSHSLOTS CLUSTER|GETSLOTMIGRATIONS "
-              "CLUSTER|MIGRATESLOTS CLUSTER|MIGRATION CLUSTER|MYSHARDID CLUSTER|SETSLOT "
+              "CLUSTER|MIGRATESLOTS CLUSTER|MIGRATION CLUSTER|SETSLOT "
               "CLUSTER|SYNCSLOTS TRIMSLOTS"},
     {.why = "(not supported by ram: manage nodes with ram serve --join, ram leave and ram evict)",
      .names = "CLUSTER|BUMPEPOCH CLUSTER|COUNT-FAILURE-REPORTS CLUSTER|FORGET CLUSTER|MEET "
@@ -61,7 +60,7 @@ constexpr MissingCommands kMissing[] = {
      .names = "CLIENT|IMPORT-SOURCE MIGRATE PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
      .for_scripts = false},
     {.why = "(not supported by ram: slots never migrate)",
-     .names = "ASKING RESTORE-ASKING",
+     .names = "RESTORE-ASKING",
      .for_scripts = false},
     {.why = "(not supported by ram: tables cannot be renamed)",
      .names = "SWAPDB",

@@ -25,9 +25,10 @@ struct RequestContext {
   const Clock* clock = nullptr;
   Version version = Version::k2;
   Reads reads = Reads::kLocal;
-  bool no_touch = false;         // CLIENT NO-TOUCH: reads do not count for LRU and LFU
-  bool is_shard = false;         // the node has --shard
-  value::KeyEvents events = {};  // the keyspace notifications that are on
+  bool no_touch = false;          // CLIENT NO-TOUCH: reads do not count for LRU and LFU
+  bool is_shard = false;          // the node has --shard
+  bool is_redis_cluster = false;  // the node has --redis-cluster or --shard
+  value::KeyEvents events = {};   // the keyspace notifications that are on
   std::string user_name = {};
   // Of the connection's ephemeral keys. Weak, so that a slow script does not keep them after a
   // disconnect. The route of a command with kOwns holds it until the write is applied.

@@ -56,6 +56,7 @@ void Pipeline::skip_answered(size_t bytes) {
   context_.reads = client_.reads;
   context_.no_touch = client_.no_touch;
   context_.is_shard = is_shard_;
+  context_.is_redis_cluster = options.redis_cluster;
   context_.user_name = connection_.login().claimed().name;
   context_.owner = connection_.owner();
   context_.reply_bytes_max = options.reply_bytes_max;

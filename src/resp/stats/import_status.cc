@@ -25,9 +25,20 @@ std::string_view next_field(std::string_view& text) {
   return field;
 }
 
+// In a shard that lacks some slots, its key begins with a hash tag (cli/load/load_target.h).
+View find_position(const Moment& now) {
+  constexpr size_t kScannedKeysMax = 1'024;
+  if (served_slots(now).range == kAllSlots) return now.peek(kFollowTable, "position");
+  View position;
+  (void)now.scan_all(kFollowTable, 0, kScannedKeysMax, [&](std::string_view key, const View& view) {
+    if (key.ends_with("}position")) position = view;
+  });
+  return position;
+}
+
 // The loader writes the position (cli/follow/import_position.h), but so can any client.
 void read_migration(const Moment& now, ImportStatus& status) {
-  const View position = now.peek(kFollowTable, "position");
+  const View position = find_position(now);
   if (!position.exists() || position.kind() != Kind::kString) return;
   std::string_view fields = position.string();
   const std::string_view stored = next_field(fields);
