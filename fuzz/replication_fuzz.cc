@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "cli/common/cluster_nodes.h"
 #include "cli/follow/import_position.h"
 #include "cli/follow/replication_reader.h"
 #include "resp/protocol/dump_format.h"
@@ -51,6 +52,11 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto position = ram::cli::ImportPosition::decode(bytes)) {
     const auto again = ram::cli::ImportPosition::decode(position->encode());
     if (!again || again->offset != position->offset || again->id != position->id) std::abort();
+  }
+  for (const ram::cli::ClusterNode& node : ram::cli::parse_cluster_nodes(bytes)) {
+    for (const ram::SlotRange range : node.slots) {
+      if (range.empty() || range.end > ram::kSlotCount) std::abort();
+    }
   }
   return 0;
 }

@@ -2,38 +2,12 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <sstream>
-#include <utility>
 #include <vector>
+
+#include "cli/common/cluster_nodes.h"
 
 namespace ram::cli {
 namespace {
-
-// A line of CLUSTER NODES: ID HOST:PORT@BUS FLAGS MASTER PING PONG EPOCH LINK SLOTS...
-struct ClusterNode {
-  std::string id;
-  std::string address;
-  std::string master;  // the id of its master, or "-"
-  bool is_asked = false;
-  bool has_slots = false;
-};
-
-std::vector<ClusterNode> parse_cluster_nodes(const std::string& text) {
-  std::vector<ClusterNode> nodes;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    std::istringstream fields(line);
-    ClusterNode node;
-    std::string flags;
-    std::string other;
-    fields >> node.id >> node.address >> flags >> node.master >> other >> other >> other >> other;
-    node.address.erase(std::min(node.address.find('@'), node.address.size()));
-    node.is_asked = flags.find("myself") != std::string::npos;
-    node.has_slots = static_cast<bool>(fields >> other);
-    nodes.push_back(std::move(node));
-  }
-  return nodes;
-}
 
 void find_other_shards(RespClient& redis, std::set<std::string>& gaps) {
   // Without it a replica redirects every read. If it is refused, those reads are reported.
@@ -48,7 +22,8 @@ void find_other_shards(RespClient& redis, std::set<std::string>& gaps) {
   }
   std::set<std::string> others;
   for (const ClusterNode& node : nodes) {
-    if (node.has_slots && node.id != asked->id && node.id != asked->master) {
+    if ((!node.slots.empty() || node.is_resharding) && node.id != asked->id &&
+        node.id != asked->master) {
       others.insert(node.address);
     }
   }

@@ -1,0 +1,31 @@
+#include "cli/common/cluster_nodes.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+namespace ram::cli {
+namespace {
+
+TEST(ClusterNodes, AReplicaLeadsToTheSlotsOfItsMaster) {
+  const std::vector<ClusterNode> nodes = parse_cluster_nodes(
+      "a 10.0.0.1:7000@17000,one.example master - 0 0 1 connected 0-99 200 16000-16383\n"
+      "b ::1:7001@17001 myself,slave a 0 0 1 connected\n");
+  ASSERT_EQ(own_master(nodes), nodes.data());
+  EXPECT_EQ(nodes[0].address, "10.0.0.1:7000");
+  EXPECT_EQ(list_slot_ranges(nodes[0].slots), "0-99 200-200 16000-16383");
+  EXPECT_FALSE(nodes[0].is_resharding);
+  EXPECT_EQ(nodes[1].address, "[::1]:7001");
+  EXPECT_EQ(list_slot_ranges(nodes[1].slots), "none");
+}
+
+TEST(ClusterNodes, OnlyValidRangesCount) {
+  const std::vector<ClusterNode> nodes = parse_cluster_nodes(
+      "a :7000@1 myself,master - 0 0 1 connected 5-4 0-16384 -1 x 65536 7-8 [9-<-b]\nshort\n");
+  EXPECT_EQ(list_slot_ranges(nodes[0].slots), "7-8");
+  EXPECT_TRUE(nodes[0].is_resharding);
+  EXPECT_EQ(own_master(parse_cluster_nodes("b :1@2 myself,slave gone 0 0 1 connected")), nullptr);
+}
+
+}  // namespace
+}  // namespace ram::cli
