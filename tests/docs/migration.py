@@ -17,6 +17,7 @@ PAGE = marks.ROOT / "docs/operating/migrate-from-redis.md"
 KEYS = int(os.environ.get("RAM_MIGRATION_KEYS", "2000"))
 FUTURE = 4_000_000_000_000  # in ms since 1970
 BATCH = 2000
+MASTERS = [Server(f"10.0.0.9:{port}") for port in (7000, 7001, 7002)]
 # How to read a key, by the word before its colon. Any other key is a string.
 READS = {b"hash": ("HGETALL",), b"list": ("LRANGE", 0, -1), b"set": ("SMEMBERS",),
          b"zset": ("ZRANGE", 0, -1, "WITHSCORES"), b"stream": ("XRANGE", "-", "+")}
@@ -74,10 +75,13 @@ class Source:
                 pass
 
     @step
-    def source(self):
+    def source(self, kind="standalone"):
         """A server with its address, open to other machines, and otherwise its defaults."""
         # tidy: peer: without this or a password, it serves only 127.0.0.1
         command = "redis-server --bind 10.0.0.9 --protected-mode no"
+        if kind == "cluster":
+            self._start_cluster(command)
+            return
         self._scene.terminal.start(f"sh -c 'mkdir source && cd source && exec {command}'")
         nodes.wait_until(self._server.answers, "the source answers")
         self._fill(range(KEYS))
@@ -102,6 +106,58 @@ class Source:
         self._server.ask("CONFIG", "SET", "appendonly", "no")  # tidy: peer: completes the file
         shutil.copytree(here / "source/appendonlydir", here / "appendonlydir")
         self._fill(first)
+
+    # ---- a Redis Cluster ----
+
+    def _start_cluster(self, command):
+        terminal = self._scene.terminal
+        for master in MASTERS:
+            port = master.address[-4:]
+            options = f"--port {port} --cluster-enabled yes"  # tidy: peer: the section's subject
+            terminal.start(f"sh -c 'mkdir {port} && cd {port} && exec {command} {options}'")
+            nodes.wait_until(master.answers, "the master answers")
+        terminal.run("(unset REDISCLI_AUTH; redis-cli --cluster-yes --cluster create "
+                     f"{' '.join(master.address for master in MASTERS)})")
+        for master in MASTERS:
+            nodes.wait_until(lambda: b"cluster_state:ok" in master.ask("CLUSTER", "INFO"),
+                             "the Redis Cluster is up")
+            self._fill_master(master, range(KEYS // 2))
+
+    def _fill_master(self, master, numbers):
+        with master.connect() as client:
+            for number in numbers:
+                try:
+                    client.call(*creation_of(number))
+                except resp.CommandError as error:
+                    if not str(error).startswith("MOVED"):
+                        raise
+
+    @step
+    def three_shards(self):
+        """The nodes of a, b and c run. The last two copy a."""
+        names = [f"{letter}{number}" for letter in "nbc" for number in (1, 2, 3)]
+        self._scene._launch(names)
+        self._scene._wait_for(names, serving=False)
+
+    @step
+    def other_masters_follow(self):
+        terminal = self._scene.terminal
+        jobs = [terminal.start(f"ram load --follow redis://{MASTERS[i].address} 10.0.{i}.1:6379")
+                for i in (1, 2)]
+        for job in jobs:
+            terminal.wait_for_output(job, r"\blag \d")
+        for master in MASTERS:
+            self._fill_master(master, range(KEYS // 2, KEYS))
+
+    @step
+    def cluster_migrated(self):
+        """Each loader has ended, and each shard has the keys of its master."""
+        for job in [job for job in self._scene.terminal.jobs if "--follow" in job.command]:
+            self._scene.terminal.wait_for_end(job)
+        by_address = {node.address: node for node in self._scene.deployment.nodes()}
+        found = [contents(by_address[f"10.0.{i}.1:6379"]) for i in range(3)]
+        if found != [contents(master) for master in MASTERS] or sum(map(len, found)) != KEYS:
+            raise AssertionError("the shards do not have the keys of the masters")
 
     # ---- writes during a live migration ----
 
