@@ -55,14 +55,6 @@ Situation Replica::situation(NodeId sender) const {
 
 void Replica::pass(NodeId from, AppendEntries& m, const Verdict&) {
   if (disk_) disk_->trim_to_room(m, log_);
-  // The leader feeds a syncing follower at once after each rejection. If the gap is there because
-  // the disk had no room, that would never end; so the message counts as a heartbeat.
-  if (disk_ && m.previous > log_.last() && disk_->has_dropped_after(log_.last()) &&
-      m.term == term_ && !installing_ && engine_.stored() < verified_) {
-    m.previous = verified_;
-    m.previous_term = term_at(verified_);
-    m.entries.clear();
-  }
   Safeguards::Cutter cutter(safeguards_, m, situation(from).base);
   while (std::optional<AppendPiece> piece = cutter.next()) {
     const LogIndex pending = engine_.pending_change();

@@ -57,7 +57,7 @@ void SyncQueue::hold_or_release(Outbox& outbox) {
   }
 }
 
-void SyncQueue::trim_to_room(AppendEntries& message, const EntryLog& log) {
+void SyncQueue::trim_to_room(AppendEntries& message, const EntryLog& log) const {
   size_t kept = 0;
   size_t added = 0;
   size_t bytes = 0;
@@ -65,10 +65,7 @@ void SyncQueue::trim_to_room(AppendEntries& message, const EntryLog& log) {
     const LogIndex index = message.previous + kept + 1;
     if (!log.has(index) || log.at(index).term != entry.term) {
       bytes += entry.payload.size();
-      if (!storage_.has_room(entry.kind, ++added, bytes)) {
-        if (message.previous <= log.last()) dropped_ = index;
-        break;
-      }
+      if (!storage_.has_room(entry.kind, ++added, bytes)) break;
     }
     ++kept;
   }

@@ -47,9 +47,7 @@ class SyncQueue {
   // Takes the messages out of `outbox` while the vote is not synced, and returns them afterwards.
   void hold_or_release(Outbox& outbox);
   // Drops the entries of `message` from the first that `log` lacks and that finds no room.
-  void trim_to_room(AppendEntries& message, const EntryLog& log);
-  // Whether the entry that would follow `last` was dropped for that reason.
-  bool has_dropped_after(LogIndex last) const { return dropped_ == last.next(); }
+  void trim_to_room(AppendEntries& message, const EntryLog& log) const;
   bool has_room(EntryKind kind, size_t bytes) const { return storage_.has_room(kind, 1, bytes); }
 
   LogIndex synced() const { return synced_; }
@@ -70,7 +68,6 @@ class SyncQueue {
   NodeId voted_for_;
   std::optional<Ticket> vote_ticket_;
   LogIndex synced_;
-  LogIndex dropped_;
   std::deque<Append> appends_;  // neither field decreases
   Outbox held_;                 // all of term_
 };

@@ -81,27 +81,6 @@ TEST_F(WithDisks, AFullFollowerTakesRecordsOnlyWhenItHasRoomAgain) {
   EXPECT_EQ(cluster_[3]->last(), index);
 }
 
-TEST_F(WithDisks, AStalledFollowerWithoutRoomDoesNotMakeTheLeaderResendAtOnce) {
-  const LogIndex unsynced = write();
-  disks_.at(3).set_full(true);
-  cluster_.submit(1, "dropped");
-  cluster_.deliver(1, 3);
-  cluster_.drop(3, 1);
-  cluster_.give(1, 3,
-                AppendEntries{.term = cluster_[1]->term(),
-                              .previous = unsynced.next(),
-                              .previous_term = cluster_[1]->term(),
-                              .commit = cluster_[1]->commit(),
-                              .entries = {}});
-  const std::optional<AppendEntriesResult> answer = cluster_.take<AppendEntriesResult>(3, 1);
-  ASSERT_TRUE(answer);
-  EXPECT_FALSE(answer->rejected);
-  disks_.at(3).set_full(false);
-  sync(3);
-  cluster_.beat(1, {1, 3}, 3);
-  EXPECT_EQ(cluster_[3]->last(), unsynced.next());
-}
-
 TEST_F(WithDisks, AFullLeaderRefusesRecordsButChangesMembers) {
   disks_.at(1).set_full(true);
   EXPECT_FALSE(cluster_[1]->submit(cluster_.now, SharedBytes(std::string("record"))));

@@ -307,13 +307,14 @@ bool Persistence::has_room(consensus::EntryKind kind, size_t entries, size_t byt
   const bool is_slow = replica.last() > replica.synced_index() + limits.log_entries ||
                        directory_.unsynced_bytes() > limits.log_bytes || snapshots_.is_behind();
   if (!is_slow && directory_.has_room(bytes, entries)) return true;
+  refused_entries_ = entries;
   refused_bytes_ = bytes;
   return false;
 }
 
 // By itself, the leader would wait for as long as they take on the slowest link.
 void Persistence::ask_for_dropped_entries() {
-  if (!has_room(consensus::EntryKind::kRecord, 1, refused_bytes_)) return;
+  if (!has_room(consensus::EntryKind::kRecord, refused_entries_, refused_bytes_)) return;
   refused_bytes_ = 0;
   if (node_.leader() && !node_.leads() && !is_full()) {
     node_.peers().post_to(node_.leader(), DiskReport());

@@ -147,7 +147,9 @@ class Persistence final : public consensus::Storage {
   disk::Ticket synced_ = 0;
   Instant last_progress_{};
   LogIndex unlogged_;  // the state may have come this far by a snapshot, and not by the log
-  mutable size_t refused_bytes_ = 0;  // of the last entries for which there was no room
+  // The last entries for which there was no room.
+  mutable size_t refused_entries_ = 0;
+  mutable size_t refused_bytes_ = 0;
   bool was_full_ = false;
   size_t full_disks_ = 0;
   uint64_t log_bytes_when_full_ = 0;
