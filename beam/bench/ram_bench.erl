@@ -126,7 +126,9 @@ get_cases() ->
         ++ [{"binary in a map", Key, #{body => Bytes(Size)}} || Size <- [10000, 100000]]
         ++ [{"list of maps", Key, lists:map(Row, lists:seq(1, N))} || N <- [13, 100, 130, 1300]]
         ++ [{"list of integers", Key, lists:seq(1, 20000)},
-            {"map of integers", Key, maps:from_keys(lists:seq(1, 14000), 1)}].
+            {"map of integers", Key, maps:from_keys(lists:seq(1, 14000), 1)},
+            {"map of binaries", Key, maps:from_keys([<<N:48>> || N <- lists:seq(1, 7000)], 1)},
+            {"gb_sets", Key, gb_sets:from_list(lists:seq(1, 7500))}].
 
 get_times(Key, Value, Milliseconds) ->
     ok = ram:put(Key, Value),

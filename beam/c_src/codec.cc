@@ -6,6 +6,14 @@
 #include "beam/c_src/nifs.h"
 
 namespace ram::beam::nif {
+namespace {
+
+Term make_run(ErlNifEnv* env, const DecodedRun& run) {
+  return make_tuple(env, enif_make_uint64(env, run.count), enif_make_uint64(env, run.bytes),
+                    run.result);
+}
+
+}  // namespace
 
 Term encode_key(ErlNifEnv* env, const Term* arguments) {
   KeyEncoder encoder(env);
@@ -33,10 +41,13 @@ Term decode_term(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term decode_terms(ErlNifEnv* env, const Term* arguments) {
-  const DecodedRun run =
-      decode_run(env, get_bytes(env, arguments[0]), get_unsigned(env, arguments[1]), arguments[2]);
-  return make_tuple(env, enif_make_uint64(env, run.terms), enif_make_uint64(env, run.bytes),
-                    run.list);
+  return make_run(env, decode_run(env, get_bytes(env, arguments[0]),
+                                  get_unsigned(env, arguments[1]), arguments[2]));
+}
+
+Term decode_pairs(ErlNifEnv* env, const Term* arguments) {
+  return make_run(
+      env, beam::decode_pairs(env, get_bytes(env, arguments[0]), get_unsigned(env, arguments[1])));
 }
 
 Term send_term(ErlNifEnv* env, const Term* arguments) {

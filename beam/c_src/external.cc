@@ -9,6 +9,7 @@
 #include <bit>
 #include <cmath>
 #include <string>
+#include <vector>
 
 #include "beam/c_src/call.h"
 #include "beam/c_src/external_format.h"
@@ -61,14 +62,18 @@ std::optional<size_t> estimate_decoding(std::string_view in) {
   constexpr size_t kPerCharacter = 4;
   size_t time = 0;
   while (!in.empty()) {
+    // The most common terms first: this pass must cost much less than the decoding.
+    if (const auto tag = static_cast<uint8_t>(in[0]);
+        in.size() >= 2 && (tag == kSmallIntegerExt || tag == kSmallTupleExt)) {
+      in.remove_prefix(2);
+      time += kPerTerm;
+      continue;
+    }
     size_t rest = 0;  // of this term's bytes, without its elements
     switch (const uint64_t tag = take_word(in, 1)) {
       case kNilExt:
         break;
-      case kSmallIntegerExt:
-      case kSmallTupleExt:
-        rest = 1;
-        break;
+
       case kIntegerExt:
       case kListExt:
       case kLargeTupleExt:
@@ -102,9 +107,9 @@ std::optional<size_t> estimate_decoding(std::string_view in) {
     }
     take_bytes(in, rest);
     time += kPerTerm;
-    if (time > kNanosecondsMax) return std::nullopt;
+    if (time > kNanosecondsMax) break;
   }
-  return time;
+  return time <= kNanosecondsMax ? std::optional(time) : std::nullopt;
 }
 
 AtomCache& atom_cache() {
@@ -228,6 +233,42 @@ class SmallTermDecoder {
   size_t terms_left_;
 };
 
+// Reads the elements of a large term, for one step.
+class RunReader {
+ public:
+  RunReader(ErlNifEnv* env, std::string_view bytes) : env_(env) {
+    window_.append(bytes.substr(0, kRunBytes + kInlineDecodeBytesMax));
+  }
+
+  size_t used() const { return used_; }
+  bool has_time() const { return used_ < kRunBytes; }
+  void charge_for(size_t bytes) const {
+    charge_codec(env_, bytes == 0 ? window_.size() / 4 : bytes);
+  }
+
+  // Returns false at a large or malformed term.
+  bool read(Term& term) {
+    const std::string_view in = std::string_view(window_).substr(1 + used_);
+    size_t size = SmallTermDecoder(env_, cache_, in, SIZE_MAX).decode_first(term);
+    if (size == 0) {
+      window_[used_] = kExternalMark;
+      const auto* const marked = reinterpret_cast<const unsigned char*>(&window_[used_]);
+      const size_t with_mark = enif_binary_to_term(env_, marked, 1 + in.size(), &term, 0);
+      if (with_mark == 0) return false;
+      size = with_mark - 1;
+    }
+    used_ += size;
+    return true;
+  }
+
+ private:
+  ErlNifEnv* env_;
+  AtomCache& cache_ = atom_cache();
+  // A copy, because the VM needs the mark before each term. It overwrites a byte that is done with.
+  std::string window_ = std::string(1, kExternalMark);
+  size_t used_ = 0;
+};
+
 }  // namespace
 
 std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
@@ -251,27 +292,34 @@ std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
 }
 
 DecodedRun decode_run(ErlNifEnv* env, std::string_view bytes, size_t terms_max, Term list) {
-  // A copy, because the VM needs the mark before each term. It overwrites a byte that is done with.
-  std::string window(1, kExternalMark);
-  window.append(bytes.substr(0, kRunBytes + kInlineDecodeBytesMax));
-  AtomCache& cache = atom_cache();
-  DecodedRun run{.list = list};
-  while (run.terms < terms_max && run.bytes < kRunBytes) {
-    const std::string_view in = std::string_view(window).substr(1 + run.bytes);
-    Term term = 0;
-    size_t used = SmallTermDecoder(env, cache, in, SIZE_MAX).decode_first(term);
-    if (used == 0) {
-      window[run.bytes] = kExternalMark;
-      const auto* const marked = reinterpret_cast<const unsigned char*>(&window[run.bytes]);
-      const size_t with_mark = enif_binary_to_term(env, marked, 1 + in.size(), &term, 0);
-      if (with_mark == 0) break;
-      used = with_mark - 1;
-    }
-    run.list = enif_make_list_cell(env, term, run.list);
-    run.bytes += used;
-    ++run.terms;
+  RunReader reader(env, bytes);
+  DecodedRun run{.result = list};
+  for (Term term = 0; run.count < terms_max && reader.has_time() && reader.read(term);
+       ++run.count) {
+    run.result = enif_make_list_cell(env, term, run.result);
+    run.bytes = reader.used();
   }
-  charge_codec(env, run.terms == 0 ? window.size() / 4 : run.bytes);
+  reader.charge_for(run.bytes);
+  return run;
+}
+
+DecodedRun decode_pairs(ErlNifEnv* env, std::string_view bytes, size_t pairs_max) {
+  RunReader reader(env, bytes);
+  std::vector<Term> keys;
+  std::vector<Term> values;
+  DecodedRun run;
+  Term key = 0;
+  Term value = 0;
+  while (keys.size() < pairs_max && reader.has_time() && reader.read(key) && reader.read(value)) {
+    keys.push_back(key);
+    values.push_back(value);
+    run.bytes = reader.used();
+  }
+  run.count = keys.size();
+  reader.charge_for(run.bytes);
+  if (enif_make_map_from_arrays(env, keys.data(), values.data(), run.count, &run.result) == 0) {
+    return {.result = enif_make_new_map(env)};  // a key is repeated
+  }
   return run;
 }
 

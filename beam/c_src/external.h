@@ -19,12 +19,14 @@ inline constexpr char kExternalMark = static_cast<char>(131);
 std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes);
 
 struct DecodedRun {
-  size_t terms = 0;
+  size_t count = 0;
   size_t bytes = 0;
-  Term list = 0;
+  Term result = 0;
 };
 
 // As ram_nif:decode_terms/3, and charges the process for the work.
 DecodedRun decode_run(ErlNifEnv* env, std::string_view bytes, size_t terms_max, Term list);
+// The same for ram_nif:decode_pairs/2.
+DecodedRun decode_pairs(ErlNifEnv* env, std::string_view bytes, size_t pairs_max);
 
 }  // namespace ram::beam

@@ -53,6 +53,7 @@ ErlNifFunc functions[] = {
     {"encode_term_dirty", 1, enter<nif::encode_term>, kDirtyCpu},
     {"decode_term", 1, enter<nif::decode_term>, 0},
     {"decode_terms", 3, enter<nif::decode_terms>, 0},
+    {"decode_pairs", 2, enter<nif::decode_pairs>, 0},
     {"send_dirty", 2, enter<nif::send_term>, kDirtyCpu},
     {"epoch", 0, enter<nif::epoch>, 0},
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},

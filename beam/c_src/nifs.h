@@ -11,6 +11,7 @@ Term encode_ordered_key(ErlNifEnv* env, const Term* arguments);
 Term encode_term(ErlNifEnv* env, const Term* arguments);
 Term decode_term(ErlNifEnv* env, const Term* arguments);
 Term decode_terms(ErlNifEnv* env, const Term* arguments);
+Term decode_pairs(ErlNifEnv* env, const Term* arguments);
 Term send_term(ErlNifEnv* env, const Term* arguments);
 
 // reads.cc

@@ -56,8 +56,7 @@ large(<<?SMALL_TUPLE_EXT, Size, Bytes/binary>>, Depth) ->
 large(<<?LARGE_TUPLE_EXT, Size:32, Bytes/binary>>, Depth) when Size < 1 bsl 24 ->
     tuple(Size, Bytes, Depth);
 large(<<?MAP_EXT, Size:32, Bytes/binary>>, Depth) ->
-    {Reversed, Rest} = terms(2 * Size, Bytes, [], Depth),
-    Map = maps:from_list(pairs(Reversed, [])),
+    {Map, Rest} = pairs(Size, Bytes, #{}, Depth),
     map_size(Map) =:= Size orelse throw(unusual),
     {Map, Rest};
 large(<<?BINARY_EXT, Size:32, Binary:Size/binary, Rest/binary>>, _) ->
@@ -71,8 +70,18 @@ tuple(Size, Bytes, Depth) ->
     {Reversed, Rest} = terms(Size, Bytes, [], Depth),
     {list_to_tuple(lists:reverse(Reversed)), Rest}.
 
-pairs([Value, Key | Rest], Pairs) -> pairs(Rest, [{Key, Value} | Pairs]);
-pairs([], Pairs) -> Pairs.
+%% The VM encodes a large map in the order of its hash trie, so each merge touches few nodes.
+pairs(0, Rest, Map, _) ->
+    {Map, Rest};
+pairs(Count, Bytes, Map, Depth) ->
+    case ram_nif:decode_pairs(Bytes, Count) of
+        {0, _, _} ->
+            {[Value, Key], Rest} = terms(2, Bytes, [], Depth),
+            pairs(Count - 1, Rest, Map#{Key => Value}, Depth);
+        {Decoded, Used, More} ->
+            <<_:Used/binary, Rest/binary>> = Bytes,
+            pairs(Count - Decoded, Rest, maps:merge(Map, More), Depth)
+    end.
 
 terms(_, _, _, ?DEPTH_MAX) ->
     throw(unusual);

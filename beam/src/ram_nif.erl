@@ -9,7 +9,7 @@
 -module(ram_nif).
 
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
--export([encode_term_dirty/1, decode_term/1, decode_terms/3, send_dirty/2]).
+-export([encode_term_dirty/1, decode_term/1, decode_terms/3, decode_pairs/2, send_dirty/2]).
 -export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, await_key/4, fence/2, table_size/3]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
@@ -84,6 +84,11 @@ decode_term(_Bytes) -> ?NIF.
 -spec decode_terms(binary(), pos_integer(), list()) ->
     {Count :: non_neg_integer(), BytesUsed :: non_neg_integer(), list()}.
 decode_terms(_Bytes, _Max, _List) -> ?NIF.
+
+%% @doc The same for at most `Max' keys with their values, which it returns as a map.
+-spec decode_pairs(binary(), pos_integer()) ->
+    {Count :: non_neg_integer(), BytesUsed :: non_neg_integer(), map()}.
+decode_pairs(_Bytes, _Max) -> ?NIF.
 
 -spec send_dirty(pid(), term()) -> ok.
 send_dirty(_Pid, _Message) -> ?NIF.

@@ -439,7 +439,7 @@ the_nif_survives_any_term(_) ->
     end,
     Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
             {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1},
-            {decode_terms, 3}, {reserve, 4}, {release, 1}, {ttl, 2}],
+            {decode_terms, 3}, {decode_pairs, 2}, {reserve, 4}, {release, 1}, {ttl, 2}],
     lists:foreach(
       fun(_) ->
           {Nif, Arity} = ram_test:pick(Nifs),

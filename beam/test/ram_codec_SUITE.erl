@@ -183,13 +183,16 @@ large_terms_decode_as_the_vm_decodes_them(_) ->
                           || Term <- Large]),
     Encoded = [term_to_binary(Term) || Term <- Terms],
     Twice = <<131, 116, 2:32, 106, 106, 106, 109, 30000:32, 0:240000>>,  % the key [] is repeated
+    <<131, 116, Size:32, Pairs/binary>> = term_to_binary(maps:from_keys(lists:seq(1, 9000), 1)),
+    Repeats = [<<131, 116, (Size + 1):32, Pairs/binary, 97, 7, 106>>,
+               <<131, 116, (Size + 2):32, 106, 106, 106, 106, Pairs/binary>>],
     [?assert(try binary_to_term(Bytes, [used]) of
                  {Term, Used} when Used =:= byte_size(Bytes) -> {ok, Term};
                  _ -> error
              catch
                  error:badarg -> error
              end =:= ram_external:decode(Bytes))
-     || Whole <- [Twice, term_to_binary(Many, [compressed]) | Encoded],
+     || Whole <- [Twice, term_to_binary(Many, [compressed]) | Repeats ++ Encoded],
         Bytes <- [Whole, <<Whole/binary, 0>>, binary:part(Whole, 0, byte_size(Whole) - 1)]].
 
 %% A time slice has 4,000 reductions. `binary_to_term/1' would take this megabyte in one.
