@@ -41,6 +41,15 @@ def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
     return table(head + ["no-op GET or SET", "ram's kernel time"] if no_op else head, lines)
 
 
+def against_first_build(runs: Runs, rows: Sequence[Row], rams: Sequence[System]) -> str:
+    first, *others = rams
+    return table([f"ratio to {first.title}", *(other.title for other in others)],
+                 [[row.load.title + TITLE_SUFFIXES[row.figure],
+                   *(ratio_with_range(runs.each(row.figure, row.load.title, other.title),
+                                      runs.each(row.figure, row.load.title, first.title))
+                     for other in others)] for row in rows])
+
+
 def every_system(runs: Runs, rows: Sequence[Row], systems: Sequence[System]) -> str:
     """Leaves out the rows that only the first system has."""
     def cell(row: Row, system: System) -> str:
@@ -83,6 +92,7 @@ def sections(runs: Runs, rows: Sequence[Row], systems: Sequence[System],
     return [
         "\n".join(against_best_peer(runs, rows, ram, replicated, no_op)
                   for ram in rams if replicated),
+        against_first_build(runs, rows, rams) if len(rams) > 1 else "",
         script_cost(runs, rows, equals),
         (every_system(runs, rows, equals) +
          f"| memory per server, at the end | {' | '.join(memory)} |\n"),

@@ -17,7 +17,7 @@ from servers import nodes
 from system import WRITE, Load, Meter, Program, Run, System, told
 
 DOWNLOADS = servers.ROOT / "build" / "compare"
-# A primary with two replicas. With "-io", the primary has I/O threads.
+# A primary with two replicas and default settings. With "-io", the primary has I/O threads.
 REPLICATED = ("redis7", "redis8", "redis8-io", "valkey9", "valkey9-io")
 # These do less than ram, or something else. "single" is Redis 7 without replicas.
 OTHERS = ("hollow", "single", "etcd", "memcached")
@@ -49,6 +49,11 @@ class RedisProtocol(System):
         commonest = max(found["latencies"].values(), key=lambda kind: int(kind["count"]))
         return meter.run(found["answers"], found["seconds"], commonest["p50_us"])
 
+    def fill_log(self, records: int) -> None:
+        """The warm-up of a server that has run for long. With 100,000 records, ram's log and a
+        peer's replication backlog reach their limits, and from then on reuse their memory."""
+        self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=16 * records), 0, records)
+
 
 def ram_title(binary: str) -> str:
     said = subprocess.run([binary, "version"], capture_output=True, text=True, check=True).stdout
@@ -61,24 +66,20 @@ class Ram(RedisProtocol):
                  flags: Sequence[str] = ()) -> None:
         super().__init__()
         self.title = ram_title(binary)
-        self._cluster = self._start_cluster(binary, all_nodes, size, flags)
+        self.cluster = self._start_cluster(binary, all_nodes, size, flags)
         self._find_leader()
 
     def _start_cluster(self, binary: str, all_nodes: Any, size: int, flags: Sequence[str]) -> Any:
         return all_nodes.cluster(size, flags, program=binary)
 
     def _find_leader(self) -> None:
-        cluster = servers.followers_first(self._cluster)
+        cluster = servers.followers_first(self.cluster)
         self.ports = [node.client_port for node in cluster]
         self.processes = servers.processes_of(cluster)
 
     def ask(self, load: Load, seconds: float, records: int) -> Run:
         self._find_leader()  # a stall of the machine may have caused an election
         return super().ask(load, seconds, records)
-
-    def fill_log(self, records: int) -> None:
-        """With 100,000 records the log reaches its limit, and from then on reuses its memory."""
-        self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=16 * records), 0, records)
 
 
 class Hollow(RedisProtocol):
@@ -108,14 +109,13 @@ class Hollow(RedisProtocol):
 class Redis(RedisProtocol):
     """Redis or Valkey: a primary, and replicas that must have each write."""
 
-    options: tuple[str, ...] = ("--save", "", "--repl-diskless-sync-delay", "0")
-
     def __init__(self, program: Program, directory: pathlib.Path, replicas: int,
                  io_threads: int = 1) -> None:
         super().__init__()
         self.title = program.title + (f", {io_threads} I/O threads" if io_threads > 1 else "")
         self._program, self._directory, self._replicas = program, directory, 0
-        self.ports = [self._start_server("--io-threads", str(io_threads))]
+        threads = ("--io-threads", str(io_threads)) if io_threads > 1 else ()
+        self.ports = [self._start_server(*threads)]
         # Valkey's I/O threads may go on spinning long after the last request.
         self._spinning = [self.processes[0].pid] if io_threads > 1 else []
         for _ in range(replicas):
@@ -139,7 +139,7 @@ class Redis(RedisProtocol):
         folder = self._directory / str(port)
         folder.mkdir()
         self._start(self._program.path, "--port", str(port), "--bind", "127.0.0.1",
-                    "--dir", str(folder), *self.options, *flags,
+                    "--dir", str(folder), *flags,
                     environment=self._program.environment, log=folder / "log")
         nodes.wait_until(lambda: told(port, b"PING\r\nQUIT\r\n"), f"{self.title} answers")
         return port

@@ -1,4 +1,4 @@
-"""A ram cluster, or Valkey with replicas, on free loopback ports."""
+"""A ram cluster, or Valkey with replicas, with default settings on free loopback ports."""
 
 import contextlib
 import os
@@ -10,8 +10,6 @@ import servers
 from servers import nodes
 from system import System, told
 
-PATIENT = ("--failover-after", "2s", "--request-timeout", "20s")
-
 
 class Server(System):
     ports: list[int]  # that take requests; the leader is the last
@@ -21,11 +19,12 @@ class Server(System):
 @contextlib.contextmanager
 def ram(count: int) -> Iterator[Server]:
     with nodes.Nodes() as all_nodes:
-        cluster = all_nodes.cluster(count, PATIENT)
+        cluster = all_nodes.cluster(count)
         server = Server()
         server.ports = [node.client_port for node in servers.followers_first(cluster)]
         server.processes = servers.processes_of(cluster)
-        yield server
+        with servers.noting_elections(cluster):
+            yield server
 
 
 class Valkey(Server):
@@ -33,9 +32,8 @@ class Valkey(Server):
         super().__init__()
         ports = nodes.free_ports(count)
         for port in ports:
-            self._start(program, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+            self._start(program, "--port", str(port), "--bind", "127.0.0.1",
                         "--dir", str(directory), "--dbfilename", f"{port}.rdb",
-                        "--repl-diskless-sync-delay", "0",
                         *(("--replicaof", "127.0.0.1", str(ports[0])) if port != ports[0] else ()),
                         environment=dict(os.environ), log=directory / "valkey.log")
         self.ports = ports[:1]

@@ -80,6 +80,20 @@ def followers_first(cluster: Sequence[Any]) -> list[Any]:
     return [node for node in cluster if node is not leader] + [leader]
 
 
+@contextlib.contextmanager
+def noting_elections(cluster: Sequence[Any]) -> Iterator[None]:
+    """With ram's defaults, a stall of the machine causes an election. Clients that were meant for
+    the leader are then at a follower."""
+    def term() -> int:
+        return int(nodes.leader_of(cluster).status()["term"])
+
+    before = term()
+    yield
+    if term() != before:
+        print("warning: ram had an election, which distorts these figures; repeat the run on an "
+              "idle machine", file=sys.stderr)
+
+
 # ---- who asks them ----
 
 def ask(ports: Iterable[int], *arguments: str) -> dict[str, Any]:
