@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/saved_text.h"
+#include "cli/load/dumped_shards.h"
 #include "cli/load/load_acl_check.h"
 #include "cli/load/load_commands.h"
 #include "cli/load/load_logged.h"
@@ -62,12 +63,16 @@ Read read(const std::string& bytes, size_t piece) {
 void check_survey(const Read& all) {
   ram::cli::Surveyor surveyor;
   ram::cli::AclCheck users;
+  ram::cli::DumpedShards shards;
   for (const std::vector<std::string>& command : all.commands) {
     const std::vector<std::string_view> words(command.begin(), command.end());
     if (!surveyor.add(words).ok()) return;
     (void)users.add({.words = words});
+    (void)shards.step(words, "b");
     (void)ram::cli::translate_logged(words, /*is_snapshot=*/true);
   }
+  (void)shards.has_slots(ram::kAllSlots);
+  (void)shards.dropped_by({"a"}, /*with_users=*/true);
   const ram::cli::Survey found = surveyor.finish({.is_cut = all.end != Next::kEnd});
   if (found.commands != all.commands.size()) std::abort();
   if (found.whole && (found.time.empty() || all.end != Next::kEnd)) std::abort();

@@ -94,7 +94,7 @@ FOLDERS = {
     "cli/backup": {"load", "client", "common"},
     "cli/follow": {"load", "client", "common"},
     "cli/serve": {"load", "client", "common"},
-    "cli/admin": {"client", "common"},
+    "cli/admin": {"load", "client", "common"},
     "cli/bench": {"client", "common"},
 }
 # The verb `ram load` also starts --follow, which is built from the parts of the loader.

@@ -23,9 +23,16 @@ enum class detail::Reason : uint8_t {
   kSlotNotServed,  // kUnavailable: a key is outside the slots of this shard
   kTruncated,      // kInvalid: an input to load ends early
 
+  // What stops a repair or a restore of shards.
+  kNoShardHasData,   // none that answers has data, or knows this one
+  kNotAllLost,       // a shard has data, in spite of --all-lost
+  kShardSilent,      // kUnavailable: a shard has not answered, so --without may help
+  kShardSuperseded,  // an earlier repair has taken the slots of this shard back
+
   // A connection cannot be made or used.
   kNobodyListens,         // it was refused, or reset at once
   kNoShardLeader,         // nodes of the shard answer, but none of them leads
+  kShardEmpty,            // all nodes of the shard answer that they have no cluster and no data
   kTlsFile,               // a local certificate, key or CA file is unusable
   kTlsNotSpoken,          // the other side does not speak TLS
   kTlsHandshake,          // the handshake failed for none of the other reasons here
@@ -61,6 +68,7 @@ enum class detail::Reason : uint8_t {
   kOnlyOneShard,
   kSyntaxError,
   kUnknownCommand,
+  kWrongArity,
 };
 using detail::Reason;
 

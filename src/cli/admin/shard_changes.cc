@@ -1,78 +1,90 @@
-// `ram shard init`, `split` and `repair`. They keep no state: each attempt starts from the leader's
-// report, so they can be killed and repeated.
+// `ram shard init` and `split`.
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <string>
-#include <thread>
 #include <utility>
+#include <vector>
 
-#include "base/function_ref.h"
+#include "base/eviction_policy.h"
 #include "base/limits.h"
-#include "base/text.h"
+#include "cli/admin/shard_attempts.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/common/output.h"
-#include "node/shards/repair_plan.h"
-#include "options/units.h"
 
 namespace ram::cli {
 namespace {
 
-constexpr std::chrono::seconds kShardNoteInterval{3};
+// A copy that has just died is still listed as ready for a moment.
+constexpr std::chrono::seconds kCopyPatience{3};
+constexpr std::chrono::seconds kCopyTimeout{5};
 
-// Repeats `attempt` with the report of the typed node's leader. It returns the text to print,
-// kInvalid to give up, or what it waits for.
-int drive_shard(const std::string& verb, const ShardClient& client,
-                std::chrono::nanoseconds timeout,
-                FunctionRef<Result<std::string>(const ShardReport&)> attempt) {
-  const Result<ShardReport> first = client.ask_node(client.typed());
-  if (!first.ok() && first.status().code() != Code::kJoining) {
-    return fail(kFailed, verb, first.status().message());
+// Empty if the node does not say.
+std::string eviction_policy_at(const ShardClient& client, const std::string& address) {
+  Result<RespClient> node = client.connect(address);
+  const Result<RespValue> reply =
+      node.ok() ? node->call({"CONFIG", "GET", kEvictionPolicySetting}) : node.status();
+  return reply.ok() ? reply->field(kEvictionPolicySetting).text : "";
+}
+
+// A split cannot be undone, so the addresses that clients will be sent to are tried before it.
+class CopyCheck {
+ public:
+  CopyCheck(const std::string& verb, const ShardClient& client, std::vector<std::string> children)
+      : client_(client.within(kCopyTimeout)), children_(std::move(children)), notes_(verb) {}
+
+  Status check(const ShardReport& parent) {
+    const std::string policy = eviction_policy_at(client_, leader_address(parent.own));
+    for (const ShardCopy& copy : parent.copies) {
+      if (!copy.waits_for.empty() || std::ranges::count(children_, copy.shard) == 0) continue;
+      if (copy.client.empty()) {
+        notes_.add(
+            "warning: the client addresses of the copies cannot be tried before the split, "
+            "because shard " +
+            parent.own.name + " does not report them");
+        continue;
+      }
+      if (const Status why = client_.ask_node(copy.client).status(); !why.ok()) {
+        return unreachable(copy, why);
+      }
+      const std::string own = eviction_policy_at(client_, copy.client);
+      if (own.empty() || policy.empty() || own == policy) continue;
+      notes_.add("warning: copy " + copy.name + " has the eviction policy " + own + ", but shard " +
+                 parent.own.name + " has " + policy + "; restart it with the same --when-full, " +
+                 "or run ram shard sync " + parent.own.name + " " + client_.typed());
+    }
+    failing_since_.reset();
+    return {};
   }
-  ShardRow shard;  // its other members answer if the typed node dies
-  if (first.ok() && first->cluster) shard = {.members = first->own.members};
-  shard.members.push_back({.client = client.typed()});
-  const auto began = std::chrono::steady_clock::now();
-  auto noted_at = began;
-  std::string noted;
-  while (true) {
-    const Result<ShardReport> report = client.ask_leader(shard);
-    if (report.ok()) shard = report->own;
-    const Result<std::string> done = report.ok() ? attempt(*report) : report.status();
-    if (done.ok()) return finish(verb, *done);
-    const std::string why = printable(done.status().message());
-    if (done.status().code() == Code::kInvalid) return fail(kFailed, verb, why);
+
+ private:
+  Status unreachable(const ShardCopy& copy, const Status& why) {
     const auto now = std::chrono::steady_clock::now();
-    if (now - began >= timeout) {
-      return fail(kFailed, verb, "timed out after " + typed_duration(timeout) + ": " + why);
-    }
-    if (why != noted && now - noted_at >= kShardNoteInterval) {
-      note(verb, "waiting: " + why);
-      noted = why;
-      noted_at = now;
-    }
-    std::this_thread::sleep_for(kShardPollInterval);  // tidy: sleep: polls a server
+    if (!failing_since_ || failing_ != copy.name) failing_since_ = now;
+    failing_ = copy.name;
+    const bool gives_up = why.code() == Code::kInvalid || now - *failing_since_ >= kCopyPatience;
+    const bool is_silent = reason_of(why) == Reason::kNobodyListens;
+    return {
+        gives_up ? Code::kInvalid : Code::kUnavailable,
+        "no slot has moved to shard " + copy.shard + ", because its copy " + copy.name +
+            " cannot be reached at its --advertise-client address: " +
+            (is_silent ? without_advice(why.message()) + "; correct that address" : why.message())};
   }
-}
 
-std::string shard_slots_line(const ShardSelf& self) {
-  return "shard " + self.name + " serves slots " + slot_range_text(self.range) + "\n";
-}
-
-// Never OK, because only the next report shows the effect.
-Status request_of_leader(const ShardClient& client, const ShardReport& report,
-                         ShardRequest request) {
-  request.cluster = report.cluster;
-  request.change.expected = report.table.self_revision;
-  const Status sent = client.send(report.own, request);
-  return sent.ok() ? Status::unavailable("the request is under way") : sent;
-}
+  const ShardClient client_;
+  const std::vector<std::string> children_;
+  ShardNotes notes_;
+  std::string failing_;
+  std::optional<std::chrono::steady_clock::time_point> failing_since_;
+};
 
 Status check_has_slots(const ShardReport& report) {
   if (!report.table.self) {
     return Status::invalid(
-        "this cluster has no slots; run ram shard init if it is new, or ram shard repair if it is "
-        "a shard that has lost its data");
+        "this cluster has no slots; run ram shard init if it is new, or ram shard restore or "
+        "repair if "
+        "it is a shard that has lost its data");
   }
   if (!report.in_doubt) return {};
   return Status::invalid("shard " + report.own.name + " is in doubt; run ram shard repair first");
@@ -98,7 +110,8 @@ Status check_split_point(const ShardReport& parent, const std::string& name, uin
 
 // Returns the child's line, once both shards have deleted the other's keys.
 Result<std::string> attempt_split(const ShardClient& client, const ShardReport& parent,
-                                  const std::string& name, uint16_t at, size_t nodes) {
+                                  const std::string& name, uint16_t at, size_t nodes,
+                                  CopyCheck& copies) {
   const ShardSelf& self = *parent.table.self;
   if (const ShardRow* const row = find_shard(parent.table.map, name)) {
     Result<ShardReport> child = client.ask_leader(*row);
@@ -115,11 +128,24 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
                                " has not started yet; see ram shard status");
   }
   const auto first = static_cast<uint16_t>(at != 0 ? at : self.range.first + self.range.size() / 2);
-  Status sent = request_of_leader(
-      client, parent,
-      {.kind = ShardRequest::Kind::kSplit, .name = name, .first = first, .nodes = nodes});
+  size_t ready = 0;
+  std::string missing;
+  for (const ShardCopy& copy : parent.copies) {
+    if (copy.shard != name) continue;
+    if (copy.waits_for.empty()) ++ready;
+    if (!copy.waits_for.empty()) missing += "; " + copy.name + " waits for " + copy.waits_for;
+  }
+  if (Status bad = ready >= nodes ? copies.check(parent) : Status(); !bad.ok()) return bad;
+  // Until the copies are checked, the request cannot succeed. It only shows what else is wrong.
+  Status sent = request_of_leader(client, parent,
+                                  {.kind = ShardRequest::Kind::kSplit,
+                                   .name = name,
+                                   .first = first,
+                                   .nodes = ready >= nodes ? nodes : kMembersMax});
   if (sent.code() == Code::kInvalid) return sent;
-  std::string why = sent.message();
+  std::string why = ready >= nodes ? sent.message()
+                                   : std::to_string(ready) + " of " + std::to_string(nodes) +
+                                         " copies for shard " + name + " are ready" + missing;
   if (!parent.why_cancelled.empty())
     why += "; the last split was cancelled: " + parent.why_cancelled;
   if (std::cmp_less(std::ranges::count(parent.copies, name, &ShardCopy::shard), nodes)) {
@@ -130,7 +156,7 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
 }
 
 Result<std::string> attempt_init(const ShardClient& client, const ShardReport& report,
-                                 const ShardArguments& arguments) {
+                                 const ShardArguments& arguments, CopyCheck& copies) {
   const std::vector<std::string>& names = arguments.names;
   if (!report.own.name.empty() && report.own.name != names.front()) {
     return Status::invalid("this is a node of shard " + report.own.name +
@@ -154,7 +180,7 @@ Result<std::string> attempt_init(const ShardClient& client, const ShardReport& r
   std::string lines;
   for (size_t i = names.size() - 1; i > 0; --i) {
     Result<std::string> line =
-        attempt_split(client, report, names[i], first_of(i), arguments.nodes);
+        attempt_split(client, report, names[i], first_of(i), arguments.nodes, copies);
     if (!line.ok()) return line;
     lines.insert(0, *line);
   }
@@ -171,66 +197,19 @@ void warn_of_embedded_members(const ShardRow& cluster) {
   }
 }
 
-Result<std::string> repair_outcome(const ShardSelf& self) {
-  if (self.state == ShardState::kServing) return shard_slots_line(self);
-  return "shard " + self.name + " is not in doubt, but a split is open; see ram shard status\n";
-}
-
-Result<std::string> attempt_repair(const ShardClient& client, const ShardReport& report,
-                                   const ShardArguments& arguments) {
-  using Step = node::RepairStep::Kind;
-  if (report.own.name.empty()) return Status::invalid("this cluster is not sharded");
-  node::RepairInput input{report, arguments.without, arguments.accept_loss};
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  input.time = static_cast<WallMs>(now / std::chrono::milliseconds(1));
-  for (const std::string& address : arguments.also) {
-    if (!report.in_doubt) break;
-    Result<ShardReport> other = client.ask_leader({.members = {{.client = address}}});
-    if (!other.ok()) return Status::invalid("--also: " + other.status().message());
-    input.answers.push_back(std::move(*other));
-  }
-  std::string failures;
-  while (true) {
-    const Result<node::RepairStep> step = node::plan_repair(input);
-    if (!step.ok()) {
-      const bool is_silence = step.status().code() == Code::kUnavailable;
-      return Status::invalid(step.status().message() + (is_silence ? failures : ""));
-    }
-    switch (step->kind) {
-      case Step::kDone:
-        return repair_outcome(*report.table.self);
-      case Step::kListen:
-        return Status::unavailable("the leader listens for other shards");
-      case Step::kSend:
-        return request_of_leader(client, report, step->request);
-      case Step::kFence:
-        if (Status sent = client.send(step->shard, step->request); !sent.ok()) return sent;
-        input.fenced.push_back(step->request.cluster);
-        break;
-      case Step::kAsk:
-        input.asked.push_back(step->shard);
-        Result<ShardReport> other = client.ask_leader(step->shard);
-        if (other.ok()) {
-          input.answers.push_back(std::move(*other));
-        } else if (step->shard.name != report.own.name &&
-                   failures.find(other.status().message()) == std::string::npos) {
-          failures += " (" + step->shard.name + ": " + other.status().message() + ")";
-        }
-    }
-  }
-}
-
 }  // namespace
 
 int run_shard_init(const ShardClient& client, const ShardArguments& arguments) {
   bool has_looked = false;
+  CopyCheck copies("shard init", client, arguments.names);
   return drive_shard("shard init", client, arguments.timeout, [&](const ShardReport& report) {
     if (!std::exchange(has_looked, true)) warn_of_embedded_members(report.own);
-    return attempt_init(client, report, arguments);
+    return attempt_init(client, report, arguments, copies);
   });
 }
 
 int run_shard_split(const ShardClient& client, const ShardArguments& arguments) {
+  CopyCheck copies("shard split", client, arguments.names);
   const auto attempt = [&](const ShardReport& report) -> Result<std::string> {
     const std::string& name = arguments.names.front();
     if (Status bad = check_has_slots(report); !bad.ok()) return bad;
@@ -241,17 +220,12 @@ int run_shard_split(const ShardClient& client, const ShardArguments& arguments) 
       return shard_slots_line(self);
     }
     if (Status bad = check_split_point(report, name, arguments.at); !bad.ok()) return bad;
-    Result<std::string> line = attempt_split(client, report, name, arguments.at, arguments.nodes);
+    Result<std::string> line =
+        attempt_split(client, report, name, arguments.at, arguments.nodes, copies);
     if (!line.ok()) return line;
     return shard_slots_line(self) + *line;
   };
   return drive_shard("shard split", client, arguments.timeout, attempt);
-}
-
-int run_shard_repair(const ShardClient& client, const ShardArguments& arguments) {
-  return drive_shard("shard repair", client, arguments.timeout, [&](const ShardReport& report) {
-    return attempt_repair(client, report, arguments);
-  });
 }
 
 }  // namespace ram::cli

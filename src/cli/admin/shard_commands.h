@@ -20,11 +20,18 @@ struct ShardArguments {
   std::vector<std::string> also;
   std::vector<std::string> without;
   bool accept_loss = false;
+  std::string file;
+  bool all_lost = false;
+  bool no_keys = false;
+  std::vector<std::string> command;
 };
 
 int run_shard_init(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_split(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_repair(const ShardClient& client, const ShardArguments& arguments);
+int run_shard_restore(const ShardClient& client, const ShardArguments& arguments);
+int run_shard_each(const ShardClient& client, const ShardArguments& arguments);
+int run_shard_sync(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_status(const ShardClient& client, const ShardArguments& arguments);
 
 }  // namespace ram::cli

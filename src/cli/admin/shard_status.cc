@@ -1,9 +1,10 @@
-// `ram shard status`: asks the leader of every shard that another one knows.
+// `ram shard status`: all shards and their nodes, and what is wrong with them.
 
 #include <algorithm>
-#include <iterator>
+#include <chrono>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,56 +12,79 @@
 #include "base/json_writer.h"
 #include "base/text.h"
 #include "cli/admin/shard_commands.h"
+#include "cli/admin/shard_definitions.h"
 #include "cli/admin/status_report.h"
 #include "cli/admin/table_sizes.h"
+#include "cli/client/shard_walk.h"
 #include "cli/common/output.h"
 #include "options/units.h"
 
 namespace ram::cli {
 namespace {
 
+// A frozen follower must not delay the answer for long.
+constexpr std::chrono::seconds kFollowerTimeout{2};
+
+struct NodeSummary {
+  std::string name;
+  std::string address;
+  std::string role;
+  std::string version;
+  std::string health = "unreachable";
+};
+
 struct ShardSummary {
   std::string name;
-  SlotRange range;  // empty until it is known
-  SlotRange served;
+  SlotRange range;
   std::string state = "unreachable";
   uint64_t keys = 0;
   uint64_t memory_bytes = 0;
   std::string leader;
   std::string address;
+  std::vector<NodeSummary> nodes;
   std::vector<ShardCopy> copies;
   std::vector<std::string> warnings;
-  std::map<std::string, std::vector<std::string>> definitions;  // of users and of functions, sorted
+  std::map<DefinitionKind, ShardDefinitions> definitions;  // those that the user may read
 };
 
-void collect_reply_texts(const RespValue& value, std::vector<std::string>& texts) {
-  texts.push_back(value.text);
-  for (const RespValue& item : value.items) collect_reply_texts(item, texts);
-}
-
 // Skips whatever the user has no right to see.
-void add_shard_figures(RespClient& leader, ShardSummary& shard) {
+void add_shard_figures(RespClient& leader, bool serves, ShardSummary& shard) {
   if (const Result<RespValue> status = leader.call({"RAM.STATUS"}); status.ok()) {
-    for (size_t i = 1; i < status->items.size(); i += 2) {
-      const std::string& field = status->items[i - 1].text;
-      const RespValue& value = status->items[i];
-      if (field == "name") shard.leader = value.text;
-      if (field == "memory_bytes") shard.memory_bytes = static_cast<uint64_t>(value.integer);
-      if (field == "health_reason" && !value.text.empty() && !shard.served.empty()) {
-        shard.warnings.push_back(value.text);
-      }
+    shard.leader = status->field("name").text;
+    shard.memory_bytes = static_cast<uint64_t>(status->field("memory_bytes").integer);
+    const std::string& reason = status->field("health_reason").text;
+    if (serves && !reason.empty()) shard.warnings.push_back(reason);
+    for (const StatusReport::Advice& advice : StatusReport(*status, {}).advice()) {
+      if (find_health_code(advice.code) != HealthCode::kShardSilent) continue;
+      shard.warnings.push_back(advice.code + ": " + advice.text);
     }
   }
   if (const Result<RespValue> info = leader.call({"INFO", "keyspace"}); info.ok()) {
     shard.keys = TableSizes(info->text).keys();
   }
-  const auto define = [&shard](const char* what, const Result<RespValue>& list) {
-    if (!list.ok() || shard.served.empty()) return;
-    collect_reply_texts(*list, shard.definitions[what]);
-    std::ranges::sort(shard.definitions[what]);
-  };
-  define("users", leader.call({"ACL", "LIST"}));
-  define("functions", leader.call({"FUNCTION", "LIST", "WITHCODE"}));
+  if (const Result<RespValue> members = leader.call({"RAM.MEMBERS"}); members.ok()) {
+    for (const RespValue& member : members->items) {
+      if (member.field("client").text.empty()) continue;  // a copy, or part of a program
+      shard.nodes.push_back(
+          {member.field("name").text, member.field("client").text,
+           member.field("leader").integer != 0 ? "leader" : member.field("role").text,
+           member.field("version").text});
+      if (member.field("leader").integer != 0) shard.nodes.back().address = shard.address;
+    }
+    std::ranges::sort(shard.nodes, {}, &NodeSummary::name);
+  }
+  for (const DefinitionKind kind : kDefinitionKinds) {
+    ShardDefinitions found;
+    if (serves && read_definitions(leader, kind, found).ok()) shard.definitions[kind] = found;
+  }
+}
+
+void add_node_health(const ShardClient& client, NodeSummary& node) {
+  Result<RespClient> asked = client.connect(node.address);
+  const Result<RespValue> status = asked.ok() ? asked->call({"RAM.STATUS"}) : asked.status();
+  // Another node may have the address by now.
+  if (!status.ok() || status->field("name").text != node.name) return;
+  node.health = StatusReport(*status, {}).health_line();
 }
 
 // What the shard waits for, if anything.
@@ -68,9 +92,10 @@ std::string shard_advice(const ShardReport& report) {
   const std::string repair = "run ram shard repair " + leader_address(report.own);
   const std::optional<ShardSelf>& self = report.table.self;
   if (!self) {
-    return "it has no data; " + repair +
-           (report.callers.empty() ? ", or ram shard init if the deployment is new; the nodes of a "
-                                     "further shard need --split-from"
+    return "it has no data; run ram shard restore FILE " + leader_address(report.own) +
+           ", or to serve it empty, " + repair + " --accept-loss" +
+           (report.callers.empty() ? ". If the deployment is new, run ram shard init; the nodes of "
+                                     "a further shard need --split-from"
                                    : "");
   }
   if (report.in_doubt) return "it may have missed a split, and serves no key; " + repair;
@@ -87,100 +112,86 @@ std::string shard_advice(const ShardReport& report) {
   return report.why_cancelled.empty() ? "" : "a split was cancelled: " + report.why_cancelled;
 }
 
-// `report` gets the answer of the shard's leader, if there is one.
-ShardSummary summarize_shard(const ShardClient& client, const ShardRow& row, ShardReport& report) {
-  const Result<ShardReport> asked = client.ask_leader(row);
-  if (!asked.ok()) return {.name = row.name, .warnings = {asked.status().message()}};
-  report = *asked;
-  ShardSummary shard{.name = report.own.name,
-                     .state = "doubt",
-                     .address = leader_address(report.own),
-                     .copies = report.copies};
-  if (const std::optional<ShardSelf>& self = report.table.self) {
-    const ServedSlots served = self->served(report.cluster);
-    shard.range = self->range;
-    shard.served = served.range;
-    shard.state = shard_state_name(served.state);
+ShardSummary summarize_shard(const ShardClient& client, const FoundShard& found) {
+  ShardSummary shard{.name = found.name, .range = found.range};
+  if (!found.report.ok()) {
+    std::string why = found.report.status().message();
+    if (reason_of(found.report.status()) == Reason::kNobodyListens) {
+      why += ". If they run at new addresses, run ram shard repair " + client.typed() +
+             " --also ADDRESS";
+    }
+    shard.warnings.push_back(std::move(why));
+    return shard;
   }
-  if (std::string advice = shard_advice(report); !advice.empty()) {
+  shard.state = shard_state_name(found.served().state);
+  shard.address = leader_address(found.report->own);
+  shard.copies = found.report->copies;
+  if (std::string advice = shard_advice(*found.report); !advice.empty()) {
     shard.warnings.push_back(std::move(advice));
   }
   if (Result<RespClient> leader = client.connect(shard.address); leader.ok()) {
-    add_shard_figures(*leader, shard);
+    add_shard_figures(*leader, !found.served().range.empty(), shard);
   }
+  ask_in_parallel(shard.nodes.size(), [&](size_t i) {
+    NodeSummary& node = shard.nodes[i];
+    add_node_health(node.role == "leader" ? client : client.within(kFollowerTimeout), node);
+  });
   return shard;
 }
 
-// Sorted by slot.
-std::vector<ShardSummary> survey_shards(const ShardClient& client, const ShardReport& first) {
-  ShardMap map;
-  const auto learn = [&map](const ShardReport& report) {
-    const std::optional<ShardSelf>& self = report.table.self;
-    if (self) merge_row(map, report.own);
-    for (const ShardRow& row : report.table.map) merge_row(map, row);
-    for (const ShardCaller& caller : report.callers) {
-      if (self && self->deployment != caller.deployment) continue;
-      if (!caller.is_waiting) merge_row(map, caller.row);
+// Each as in "app (missing)". Rules and sources are not shown.
+std::vector<std::string> describe_differences(const ShardDefinitions& first,
+                                              const ShardDefinitions& other) {
+  const bool is_stored = first.knows_stored() && other.knows_stored();
+  const Definitions expected = first.all(is_stored);
+  std::vector<std::string> names;
+  for (const auto& [name, text] : changes_between(expected, other.all(is_stored))) {
+    std::string how = !text ? "missing" : expected.contains(name) ? "changed" : "extra";
+    if (text && name.kind == DefinitionKind::kSetting && expected.contains(name)) {
+      how = "'" + *text + "', not '" + expected.at(name) + "'";
     }
-  };
-  learn(first);
-  std::vector<ShardRow> rows = {first.own};
-  rows.front().members.push_back({.client = client.typed()});
-  std::vector<ShardSummary> shards;
-  while (shards.size() < rows.size()) {
-    const size_t done = shards.size();
-    shards.resize(rows.size());
-    std::vector<ShardReport> reports(rows.size() - done);
-    ask_in_parallel(reports.size(), [&](size_t i) {
-      shards[done + i] = summarize_shard(client, rows[done + i], reports[i]);
-    });
-    std::ranges::for_each(reports, learn);
-    std::ranges::copy_if(map, std::back_inserter(rows), [&rows](const ShardRow& row) {
-      return find_shard(rows, row.name) == nullptr;
-    });
+    names.push_back(name.name + " (" + how + ")");
   }
-  for (ShardSummary& shard : shards) {
-    if (!shard.range.empty()) continue;
-    const ShardRow* const row = find_shard(map, shard.name);
-    shard.range.first = row != nullptr ? row->first : uint16_t{0};
-    const auto after = std::ranges::upper_bound(map, shard.range.first, {}, &ShardRow::first);
-    shard.range.end = after == map.end() ? kSlotCount : after->first;
-  }
-  std::ranges::sort(shards, {}, [](const ShardSummary& shard) { return shard.range.first; });
-  return shards;
+  return names;
 }
 
-void warn_of_differences(std::vector<ShardSummary>& shards) {
-  std::map<std::string, const ShardSummary*> first_with;
+// Compares each shard with the first that has answered.
+void compare_definitions(const ShardClient& client, std::vector<ShardSummary>& shards) {
+  std::map<DefinitionKind, const ShardSummary*> first_with;
   for (ShardSummary& shard : shards) {
-    for (const auto& [what, texts] : shard.definitions) {
-      const ShardSummary& first = *first_with.try_emplace(what, &shard).first->second;
-      if (texts == first.definitions.at(what)) continue;
-      shard.warnings.push_back("its " + what + " differ from those of shard " + first.name);
+    for (const auto& [kind, own] : shard.definitions) {
+      const ShardSummary& first = *first_with.try_emplace(kind, &shard).first->second;
+      if (own.has_other_password_file(first.definitions.at(kind))) {
+        shard.warnings.push_back("its --password-file differs from that of shard " + first.name);
+      }
+      const std::vector<std::string> names = describe_differences(first.definitions.at(kind), own);
+      if (names.empty()) continue;
+      const std::string what =
+          kind == DefinitionKind::kLibrary ? "function" : std::string(definition_kind_name(kind));
+      shard.warnings.push_back("its " + what + "s differ from those of shard " + first.name + ": " +
+                               comma_list(names) + "; to keep those of one shard, run ram shard " +
+                               "sync NAME " + client.typed());
     }
   }
 }
 
-// Empty if exactly one shard serves each slot.
-std::string slot_coverage_fault(const std::vector<ShardSummary>& shards) {
-  SlotRange gap = kAllSlots;
-  for (const ShardSummary& shard : shards) {
-    if (shard.served.empty()) continue;
-    if (shard.served.first < gap.first) {
-      return "the slots of " + shard.name + " overlap another shard's; ask again after any split";
+// Adds a warning to each shard that has a rival. Returns the first, if any.
+std::string warn_of_rivals(const std::vector<FoundShard>& found,
+                           std::vector<ShardSummary>& shards) {
+  std::string first;
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (!found[i].report.ok()) continue;
+    for (const ShardCall& call : found[i].report->calls) {
+      if (!call.is_rival) continue;
+      shards[i].warnings.push_back(
+          "shard " + call.row.name + " at " + leader_address(call.row) +
+          " belongs to another deployment that has a shard " + found[i].name +
+          " too, so two shards may serve the same keys; stop the wrong side. If that is this one, "
+          "dump it, restart it empty, and repair it");
+      if (first.empty()) first = shards[i].warnings.back();
     }
-    if (shard.served.first > gap.first) {
-      gap.end = shard.served.first;
-      break;
-    }
-    gap.first = shard.served.end;
   }
-  if (gap.empty()) return "";
-  const bool is_unknown = std::ranges::any_of(shards, [gap](const ShardSummary& shard) {
-    return shard.address.empty() && shard.range.contains(gap.first);
-  });
-  return "slots " + slot_range_text(gap) +
-         (is_unknown ? " could not be checked: their shard is unreachable" : " are not served");
+  return first;
 }
 
 void write_shard_summary(JsonWriter& json, const ShardSummary& shard) {
@@ -198,6 +209,15 @@ void write_shard_summary(JsonWriter& json, const ShardSummary& shard) {
   json.key("warnings").array([&] {
     for (const std::string& warning : shard.warnings) json.value(warning);
   });
+  json.key("nodes").array([&] {
+    for (const NodeSummary& node : shard.nodes) {
+      json.object([&] {
+        json.key("name").value(node.name).key("address").value(node.address);
+        json.key("role").value(node.role).key("version").value(node.version);
+        json.key("health").value(node.health);
+      });
+    }
+  });
 }
 
 std::string shards_as_json(const std::vector<ShardSummary>& shards) {
@@ -211,12 +231,17 @@ std::string shards_as_json(const std::vector<ShardSummary>& shards) {
 std::string shards_as_table(const std::vector<ShardSummary>& shards) {
   std::vector<std::vector<std::string>> rows = {
       {"SHARD", "SLOTS", "STATE", "KEYS", "MEMORY", "LEADER", "ADDRESS"}};
+  std::vector<std::vector<std::string>> nodes = {
+      {"NODE", "SHARD", "ADDRESS", "ROLE", "VERSION", "HEALTH"}};
   std::string notes;
   for (const ShardSummary& shard : shards) {
     rows.push_back({shard.name, slot_range_text(shard.range), shard.state,
                     std::to_string(shard.keys), format_size(shard.memory_bytes), shard.leader,
                     shard.address});
     if (shard.address.empty()) rows.back().resize(3);
+    for (const NodeSummary& node : shard.nodes) {
+      nodes.push_back({node.name, shard.name, node.address, node.role, node.version, node.health});
+    }
     for (const ShardCopy& copy : shard.copies) {
       notes += printable(shard.name + ": copy " + copy.name + " for shard " + copy.shard + ": " +
                          (copy.waits_for.empty() ? "ready" : "waits for " + copy.waits_for));
@@ -226,25 +251,23 @@ std::string shards_as_table(const std::vector<ShardSummary>& shards) {
       notes += printable(shard.name + ": " + warning) + '\n';
     }
   }
-  return aligned(std::move(rows)) + (notes.empty() ? "" : "\n") + notes;
+  const std::string node_table = nodes.size() > 1 ? "\n" + aligned(std::move(nodes)) : "";
+  return aligned(std::move(rows)) + node_table + (notes.empty() ? "" : "\n") + notes;
 }
 
 }  // namespace
 
 int run_shard_status(const ShardClient& client, const ShardArguments& arguments) {
   constexpr const char* kVerb = "shard status";
-  const Result<ShardReport> first = client.ask_node(client.typed());
-  if (!first.ok()) return fail(kFailed, kVerb, first.status().message());
-  if (!first->cluster || first->own.name.empty()) {
-    return fail(kFailed, kVerb,
-                first->cluster
-                    ? "this cluster is not sharded; ram shard init makes it the first shard"
-                    : "this node is in no cluster yet; see ram status " + client.typed());
-  }
-  std::vector<ShardSummary> shards = survey_shards(client, *first);
-  warn_of_differences(shards);
+  const Result<ShardReport> typed = ask_typed_shard(client);
+  if (!typed.ok()) return fail(kFailed, kVerb, typed.status().message());
+  const std::vector<FoundShard> found = walk_shards(client, {*typed});
+  std::vector<ShardSummary> shards(found.size());
+  ask_in_parallel(found.size(), [&](size_t i) { shards[i] = summarize_shard(client, found[i]); });
+  compare_definitions(client, shards);
+  const std::string rival = warn_of_rivals(found, shards);
   const int code = finish(kVerb, arguments.json ? shards_as_json(shards) : shards_as_table(shards));
-  const std::string fault = slot_coverage_fault(shards);
+  const std::string fault = rival.empty() ? slot_coverage_fault(found) : rival;
   return fault.empty() ? code : fail(kFailed, kVerb, fault);
 }
 

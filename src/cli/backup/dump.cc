@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/platform.h"
 #include "base/text.h"
@@ -165,6 +166,12 @@ bool is_refusal_of_shard(RespClient& node, Reason refusal) {
   return is_shard.ok() && *is_shard;
 }
 
+// A shard with all slots allows a plain dump, which would have neither its settings nor its rivals.
+bool is_only_shard(RespClient& node) {
+  const Result<bool> may_be = is_in_cluster_mode(node);
+  return may_be.ok() && *may_be && node.call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"}).ok();
+}
+
 Status write_dump(const DumpFlags& flags, const DumpSource& source) {
   DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
@@ -204,10 +211,16 @@ Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credent
   }
   const Result<RespValue> begun = node.call({"RAM.DUMP", "START"});
   if (!begun.ok() && !is_refusal_of_shard(node, reason_of(begun.status()))) return begun.status();
-  return write_dump(flags, [&](const DumpOutput& output) {
-    if (begun.ok()) return read_dump(node, output);
-    return dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, output);
+  if (begun.ok() && !is_only_shard(node)) {
+    return write_dump(flags, [&](const DumpOutput& output) { return read_dump(node, output); });
+  }
+  (void)std::move(node).release();  // closes it, and so ends its dump
+  std::vector<std::string> rivals;
+  Status written = write_dump(flags, [&](const DumpOutput& output) {
+    return dump_shards({flags.address, credentials, kDumpTimeout}, flags.stale, output, rivals);
   });
+  if (!written.ok() || rivals.empty()) return written;
+  return Status::unavailable("the dump is written, but it may lack keys: " + rivals.front());
 }
 
 // Fails after damage, but only when the file has its name.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "cli/load/dumped_shards.h"
 #include "resp/data/streams.h"
 #include "resp/exec/function_bootstrap.h"
 #include "resp/protocol/dump_format.h"
@@ -249,6 +250,13 @@ bool RdbExport::take_command(resp::Words words) {
     ++left_out_["key order of an ordered table"];
   } else if (name == "ECHO") {
     if (const auto head = resp::parse_dump_head(words[1])) dump_time_ = head->time;
+    if (const auto change = parse_definition_echo(words[1]); change && change->second) {
+      has_skipped_users_ |= change->first.kind == DefinitionKind::kUser;
+      if (change->first.kind == DefinitionKind::kLibrary) {
+        ++left_out_["function " + change->first.text() +
+                    " (it is not as in the first shard; see ram shard sync)"];
+      }
+    }
   } else {
     return false;
   }

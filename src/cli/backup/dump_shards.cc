@@ -1,9 +1,10 @@
 #include "cli/backup/dump_shards.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <iterator>
 #include <optional>
-#include <set>
 #include <span>
 #include <string_view>
 #include <thread>
@@ -12,6 +13,7 @@
 
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
+#include "cli/load/dumped_shards.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/dump_part.h"
 #include "resp/protocol/parser.h"
@@ -29,35 +31,40 @@ std::string title_of_part(const ShardSelf& shard) {
   return shard.name + ", slots " + slot_range_text(shard.range);
 }
 
-// Joins whole dumps into one. It has the time, the functions and the users of the first.
+// Joins whole dumps into one. It has the time, the functions and the users of the first, and for
+// each shard the definitions that differ from those.
 class DumpJoiner {
  public:
-  Status add(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output) {
-    Part part{.shard = shard, .is_first = commands_ == 0};
+  Status add(const resp::DumpPart& said, const DumpSource& source, const DumpOutput& output) {
+    Part part{.shard = said.self, .is_first = commands_ == 0};
     Status read = source([&](std::string piece) {
       return take_piece(part, piece) ? output(std::exchange(text_, {})) : unreadable_part();
     });
     if (!read.ok()) return read;
     if (!part.has_tail) return unreadable_part();
-    if (part.is_first) {
-      definitions_ = std::move(part.definitions);
-    } else if (part.definitions != definitions_) {
-      note("dump", "the users or functions of shard " + shard.name +
-                       " differ from those of the first shard, and are not in this dump; save "
-                       "them there with ACL LIST and FUNCTION DUMP");
+    if (part.is_first) definitions_ = part.definitions;
+    for (const auto& [name, value] : said.settings) {
+      part.definitions[{DefinitionKind::kSetting, name}] = value;
+    }
+    for (const auto& [name, text] : changes_between(definitions_, part.definitions)) {
+      echo(definition_echo({name, text}));
     }
     return {};
   }
 
   std::string finish() {
-    for (const auto& [is_of_user, command] : definitions_) append(command);
+    for (const auto& [name, text] : definitions_) {
+      std::vector<std::string> words = definition_command(name, text);
+      if (name.kind == DefinitionKind::kUser) words.insert(words.begin(), {"RAM.IN", "0"});
+      std::string command;
+      resp::append_command(command, words);
+      append(command);
+    }
     echo(resp::dump_tail_text({.keys = keys_, .commands = commands_, .checksum = checksum_}));
     return std::exchange(text_, {});
   }
 
  private:
-  // The commands that define functions (false) and users (true).
-  using Definitions = std::set<std::pair<bool, std::string>>;
   struct Part {
     const ShardSelf& shard;
     bool is_first = false;
@@ -78,7 +85,13 @@ class DumpJoiner {
       if (word(0) == "ECHO") {
         if (!take_echo(part, word(1))) return false;
       } else if (word(0) == "FUNCTION" || (word(0) == "RAM.IN" && word(2) == "ACL")) {
-        part.definitions.emplace(word(0) != "FUNCTION", command);
+        std::vector<std::string_view> words;
+        for (size_t i = word(0) == "RAM.IN" ? 2 : 0; i < parser.words().size(); ++i) {
+          words.push_back(word(i));
+        }
+        const std::optional<DefinitionChange> defined = definition_in(words);
+        if (!defined) return false;
+        part.definitions[defined->first] = defined->second.value_or("");
       } else {
         write_title(part);
         append(command);
@@ -100,6 +113,12 @@ class DumpJoiner {
       part.has_tail = true;
     } else if (part.is_first) {
       echo(word);
+    } else if (word == resp::kDumpWithoutUsers) {
+      write_title(part);
+      echo(word);
+      note("dump", "the users of shard " + part.shard.name +
+                       " are not in this dump, because this user may not run ACL LIST there; to "
+                       "include them, grant it +acl|list");
     }
     return true;
   }
@@ -136,7 +155,10 @@ Result<StartedPart> start_part_at(const ShardClient& client, const std::string& 
   Result<RespClient> node = client.connect(address);
   if (!node.ok()) return node.status();
   Result<RespValue> reply = stale ? node->call({"RAM.READS", "stale"}) : RespValue();
-  if (reply.ok()) reply = node->call({"RAM.DUMP", "START", "SHARD"});
+  if (reply.ok()) reply = node->call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"});
+  if (reason_of(reply.status()) == Reason::kWrongArity) {  // version 0.4.0
+    reply = node->call({"RAM.DUMP", "START", "SHARD"});
+  }
   while (reply.ok()) {
     reply = node->call({"RAM.DUMP", "NEXT"});
     if (!reply.ok() || (reply->kind == RespValue::Kind::kText && reply->text.empty())) continue;
@@ -207,7 +229,8 @@ Status read_dump(RespClient& node, const DumpOutput& output) {
   }
 }
 
-Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output) {
+Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output,
+                   std::vector<std::string>& rivals) {
   DumpJoiner joiner;
   resp::DumpPart known;  // has no range until the typed node has answered
   for (uint16_t slot = 0; slot < kSlotCount;) {
@@ -221,19 +244,26 @@ Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& outp
     for (const ShardRow& row : started->part.map) merge_row(known.map, row);
     if (!stale && self.range.first != slot) continue;  // it is started again in its turn
     const auto source = [&](const DumpOutput& part) { return read_dump(started->node, part); };
-    if (Status added = joiner.add(self, source, output); !added.ok())
+    if (Status added = joiner.add(started->part, source, output); !added.ok())
       return about_shard(self.name, added);
+    if (started->part.settings.empty()) {
+      note("dump", "the settings of shard " + self.name +
+                       " are not in this dump, because its node is older than ram 0.5");
+    }
+    if (!stale) std::ranges::copy(started->part.rivals, std::back_inserter(rivals));
     slot = stale ? kSlotCount : self.range.end;
   }
-  if (stale) note("dump", "with --stale, this dump has only shard " + title_of_part(known.self));
+  if (stale && known.self.range != kAllSlots) {
+    note("dump", "with --stale, this dump has only shard " + title_of_part(known.self));
+  }
   return output(joiner.finish());
 }
 
 Status dump_one_shard(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output) {
   DumpJoiner joiner;
-  if (Status added = joiner.add(shard, source, output); !added.ok()) return added;
+  if (Status added = joiner.add({.self = shard}, source, output); !added.ok()) return added;
   note("dump", "this dump has only shard " + title_of_part(shard) +
-                   "; dump a directory of each other shard too");
+                   ", without its settings; dump a directory of each other shard too");
   return output(joiner.finish());
 }
 

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "base/function_ref.h"
 #include "base/shard_rows.h"
@@ -27,8 +28,10 @@ using DumpSource = FunctionRef<Status(const DumpOutput& output)>;
 Status read_dump(RespClient& node, const DumpOutput& output);
 
 // With `stale` it reads only the typed node's shard, in whatever state that is. The output has its
-// tail only if the result is OK.
-Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output);
+// tail only if the result is OK. `rivals` gets a sentence for each other deployment that has called
+// a shard.
+Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& output,
+                   std::vector<std::string>& rivals);
 
 // Marks the dump of `source` as that of one shard, and tells the user so.
 Status dump_one_shard(const ShardSelf& shard, const DumpSource& source, const DumpOutput& output);

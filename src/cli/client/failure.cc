@@ -35,6 +35,7 @@ constexpr ReplyPattern kReplyPatterns[] = {
     {Reason::kExecAborted, "EXECABORT"},
     {Reason::kUnknownCommand, "ERR", "unknown command"},
     {Reason::kSyntaxError, "ERR syntax error"},
+    {Reason::kWrongArity, "ERR wrong number of arguments"},
     {Reason::kNoSuchLibrary, "ERR Library not found"},
     {Reason::kNoPasswordSet, "ERR", "called without any password"},
     {Reason::kNeedsUpgrade, "ERR", " on all nodes"},

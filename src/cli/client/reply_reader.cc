@@ -22,6 +22,14 @@ bool read_integer(std::string_view text, int64_t& number) {
 
 }  // namespace
 
+const RespValue& RespValue::field(std::string_view name) const {
+  static const RespValue kMissing;
+  for (size_t i = 1; i < items.size(); i += 2) {
+    if (items[i - 1].text == name) return items[i];
+  }
+  return kMissing;
+}
+
 ReplyReader::Next ReplyReader::next(std::string_view& input) {
   if (elements_left_ == 0) {
     elements_left_ = 1;

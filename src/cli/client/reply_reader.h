@@ -23,6 +23,9 @@ struct RespValue {
   std::string text;               // kText, kError
   int64_t integer = 0;
   std::vector<RespValue> items;
+
+  // The value of `name` in a map, which RESP2 sends as an array. A null if there is none.
+  const RespValue& field(std::string_view name) const;
 };
 
 class ReplyReader {

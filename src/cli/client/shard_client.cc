@@ -6,8 +6,10 @@
 #include <string_view>
 #include <thread>
 
+#include "access/users.h"
 #include "base/named_thread.h"
 #include "cli/common/interrupt.h"
+#include "node/shards/repair_plan.h"
 #include "resp/protocol/shard_messages.h"
 
 namespace ram::cli {
@@ -30,13 +32,15 @@ Status shard_error(const Status& failure, std::string message) {
   return with_reason(reason, {code, std::move(message)});
 }
 
-Result<RespValue> call_shard_node(const ShardClient& client, const std::string& address,
-                                  const std::vector<std::string_view>& words) {
-  Result<RespClient> node = client.connect(address);
-  if (!node.ok()) return node.status();
-  Result<RespValue> reply = node->call(words);
-  if (!reply.ok()) return classify_shard_error(*node, reply.status());
-  return reply;
+Result<ShardReport> report_of(RespClient& node) {
+  Result<RespValue> reply = node.call({"RAM.SHARD", "REPORT", "CALLS"});
+  if (reason_of(reply.status()) == Reason::kWrongArity) {  // version 0.4.0
+    reply = node.call({"RAM.SHARD", "REPORT"});
+  }
+  if (!reply.ok()) return classify_shard_error(node, reply.status());
+  std::optional<ShardReport> report = resp::decode_shard_report(reply->text);
+  if (report) return std::move(*report);
+  return Status::invalid(node.address() + " runs another version; use its ram binary");
 }
 
 }  // namespace
@@ -61,22 +65,33 @@ Result<RespClient> ShardClient::connect(const std::string& address) const {
   }
   Result<RespClient> client = RespClient::connect(address, timeout_, {.tls = credentials_.tls});
   if (!client.ok()) return shard_error(client.status(), client.status().message());
-  if (const Status refused = client->log_in(credentials_); !refused.ok()) {
-    return classify_shard_error(*client, refused);
+  const Status refused = client->log_in(credentials_);
+  if (refused.ok()) return client;
+  const Status why = classify_shard_error(*client, refused);
+  if (reason_of(why) != Reason::kWrongPassword || credentials_.user.empty() ||
+      credentials_.user == access::kDefaultUser) {
+    return why;
   }
-  return client;
+  if (client->log_in({.passwords = credentials_.passwords}).ok()) {
+    const Result<ShardReport> report = report_of(*client);
+    const bool has_no_data =
+        report.ok() && !report->table.self && (!report->cluster || !report->own.name.empty());
+    return has_no_data ? std::move(client) : why;
+  }
+  return reworded(why, why.message() +
+                           " If that shard has lost its data, it knows only the user default; add "
+                           "that password as another line of --password-file");
 }
 
 Result<ShardReport> ShardClient::ask_node(const std::string& address) const {
-  const Result<RespValue> reply = call_shard_node(*this, address, {"RAM.SHARD", "REPORT"});
-  if (!reply.ok()) return reply.status();
-  std::optional<ShardReport> report = resp::decode_shard_report(reply->text);
-  if (!report) return Status::invalid(address + " runs another version; use its ram binary");
+  Result<RespClient> node = connect(address);
+  Result<ShardReport> report = node.ok() ? report_of(*node) : node.status();
+  if (!report.ok()) return report;
   // This address is known to work, even behind a port mapping.
   for (ShardMember& member : report->own.members) {
     if (member.id == report->own.leader && report->listened > Duration()) member.client = address;
   }
-  return std::move(*report);
+  return report;
 }
 
 // The first round is short, so a frozen node costs little. Later rounds allow for a slow leader.
@@ -108,6 +123,7 @@ Result<ShardReport> ShardClient::ask_all(const std::string& shard,
   std::vector<Result<ShardReport>> reports(addresses.size(), failure);
   ask_in_parallel(reports.size(), [&](size_t i) { reports[i] = ask_node(addresses[i]); });
   std::string leaderless;
+  size_t empty = 0;
   for (size_t i = 0; i < reports.size(); ++i) {
     const Result<ShardReport>& report = reports[i];
     if (!report.ok()) {
@@ -115,21 +131,32 @@ Result<ShardReport> ShardClient::ask_all(const std::string& shard,
     } else if (shard.empty() || report->own.name == shard) {
       if (report->listened > Duration()) return report;
       leaderless = addresses[i];
+      const std::string& name = report->own.name;
+      if (!name.empty() && node::has_no_data(*report, name)) ++empty;
       const std::string leader = leader_address(report->own);
       if (!leader.empty() && std::ranges::count(addresses, leader) == 0)
         addresses.push_back(leader);
     }
   }
   if (leaderless.empty() || failure.code() == Code::kInvalid) return failure;
+  if (empty == reports.size()) {
+    return with_reason(Reason::kShardEmpty,
+                       Status::unavailable("its nodes have no data, and are in no cluster; if the "
+                                           "shard of their --split-from has lost its data too, "
+                                           "repair or restore that first; see ram status " +
+                                           leaderless));
+  }
   return with_reason(
       Reason::kNoShardLeader,
       Status::unavailable("a node runs, but no leader answers; see ram status " + leaderless));
 }
 
 Status ShardClient::send(const ShardRow& shard, const ShardRequest& request) const {
-  return call_shard_node(*this, leader_address(shard),
-                         {"RAM.SHARD", "REQUEST", resp::encode_shard_request(request)})
-      .status();
+  Result<RespClient> node = connect(leader_address(shard));
+  if (!node.ok()) return node.status();
+  const Result<RespValue> reply =
+      node->call({"RAM.SHARD", "REQUEST", resp::encode_shard_request(request)});
+  return reply.ok() ? Status() : classify_shard_error(*node, reply.status());
 }
 
 Status about_shard(const std::string& name, const Status& why) {

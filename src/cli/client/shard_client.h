@@ -3,6 +3,7 @@
 // Blocking; thread-safe. An error is kInvalid if trying again cannot help.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -24,8 +25,14 @@ class ShardClient {
       : typed_(std::move(typed)), credentials_(std::move(credentials)), timeout_(timeout) {}
 
   const std::string& typed() const { return typed_; }
+  const Credentials& credentials() const { return credentials_; }
   std::chrono::milliseconds timeout() const { return timeout_; }
+  // The same client, with a timeout of at most `limit`.
+  ShardClient within(std::chrono::milliseconds limit) const {
+    return {typed_, credentials_, std::min(timeout_, limit)};
+  }
 
+  // A shard without data knows only the user `default`, so this logs in as that one there.
   Result<RespClient> connect(const std::string& address) const;
   // What one node knows, which may be stale.
   Result<ShardReport> ask_node(const std::string& address) const;

@@ -29,6 +29,14 @@ int fail(std::string_view verb, const Status& why);
 // Writes an informational line to standard error.
 void note(std::string_view verb, std::string_view message);
 
+// As in "a, b, c".
+template <class Texts>
+std::string comma_list(const Texts& texts) {
+  std::string list;
+  for (const std::string& text : texts) list.append(list.empty() ? "" : ", ").append(text);
+  return list;
+}
+
 // Writes all of `text` to standard output, in one write if possible, and returns an ExitCode. If
 // the write fails, it prints an error and returns kFailed. A closed pipe is not a failure.
 int finish(std::string_view verb, std::string_view text);

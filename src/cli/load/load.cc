@@ -24,6 +24,7 @@
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
 #include "cli/follow/follow.h"
+#include "cli/load/dumped_shards.h"
 #include "cli/load/load_acl_check.h"
 #include "cli/load/load_feed.h"
 #include "cli/load/load_places.h"
@@ -258,10 +259,18 @@ struct FilePass {
         last_users(flags.credentials.user) {}
 
   Status named(const Status& why) const { return shard.empty() ? why : about_shard(shard, why); }
+  // What this pass runs for a command of a dump; empty for nothing.
+  resp::Words own_command(resp::Words words) {
+    words = dumped.step(words, shard);
+    if (!keeps_definitions || !definition_in(words)) return words;
+    has_skipped_definitions = true;
+    return {};
+  }
 
   LoadTarget target;
   std::string shard;  // empty: the cluster is not sharded
   SlotRange slots = kAllSlots;
+  bool keeps_definitions = false;  // the dump's may be older than those of its repair
 
   // What send_file() leaves for finish_file().
   LastUsers last_users;
@@ -269,8 +278,10 @@ struct FilePass {
   std::string stream;
   CommandPlace place;
   DumpCheck dump;
+  DumpedShards dumped;
   SourceInfo read;
   uint64_t skipped_users = 0;
+  bool has_skipped_definitions = false;
 };
 
 int refuse_file(const LoadFlags& flags, Progress& progress, const Status& why) {
@@ -311,7 +322,10 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
   CommandPlace& place = pass.place;
   pass.dump.count_only(pass.slots);
   StreamedTransaction held;
-  const auto take = [&](const FileCommand& command) { return feed.take(command, place.in_dump()); };
+  const auto take = [&](FileCommand command) {
+    if (place.in_dump()) command.words = pass.own_command(command.words);
+    return command.words.empty() ? Status() : feed.take(command, place.in_dump());
+  };
   const Result<SourceInfo> read = source.read([&](const SourceCommand& next) {
     if (Status wish = asked_to_stop(); !wish.ok()) return halted(Halt::kTarget, wish);
     const FileCommand command = place.step(next);
@@ -376,6 +390,11 @@ int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass
     all = Status::invalid("it has only users, so nothing was loaded; add --users");
   }
   pass.last_users.take(target, left_out);
+  if (pass.has_skipped_definitions) {
+    note("load", "the dump's users and functions were skipped, because shard " + pass.shard +
+                     " was repaired, and they may be out of date; ram shard sync copies those of "
+                     "another shard");
+  }
   const int told = end(flags, target, std::move(left_out), pass.skipped_users, pass.shard);
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
@@ -418,6 +437,19 @@ Status prepare_shards(const LoadFlags& flags, const Survey* known, const ShardCl
   return {};
 }
 
+int report_dropped_definitions(const LoadFlags& flags, const std::deque<FilePass>& passes) {
+  std::vector<std::string> shards(passes.size());
+  std::ranges::transform(passes, shards.begin(), &FilePass::shard);
+  const std::vector<std::string> dropped = passes.front().dumped.dropped_by(shards, flags.users);
+  if (dropped.empty()) return kDone;
+  return fail(kFailed, "load",
+              "not loaded, because they differ from the first shard's and there is no shard of "
+              "that name: " +
+                  comma_list(dropped) +
+                  "; define them again, or run ram shard sync "
+                  "before the dump");
+}
+
 int load_file(const LoadFlags& flags, const ShardClient& client, std::deque<FilePass>& passes,
               Progress& progress) {
   const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
@@ -446,7 +478,7 @@ int load_file(const LoadFlags& flags, const ShardClient& client, std::deque<File
   }
   int code = kDone;
   for (FilePass& pass : passes) code = std::max(code, finish_file(flags, *source, pass, progress));
-  return code;
+  return flags.shard.empty() ? std::max(code, report_dropped_definitions(flags, passes)) : code;
 }
 
 // ---- from Redis ----
@@ -640,7 +672,8 @@ int run_load(const LoadFlags& flags) {
   if (!shards.ok()) return fail("load", shards.status());
   if (!shards->empty() && is_redis_url(flags.source)) {
     return fail(kWrongUsage, "load",
-                "shards cannot copy a running Redis; load its RDB file instead");
+                "shards cannot copy a running Redis; use --follow for each master of a Redis "
+                "Cluster, or load RDB files");
   }
   bool is_probed_free = is_shard.ok();
   const auto connect = [&]() -> Result<RespClient> {
@@ -671,6 +704,7 @@ int run_load(const LoadFlags& flags) {
         flags, [&] { return shard.connect(client); }, tell);
     pass.shard = shard.self.name;
     pass.slots = shard.self.range;
+    pass.keeps_definitions = !flags.shard.empty() && shard.self.epoch > 0;
     pass.target.set_shard(pass.slots);
   }
   return load_file(flags, client, passes, progress);
@@ -684,6 +718,7 @@ Verb add_load(CLI::App& ram) {
   auto flags = std::make_shared<LoadFlags>();  // shared: with the function that reads it later
   app->add_option("source", flags->source,
                   "A dump, an RDB file, an append-only file or directory,\n"
+                  "a directory of redis-cli --cluster backup,\n"
                   "a file of commands, - for standard input, or\n"
                   "redis://[USER@]HOST[:PORT][/TABLE], a running Redis\n"
                   "(rediss://... with TLS)")

@@ -11,17 +11,6 @@
 namespace ram::cli {
 namespace {
 
-// The text of the reply; empty for a null.
-Result<std::string> run_on_places(const ShardClient& client, const LoadShard& shard,
-                                  const std::vector<std::string_view>& words) {
-  LoadTarget target([&] { return shard.connect(client); }, client.timeout(), [](const auto&) {});
-  RespValue reply;
-  Status done = target.run(kPlaces, words, reply);
-  if (done.ok() && reply.kind == RespValue::Kind::kError) done = Status::unavailable(reply.text);
-  if (!done.ok()) return about_shard(shard.self.name, done);
-  return reply.text;
-}
-
 // Divides the position that was stored for `range` among the shards that have its slots now.
 Status divide_place(const ShardClient& client, const std::vector<LoadShard>& shards,
                     const std::string& source, SlotRange range) {
@@ -53,6 +42,16 @@ Status divide_place(const ShardClient& client, const std::vector<LoadShard>& sha
 }
 
 }  // namespace
+
+Result<std::string> run_on_places(const ShardClient& client, const LoadShard& shard,
+                                  const std::vector<std::string_view>& words) {
+  LoadTarget target([&] { return shard.connect(client); }, client.timeout(), [](const auto&) {});
+  RespValue reply;
+  Status done = target.run(kPlaces, words, reply);
+  if (done.ok() && reply.kind == RespValue::Kind::kError) done = Status::unavailable(reply.text);
+  if (!done.ok()) return about_shard(shard.self.name, done);
+  return reply.text;
+}
 
 Result<std::vector<std::string>> inherit_places(const ShardClient& client,
                                                 const std::string& source) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/client/shard_client.h"
@@ -15,6 +16,10 @@
 #include "ram/status.h"
 
 namespace ram::cli {
+
+// Runs a command in the table of positions. Returns the text of the reply; empty for a null.
+Result<std::string> run_on_places(const ShardClient& client, const LoadShard& shard,
+                                  const std::vector<std::string_view>& words);
 
 // Gives each shard that has split off since a load of `source` stopped a position of its own.
 // Returns the names of the shards in which that load is unfinished. It may be killed and repeated.

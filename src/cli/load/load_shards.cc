@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "cli/client/shard_walk.h"
 #include "cli/load/load_target.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/registry/command_table.h"
@@ -14,29 +15,25 @@
 namespace ram::cli {
 namespace {
 
-// Asks the shard of `row` for its range, and adds its map to `map`.
-Result<LoadShard> reach_load_shard(const ShardClient& client, const ShardRow& row,
-                                   ClusterId deployment, ShardMap& map) {
-  const Result<ShardReport> report = client.ask_leader(row);
+Result<LoadShard> as_load_shard(const Result<ShardReport>& report) {
   if (!report.ok()) return Status::unavailable(report.status().message());
   const std::optional<ShardSelf>& self = report->table.self;
-  if (!self || report->in_doubt) return Status::unavailable("it is in doubt; run ram shard repair");
-  if (self->deployment != deployment) {
-    return Status::unavailable("its address leads to another deployment; see ram shard status");
-  }
+  if (!self) return Status::unavailable("it has no data; run ram shard restore");
+  if (report->in_doubt) return Status::unavailable("it is in doubt; run ram shard repair");
   if (self->served(report->cluster).range != self->range) {
     return Status::unavailable("a split has not finished; see ram shard status");
   }
-  for (const ShardRow& other : report->table.map) merge_row(map, other);
   return LoadShard{*self, report->own};
 }
 
 }  // namespace
 
 Result<RespClient> LoadShard::connect(const ShardClient& client) const {
-  ShardMap unused;
-  const Result<LoadShard> now = reach_load_shard(client, row, self.deployment, unused);
+  const Result<LoadShard> now = as_load_shard(client.ask_leader(row));
   if (!now.ok()) return now.status();
+  if (now->self.deployment != self.deployment) {
+    return Status::unavailable("its address leads to another deployment; see ram shard status");
+  }
   if (now->self.range != self.range)
     return Status::invalid("its slots have changed during the load");
   Result<RespClient> node = client.connect(leader_address(now->row));
@@ -45,17 +42,16 @@ Result<RespClient> LoadShard::connect(const ShardClient& client) const {
   return node;
 }
 
-Result<bool> runs_as_shard(RespClient& node) {
+Result<bool> is_in_cluster_mode(RespClient& node) {
   const Result<RespValue> hello = node.call({"HELLO"});
   if (!hello.ok()) return hello.status();
-  if (std::ranges::count(hello->items, std::string_view("cluster"), &RespValue::text) == 0) {
-    return false;
-  }
+  return hello->field("mode").text == "cluster";
+}
+
+Result<bool> runs_as_shard(RespClient& node) {
+  if (Result<bool> may_be = is_in_cluster_mode(node); !may_be.ok() || !*may_be) return may_be;
   if (const Result<RespValue> status = node.call({"RAM.STATUS"}); status.ok()) {
-    for (size_t i = 0; i + 1 < status->items.size(); i += 2) {
-      if (status->items[i].text == "shard") return !status->items[i + 1].text.empty();
-    }
-    return false;
+    return !status->field("shard").text.empty();
   }
   // For a user without that right: only a shard refuses keys of two slots. This needs a quorum.
   std::string requests;
@@ -74,27 +70,24 @@ Result<std::vector<LoadShard>> find_load_shards(const ShardClient& client,
                                                 const std::string& only) {
   Result<ShardReport> known = client.ask_node(client.typed());
   if (!known.ok()) return Status::unavailable(known.status().message());
-  const std::optional<ShardSelf>& self = known->table.self;
-  if (!self) return Status::unavailable("the node belongs to no shard; see ram shard status");
-  ShardMap& map = known->table.map;
-  merge_row(map, known->own);
-  if (!only.empty() && find_shard(map, only) == nullptr) {
+  if (!known->table.self) {
+    return Status::unavailable("the node belongs to no shard; see ram shard status");
+  }
+  const std::vector<FoundShard> found = walk_shards(client, {*known}, only);
+  if (found.empty()) {
     return Status::invalid("there is no shard " + printable(only) + "; see ram shard status");
   }
+  // A shard in doubt may claim slots that another serves.
+  const bool is_complete = slot_coverage_fault(found).empty();
   std::vector<LoadShard> shards;
-  for (uint16_t slot = 0; slot < kSlotCount; slot = shards.back().self.range.end) {
-    const ShardRow* const found = only.empty() ? shard_at(map, slot) : find_shard(map, only);
-    if (found == nullptr || (only.empty() && found->first != slot)) {
-      return Status::unavailable("no shard begins at slot " + std::to_string(slot) +
-                                 "; see ram shard status");
-    }
-    const ShardRow row = *found;  // the map changes
-    Result<LoadShard> shard = reach_load_shard(client, row, self->deployment, map);
-    if (!shard.ok()) return about_shard(row.name, shard.status());
+  for (const FoundShard& each : found) {
+    if (is_complete && each.served().range.empty()) continue;
+    Result<LoadShard> shard = as_load_shard(each.report);
+    if (!shard.ok()) return about_shard(each.name, shard.status());
     shards.push_back(std::move(*shard));
-    if (!only.empty()) break;
   }
-  return shards;
+  if (is_complete || !only.empty()) return shards;
+  return Status::unavailable(slot_coverage_fault(found) + "; see ram shard status");
 }
 
 Share share_of(SlotRange range, resp::Words& words, std::vector<std::string_view>& storage) {

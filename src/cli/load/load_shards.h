@@ -26,6 +26,8 @@ struct LoadShard {
   ShardRow row;
 };
 
+// True for each node of a shard, and with --redis-cluster. This needs no right.
+Result<bool> is_in_cluster_mode(RespClient& node);
 // Whether the node belongs to a shard. This needs no right beyond those of any load.
 Result<bool> runs_as_shard(RespClient& node);
 

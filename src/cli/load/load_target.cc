@@ -171,6 +171,20 @@ Status LoadTarget::begin(const std::string& source, const std::string& from,
   return found.kind == Kind::kError ? why_ : Status();
 }
 
+Result<uint64_t> LoadTarget::begin_restore(const std::string& source, SlotRange slots) {
+  shard_ = slots;
+  key_ = source;
+  RespValue found;
+  if (Status asked = read_mark(found); !asked.ok()) return asked;
+  if (found.kind == Kind::kError) return why_;
+  go_on_from(std::move(found.text));
+  if (mark_.substr(0, mark_.find('\n')).ends_with("/" + std::to_string(slots.end))) {
+    return resp::parse_u64(place()).value_or(1);
+  }
+  start_over();  // an earlier run has loaded other slots
+  return 1;
+}
+
 Status LoadTarget::drop_unknown_force(std::string_view table, resp::Words& words) {
   if (words.size() < 4 || words.back() != "FORCE" || to_upper(words[0]) != "XSETID") return {};
   if (!knows_force_.has_value()) {
@@ -375,9 +389,11 @@ Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const R
 Status LoadTarget::begin_import() {
   imports_ = true;
   places_ = kImportPlaces;
-  key_ = kImportPlaceKey;
+  if (Status connected = reconnect(); !connected.ok()) return connected;  // it may set the shard
+  key_ = place_key(shard_.value_or(kAllSlots), std::string(kImportPlaceKey));
   RespValue found;
-  if (Status asked = read_mark(found); !asked.ok()) return asked;
+  const std::array<std::string_view, 2> get = {"GET", key_};
+  if (Status asked = run(places_, get, found); !asked.ok()) return asked;
   if (found.kind == Kind::kError) return why_;
   go_on_from(std::move(found.text));
   return {};

@@ -86,6 +86,11 @@ class LoadTarget final : public LoadSink {
                                          const std::vector<std::string_view>& keys) override;
   Result<std::vector<RespValue>> read_all(std::string_view table, const Reads& reads) override;
 
+  // For a shard without `self`, in place of begin() and end(). It writes nothing: the first batch
+  // stores the place, at the key `source`, and place() is empty until then. Returns the number of
+  // the command at which to load the keys of `slots`.
+  Result<uint64_t> begin_restore(const std::string& source, SlotRange slots);
+
   // For a live migration, in place of begin(). It writes nothing, and place() is empty if none is
   // stored. Batches then write to tables in import mode, and end between groups of writes unless a
   // group is too large. After any temporary failure, `connect` is called again.
@@ -113,6 +118,8 @@ class LoadTarget final : public LoadSink {
 
   // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
+  // The key that has the place.
+  const std::string& key() const { return key_; }
   uint64_t taken() const { return taken_; }
   // Counts of skipped and refused items, by kind and reason. Includes earlier runs of this load.
   const Counts& not_taken() const { return not_taken_; }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "cli/load/dumped_shards.h"
 #include "cli/load/load_feed.h"
 #include "cli/load/load_source.h"
 #include "cli/load/load_users.h"
@@ -78,6 +79,11 @@ std::string warning_for(const std::string& path, resp::Words command) {
     return path +
            " was dumped without the cluster's users, so 'default' has all rights; create the "
            "users again with ACL SETUSER";
+  }
+  const auto change = command[0] == "ECHO" ? parse_definition_echo(command.back()) : std::nullopt;
+  if (change && change->second && change->first.kind != DefinitionKind::kSetting) {
+    return path + " has a " + change->first.text() +
+           " that is not as in its first shard, and is left out; define it again";
   }
   if (!is_doubtful_nopass(command)) return "";
   return "version 0.2.0 wrote " + path +

@@ -1,0 +1,167 @@
+// `ram shard each` and `sync`: one change in every shard.
+//
+// A survey before and one after the change show that no shard has missed it. A child that forked
+// meanwhile changes its parent's range or state, and a shard under repair serves no slot.
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "cli/admin/shard_commands.h"
+#include "cli/admin/shard_definitions.h"
+#include "cli/client/shard_walk.h"
+#include "cli/common/output.h"
+
+namespace ram::cli {
+namespace {
+
+// During a split, a child may have the state from before the change.
+bool serves_without_split(const FoundShard& shard) {
+  return shard.served().state == ShardState::kServing;
+}
+
+bool has_same_server(const FoundShard& shard, const std::vector<FoundShard>& others) {
+  return serves_without_split(shard) && std::ranges::any_of(others, [&](const FoundShard& other) {
+           return serves_without_split(other) && other.report->cluster == shard.report->cluster &&
+                  other.range == shard.range;
+         });
+}
+
+// `failed` names the shards of `before` in which the change has failed.
+int confirm_in_all_shards(const char* verb, const ShardClient& client, const ShardReport& typed,
+                          const std::vector<FoundShard>& before, std::set<std::string> failed) {
+  const std::vector<FoundShard> after = walk_shards(client, {typed});
+  std::vector<FoundShard> confirmed;
+  std::ranges::copy_if(after, std::back_inserter(confirmed), [&before](const FoundShard& shard) {
+    return has_same_server(shard, before);
+  });
+  const std::string fault = slot_coverage_fault(confirmed);
+  if (failed.empty() && fault.empty()) return kDone;
+  for (const FoundShard& shard : after) {
+    if (!has_same_server(shard, before)) failed.insert(shard.name);
+  }
+  return fail(kFailed, verb,
+              (failed.empty() ? fault : "these shards have not confirmed: " + comma_list(failed)) +
+                  "; see ram shard status, and run this command again");
+}
+
+void append_reply_lines(const std::string& shard, const RespValue& reply, std::string& lines) {
+  for (const RespValue& item : reply.items) append_reply_lines(shard, item, lines);
+  if (!reply.items.empty()) return;
+  std::string text = reply.text.empty() ? "\"\"" : reply.text;
+  if (reply.kind == RespValue::Kind::kInteger) text = std::to_string(reply.integer);
+  if (reply.kind == RespValue::Kind::kNull) text = "(nil)";
+  if (reply.kind == RespValue::Kind::kArray) text = "(empty array)";
+  std::istringstream rest(text);
+  for (std::string line; std::getline(rest, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    lines += shard + ": " + printable(line) + "\n";
+  }
+}
+
+Result<RespValue> call_shard_leader(const ShardClient& client, const FoundShard& shard,
+                                    const std::vector<std::string>& command) {
+  if (!shard.report.ok()) return shard.report.status();
+  Result<RespClient> leader = client.connect(leader_address(shard.report->own));
+  if (!leader.ok()) return leader.status();
+  return leader->call({command.begin(), command.end()});
+}
+
+// Changes nothing. Adds the shards that cannot be read to `failed`.
+Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
+                                               const std::vector<FoundShard>& shards,
+                                               const std::string& name,
+                                               const ShardDefinitions& source,
+                                               std::set<std::string>& failed) {
+  std::vector<DefinitionsCopy> copies;
+  for (const FoundShard& shard : shards) {
+    if (shard.name == name) continue;
+    const Result<ShardDefinitions> current = shard.report.ok()
+                                                 ? read_definitions(client, shard.report->own)
+                                                 : about_shard(shard.name, shard.report.status());
+    if (!current.ok()) {
+      note("shard sync", current.status().message());
+      failed.insert(shard.name);
+      continue;
+    }
+    const bool is_stored = source.knows_stored() && current->knows_stored();
+    copies.push_back({shard.report->own, *current, source.all(is_stored), is_stored});
+    if (Status bad = copies.back().check_not_locked_out(client); !bad.ok()) return bad;
+    if (current->has_other_password_file(source)) {
+      note("shard sync", "shard " + shard.name + " has another --password-file than shard " + name +
+                             "; only editing the files changes that");
+    }
+  }
+  return copies;
+}
+
+}  // namespace
+
+int run_shard_each(const ShardClient& client, const ShardArguments& arguments) {
+  constexpr const char* kVerb = "shard each";
+  const Result<ShardReport> typed = ask_typed_shard(client);
+  if (!typed.ok()) return fail(kFailed, kVerb, typed.status().message());
+  const std::vector<FoundShard> shards = walk_shards(client, {*typed});
+  std::vector<Result<RespValue>> replies(shards.size(), RespValue());
+  ask_in_parallel(shards.size(), [&](size_t i) {
+    replies[i] = call_shard_leader(client, shards[i], arguments.command);
+  });
+  std::string lines;
+  std::set<std::string> failed;
+  for (size_t i = 0; i < shards.size(); ++i) {
+    if (replies[i].ok()) {
+      append_reply_lines(shards[i].name, *replies[i], lines);
+    } else {
+      lines += shards[i].name + ": (error) " + printable(replies[i].status().message()) + "\n";
+      failed.insert(shards[i].name);
+    }
+  }
+  const int printed = finish(kVerb, lines);
+  return std::max(printed, confirm_in_all_shards(kVerb, client, *typed, shards, failed));
+}
+
+int run_shard_sync(const ShardClient& client, const ShardArguments& arguments) {
+  constexpr const char* kVerb = "shard sync";
+  const std::string& name = arguments.names.front();
+  const Result<ShardReport> typed = ask_typed_shard(client);
+  if (!typed.ok()) return fail(kFailed, kVerb, typed.status().message());
+  const std::vector<FoundShard> shards = walk_shards(client, {*typed});
+  const auto found = std::ranges::find(shards, name, &FoundShard::name);
+  if (found == shards.end() || found->served().range.empty()) {
+    return fail(kFailed, kVerb,
+                "shard " + name +
+                    " does not serve, so nothing was changed; name one that "
+                    "ram shard status shows as serving");
+  }
+  const Result<ShardDefinitions> source = read_definitions(client, found->report->own);
+  if (!source.ok()) return fail(kFailed, kVerb, source.status().message());
+  std::set<std::string> failed;
+  const auto copies = plan_sync(client, shards, name, *source, failed);
+  if (!copies.ok()) return fail(kFailed, kVerb, copies.status().message());
+  std::string lines;
+  for (const DefinitionsCopy& copy : *copies) {
+    std::vector<std::string> done;
+    if (const Status applied = copy.apply(client, done); !applied.ok()) {
+      note(kVerb, applied.message());
+      failed.insert(copy.shard.name);
+    } else if (done.empty()) {
+      done.emplace_back("nothing differs");
+    }
+    for (const std::string& line : done) lines += copy.shard.name + ": " + printable(line) + "\n";
+  }
+  const int printed = finish(kVerb, lines);
+  // A user that was deleted everywhere meanwhile may have been copied after its deletion.
+  const Result<ShardDefinitions> now = read_definitions(client, found->report->own);
+  if (!now.ok() || now->all(/*stored=*/true) != source->all(/*stored=*/true)) {
+    note(kVerb, now.ok() ? "the definitions of shard " + name + " have changed meanwhile"
+                         : now.status().message());
+    failed.insert(name);
+  }
+  return std::max(printed, confirm_in_all_shards(kVerb, client, *typed, shards, failed));
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,202 @@
+#include "cli/admin/shard_repair.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+#include "cli/admin/shard_commands.h"
+#include "cli/admin/shard_definitions.h"
+#include "cli/common/output.h"
+#include "cli/common/wall_clock.h"
+
+namespace ram::cli {
+namespace {
+
+// Sets what `copy` wants to the definitions that the survivors have alike. So a revocation that
+// reached only some of them revives nobody.
+Status want_common_definitions(const ShardClient& client, const node::RepairInput& input,
+                               ShardMap sources, DefinitionsCopy& copy, ShardNotes& notes) {
+  // A waiting child has the definitions of the time of its fork, so it is the last choice.
+  const auto is_waiting = [&input](const ShardRow& row) {
+    const auto report = std::ranges::find(input.answers, row.cluster, &ShardReport::cluster);
+    return report->table.self && report->table.self->state == ShardState::kWaiting;
+  };
+  const bool has_started = !std::ranges::all_of(sources, is_waiting);
+  if (has_started) std::erase_if(sources, is_waiting);
+  if (!has_started) notes.add("no shard can list its functions; load them again");
+  std::vector<ShardDefinitions> found;
+  copy.is_stored = copy.current.knows_stored();
+  for (const ShardRow& source : sources) {
+    Result<ShardDefinitions> read = read_definitions(client, source, has_started);
+    if (!read.ok()) return read.status();
+    copy.is_stored = copy.is_stored && read->knows_stored();
+    found.push_back(std::move(*read));
+  }
+  std::vector<Definitions> all(found.size());
+  for (size_t i = 0; i < found.size(); ++i) all[i] = found[i].all(copy.is_stored);
+  std::set<DefinitionName> differing;
+  copy.wanted = common_definitions(all, differing);
+  for (const DefinitionName& user : {default_user(), own_user(client)}) {
+    if (!differing.contains(user)) continue;
+    return Status::invalid("the other shards differ in " + user.text() +
+                           "; make them equal with ram shard sync, although this shard cannot "
+                           "confirm that, and run this command again");
+  }
+  for (const DefinitionName& name : differing) {
+    notes.add(name.text() + " differs among the other shards, so shard " + copy.shard.name +
+              " does not get it; see ram shard status, and ram shard sync");
+  }
+  return {};
+}
+
+Status define_lost_shard(const ShardClient& client, const node::RepairInput& input,
+                         const ShardMap& sources, const Definitions& dumped, ShardNotes& notes) {
+  Result<ShardDefinitions> current = read_definitions(client, input.own.own);
+  if (!current.ok()) return current.status();
+  DefinitionsCopy copy{
+      .shard = input.own.own, .current = std::move(*current), .wanted = dumped, .is_lost = true};
+  Status status;
+  if (!sources.empty()) status = want_common_definitions(client, input, sources, copy, notes);
+  if (status.ok()) status = copy.check_not_locked_out(client);
+  std::vector<std::string> done;
+  return status.ok() ? copy.apply(client, done) : status;
+}
+
+// Notes the answer of `row`, or why there is none, in `input`. Returns that reason.
+Status ask_for_repair(const ShardClient& client, const ShardRow& row, node::RepairInput& input) {
+  input.asked.push_back(row);
+  Result<ShardReport> other = client.ask_leader(row);
+  if (other.ok()) {
+    input.answers.push_back(std::move(*other));
+    return {};
+  }
+  const Reason reason = reason_of(other.status());
+  const auto is_unasked = [](const ShardMember& member) { return member.client.empty(); };
+  if (reason == Reason::kShardEmpty && std::ranges::none_of(row.members, is_unasked)) {
+    input.empty.push_back(row);
+    return {};
+  }
+  if (!is_worth_retry(reason, Task::kAskShard) && !is_plain_error(reason)) {
+    input.refused.push_back(row);
+  }
+  return other.status();
+}
+
+// Gives the leader of `report` and that of each node in `also` the row of the other.
+Status introduce_shards(const ShardClient& client, const ShardReport& report,
+                        const std::vector<std::string>& also) {
+  const Result<std::vector<ShardReport>> others = ask_also(client, also);
+  if (!others.ok()) return others.status();
+  for (const ShardReport& other : *others) {
+    const auto requests = node::plan_introduction(report, other);
+    if (!requests.ok()) return requests.status();
+    if (Status sent = client.send(report.own, requests->first); !sent.ok()) return sent;
+    if (Status sent = client.send(other.own, requests->second); !sent.ok()) return sent;
+  }
+  return {};
+}
+
+// Says which options have had no effect. `first` is the report with which the repair began.
+void note_unused_options(const ShardArguments& arguments, const ShardReport& first,
+                         const ShardReport& last, ShardNotes& notes) {
+  const std::optional<ShardSelf>& self = first.table.self;
+  for (const std::string& name : arguments.without) {
+    if (name == last.own.name || find_shard(last.table.map, name) != nullptr) {
+      notes.add("shard " + name +
+                " keeps its slots, because it has started; if its data is lost, start its nodes, "
+                "and run ram shard restore");
+    } else if (!first.in_doubt && !(self && self->granted() && self->split->name == name)) {
+      notes.add("--without " + name + " has changed nothing: no shard of that name has slots");
+    }
+  }
+  if (arguments.accept_loss && !first.in_doubt) {
+    notes.add("--accept-loss has changed nothing: shard " + last.own.name + " has its data");
+  }
+}
+
+}  // namespace
+
+Result<std::vector<ShardReport>> ask_also(const ShardClient& client,
+                                          const std::vector<std::string>& addresses) {
+  std::vector<ShardReport> reports;
+  for (const std::string& address : addresses) {
+    Result<ShardReport> other = client.ask_leader({.members = {{.client = address}}});
+    if (!other.ok()) return Status::invalid("--also: " + other.status().message());
+    reports.push_back(std::move(*other));
+  }
+  return reports;
+}
+
+Result<node::RepairStep> attempt_repair(const ShardClient& client, node::RepairInput input,
+                                        const std::vector<std::string>& also, ShardNotes& notes,
+                                        const Definitions& dumped) {
+  using Step = node::RepairStep::Kind;
+  input.time = static_cast<WallMs>(wall_ms());
+  if (input.own.in_doubt) {
+    Result<std::vector<ShardReport>> named = ask_also(client, also);
+    if (!named.ok()) return named.status();
+    input.answers = std::move(*named);
+  }
+  std::string failures;
+  while (true) {
+    Result<node::RepairStep> step = node::plan_repair(input);
+    if (!step.ok()) {
+      const Status& why = step.status();
+      if (why.code() != Code::kUnavailable) return Status::invalid(why.message());
+      // A restore also waits for lost shards whose nodes are still starting.
+      const bool waits = input.restore && reason_of(why) == Reason::kShardSilent;
+      return Status(waits ? Code::kUnavailable : Code::kInvalid, why.message() + failures);
+    }
+    Status done;
+    switch (step->kind) {
+      case Step::kDone:
+      case Step::kLoad:
+        return step;
+      case Step::kListen:
+        return Status::unavailable("the leader listens for other shards");
+      case Step::kSend:
+        return request_of_leader(client, input.own, step->request);
+      case Step::kFence:
+        done = client.send(step->shard, step->request);
+        input.fenced.push_back(step->request.cluster);
+        break;
+      case Step::kDefine:
+        done = define_lost_shard(client, input, step->sources, dumped, notes);
+        input.has_definitions = true;
+        break;
+      case Step::kAsk:
+        if (const Status why = ask_for_repair(client, step->shard, input);
+            !why.ok() && step->shard.name != input.own.own.name &&
+            failures.find(why.message()) == std::string::npos) {
+          failures += " (" + step->shard.name + ": " + why.message() + ")";
+        }
+    }
+    if (!done.ok()) return done;
+  }
+}
+
+int run_shard_repair(const ShardClient& client, const ShardArguments& arguments) {
+  constexpr const char* kVerb = "shard repair";
+  ShardNotes notes(kVerb);
+  std::optional<ShardReport> first;
+  bool was_in_doubt = false;
+  const auto attempt = [&](const ShardReport& report) -> Result<std::string> {
+    if (report.own.name.empty()) return Status::invalid("this cluster is not sharded");
+    if (!first) first = report;
+    was_in_doubt |= report.in_doubt;
+    const Result<node::RepairStep> done = attempt_repair(
+        client, {report, arguments.without, arguments.accept_loss}, arguments.also, notes);
+    if (!done.ok()) return done.status();
+    // In doubt, --also has served its purpose, and may name a shard that does not serve.
+    const Status met = was_in_doubt ? Status() : introduce_shards(client, report, arguments.also);
+    if (!met.ok()) return met;
+    note_unused_options(arguments, *first, report, notes);
+    const ShardSelf& self = *report.table.self;
+    if (self.state == ShardState::kServing) return shard_slots_line(self);
+    return "shard " + self.name + " is not in doubt, but a split is open; see ram shard status\n";
+  };
+  return drive_shard(kVerb, client, arguments.timeout, attempt);
+}
+
+}  // namespace ram::cli
