@@ -65,7 +65,7 @@ def generate():
 class CommandLine(unittest.TestCase):
     def test_the_page_is_fresh(self):
         self.assertEqual(GENERATED.search(PAGE.read_text("utf-8"))[0], generate(),
-                         "renew it: tests/docs/test_command_line.py --write")
+                         "renew it: test_command_line.py --write")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ BUDGETS = {
     "docs/programming/*.md": 7_150,
     "docs/embedding/*.md": 6_600,
     "docs/operating/*.md": 9_900,
-    "docs/reference/*.md": 13_000,  # without the command pages
+    "docs/reference/*.md": 11_500,  # without the command pages
 }
 
 
