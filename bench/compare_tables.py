@@ -3,42 +3,26 @@
 from typing import Sequence
 
 import peers
-from runs import Runs, ratio, ratio_with_range, with_range
+from runs import Runs, ratio_with_range, with_range
 from servers import rounded, table
 from system import System
-from workloads import ROWS, Row
+from workloads import Row
 
 TITLE_SUFFIXES = {"cpu_us": "", "p50_us": ": p50"}
 
 
-def no_op_figures(runs: Runs, row: Row, no_op: System) -> list[float]:
-    """Their GET stands for any read, and their SET for any write."""
-    def traffic(of: Row) -> tuple[bool, int, int]:
-        return of.load.only_reads, of.load.pipeline, of.load.connections
-
-    plain = next(each for each in ROWS if traffic(each) == traffic(row))
-    return runs.each(row.figure, plain.load.title, no_op.title)
-
-
 def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
-                      replicated: Sequence[System], no_op: System | None = None) -> str:
+                      replicated: Sequence[System]) -> str:
     lines = []
     for row in rows:
         ours = runs.each(row.figure, row.load.title, ram.title)
         best = min((peer.title for peer in replicated),
                    key=lambda title: runs.median(row.figure, row.load.title, title))
         theirs = runs.each(row.figure, row.load.title, best)
-        verdict = "met" if round(ratio(ours, theirs), 2) <= row.target else "missed"
         lines.append([row.load.title + TITLE_SUFFIXES[row.figure],
                       rounded(runs.median(row.figure, row.load.title, ram.title)), best,
-                      ratio_with_range(ours, theirs), f"{row.target}, {verdict}"])
-        if no_op:
-            least = no_op_figures(runs, row, no_op)
-            lines[-1].append(f"{ratio(least, theirs):.2f}" if least else "")
-            share = runs.median("kernel_share", row.load.title, ram.title)
-            lines[-1].append(f"{share * ratio(ours, theirs):.2f}" if row.figure == "cpu_us" else "")
-    head = ["workload", f"{ram.title}, µs", "best peer", "ratio", "target"]
-    return table(head + ["no-op GET or SET", "ram's kernel time"] if no_op else head, lines)
+                      ratio_with_range(ours, theirs)])
+    return table(["workload", "ram, µs", "best peer", "ratio"], lines)
 
 
 def against_first_build(runs: Runs, rows: Sequence[Row], rams: Sequence[System]) -> str:
@@ -87,11 +71,9 @@ def sections(runs: Runs, rows: Sequence[Row], systems: Sequence[System],
     rams, replicated, others = ([system for system in systems if system.name in names]
                                 for names in (("ram",), peers.REPLICATED, peers.OTHERS))
     equals = rams + replicated
-    no_op = next((system for system in others if system.name == "hollow"), None)
     memory = [f"{rounded(resident_bytes[system.title] / 1e6)} MB" for system in equals]
     return [
-        "\n".join(against_best_peer(runs, rows, ram, replicated, no_op)
-                  for ram in rams if replicated),
+        "\n".join(against_best_peer(runs, rows, ram, replicated) for ram in rams if replicated),
         against_first_build(runs, rows, rams) if len(rams) > 1 else "",
         script_cost(runs, rows, equals),
         (every_system(runs, rows, equals) +

@@ -68,7 +68,7 @@ class RamCluster(Cluster):
 
     def __init__(self, stack: contextlib.ExitStack) -> None:
         super().__init__(stack)
-        self.title = peers.ram_title(servers.RAM)
+        self.title = servers.ram_title()
         self._nodes = stack.enter_context(nodes.Nodes())
         cluster = servers.followers_first(self._nodes.cluster(3, program=self.PROGRAM))
         self.processes = [node.process for node in cluster]

@@ -2,9 +2,7 @@
 
 import os
 import pathlib
-import re
 import signal
-import subprocess
 import sys
 from typing import Any, Iterator, Sequence
 
@@ -20,7 +18,7 @@ DOWNLOADS = servers.ROOT / "build" / "compare"
 # A primary with two replicas and default settings. With "-io", the primary has I/O threads.
 REPLICATED = ("redis7", "redis8", "redis8-io", "valkey9", "valkey9-io")
 # These do less than ram, or something else. "single" is Redis 7 without replicas.
-OTHERS = ("hollow", "single", "etcd", "memcached")
+OTHERS = ("single", "etcd", "memcached")
 
 
 class RedisProtocol(System):
@@ -55,17 +53,11 @@ class RedisProtocol(System):
         self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=16 * records), 0, records)
 
 
-def ram_title(binary: str) -> str:
-    said = subprocess.run([binary, "version"], capture_output=True, text=True, check=True).stdout
-    version = re.search(r"\d+\.\d+\.\d+", said)
-    return f"ram {version[0] if version else '?'}"
-
-
 class Ram(RedisProtocol):
     def __init__(self, binary: str, all_nodes: Any, size: int = 3,
                  flags: Sequence[str] = ()) -> None:
         super().__init__()
-        self.title = ram_title(binary)
+        self.title = servers.ram_title(binary)
         self.cluster = self._start_cluster(binary, all_nodes, size, flags)
         self._find_leader()
 
@@ -80,30 +72,6 @@ class Ram(RedisProtocol):
     def ask(self, load: Load, seconds: float, records: int) -> Run:
         self._find_leader()  # a stall of the machine may have caused an election
         return super().ask(load, seconds, records)
-
-
-class Hollow(RedisProtocol):
-    """Three that send what ram's nodes send, and do nothing else: hollow.cc."""
-
-    PROGRAM = pathlib.Path(servers.RAM).parent / "bench" / "bench_hollow"
-    title = "three no-op nodes"
-
-    def __init__(self, directory: pathlib.Path) -> None:
-        super().__init__()
-        *self.ports, for_followers = nodes.free_ports(4)
-        for place in (2, 1, 0):
-            log = directory / f"hollow-{place}.log"
-            self._start(str(self.PROGRAM), str(place), str(self.ports[place]), str(for_followers),
-                        environment={"PATH": os.environ["PATH"]}, log=log)
-            nodes.wait_until(lambda log=log: b"listening" in log.read_bytes(), "it listens")
-
-    def can(self, load: Load) -> bool:
-        return load.asks[0] not in ("--command", "ycsb-e")
-
-    def fill(self, records: int, value_bytes: int) -> None:
-        for port in self.ports:
-            servers.ask([port], "set", "--value-bytes", str(value_bytes), "--requests", "1",
-                        "--no-fill")
 
 
 class Redis(RedisProtocol):
@@ -152,11 +120,6 @@ class Redis(RedisProtocol):
 
 def _start_peer(name: str, directory: pathlib.Path) -> System | None:
     """None if it is not to be had here."""
-    if name == "hollow":
-        if Hollow.PROGRAM.exists():
-            return Hollow(directory)
-        print(f"no-op nodes skipped: ./test --only build makes {Hollow.PROGRAM}", file=sys.stderr)
-        return None
     if (server := name.removesuffix("-io")) in conda.SERVERS:
         if program := conda.server(server, DOWNLOADS):
             cores = len(os.sched_getaffinity(0))

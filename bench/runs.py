@@ -1,22 +1,19 @@
-"""Keeps every run of a benchmark, for its medians and ranges, and for its file in bench/runs."""
+"""Keeps every run of a benchmark, for its medians and ranges."""
 
-import csv
 import statistics
 from typing import Sequence
 
-import servers
 from servers import rounded
 
 
 class Runs:
     """A run belongs to a case, such as a workload and a system, and has named figures."""
 
-    def __init__(self, *case_columns: str) -> None:
-        self._case_columns = case_columns
+    def __init__(self) -> None:
         self._runs: list[tuple[int, tuple[str, ...], dict[str, float]]] = []
 
     def add(self, round_number: int, case: tuple[str, ...], **figures: float) -> None:
-        """Round 0 is the warm-up, which goes into the file but not into any result."""
+        """Round 0 is the warm-up, which goes into no result."""
         self._runs.append((round_number, case, figures))
 
     def each(self, figure: str, *case: str) -> list[float]:
@@ -26,16 +23,6 @@ class Runs:
 
     def median(self, figure: str, *case: str) -> float:
         return statistics.median(self.each(figure, *case))
-
-    def save(self, name: str) -> None:
-        """Replaces bench/runs/NAME.csv."""
-        path = servers.ROOT / "bench" / "runs" / f"{name}.csv"
-        path.parent.mkdir(exist_ok=True)
-        with open(path, "w", encoding="utf-8", newline="") as file:
-            writer = csv.writer(file, lineterminator="\n")
-            writer.writerow(["round", *self._case_columns, *self._runs[0][2]])
-            for number, case, figures in self._runs:
-                writer.writerow([number, *case, *(f"{each:.7g}" for each in figures.values())])
 
 
 def with_range(figures: Sequence[float]) -> str:

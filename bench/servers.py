@@ -8,6 +8,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import textwrap
 import time
 from typing import Any, Iterable, Iterator, Protocol, Sequence
 
@@ -33,6 +34,12 @@ class Process(Protocol):
 def check_binary() -> None:
     if not os.access(RAM, os.X_OK):
         sys.exit(f"{RAM} is missing; type ./run build")
+
+
+def ram_title(binary: str = RAM) -> str:
+    said = subprocess.run([binary, "version"], capture_output=True, text=True, check=True).stdout
+    version = re.search(r"\d+\.\d+\.\d+", said)
+    return f"ram {version[0] if version else '?'}"
 
 
 # ---- what servers take ----
@@ -143,13 +150,25 @@ class Machine:
         with open("/proc/stat", encoding="ascii") as stat:
             return [int(word) for word in stat.readline().split()[1:]]
 
-    def __str__(self) -> str:
+    @staticmethod
+    def _name() -> str:
         about = pathlib.Path("/proc/cpuinfo").read_text(encoding="utf-8")
         model = re.search(r"model name\s*: (.+)", about)
+        return f"{model[1] if model else os.uname().machine}, {len(os.sched_getaffinity(0))} CPUs"
+
+    def __str__(self) -> str:
         spent = [after - before for before, after in zip(self._before, self._spent())]
         stolen = spent[7] / max(1, sum(spent))
-        return (f"{model[1] if model else os.uname().machine}, {len(os.sched_getaffinity(0))} "
-                f"CPUs; load average {self._load:.1f} at the start, {stolen:.0%} steal time")
+        return (f"{self._name()}; load average {self._load:.1f} at the start, "
+                f"{stolen:.0%} steal time")
+
+    def report(self, name: str, figures: str, method: str, only_print: bool) -> None:
+        """Prints the figures with their version and method, and puts them into RESULTS.md."""
+        text = f"{figures}\n{textwrap.fill(f'({ram_title()}; {self._name()}. {method})', 120)}\n"
+        print(text, flush=True)
+        print(self, file=sys.stderr)
+        if not only_print:
+            write_between(RESULTS, name, text)
 
 
 # ---- what is said of it ----

@@ -10,18 +10,12 @@ from servers import resp
 from system import READ, WRITE, Load
 
 ELEMENTS = 10  # in each collection
-# ram's figure divided by the best peer's should be at most this.
-READ_TARGETS = {1: 0.9, 16: 0.6, 64: 0.55}  # by pipeline depth
-WRITE_TARGET = 0.75
-LONE_WRITE_TARGET = 1.2
-ROW_TARGETS = {"get1": 0.82, "get16": 0.5, "get64": 0.4, "set1": 0.6, "set16": 0.5, "set64": 0.45}
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
     name: str  # on the command line
     load: Load
-    target: float
     data: str = ""  # the key of COLLECTIONS that it needs
     figure: str = "cpu_us"  # the field of Run that is compared
     # The name of a row whose requests this one undoes: it gets the same keys in the same order.
@@ -61,14 +55,13 @@ def _row(command: str, asks: tuple[str, ...], pipeline: int, only_reads: bool,
     load = Load(f"{command}, pipeline {pipeline}", asks, pipeline=pipeline, at_leader=True,
                 only_reads=only_reads)
     name = f"{command.lower()}{pipeline}"
-    target = ROW_TARGETS.get(name, READ_TARGETS[pipeline] if only_reads else WRITE_TARGET)
-    return Row(name, load, target, data, undoes=f"lpush{pipeline}" if command == "LPOP" else "")
+    return Row(name, load, data, undoes=f"lpush{pipeline}" if command == "LPOP" else "")
 
 
 ROWS = [*(_row("GET", READ, pipeline, True) for pipeline in (1, 16, 64)),
         *(_row("SET", WRITE, pipeline, False) for pipeline in (1, 16, 64)),
         Row("lone", Load("SET, one client", WRITE, connections=1, at_leader=True),
-            LONE_WRITE_TARGET, figure="p50_us"),
+            figure="p50_us"),
         *(_row(command.split()[0], ("--command", command), pipeline, only_reads, data)
           for pipeline in (1, 16) for command, data, only_reads in COMMANDS)]
 
