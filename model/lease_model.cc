@@ -4,7 +4,7 @@
 //   model/run           builds it and runs what README.md lists
 //   g++ -O2 -std=c++17 -pthread -DNN=3 lease_model.cc -o model && ./model D=1 T=2 W=1 K=2
 //
-// README.md has the options, what is modelled and what was found. Rule numbers (R1, ...) are those
+// correct.txt has the options, and README.md what is modelled. Rule numbers (R1, ...) are those
 // of docs/internals/read-leases.md, as the sources of ram cite them. It shares no code with ram, so
 // that a mistake in one is not one in the other, and is written as densely as a model may be, not
 // as src/ is.
