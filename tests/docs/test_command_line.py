@@ -44,15 +44,18 @@ def block(text):
 
 
 def generate():
-    """Examples are left out, and the options that all subcommands share stand once."""
+    """Examples are left out, and what several subcommands share is explained once."""
     texts = dict(helps())
     options = [ENTRY.findall(section(text, "Options")) for text in texts.values()]
     shared = [entry for entry in options[0] if all(entry in each for each in options)]
     parts = ["## Options of all subcommands\n", block("".join(shared))]
-    footers = set()
+    footers, explained = set(), {}
     for name, text in texts.items():
         for entry in shared:
             text = text.replace(entry, "")
+        for entry in ENTRY.findall(text):
+            if explained.setdefault(entry, name) != name and entry.startswith("  address "):
+                text = text.replace(entry, "")
         text = re.sub(r"^Examples:\n(?: .*\n)*|^(Options|Positionals):\n", "", text, flags=re.M)
         # Nested subcommands repeat their parent's closing text.
         paragraphs = [each.strip("\n") for each in text.split("\n\n")]
