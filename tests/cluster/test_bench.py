@@ -6,6 +6,7 @@ import threading
 import unittest
 
 import nodes
+import shards
 
 FAILED, WRONG_USAGE = 1, 2
 
@@ -164,6 +165,31 @@ class Bench(unittest.TestCase):
                 node.kill()
                 self.assertIn(f"{address} closed a connection", run.communicate()[1])
                 self.assertEqual(run.returncode, FAILED)
+
+
+class Shards(unittest.TestCase):
+    bench = Bench.bench
+
+    def test_each_request_goes_to_the_shard_of_its_key(self):
+        deployment = self.enterContext(shards.Deployment(size=1)).start("a", "b", "c")
+        a, _, c = map(shards.address_of, deployment.all)
+        sizes = ("-n", "600", "-r", "90", "-c", "3", "--threads", "2", "--pipeline", "4")
+        for words in (("mixed", a), ("ycsb-f", c, a), ("ycsb-d", c),
+                      ("--command", "INCR {key}:{random}", a),
+                      ("--command", "MSET {{key}}a 1 {{key}}b {value}", a),
+                      ("--command", "EVAL 'return 1' 1 x{random}", a), ("--command", "PING", a),
+                      ("--command", "RAM.ONCE {{key}}{random} INCR {{key}}n", a)):
+            with self.subTest(words):
+                found = self.bench(*words, *sizes)
+                self.assertEqual([found[name] for name in ("answers", "errors", "shards")],
+                                 [600, 0, 3])
+        for node in deployment.all:
+            self.assertGreater(node.ask("DBSIZE"), 100)
+        # The shards share a connection's pipeline.
+        self.assertEqual(self.bench("get", a, "--duration", "1ns", *sizes[2:])["answers"], 12)
+        code, _, error = nodes.run("bench", "ycsb-e", a)
+        self.assertEqual(code, WRONG_USAGE)
+        self.assertIn("choose another workload", error)
 
 
 if __name__ == "__main__":

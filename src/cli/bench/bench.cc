@@ -9,9 +9,11 @@
 #include <utility>
 
 #include "base/named_thread.h"
+#include "cli/bench/bench_shards.h"
 #include "cli/bench/server_usage.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/interrupt.h"
+#include "server/descriptors.h"
 
 namespace ram::cli {
 namespace {
@@ -49,10 +51,12 @@ uint64_t expected_inserts(const BenchPlan& plan) {
   return std::min(2 * plan.requests * percent / 100, 10 * plan.records);
 }
 
-Result<Members> connect(const BenchPlan& plan, KeyOrder order) {
+Result<Members> connect(const BenchPlan& plan, const BenchShards& shards, KeyOrder order) {
   Members members(plan.threads);
-  for (size_t i = 0; i < plan.connections; ++i) {
-    const std::string& address = plan.addresses[i % plan.addresses.size()];
+  for (size_t socket = 0; socket < plan.connections * shards.addresses.size(); ++socket) {
+    const size_t i = socket / shards.addresses.size();
+    const std::vector<std::string>& addresses = shards.addresses[socket % shards.addresses.size()];
+    const std::string& address = addresses[i % addresses.size()];
     Result<RespClient> client = RespClient::connect(address, kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
     if (order == KeyOrder::kOrderedTable) {
@@ -97,19 +101,46 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
   return all;
 }
 
-// The processes of the servers; nothing if one of them is not to be seen from here.
-Result<std::optional<std::set<int>>> processes_of(const BenchPlan& plan) {
-  std::set<int> processes;
-  for (const std::string& address : plan.addresses) {
-    Result<RespClient> client = RespClient::connect(address, kSetupTimeout, plan.credentials);
+struct Servers {
+  std::optional<std::set<int>> processes = std::set<int>();  // empty unless all are on this machine
+  bool has_cluster_mode = false;
+};
+
+Status add_servers(const BenchPlan& plan, const std::vector<std::string>& addresses,
+                   Servers& servers) {
+  for (size_t i = 0; i < addresses.size() && servers.processes; ++i) {
+    Result<RespClient> client = RespClient::connect(addresses[i], kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
     const Result<RespValue> info = client->call({"INFO", "server"});
+    // A user that may not run INFO can still be a client of a cluster.
+    servers.has_cluster_mode |= info.ok() ? info->text.find("_mode:cluster") != std::string::npos
+                                          : reason_of(info.status()) == Reason::kNoPermission;
     const std::optional<int> process =
-        info.ok() ? process_of(address, info->text) : std::optional<int>();
-    if (!process || !usage_of(*process)) return std::optional<std::set<int>>();
-    processes.insert(*process);
+        info.ok() ? process_of(addresses[i], info->text) : std::optional<int>();
+    if (process && usage_of(*process)) {
+      servers.processes->insert(*process);
+    } else {
+      servers.processes.reset();
+    }
   }
-  return std::optional(std::move(processes));
+  return {};
+}
+
+// Also finds the servers' processes.
+Result<BenchShards> survey_servers(const BenchPlan& plan, Servers& servers) {
+  if (Status added = add_servers(plan, plan.addresses, servers); !added.ok()) return added;
+  if (!servers.has_cluster_mode) return BenchShards{.addresses = {plan.addresses}};
+  Result<BenchShards> shards = find_bench_shards(plan.addresses, plan.credentials, kSetupTimeout);
+  if (!shards.ok() || shards->addresses.size() == 1) return shards;
+  if (plan.workload.has(Act::kScan)) {
+    return Status::invalid(std::string(plan.workload.name) +
+                           " scans keys in order, which shards cannot do; choose another workload");
+  }
+  if (Status room = reserve_descriptors(plan, shards->addresses.size()); !room.ok()) return room;
+  for (const std::vector<std::string>& addresses : shards->addresses) {
+    if (Status added = add_servers(plan, addresses, servers); !added.ok()) return added;
+  }
+  return shards;
 }
 
 ServerUsage sum_of(const std::set<int>& processes) {
@@ -124,20 +155,36 @@ ServerUsage sum_of(const std::set<int>& processes) {
 
 }  // namespace
 
+Status reserve_descriptors(const BenchPlan& plan, size_t shards) {
+  constexpr size_t kFilesPerThread = 2;  // epoll and a timer
+  constexpr size_t kOtherFiles = 32;     // besides those and the connections: the terminal
+  const size_t files = plan.connections * shards + plan.threads * kFilesPerThread + kOtherFiles;
+  const uint64_t most = server::raise_descriptors(files);
+  if (most >= files) return {};
+  return Status::unavailable(std::to_string(plan.connections) + " connections need " +
+                             std::to_string(files) +
+                             " open files, and this process is limited to " + std::to_string(most) +
+                             "; raise ulimit -Hn, or lower --connections");
+}
+
 Result<BenchResult> run_bench(
     const BenchPlan& plan,
     const std::function<void(std::string_view what, uint64_t answers)>& tell) {
-  const auto processes = processes_of(plan);
-  if (!processes.ok()) return processes.status();
+  Servers servers;
+  const Result<BenchShards> shards = survey_servers(plan, servers);
+  if (!shards.ok()) return shards.status();
+  const std::optional<std::set<int>>& processes = servers.processes;
   const Result<KeyOrder> order = prepare_key_order(plan);
   if (!order.ok()) return order.status();
-  Result<Members> members = connect(plan, *order);
+  Result<Members> members = connect(plan, *shards, *order);
   if (!members.ok()) return members.status();
 
   Load load{.workload = plan.workload,
             .requests = {plan.workload, plan.value_bytes, plan.command, *order},
             .expected_inserts = expected_inserts(plan),
-            .threads = plan.threads};
+            .threads = plan.threads,
+            .shards = shards->addresses.size(),
+            .shard_of_slot = shards->shard_of_slot};
   load.duration = std::chrono::nanoseconds::max();
   load.inserted = load.acknowledged = plan.writes_records ? 0 : plan.records;
   if (plan.writes_records) {
@@ -160,11 +207,11 @@ Result<BenchResult> run_bench(
   load.answers = 0;
   load.left = plan.requests == 0 ? std::numeric_limits<int64_t>::max()
                                  : static_cast<int64_t>(plan.requests);
-  const ServerUsage before = *processes ? sum_of(**processes) : ServerUsage{};
+  const ServerUsage before = processes ? sum_of(*processes) : ServerUsage{};
   Result<Tally> tally =
       carry(load, *members, plan.seed + 1, [&tell](uint64_t answers) { tell("replies", answers); });
   if (!tally.ok()) return tally.status();
-  BenchResult result{.tally = std::move(*tally)};
+  BenchResult result{.tally = std::move(*tally), .shards = load.shards};
   result.took = result.tally.last_answer - load.begin;
   if (plan.rate > 0) {
     // The last request has its share of time, too.
@@ -172,8 +219,8 @@ Result<BenchResult> run_bench(
                                             plan.rate);
     result.took = std::max(result.took, std::chrono::round<std::chrono::nanoseconds>(due));
   }
-  if (*processes) {
-    const ServerUsage after = sum_of(**processes);
+  if (processes) {
+    const ServerUsage after = sum_of(*processes);
     result.cpu = after.cpu - before.cpu;
     result.resident_bytes = after.resident_bytes;
   }

@@ -40,10 +40,14 @@ struct BenchPlan {
 struct BenchResult {
   Tally tally;
   std::chrono::nanoseconds took{};
+  size_t shards = 1;
   // Sums over the servers. Empty unless all of them run on this machine.
   std::optional<std::chrono::nanoseconds> cpu;
   std::optional<uint64_t> resident_bytes;
 };
+
+// Raises the limit of open files for that many shards. Errors: kUnavailable.
+Status reserve_descriptors(const BenchPlan& plan, size_t shards);
 
 // `tell` is called a few times a second with the current phase and the number of replies. Errors:
 // kInvalid or kUnavailable, with one line that says what to do.

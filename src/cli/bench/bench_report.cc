@@ -79,12 +79,12 @@ std::string latency_table(const Tally& tally) {
 
 std::string bench_table(const BenchPlan& plan, const BenchResult& result) {
   const Tally& tally = result.tally;
-  std::string out = std::string(plan.workload.name) + ": " +
-                    grouped(static_cast<uint64_t>(rate_of(result))) + " a second (" +
-                    grouped(done_in(result)) + " in " +
-                    fixed(std::chrono::duration<double>(result.took).count(), 1) + " s), " +
-                    std::to_string(plan.connections) + " connections, pipeline " +
-                    std::to_string(plan.pipeline) + "\n";
+  std::string out =
+      std::string(plan.workload.name) + ": " + grouped(static_cast<uint64_t>(rate_of(result))) +
+      " a second (" + grouped(done_in(result)) + " in " +
+      fixed(std::chrono::duration<double>(result.took).count(), 1) + " s), " +
+      std::to_string(plan.connections) + " connections, pipeline " + std::to_string(plan.pipeline) +
+      (result.shards > 1 ? ", " + std::to_string(result.shards) + " shards\n" : "\n");
   if (plan.rate > 0 && rate_of(result) < 0.99 * plan.rate) {
     out += "the servers did not keep up with --rate " + grouped(static_cast<uint64_t>(plan.rate)) +
            "\n";
@@ -120,6 +120,7 @@ std::string bench_json(const BenchPlan& plan, const BenchResult& result) {
   json.object([&] {
     json.key("workload").value(plan.workload.name);
     json.key("connections").value(plan.connections).key("pipeline").value(plan.pipeline);
+    if (result.shards > 1) json.key("shards").value(result.shards);
     json.key("seconds").value(std::chrono::duration<double>(result.took).count(), 3);
     json.key("answers").value(tally.answers()).key("per_second").value(rate_of(result), 1);
     json.key("errors").value(tally.errors).key("misses").value(tally.misses);

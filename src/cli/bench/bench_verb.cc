@@ -19,7 +19,6 @@
 #include "cli/common/verb.h"
 #include "options/spelling.h"
 #include "options/units.h"
-#include "server/descriptors.h"
 
 namespace ram::cli {
 namespace {
@@ -50,8 +49,6 @@ constexpr uint64_t kRequestsMax = 1'000'000'000'000;
 constexpr double kRateMax = 1e9;
 constexpr size_t kConnectionsMax = 50'000;
 constexpr size_t kPipelineMax = 10'000;
-constexpr size_t kFilesPerThread = 2;  // epoll and a timer
-constexpr size_t kOtherFiles = 32;     // besides those and the connections: the terminal
 
 constexpr const char* kDefaultDuration = "10s";
 
@@ -86,6 +83,7 @@ void warn_of_likely_mistakes(const BenchFlags& flags) {
   for (size_t open = command.find('{'); open != std::string::npos;
        open = command.find('{', open + 1)) {
     const std::string name = command.substr(open + 1, command.find('}', open) - open - 1);
+    if (name.starts_with('{')) continue;  // a hash tag around a placeholder
     const std::string meant = nearest(name, {"key", "value", "random"});
     if (meant.empty() || command.compare(open + 1, meant.size() + 1, meant + "}") == 0) continue;
     note("bench", std::string("--command: {")
@@ -150,13 +148,7 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
 int run_bench_verb(const BenchFlags& flags) {
   const Result<BenchPlan> plan = plan_of(flags);
   if (!plan.ok()) return fail("bench", plan.status());
-  const size_t files = flags.connections + plan->threads * kFilesPerThread + kOtherFiles;
-  if (const uint64_t most = server::raise_descriptors(files); most < files) {
-    return fail(kFailed, "bench",
-                std::to_string(flags.connections) + " connections need " + std::to_string(files) +
-                    " open files, and this process is limited to " + std::to_string(most) +
-                    "; raise ulimit -Hn, or lower --connections");
-  }
+  if (Status room = reserve_descriptors(*plan, 1); !room.ok()) return fail("bench", room);
   warn_of_likely_mistakes(flags);
   catch_interrupts();
   Progress progress("bench");
@@ -244,6 +236,8 @@ Verb add_bench(CLI::App& ram) {
       names_of_workloads() +
       "\nKeys begin with 'bench:', and are not deleted afterwards. YCSB's records are hashes. On\n"
       "ram, ycsb-e creates the ordered table 'bench' for them; elsewhere it keeps a sorted set.\n\n"
+      "With shards, or a Redis Cluster, each connection has a socket to every shard: to the given\n"
+      "addresses of that shard in turn, or else to its master. ycsb-e cannot run there.\n\n"
       "For servers on this machine the report includes CPU time. After Ctrl-C, outstanding\n"
       "replies are awaited for up to 30 s; a second Ctrl-C exits at once.\n\n"
       "Examples:\n"

@@ -60,12 +60,13 @@ LoadWorker::LoadWorker(Load& load, std::vector<Member>& members, size_t number, 
   for (Member& member : members) {
     Client& client = *clients_.emplace_back(std::make_unique<Client>());
     client.member = &member;
+    client.first_socket = (clients_.size() - 1) / load.shards * load.shards;
     epoll_event event{.events = EPOLLIN, .data = {.ptr = &client}};
     RAM_CHECK(epoll_ctl(poll_, EPOLL_CTL_ADD, member.connection.socket(), &event) == 0);
   }
   // One for each connection first: so a low rate uses all of them.
   for (size_t i = 0; i < load.pipeline; ++i) {
-    for (const auto& client : clients_) free_.push_back(client.get());
+    for (size_t first = 0; first < clients_.size(); first += load.shards) free_.push_back(first);
   }
 }
 
@@ -130,7 +131,7 @@ bool LoadWorker::next_due(BenchTime now, BenchTime& due) {
   if (load_.stop || load_.left <= 0) return false;
   due = now;
   // A thread that starts after the end of a short run still fills its pipelines once.
-  if (load_.rate <= 0 && sent_ < clients_.size() * load_.pipeline) return true;
+  if (load_.rate <= 0 && sent_ * load_.shards < clients_.size() * load_.pipeline) return true;
   if (now >= load_.end + kOvertime) return false;
   if (load_.rate > 0) {
     // The threads take turns.
@@ -143,13 +144,12 @@ bool LoadWorker::next_due(BenchTime now, BenchTime& due) {
 void LoadWorker::send_due(BenchTime now) {
   for (BenchTime due; !free_.empty() && next_due(now, due) && due <= now;) {
     if (load_.left.fetch_sub(1) <= 0) return;
-    Client& client = *free_.front();
+    begin(free_.front(), due);
     free_.pop_front();
-    begin(client, due);
   }
 }
 
-void LoadWorker::begin(Client& client, BenchTime due) {
+void LoadWorker::begin(size_t first_socket, BenchTime due) {
   const Act act = load_.workload.next(random_);
   const Next next = act == Act::kReadModifyWrite ? Next::kWrite
                     : act == Act::kScan          ? Next::kReads
@@ -158,6 +158,9 @@ void LoadWorker::begin(Client& client, BenchTime due) {
   const uint64_t records = std::max<uint64_t>(load_.acknowledged, 1);
   const uint64_t record =
       act == Act::kInsert ? load_.inserted.fetch_add(1) : choice_.next(random_, records);
+  const size_t shard =
+      load_.shards == 1 ? 0 : load_.shard_of_slot[load_.requests.slot(record, random_, scratch_)];
+  Client& client = *clients_[first_socket + shard];
   if (client.out.empty()) filled_.push_back(&client);
   expect(client, {act, next, record, due}, load_.requests.write(act, record, random_, client.out));
   ++sent_;
@@ -281,7 +284,7 @@ void LoadWorker::read_scanned(Client& client, const Flight& scan, BenchTime now)
 void LoadWorker::done(Client& client, const Flight& flight, BenchTime now) {
   const bool failed = !client.error.empty();
   --in_flight_;
-  free_.push_back(&client);
+  free_.push_back(client.first_socket);
   if (flight.act == Act::kInsert) load_.acknowledged.fetch_add(1, std::memory_order_relaxed);
   load_.answers.fetch_add(1, std::memory_order_relaxed);
   if (failed) {

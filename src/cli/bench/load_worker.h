@@ -7,6 +7,8 @@
 //
 // If writes must reach replicas, a WAIT follows the writes that a connection sends together. They
 // count as answered when the WAIT is.
+//
+// With shards, a connection has one socket for each shard. They share its pipeline.
 #pragma once
 
 #include <array>
@@ -41,6 +43,8 @@ struct Load {
   std::string wait;  // the command that writes wait for; empty: none
   double rate = 0;   // of all threads together; 0: as fast as replies arrive
   size_t threads = 1;
+  size_t shards = 1;
+  std::vector<uint16_t> shard_of_slot;  // empty with one shard
   std::chrono::nanoseconds duration{};
   BenchTime begin;
   BenchTime end;
@@ -70,7 +74,8 @@ class LoadWorker {
     Connection connection;
   };
 
-  // `number` is the index of this thread, from 0.
+  // `number` is the index of this thread, from 0. `members` has the sockets of each connection
+  // together, in the order of the shards.
   LoadWorker(Load& load, std::vector<Member>& members, size_t number, uint64_t seed);
   ~LoadWorker();
   LoadWorker(const LoadWorker&) = delete;
@@ -98,6 +103,7 @@ class LoadWorker {
   };
   struct Client {
     Member* member;
+    size_t first_socket;  // of its connection, in clients_
     ReplyReader reader{ReplyReader::Mode::kSkipValues};
     std::deque<Flight> flights;
     std::vector<Flight> waiting;  // writes that were answered before their WAIT
@@ -112,7 +118,7 @@ class LoadWorker {
   // Sets `due` to the time of the next request. Returns false if no request is left.
   bool next_due(BenchTime now, BenchTime& due);
   void send_due(BenchTime now);
-  void begin(Client& client, BenchTime due);
+  void begin(size_t first_socket, BenchTime due);
   static void expect(Client& client, const Flight& last, size_t replies);
   Status flush(Client& client);
   Status read(Client& client);
@@ -129,7 +135,7 @@ class LoadWorker {
   Random random_;
   RecordChoice choice_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::deque<Client*> free_;     // once for each request that may be sent
+  std::deque<size_t> free_;  // a connection's first socket, once for each request that it may send
   std::vector<Client*> filled_;  // with something to flush
   uint64_t sent_ = 0;
   size_t in_flight_ = 0;
@@ -137,6 +143,7 @@ class LoadWorker {
   int timer_;  // a timerfd, watched by poll_
   BenchTime timer_due_;
   std::string input_;
+  std::string scratch_;
   Tally tally_;
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/hash_slot.h"
+#include "resp/registry/command_table.h"
 
 namespace ram::cli {
 namespace {
@@ -31,11 +33,28 @@ const Request& any_request(const std::vector<Request>& requests, Random& random)
   return requests.size() == 1 ? requests.front() : requests[random.below(requests.size())];
 }
 
+// The first key of the workload's commands, with its placeholders.
+std::string key_pattern(const Workload& workload, const std::vector<std::string>& command) {
+  if (command.size() < 2) return workload.is_ycsb ? kYcsbKey : "{key}";
+  const std::vector<std::string_view> words(command.begin(), command.end());
+  const resp::Command* const known = resp::find_command(words);
+  // Commands of modules have their key first, and RAM.ONCE is routed by its token.
+  if (known == nullptr || !resp::arity_fits(*known, words) || known->has(resp::kWrapsScripts)) {
+    return command[1];
+  }
+  for (const resp::KeySpec& spec : known->keys) {
+    if (const auto at = spec.find(words); at.begin < at.end) return command[at.begin];
+  }
+  return "{key}";
+}
+
 }  // namespace
 
 Requests::Requests(const Workload& workload, size_t value_bytes,
                    const std::vector<std::string>& command, KeyOrder order)
-    : scatters_keys_(workload.is_ycsb), command_(command, std::string(value_bytes, 'v')) {
+    : scatters_keys_(workload.is_ycsb),
+      command_(command, std::string(value_bytes, 'v')),
+      key_({key_pattern(workload, command)}, std::string(value_bytes, 'v')) {
   if (!workload.is_ycsb) {
     reads_.push_back({{"GET", "{key}"}, ""});
     updates_.push_back({{"SET", "{key}", "{value}"}, std::string(value_bytes, 'v')});
@@ -79,6 +98,14 @@ size_t Requests::write(Act act, uint64_t record, Random& random, std::string& ou
       break;
   }
   return 1;
+}
+
+uint16_t Requests::slot(uint64_t record, Random random, std::string& scratch) const {
+  scratch.clear();
+  key_.write(scatters_keys_ ? scattered(record) : record, scratch, random.next());
+  // The key is the third line: after "*1" and its length.
+  const size_t begin = scratch.find('\n', scratch.find('$')) + 1;
+  return slot_of(std::string_view(scratch).substr(begin, scratch.size() - begin - 2));
 }
 
 void Requests::write_scanned(std::string_view key, std::string& out) {

@@ -32,6 +32,9 @@ class Requests {
   // Appends the commands that begin `act`, and returns their number. The reply to a scan is an
   // array of keys.
   size_t write(Act act, uint64_t record, Random& random, std::string& out) const;
+  // The slot of the key that write() would use, given the same `random`. A command without keys
+  // takes the slot of the record. `scratch` only saves allocations.
+  uint16_t slot(uint64_t record, Random random, std::string& scratch) const;
   // Appends the command that reads one record of a scan.
   static void write_scanned(std::string_view key, std::string& out);
 
@@ -42,6 +45,7 @@ class Requests {
   std::vector<Request> inserts_;  // all of them are sent
   std::vector<Request> scans_;    // one of them is sent
   Request command_;
+  Request key_;  // of one word
 };
 
 }  // namespace ram::cli
