@@ -87,6 +87,7 @@ set_property(TEST resp_scripts_3_threads resp_messages_durable_3_threads resp_tr
              APPEND PROPERTY LABELS asan-server)
 
 ram_resp_entry(io_threads io_threads LABELS io-threads asan-server)
+ram_resp_entry(many_subscriptions many_subscriptions)
 # A source waits five seconds before each snapshot, so these are split to run side by side.
 ram_resp_entry(follow follow CASES UnderWrites ImportMode)
 ram_resp_entry(follow_cut_over follow CASES CutOver)
@@ -98,6 +99,8 @@ ram_resp_entry(follow_interrupted follow_interrupted CASES Sample)
 ram_resp_entry(follow_interrupted_long follow_interrupted CASES Follow CutOver Abort LABELS long
   TIMEOUT 1800)
 ram_resp_entry(follow_stream follow_stream)
+ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
+ram_resp_entry(follow_cluster_long follow_cluster CASES Failovers LABELS long)
 foreach(part IN ITEMS load_files way_back import_status counters limits)
   ram_resp_entry(${part} ${part})
 endforeach()

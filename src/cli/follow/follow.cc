@@ -47,6 +47,10 @@ bool source_takes_writes(Migration& migration, const ImportPosition& done) {
 int report_done(Migration& migration, const ImportPosition& done, const std::string& summary,
                 bool takes_writes) {
   const MigrationOptions& options = migration.options;
+  if (!takes_writes && migration.members.slots() != kAllSlots) {
+    return finish("load", summary + "; when all masters are cut over, move all clients to " +
+                              options.address + ", then stop the Redis Cluster\n");
+  }
   if (!takes_writes) {
     return finish("load", summary + "; move all clients to " + options.address + ", then stop " +
                               options.source + " and its replicas\n");
@@ -103,6 +107,10 @@ std::optional<int> refuse(Migration& migration, const std::optional<ImportPositi
     return fail("load", reworded(why, why.message() + advice));
   }
   if (Status same = migration.check_source(position); !same.ok()) return fail("load", same);
+  if (Status same = migration.check_slots(); !same.ok()) {
+    const std::string undo = stored ? ". To end the migration: " + options.abort_command : "";
+    return fail(kWrongUsage, "load", same.message() + undo);
+  }
   if (is_fencing && !options.cuts_over) {
     return fail(kFailed, "load",
                 "a cut-over is running or was interrupted, so the source may refuse writes. To "
@@ -252,7 +260,7 @@ std::optional<int> attempt(const MigrationOptions& options) {
   for (const auto& [database, keys] : migration.source_state->keys)
     position.tables.insert(database);
   if (position.tables.empty()) position.tables.insert("0");
-  Importer importer(migration.target, std::move(position));
+  Importer importer(migration.target, std::move(position), migration.members.slots());
   Follower follower(options, migration.source, migration.fence, migration.target, importer);
   Status stopped = begin(migration, importer);
   const bool has_begun = stopped.ok();

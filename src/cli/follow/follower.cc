@@ -58,9 +58,17 @@ Status Follower::run(std::unique_ptr<ReplicaLink> link) {
   return Status::invalid("stopped");
 }
 
+// The source deletes the keys of a slot that it gives away, and the shard would go on serving it.
+Result<SourceState> Follower::source_state() {
+  Result<SourceState> state = source_.state();
+  if (!state.ok()) return state;
+  if (Status same = state->check_slots(importer_.slots()); !same.ok()) return same;
+  return state;
+}
+
 Result<std::unique_ptr<ReplicaLink>> Follower::connect() {
   const ImportPosition& position = importer_.position();
-  const Result<SourceState> state = source_.state();
+  const Result<SourceState> state = source_state();
   if (!state.ok()) return state.status();
   if (state->is_shutting_down) return following::shutting_down();
   if (state->is_loading) return Status::unavailable("the source is loading its data");
@@ -133,7 +141,7 @@ Status Follower::may_replace_copy(const std::string& new_id) {
   const ImportPosition& position = importer_.position();
   if (is_in(MigrationState::kFencing)) return Status::unavailable("the copy must start over");
   if (position.id.empty() || position.id == new_id) return {};
-  const Result<SourceState> state = source_.state();
+  const Result<SourceState> state = source_state();
   if (!state.ok()) return state.status();
   if (Status committed = commit(); !committed.ok()) return committed;
   Result<LoadTarget::Counts> sizes = target_.table_sizes();
@@ -222,7 +230,7 @@ Status Follower::check_damaged_keys() {
 }
 
 Status Follower::take_sample(bool is_last) {
-  Result<SourceState> state = source_.state();
+  Result<SourceState> state = source_state();
   const Time now = std::chrono::steady_clock::now();
   next_sample_ = now + following::kSampleEvery;
   if (state.ok() && state->id != importer_.position().id) {
@@ -283,7 +291,7 @@ Status Follower::fence() {
   const Status stored = importer_.set_state(MigrationState::kFencing, fences);
   if (!stored.ok()) return following::fatal(stored);
   if (options_.writers_stopped) {
-    const Result<SourceState> state = source_.state();
+    const Result<SourceState> state = source_state();
     if (!state.ok()) return state.status();
     unsaved_writes_ = state->unsaved_writes;
     fenced_at_ = std::chrono::steady_clock::now();
@@ -304,7 +312,7 @@ Status Follower::check_fence() {
     if (!settings.ok()) return settings.status();
     if (!settings->is_fence()) return Status::invalid("the fence was lifted during the cut-over");
   }
-  const Result<SourceState> state = source_.state();
+  const Result<SourceState> state = source_state();
   if (!state.ok()) return state.status();
   if (state->id != importer_.position().id) {
     return Status::unavailable("the source has a new replication id");

@@ -59,6 +59,7 @@ class Follower {
 
   bool is_in(MigrationState state) const { return importer_.position().state == state; }
   // These fail with kUnavailable if a new connection to the source may help.
+  Result<SourceState> source_state();
   Result<std::unique_ptr<ReplicaLink>> connect();
   Status follow(std::unique_ptr<ReplicaLink> link);
   Result<uint64_t> synchronize(ReplicationReader& reader, uint64_t asked_offset);

@@ -21,7 +21,7 @@ class PositionWatch {
 
   Result<std::optional<ImportPosition>> read() {
     RespValue reply;
-    const std::array<std::string_view, 2> get = {"GET", kImportPlaceKey};
+    const std::array<std::string_view, 2> get = {"GET", target_.key()};
     if (Status asked = target_.run(kImportPlaces, get, reply); !asked.ok()) return asked;
     if (reply.text != mark_) changed_ = Clock::now();
     mark_ = std::move(reply.text);

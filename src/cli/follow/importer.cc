@@ -15,6 +15,7 @@
 #include "resp/protocol/numbers.h"
 #include "resp/rdb/key_commands.h"
 #include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
 #include "resp/registry/missing_commands.h"
 
 namespace ram::cli {
@@ -64,7 +65,7 @@ Status Importer::begin_tables(bool flushes) {
   // The position's table is in import mode too, so that nothing evicts or flushes it.
   std::vector<std::string_view> words = {"RAM.IMPORT", "BEGIN", kImportPlaces};
   words.insert(words.end(), position_.tables.begin(), position_.tables.end());
-  std::vector<LoadTarget::TableCommand> commands = {{kImportPlaces, {"DEL", kImportPlaceKey}},
+  std::vector<LoadTarget::TableCommand> commands = {{kImportPlaces, {"DEL", target_.key()}},
                                                     {kImportPlaces, words}};
   for (const std::string& table : position_.tables) {
     if (flushes) commands.push_back({table, {"FLUSHDB"}});
@@ -175,7 +176,15 @@ Status Importer::flush_tables(bool all) {
 Status Importer::write(resp::Words words) {
   const std::string why =
       why_not_loadable(InputKind::kStream, selected_, words, SourceCommand::Fault::kNone);
-  return why.empty() ? enqueue(words, std::nullopt) : refuse(words, why);
+  if (!why.empty()) return refuse(words, why);
+  bool is_own = true;
+  if (slots_ != kAllSlots) {
+    resp::for_each_named_key(*resp::find_command(words), words,
+                             [&](std::string_view key, auto) { is_own &= slots_.has_key(key); });
+  }
+  if (is_own) return enqueue(words, std::nullopt);
+  return Status::invalid(
+      "the source has sent a key outside its slots, as it does when it is resharded");
 }
 
 Status Importer::refuse(resp::Words words, const std::string& why) {
@@ -205,6 +214,7 @@ Status Importer::refuse(resp::Words words, const std::string& why) {
 }
 
 Status Importer::lose_key(std::string_view key, Refusal refusal) {
+  if (!slots_.has_key(key)) return {};  // an argument of an unknown command that is no key
   return enqueue(std::array<std::string_view, 3>{"SET", key, ""}, std::move(refusal));
 }
 

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash_slot.h"
 #include "cli/follow/import_position.h"
 #include "cli/load/load_damaged_keys.h"
 #include "cli/load/load_source.h"
@@ -24,9 +25,11 @@ namespace ram::cli {
 
 class Importer {
  public:
-  Importer(LoadTarget& target, ImportPosition position)
-      : target_(target), position_(std::move(position)) {}
+  // `slots` are those of both the source and the target.
+  Importer(LoadTarget& target, ImportPosition position, SlotRange slots)
+      : target_(target), position_(std::move(position)), slots_(slots) {}
 
+  SlotRange slots() const { return slots_; }
   // After all writes that the target was given, committed or not.
   const ImportPosition& position() const { return position_; }
   // Whether a flush now would split a transaction of the source.
@@ -66,6 +69,7 @@ class Importer {
 
   LoadTarget& target_;
   ImportPosition position_;
+  const SlotRange slots_;
   std::string selected_ = "0";
   bool in_multi_ = false;
   uint64_t writes_ = 0;  // since the position's offset, on this connection

@@ -9,7 +9,6 @@
 #include "base/reason.h"
 #include "base/text.h"
 #include "cli/common/output.h"
-#include "cli/follow/any_member.h"
 
 namespace ram::cli {
 namespace {
@@ -24,11 +23,15 @@ Migration::Migration(MigrationOptions migration_options)
     : options(std::move(migration_options)),
       source(options.source, options.connect_to_source),
       fence(options, source),
-      target(
-          [members = AnyMember(options.address, options.credentials)]() mutable {
-            return members.connect(kMemberTimeout);
-          },
-          kClusterPatience, [](const std::string& why) { note("load", why + "; trying again"); }) {}
+      members(options.address, options.credentials),
+      target([this] { return connect_to_target(); }, kClusterPatience,
+             [](const std::string& why) { note("load", why + "; trying again"); }) {}
+
+Result<RespClient> Migration::connect_to_target() {
+  Result<RespClient> node = members.connect(kMemberTimeout);
+  if (!members.shard().empty()) target.set_shard(members.slots());
+  return node;
+}
 
 Status Migration::open() {
   source_state = source.state();
@@ -60,7 +63,8 @@ Status Migration::inherit_position() {
   inherited_place_ = target.place();
   if (inherited_place_.empty() || was_in_import_mode_) return {};
   RespValue reply;
-  const std::array<std::string_view, 2> write = {"DEL", "no such key"};
+  const std::string absent = target.key() + " is no such key";  // with the same hash tag
+  const std::array<std::string_view, 2> write = {"DEL", absent};
   Status asked = target.run(kImportPlaces, write, reply);
   was_in_import_mode_ = asked.ok() && reply.kind == RespValue::Kind::kError;
   return asked;
@@ -102,6 +106,26 @@ Status Migration::check_source(const ImportPosition& position) const {
                          other);
 }
 
+Status Migration::check_slots() const {
+  const Status same = source_state->check_slots(members.slots());
+  if (same.ok()) return same;
+  if (source_state->cluster.empty()) {
+    return Status::invalid(same.message() +
+                           "; migrate before the first split, or load the source's RDB file");
+  }
+  std::string masters;
+  for (const ClusterNode& node : source_state->cluster) {
+    if (node.slots.empty()) continue;
+    masters += (masters.empty() ? "" : ", ") +
+               printable(node.is_asked ? options.source : node.address) + " has " +
+               list_slot_ranges(node.slots);
+  }
+  return Status::invalid(
+      same.message() + ". Of the masters, " + masters +
+      ". Each needs one range, no resharding in progress, and the address of a shard with exactly "
+      "that range: see ram shard status, and ram shard split --at. Or load their RDB files");
+}
+
 std::optional<bool> Migration::is_source_fenced() {
   const Result<WriteSettings> settings = source.settings();
   if (!settings.ok() || !source.state().ok()) return std::nullopt;
@@ -112,7 +136,8 @@ Status Migration::with_rights(const Status& why) {
   if (reason_of(why) != Reason::kNoPermission) return why;
   return reworded(why, why.message() +
                            "; the loader's user in ram needs ~* +@read +@write +@transaction "
-                           "+select +ram.import +ram.members +ram.status +ram.tables");
+                           "+select +ram.import +ram.members +ram.status +ram.tables, and in a "
+                           "shard +cluster|nodes +ram.shard|crossslot");
 }
 
 std::string Migration::flush_advice(const ImportPosition& position) {

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/follow/any_member.h"
 #include "cli/follow/follow.h"
 #include "cli/follow/import_position.h"
 #include "cli/follow/source_control.h"
@@ -20,6 +21,7 @@ namespace ram::cli {
 class Migration {
  public:
   explicit Migration(MigrationOptions migration_options);
+  Migration(const Migration&) = delete;
 
   // Call this first. It reads the position and its choice of replicas, asks the source for its
   // state, and warns if the source has a fence that the position does not explain.
@@ -35,6 +37,8 @@ class Migration {
   bool is_of_source(const ImportPosition& position) const;
   // Fails if the position has a copy of another source.
   Status check_source(const ImportPosition& position) const;
+  // Fails unless the source and the target have the same slots. Requires: source_state is OK.
+  Status check_slots() const;
   // Empty if the source cannot be asked, or is no master.
   std::optional<bool> is_source_fenced();
 
@@ -48,10 +52,12 @@ class Migration {
   MigrationOptions options;
   SourceControl source;
   SourceFence fence;
+  AnyMember members;
   LoadTarget target;
   Result<SourceState> source_state = Status::unavailable("the source was not asked");  // by open()
 
  private:
+  Result<RespClient> connect_to_target();
   Status inherit_position();
 
   // Outside import mode, any client may have written the position.

@@ -24,17 +24,17 @@ std::string join_address(const std::string& host, const std::string& port) {
   return printable((host.find(':') == std::string::npos ? host : "[" + host + "]") + ":" + port);
 }
 
+// Valkey has another name for the field.
+std::string_view server_mode(std::string_view info) {
+  const std::string_view mode = info_field(info, "redis_mode");
+  return mode.empty() ? info_field(info, "server_mode") : mode;
+}
+
 // Sets `master` if the server is a replica.
 Status check_is_primary(std::string_view info, std::string& master) {
   const auto field = [info](std::string_view name) { return std::string(info_field(info, name)); };
-  const std::string mode = field(field("redis_mode").empty() ? "server_mode" : "redis_mode");
-  if (mode == "sentinel") {
+  if (server_mode(info) == "sentinel") {
     return Status::invalid("the source is a Sentinel; follow the master that it names");
-  }
-  if (mode == "cluster") {
-    return Status::invalid(
-        "a Redis Cluster cannot be followed; stop the writes, and copy each master without "
-        "--follow");
   }
   if (field("role") != "slave") return {};
   master = join_address(field("master_host"), field("master_port"));
@@ -81,6 +81,17 @@ Result<SourceState> parse_source_state(const std::string& info) {
 
 }  // namespace
 
+Status SourceState::check_slots(SlotRange expected) const {
+  const ClusterNode* const own = own_master(cluster);
+  if (own != nullptr && own->is_resharding) {
+    return Status::invalid("the source is moving a slot, so its keys may be on two masters");
+  }
+  const std::vector<SlotRange> slots = own != nullptr ? own->slots : std::vector{kAllSlots};
+  if (slots == std::vector{expected}) return {};
+  return Status::invalid("the source has slots " + list_slot_ranges(slots) +
+                         ", but the target has " + list_slot_ranges({&expected, 1}));
+}
+
 Result<RespValue> SourceControl::call(const std::vector<std::string_view>& words) {
   const bool was_connected = client_ != nullptr;
   if (!was_connected) {
@@ -113,7 +124,13 @@ Result<SourceState> SourceControl::state() {
   const Result<RespValue> info = call({"INFO"});
   if (!info.ok()) return info.status();
   if (Status usable = check_is_primary(info->text, master_); !usable.ok()) return usable;
-  return parse_source_state(info->text);
+  Result<SourceState> state = parse_source_state(info->text);
+  if (!state.ok() || server_mode(info->text) != "cluster") return state;
+  const Result<RespValue> nodes = call({"CLUSTER", "NODES"});
+  if (!nodes.ok()) return nodes.status();
+  state->cluster = parse_cluster_nodes(nodes->text);
+  if (own_master(state->cluster) != nullptr) return state;
+  return Status::unavailable("the source does not list itself in CLUSTER NODES");
 }
 
 Result<SourceState> SourceControl::any_state() {

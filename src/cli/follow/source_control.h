@@ -1,5 +1,5 @@
 // The ordinary commands that a live migration sends to its source, or to one of its replicas: INFO,
-// and CONFIG for the fence.
+// CLUSTER NODES, and CONFIG for the fence.
 //
 // Errors: kInvalid if trying again cannot help. Blocking; not thread-safe.
 #pragma once
@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "cli/client/resp_client.h"
+#include "cli/common/cluster_nodes.h"
 #include "cli/follow/write_settings.h"
 #include "ram/status.h"
 
@@ -36,7 +37,10 @@ struct SourceState {
   std::vector<std::string> replicas;     // HOST:PORT, as each one announces itself
   size_t loaders = 0;                    // replicas without a port: ram load, or another tool
   std::map<std::string, uint64_t> keys;  // of each database that has some
+  std::vector<ClusterNode> cluster;      // empty: the server is standalone
 
+  // Fails unless the server has exactly these slots, and is moving none.
+  Status check_slots(SlotRange expected) const;
   bool has_history(const std::string& other) const { return other == id || other == previous_id; }
 };
 
@@ -50,11 +54,11 @@ class SourceControl {
       : address_(std::move(address)), connect_(std::move(connect)), timeout_(timeout) {}
 
   const std::string& address() const { return address_; }
-  // Fails unless the server is a standalone master.
+  // Fails unless the server is a master.
   Result<SourceState> state();
   // HOST:PORT, if the last state() has failed because the server is a replica. Otherwise empty.
   const std::string& master() const { return master_; }
-  // As state(), for a server in any role.
+  // As state(), for a server in any role, and without `cluster`.
   Result<SourceState> any_state();
   // A new connection, which is ready for PSYNC.
   Result<Connection> connect_as_replica() const;

@@ -135,6 +135,42 @@ Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
   return parts;
 }
 
+// The ids of the masters. The backup writes each field of a node on a line of its own.
+std::vector<std::string> masters_of_backup(const std::string& text) {
+  std::vector<std::string> ids;
+  std::istringstream words(text);
+  std::string id;
+  for (std::string word, before; words >> word; before = word) {
+    if (before == "\"name\":") id = word.substr(1, word.find('"', 1) - 1);
+    if (before == "\"replicate\":" && word == "null,") ids.push_back(id);
+  }
+  return ids;
+}
+
+// Files of an earlier backup may remain in the directory, so only the list says which ones count.
+Result<std::vector<fs::path>> read_cluster_backup(const fs::path& list) {
+  const Result<std::string> text = read_text_file(list, kManifestBytesMax);
+  if (!text.ok()) return Status::invalid("nodes.json " + text.status().message());
+  const std::vector<std::string> masters = masters_of_backup(*text);
+  if (masters.empty() || !text->substr(0, text->find_last_not_of("\r\n") + 1).ends_with("\n]")) {
+    return Status::invalid("nodes.json is truncated, or not from --cluster backup; load each file");
+  }
+  const Result<std::vector<fs::path>> entries = entries_of(list.parent_path());
+  if (!entries.ok()) return entries.status();
+  std::vector<fs::path> parts;
+  for (const std::string& id : masters) {
+    const size_t before = parts.size();
+    std::ranges::copy_if(*entries, std::back_inserter(parts), [&id](const fs::path& entry) {
+      return entry.string().ends_with("-" + id + ".rdb");
+    });
+    if (parts.size() == before + 1) continue;
+    return Status::invalid(
+        "this backup has " + std::to_string(parts.size() - before) + " RDB files of the master " +
+        printable(id) + ", and needs one; take it again in an empty directory, or load each file");
+  }
+  return parts;
+}
+
 // Other programs also put a FILE.manifest beside a FILE.
 bool is_aof_manifest(const fs::path& path) {
   const Result<std::string> text = read_text_file(path, kManifestBytesMax);
@@ -185,6 +221,9 @@ Result<std::vector<fs::path>> find_aof_parts(const fs::path& path) {
   if (!fs::exists(path, ignored)) return std::vector<fs::path>();
   if (fs::is_directory(path, ignored)) {
     const Result<fs::path> manifest = manifest_in(path);
+    if (const fs::path list = path / "nodes.json"; !manifest.ok() && fs::exists(list, ignored)) {
+      return read_cluster_backup(list);
+    }
     if (!manifest.ok()) return manifest.status();
     return read_manifest(*manifest);
   }

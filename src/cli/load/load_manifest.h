@@ -1,5 +1,6 @@
 // Finds the parts of a multi-part append-only file, as Redis 7 and Valkey write it: a directory
-// with NAME.manifest, which lists one base file and the incremental files that follow it.
+// with NAME.manifest, which lists one base file and the incremental files that follow it. Likewise
+// for a directory of `redis-cli --cluster backup`, with nodes.json and an RDB file for each master.
 //
 // Thread-safe.
 #pragma once
