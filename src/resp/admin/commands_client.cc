@@ -293,11 +293,16 @@ void client_kill(ControlCall& call, Reply& reply) {
   const bool kills_self = !filter.skip_me && filter.matches(*self);
   const auto kill_others = [filter, own_id = self->client().id](Front& front) {
     uint64_t killed = 0;
-    front.for_each_connection([&](Connection& connection) {
+    const auto kill = [&](Connection& connection) {
       if (connection.client().id == own_id || !filter.matches(connection)) return;
       connection.kill();
       ++killed;
-    });
+    };
+    if (!filter.id) {
+      front.for_each_connection(kill);
+    } else if (Connection* const connection = front.find(*filter.id)) {
+      kill(*connection);
+    }
     return killed;
   };
   ask_every_front(call, reply, kill_others, [=](const std::vector<uint64_t>& fronts, Reply& to) {
@@ -349,7 +354,7 @@ const Command kRows[] = {
     row("client|kill",
         "address:port | [ID id] [ADDR address:port] [LADDR address:port] "
         "[TYPE type] [USER name] [SKIPME yes|no] [MAXAGE seconds]",
-        -3, kAboutUs | kAdmin, "O(n), n: connections",
+        -3, kAboutUs | kAdmin, "O(n), n: connections; O(log n) with ID",
         "Closes the connections of this node that match all filters. MAXAGE matches those that are "
         "at least that old.",
         "OK or an error for the first form, otherwise an integer: how many were closed",

@@ -12,7 +12,7 @@ namespace {
 // The approximate size of an entry without its name and clients.
 constexpr size_t kEntryBytes = 200;
 // A key with more readers is evicted, because most of them have disconnected.
-constexpr size_t kReadersMax = 4 * kClientsMax;
+constexpr size_t kReadersMax = 4 * kClientsDefault;
 
 }  // namespace
 

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <functional>
 #include <optional>
 #include <string>
@@ -49,9 +50,18 @@ class BlockedCommand {
   // `timeout` is the command's own, or empty if it has none.
   explicit BlockedCommand(Handlers handlers, std::optional<Duration> timeout = std::nullopt)
       : handlers_(std::move(handlers)), is_short_(timeout && *timeout <= kShortTimeout) {}
-  ~BlockedCommand() { handlers_.cancel(); }
+  ~BlockedCommand() {
+    if (count_ != nullptr) --*count_;
+    handlers_.cancel();
+  }
   BlockedCommand(const BlockedCommand&) = delete;
   BlockedCommand& operator=(const BlockedCommand&) = delete;
+
+  // Adds one to `count` for as long as this exists. At most once; `count` outlives this.
+  void count_in(size_t& count) {
+    count_ = &count;
+    ++count;
+  }
 
   bool waits_for_keys() const { return handlers_.request != nullptr; }
   // Requires: waits_for_keys().
@@ -70,6 +80,7 @@ class BlockedCommand {
   const Handlers handlers_;
   const bool is_short_;
   Instant deadline_ = kNever;
+  size_t* count_ = nullptr;
 };
 
 }  // namespace ram::resp

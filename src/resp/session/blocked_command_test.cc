@@ -44,6 +44,29 @@ TEST_F(BlockedCommandTest, AnUnboundedWaitIsCancelledWithAllBehindIt) {
   EXPECT_EQ(say(two, "GET a"), "$-1");
 }
 
+TEST_F(BlockedCommandTest, BlockedClientsAreCountedUntilTheyAreServedUnblockedOrGone) {
+  TestClient& unblocked = connect();
+  for (TestClient* client : {&one, &unblocked, &connect()}) say(*client, "BLPOP q 0");
+  EXPECT_EQ(front_->report().blocked_clients, 3U);
+  say(two, "RPUSH q a");
+  EXPECT_EQ(front_->report().blocked_clients, 2U);
+  say(two, "CLIENT UNBLOCK " + std::to_string(unblocked.connection.client().id));
+  EXPECT_EQ(front_->report().blocked_clients, 1U);
+  clients_.pop_back();
+  EXPECT_EQ(front_->report().blocked_clients, 0U);
+}
+
+TEST_F(BlockedCommandTest, TheBuffersOfClientsAreMeasuredInEachSweep) {
+  one.wire.reads = false;
+  EXPECT_EQ(say(one, "PING"), "+PONG");
+  ask(two, "GET a");
+  front_->sweep();
+  const FrontReport report = front_->report();
+  EXPECT_EQ(report.output_bytes_max, 7U);
+  EXPECT_EQ(report.input_bytes_max, 5U);
+  EXPECT_EQ(report.buffered_bytes, 12U);
+}
+
 TEST_F(BlockedCommandTest, AWaitThatEndsSoonIsAnswered) {
   send_and_end("WAIT 2 0\r\nSET a 1\r\n");
   settle();

@@ -287,7 +287,15 @@ void Front::sweep() {
   acl_.begin_turn();
   if (!options_.shard.empty()) shard_router_.refresh();
   recheck_rights();
-  for (const auto& [id, connection] : connections_) connection->sweep(now);
+  buffers_ = {};
+  for (const auto& [id, connection] : connections_) {
+    connection->sweep(now);
+    const uint64_t input = connection->input_bytes();
+    const uint64_t output = connection->output_bytes();
+    buffers_.total += input + output;
+    buffers_.input_max = std::max(buffers_.input_max, input);
+    buffers_.output_max = std::max(buffers_.output_max, output);
+  }
   output_budget_.sweep();
   if (quorum_.is_cut_off()) {
     watchers_.dismiss_all(kWhyCutOff);
@@ -361,14 +369,10 @@ FrontReport Front::report(FrontReport::Detail detail) const {
   report.tracked_keys = tracking_->keys().size();
   report.waiting_commands = calls_.waiting_commands();
   report.unread_bytes = output_budget_.unread_bytes();
-  for (const auto& [id, connection] : connections_) {
-    const uint64_t input = connection->input_bytes();
-    const uint64_t output = connection->output_bytes();
-    report.buffered_bytes += input + output;
-    report.input_bytes_max = std::max(report.input_bytes_max, input);
-    report.output_bytes_max = std::max(report.output_bytes_max, output);
-    if (connection->is_blocked()) ++report.blocked_clients;
-  }
+  report.blocked_clients = blocked_clients_;
+  report.buffered_bytes = buffers_.total;
+  report.input_bytes_max = buffers_.input_max;
+  report.output_bytes_max = buffers_.output_max;
   return report;
 }
 

@@ -107,6 +107,8 @@ class Front {
   const FrontStats& stats() const { return stats_; }
   CommandStats& command_stats() { return command_stats_; }
   const CommandStats& command_stats() const { return command_stats_; }
+  size_t& blocked_clients() { return blocked_clients_; }
+  // Visits no connection. The sizes of their buffers are those of the last sweep().
   FrontReport report(FrontReport::Detail detail = FrontReport::Detail::kTotals) const;
   void reset_stats();
 
@@ -138,6 +140,12 @@ class Front {
   struct IntervalCounts {
     CommandCounts commands;
     uint64_t refused_writes = 0;
+  };
+
+  struct BufferSizes {
+    uint64_t total = 0;
+    uint64_t input_max = 0;
+    uint64_t output_max = 0;
   };
 
   void adopt_options();
@@ -187,6 +195,8 @@ class Front {
   QuorumCheck quorum_;
   OutputBudget output_budget_;
 
+  size_t blocked_clients_ = 0;
+  BufferSizes buffers_;
   FrontStats stats_;
   CommandStats command_stats_;
   IntervalCounts counted_;  // the totals at the last take_interval()

@@ -55,7 +55,7 @@ void Pipeline::skip_answered(size_t bytes) {
   context_.version = client_.version;
   context_.reads = client_.reads;
   context_.no_touch = client_.no_touch;
-  context_.is_shard = is_shard_;
+  context_.is_shard = is_shard_ && !client_.is_restoring;  // which needs no served slot
   context_.is_redis_cluster = options.redis_cluster;
   context_.user_name = connection_.login().claimed().name;
   context_.owner = connection_.owner();
@@ -63,6 +63,11 @@ void Pipeline::skip_answered(size_t bytes) {
   context_.keys_per_turn = options.keys_per_turn;
   context_.turn_bytes_max = options.turn_bytes_max;
   is_context_stale_ = false;
+}
+
+void Pipeline::block(std::unique_ptr<BlockedCommand> command) {
+  command->count_in(front_.blocked_clients());
+  blocked_ = std::move(command);
 }
 
 void Pipeline::cancel_blocked() {

@@ -94,7 +94,7 @@ class Pipeline {
   bool has_answered(uint64_t number) const { return number <= done_; }
 
   // For the handler of a call that may wait without a bound, before it returns.
-  void block(std::unique_ptr<BlockedCommand> command) { blocked_ = std::move(command); }
+  void block(std::unique_ptr<BlockedCommand> command);
   // Null: the first command is not blocked.
   BlockedCommand* blocked() { return blocked_.get(); }
   bool is_blocked() const { return blocked_ != nullptr; }
