@@ -17,8 +17,8 @@ ram_layer(NAME sim
           workloads/ranges.cc workloads/series.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
           shards/cluster_clients.cc shards/deployment.cc shards/shard_disasters.cc
-          shards/shard_operator.cc shards/shard_run.cc shards/slot_history.cc
-          shards/split_strikes.cc
+          shards/shard_operator.cc shards/shard_rescue.cc shards/shard_run.cc
+          shards/shard_tools.cc shards/slot_history.cc shards/split_strikes.cc
           checkers/false_alarms.cc
           operator/advice.cc operator/fleet.cc operator/mistakes_of_disks.cc
           operator/mistakes_of_nodes.cc operator/operator.cc operator/operator_run.cc
@@ -43,4 +43,5 @@ ram_test(NAME sim
           plays/life_cycle_test.cc plays/fixed_options_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc plays/restarted_users_test.cc
+          plays/subscriber_counts_test.cc
   DEPENDS sim)

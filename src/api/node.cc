@@ -305,6 +305,10 @@ void Node::subscribed(
   if (!inside_->home.is_elsewhere()) inside_->runtime->audience().for_each(kind, each);
 }
 
+size_t subscribed_patterns(const Node& node) {
+  return TableAccess::inside(node).runtime->audience().patterns();
+}
+
 // ---- reads ----
 
 Moment Node::moment() const {

@@ -90,6 +90,9 @@ RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
                                                         std::string_view table,
                                                         std::string_view key);
 
+// The number of names that Node::subscribed() would list for patterns. Cost: O(1).
+RAM_EXPORT size_t subscribed_patterns(const Node& node);
+
 // ---- writes ----
 
 // A CommitSink that also derives from this gets a long first answer without a copy.
@@ -135,9 +138,22 @@ class RAM_EXPORT StagedParts {
   static Result<BatchResult> add(Attempt& attempt, Batch part, bool is_visible);
 
   // Returns the parts, and adds the removal of their keys to `cleanup`. Each has some of the
-  // attempt's guards, so that a conflict shows early.
-  static std::vector<Batch> batches(const Attempt& attempt, Batch& cleanup);
+  // attempt's guards, so that a conflict shows early. The attempt gives up each part as it is
+  // converted. Requires: it is only destroyed afterwards.
+  static std::vector<Batch> batches(Attempt& attempt, Batch& cleanup);
 };
+
+// ---- memory ----
+
+struct CompactionFigures {
+  bool is_running = false;   // or about to start
+  uint64_t spare_bytes = 0;  // that a pass can return to the system, as of the last heartbeat
+  uint64_t moved_blocks = 0;
+  uint64_t longest_step_us = 0;  // in CPU time
+};
+RAM_EXPORT CompactionFigures compaction_figures(const Node& node);
+// Starts a pass now, or after the one that is running. Does not block.
+RAM_EXPORT void request_compaction(const Node& node);
 
 // ---- life ----
 

@@ -127,14 +127,10 @@ inline constexpr size_t kErrandsMax = 64;
 // Listeners to the events of one node; with each heartbeat all of them are told, on the node's
 // thread. Then: kOverloaded.
 inline constexpr size_t kListenersMax = 64;
-// What the subscriptions at one node take, about: some 100 000 of them, each to a name of its own.
-// Then: kOverloaded.
-inline constexpr size_t kSubscriptionBytesMax = size_t{64} << 20;
-// What the watches at one node take, about, in the same way.
-inline constexpr size_t kWatchesBytesMax = size_t{64} << 20;
-// The least that may be kept for them. Less is a unit that was forgotten.
+// Subscriptions and watches: listener_limit.h.
+// The least history that may be kept for watches. Less is a unit that was forgotten.
 inline constexpr size_t kWatchHistoryBytesMin = size_t{1} << 20;
-// Of these names others are told so much at once, between what else nodes have to say.
+// Subscriber counts are sent in steps of this size, so that other messages do not wait long.
 inline constexpr size_t kHeadcountBytes = size_t{16} << 10;
 // Records that a leader holds back while it hands over. What comes beyond is sent again by its
 // origin.
@@ -158,8 +154,8 @@ inline constexpr size_t kFenceRoundsMax = 8;
 // again.
 inline constexpr ptrdiff_t kRemovalNoticesMax = 8;
 
-// Redis clients.
-inline constexpr size_t kClientsMax = 10'000;
+// Redis clients. The limit on open files is the only bound on --max-clients.
+inline constexpr size_t kClientsDefault = 10'000;
 // Of those that are one too many, while they read why. Beyond: closed without a word.
 inline constexpr size_t kClientsRejectedMax = 256;
 // Names that clients give themselves and their libraries.

@@ -99,6 +99,8 @@ struct Timeouts {
   Duration key_order_report_lifetime = 2 * failover_after;
   // A bootstrap counts an address as dead after this long, or after kAddressDeadAfter if longer.
   Duration dead_address = 4 * failover_after;
+  // Another shard counts as silent after this long without its hint, which allows for its election.
+  Duration shard_silence = std::max<Duration>(4 * failover_after, std::chrono::seconds(5));
   // A standby that never caught up, and is silent for this long, will not return under its id.
   Duration lost_joiner = 60 * failover_after;
   // A voter loses its vote after `elections` election timeouts of silence. The cap moves a vote
@@ -115,8 +117,10 @@ struct Timeouts {
   Duration resend_records = failover_after;
   // The default timeout of a Redis command outlasts a failover.
   Duration client_request = 3 * failover_after;
-  // A subscription is confirmed after this long, even if a member has not counted it.
+  // A subscription is confirmed without a member that has not answered for the first time, or has
+  // not caught up within the second.
   Duration subscription = failover_after;
+  Duration subscription_max = 60 * failover_after;
   // A reservation that is not renewed ends. This is well below resend_records, because the leader
   // holds records.
   Duration reservation = failover_after / 2;

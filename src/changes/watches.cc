@@ -6,6 +6,7 @@
 
 #include "base/home_process.h"
 #include "base/limits.h"
+#include "base/listener_limit.h"
 #include "ram/detail.h"
 
 namespace ram::changes {
@@ -193,10 +194,7 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
   const size_t bytes = bytes_of(ear->topic);
   {
     const std::lock_guard lock(mutex_);
-    if (bytes_ + bytes > kWatchesBytesMax) {
-      return Status::overloaded("this node has reached its limit for watches, " +
-                                std::to_string(kWatchesBytesMax >> 20) + " MiB");
-    }
+    if (bytes_ + bytes > listener_bytes_max(memory_limit_)) return too_many_listeners("watches");
     // Before: what is added from there on is rung for.
     listed_.fetch_add(1);
     const Result<History::Start> start = history_.find(after);

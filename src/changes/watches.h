@@ -37,6 +37,9 @@ class Watches : public std::enable_shared_from_this<Watches> {
   // Errors: as History::find(); kInvalid, a name is too long; kOverloaded, there are too many.
   Result<Watch> watch(Topic topic, const std::optional<Place>& after, Listener listener);
 
+  // See base/listener_limit.h. Existing watches stay.
+  void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
+
   // As Detail::defer_values().
   static void defer_values(Watch& watch);
 
@@ -68,6 +71,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
   std::atomic<uint32_t> rung_{0};
   std::atomic<bool> stopped_{false};
   std::atomic<size_t> listed_{0};
+  std::atomic<size_t> memory_limit_{0};
 
   mutable std::mutex mutex_;
   size_t bytes_ = 0;  // of all that are listed, about

@@ -189,6 +189,9 @@ TEST_F(WatchesTest, TheirNumberIsBounded) {
     all.push_back(*std::move(made));
   }
   EXPECT_GT(all.size(), 900U);
+  watches->set_memory_limit(size_t{1} << 30);
+  EXPECT_TRUE(watches->watch({"t", key}, {}, listener("")).ok());
+  watches->set_memory_limit(0);
   all.pop_back();
   EXPECT_TRUE(watches->watch({"t", key}, {}, listener("")).ok());
   EXPECT_EQ(watches->watch({"t", key + "k"}, {}, listener("")).status().code(), Code::kInvalid);

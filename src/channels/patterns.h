@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "channels/subscriber_count.h"
+#include "channels/topic.h"
 
 namespace ram::channels {
 

@@ -1,106 +1,132 @@
 #include "channels/subscriber_count.h"
 
-#include <algorithm>
-
-#include "base/random.h"
+#include <iterator>
+#include <string>
 
 namespace ram::channels {
 namespace {
 
-// Of one bucket others are told so much: names that were made to meet there must not hold up what
-// else nodes have to say to each other.
-constexpr size_t kBucketBytesMax = size_t{32} << 10;
-// A name's share of a message beside its own bytes, at most.
-constexpr size_t kNameHeadBytes = 16;
-
-const SubscriberCount::Bucket kEmpty;
-
-uint64_t hash_of(std::string_view name) {
-  uint64_t hash = name.size();
-  for (const char letter : name) {
-    hash = (hash ^ static_cast<unsigned char>(letter)) * uint64_t{0x100000001b3};
-  }
-  return mix64(hash);
+// About what a topic and its count take in an update.
+size_t update_bytes(std::string_view name) {
+  return name.size() + 8;
 }
 
 }  // namespace
 
-size_t SubscriberCount::bucket_of(TopicView topic) {
-  const uint64_t hash = hash_of(topic.name);
-  if (topic.kind == ChannelKind::kPattern) return hash % kPatternBuckets;
-  return kPatternBuckets + hash % (kBuckets - kPatternBuckets);
+// ---- this node's counts ----
+
+void SubscriberCount::add(TopicView topic, uint64_t more) {
+  if (more == 0) return;
+  add_to(totals_[static_cast<size_t>(topic.kind)], topic, more);
+  if (buckets_) buckets_->add(topic, more);
+  const size_t topics_before = own_.size();
+  add_to(own_, topic, more);
+  own_bytes_ += (own_.size() - topics_before) * update_bytes(topic.name);  // wraps for a removal
+
+  ++last_;
+  log_.push_back({topic.kind, std::string(topic.name)});
+  log_bytes_ += update_bytes(topic.name);
+  for (; log_bytes_ > own_bytes_; log_.pop_front()) log_bytes_ -= update_bytes(log_.front().name);
 }
 
-SubscriberCount::Slot& SubscriberCount::slot(size_t number) {
-  if (slots_.empty()) slots_.resize(kBuckets);
-  return slots_[number];
-}
-
-const SubscriberCount::Bucket& SubscriberCount::bucket(size_t number) const {
-  return slots_.empty() ? kEmpty : slots_[number].names;
-}
-
-uint64_t SubscriberCount::count(TopicView topic) const {
-  if (slots_.empty()) return 0;
-  const Bucket& names = slots_[bucket_of(topic)].names;
-  const auto found = names.find(topic);
-  return found == names.end() ? 0 : found->second;
-}
-
-void SubscriberCount::set(TopicView topic, uint64_t count) {
-  Slot& slot = this->slot(bucket_of(topic));
-  const auto found = slot.names.find(topic);
-  if (found == slot.names.end()) {
-    if (count == 0) return;
-    slot.names.emplace(Topic{topic.kind, std::string(topic.name)}, count);
-  } else if (count == 0) {
-    slot.names.erase(found);
-  } else {
-    found->second = count;
+CountUpdate SubscriberCount::update(const CountPosition& from, size_t bytes_max) const {
+  CountUpdate update{.from = from, .to = {from.change}};
+  uint64_t& change = update.to.change;
+  const uint64_t dropped = last_ - log_.size();
+  if (change == 0 || change < dropped || change > last_) {
+    update.begins_transfer = true;
+    change = last_;
   }
-  slot.changed = ++last_;
+  for (size_t bytes = 0; change < last_ && bytes < bytes_max; ++change) {
+    const Topic& topic = log_[change - dropped];
+    update.counts.emplace(topic, count_in(own_, view_of(topic)));
+    bytes += update_bytes(topic.name);
+  }
+  if (!update.begins_transfer && !from.next) return update;
+
+  auto at = update.begins_transfer ? own_.begin() : own_.lower_bound(*from.next);
+  for (size_t bytes = 0; at != own_.end() && bytes < bytes_max; ++at) {
+    update.counts.insert(*at);
+    bytes += update_bytes(at->first.name);
+  }
+  if (at != own_.end()) update.to.next = at->first;
+  return update;
 }
 
-void SubscriberCount::clear() {
-  for (Slot& slot : slots_) {
-    if (slot.names.empty()) continue;
-    slot.names.clear();
-    slot.changed = ++last_;
-  }
+// ---- another member's counts ----
+
+void SubscriberCount::set(Member& member, TopicView topic, uint64_t count) {
+  const uint64_t more = count - count_in(member.counts, topic);
+  if (more == 0) return;
+  add_to(totals_[static_cast<size_t>(topic.kind)], topic, more);
+  add_to(member.counts, topic, more);
 }
 
-SubscriberCount::News SubscriberCount::news(uint64_t after, size_t bytes_max) const {
-  News news{.after = after, .up_to = last_, .last = last_, .buckets = {}};
-  std::vector<uint32_t> changed;
-  for (uint32_t number = 0; number < slots_.size() && after < last_; ++number) {
-    if (slots_[number].changed > after) changed.push_back(number);
-  }
-  std::ranges::sort(changed, {}, [this](uint32_t number) { return slots_[number].changed; });
-  size_t bytes = 0;
-  for (const uint32_t number : changed) {
-    if (bytes >= bytes_max) {
-      news.up_to = slots_[news.buckets.back().first].changed;
-      break;
+void SubscriberCount::apply(NodeId member, const CountUpdate& update) {
+  Member& theirs = members_[member];
+  if (update.from != theirs.position) return;
+  theirs.position = update.to;
+  theirs.buckets.reset();
+  for (const auto& [topic, count] : update.counts) set(theirs, view_of(topic), count);
+  if (!update.begins_transfer && !update.from.next) return;
+
+  // The update has all topics of its range, so the others there are gone.
+  Counts& counts = theirs.counts;
+  auto at = update.begins_transfer ? counts.begin() : counts.lower_bound(*update.from.next);
+  for (size_t removed = 0; at != counts.end();) {
+    const Topic& topic = (at++)->first;
+    if (update.to.next && !TopicOrder()(topic, *update.to.next)) return;
+    if (update.counts.contains(topic)) continue;
+    if (removed++ == kRemovalsPerStep) {
+      theirs.position.next = topic;
+      return;
     }
-    Bucket& told = news.buckets.emplace_back(number, Bucket()).second;
-    size_t in_bucket = 0;
-    for (const auto& [topic, count] : slots_[number].names) {
-      const size_t more = topic.name.size() + kNameHeadBytes;
-      if (in_bucket + more > kBucketBytesMax) continue;
-      in_bucket += more;
-      told.emplace_hint(told.end(), topic, count);
-    }
-    bytes += in_bucket + kNameHeadBytes;
+    set(theirs, view_of(topic), 0);
   }
-  return news;
 }
 
-void SubscriberCount::hear(News news) {
-  if (news.after > last_ || news.up_to <= last_) return;
-  for (std::pair<uint32_t, Bucket>& told : news.buckets) {
-    slot(told.first).names = std::move(told.second);
+CountPosition SubscriberCount::position(NodeId member) const {
+  const auto found = members_.find(member);
+  return found == members_.end() ? CountPosition() : found->second.position;
+}
+
+void SubscriberCount::forget(NodeId member) {
+  Member& theirs = members_[member];
+  theirs.position = {};
+  theirs.buckets.reset();
+}
+
+bool SubscriberCount::remove_forgotten() {
+  size_t left = kRemovalsPerStep;
+  for (auto at = members_.begin(); at != members_.end();) {
+    Member& theirs = at->second;
+    const bool is_forgotten = theirs.position.change == 0 && !theirs.buckets;
+    for (; is_forgotten && left > 0 && !theirs.counts.empty(); --left) {
+      set(theirs, view_of(theirs.counts.begin()->first), 0);
+    }
+    at = is_forgotten && theirs.counts.empty() ? members_.erase(at) : std::next(at);
   }
-  last_ = news.up_to;
+  return left == 0;
+}
+
+// ---- below level 4 ----
+
+void SubscriberCount::use_buckets(bool uses) {
+  buckets_.reset();
+  if (!uses) return;
+  buckets_.emplace();
+  for (const auto& [topic, count] : own_) buckets_->add(view_of(topic), count);
+}
+
+uint64_t SubscriberCount::apply(NodeId member, const BucketCounts::News& news) {
+  Member& theirs = members_[member];
+  if (!theirs.buckets) {
+    // The member has gone on to level 4, or what was forgotten of it is still being removed.
+    if (theirs.position.change != 0 || !theirs.counts.empty()) return 0;
+    theirs.buckets.emplace();
+  }
+  theirs.buckets->apply(news, [&](TopicView topic, uint64_t count) { set(theirs, topic, count); });
+  return theirs.buckets->last();
 }
 
 }  // namespace ram::channels

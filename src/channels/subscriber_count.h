@@ -1,84 +1,99 @@
-// How many subscribe to what at one node; and what others have heard of it.
+// How many subscribe to each topic at this node, at each other member, and in total.
 //
-// Names stand in buckets, and a bucket has the number of its last change. So whoever has heard all
-// up to some number lacks the buckets above it and nothing else, whatever was lost on the way; and
-// a name that is gone leaves no trace.
+// A node numbers the changes of its own counts, and keeps the latest in a log. A member that needs
+// older ones gets a transfer of all counts instead, in the order of the topics and in steps. The
+// log is as large as the counts, so a transfer costs no more than the changes that it replaces.
+//
+// An update moves its receiver from one position to another, and applies at no other position. So
+// updates may be lost, repeated or reordered. A step of a transfer replaces only its own range of
+// topics, so the receiver keeps counting the rest. docs/formats/peer.md has the rules.
 //
 // Not thread-safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <map>
-#include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
+#include <optional>
 
-#include "ram/message.h"
+#include "base/ids.h"
+#include "channels/bucket_counts.h"
+#include "channels/topic.h"
 
 namespace ram::channels {
 
-// What somebody subscribes to; its name is a view in look-ups.
-template <class Text>
-struct BasicTopic {
-  ChannelKind kind = ChannelKind::kPlain;
-  Text name;
-};
-using Topic = BasicTopic<std::string>;
-using TopicView = BasicTopic<std::string_view>;
+// How much a receiver has of one sender's counts.
+struct CountPosition {
+  uint64_t change = 0;             // all changes up to this number; 0: nothing
+  std::optional<Topic> next = {};  // during a transfer: the first topic that it has not reached
 
-struct TopicOrder {
-  using is_transparent = void;
-  template <class A, class B>
-  bool operator()(const BasicTopic<A>& a, const BasicTopic<B>& b) const {
-    if (a.kind != b.kind) return a.kind < b.kind;
-    return std::string_view(a.name) < std::string_view(b.name);
-  }
+  bool has(uint64_t wanted) const { return change >= wanted && !next; }
+  bool operator==(const CountPosition&) const = default;
+};
+
+struct CountUpdate {
+  CountPosition from;
+  CountPosition to;
+  bool begins_transfer = false;
+  Counts counts = {};  // the current ones, of the changed topics and of the transferred range
 };
 
 class SubscriberCount {
  public:
-  // The first kPatternBuckets are for patterns: they are looked through for each message.
-  static constexpr size_t kPatternBuckets = 16;
-  static constexpr size_t kBuckets = 1'024;
-  using Bucket = std::map<Topic, uint64_t, TopicOrder>;
+  // The most topics of a member that one call removes.
+  static constexpr size_t kRemovalsPerStep = 2'048;
 
-  // The buckets that changed after `after`, whole, up to number `up_to`. `last`: of the latest
-  // change; if it is higher there is more to be told.
-  struct News {
-    uint64_t after = 0;
-    uint64_t up_to = 0;
-    uint64_t last = 0;
-    std::vector<std::pair<uint32_t, Bucket>> buckets;
-  };
+  // Of all nodes together.
+  const Counts& totals(ChannelKind kind) const { return totals_[static_cast<size_t>(kind)]; }
 
-  // At the node itself.
-  void set(TopicView topic, uint64_t count);
-  void clear();
-  News news(uint64_t after, size_t bytes_max) const;
+  // ---- this node's counts ----
 
-  // Elsewhere: what is old, or comes too early, changes nothing.
-  void hear(News news);
+  // `more` is as for add_to().
+  void add(TopicView topic, uint64_t more);
+  // The number of the latest change; 0: nobody has ever subscribed.
+  uint64_t last() const { return buckets_ ? buckets_->last() : last_; }
+  // About `bytes_max` of changes, and as much of a transfer. Requires: last() > 0, and no buckets.
+  CountUpdate update(const CountPosition& from, size_t bytes_max) const;
 
-  // Of its latest change; up to where all was heard. 0: nobody ever subscribed.
-  uint64_t last() const { return last_; }
-  uint64_t count(TopicView topic) const;
-  // Requires: number < kBuckets.
-  const Bucket& bucket(size_t number) const;
+  // ---- another member's counts ----
 
-  static size_t bucket_of(TopicView topic);
+  void apply(NodeId member, const CountUpdate& update);
+  CountPosition position(NodeId member) const;
+  // Its subscribers count until remove_forgotten() has removed them.
+  void forget(NodeId member);
+  // Takes one step. True: there may be more to remove.
+  bool remove_forgotten();
+
+  // ---- below level 4 ----
+
+  // While they are in use, last() has the numbers of the buckets.
+  void use_buckets(bool uses);
+  // Requires: they are in use.
+  const BucketCounts& buckets() const { return *buckets_; }
+  // Returns the number up to which this node has the member's buckets.
+  uint64_t apply(NodeId member, const BucketCounts::News& news);
 
  private:
-  struct Slot {
-    Bucket names;
-    uint64_t changed = 0;
+  struct Member {
+    Counts counts;
+    CountPosition position;
+    std::optional<BucketCounts> buckets;  // the same counts, if they came in that form
   };
 
-  Slot& slot(size_t number);
+  // `topic` may be a view of the entry that this removes.
+  void set(Member& member, TopicView topic, uint64_t count);
 
-  std::vector<Slot> slots_;  // none until somebody subscribes
+  std::array<Counts, 3> totals_;  // by kind
+  std::map<NodeId, Member> members_;
+
+  Counts own_;
+  std::deque<Topic> log_;  // the topics of the latest changes; the last has the number last_
   uint64_t last_ = 0;
+  size_t own_bytes_ = 0;
+  size_t log_bytes_ = 0;
+  std::optional<BucketCounts> buckets_;
 };
 
 }  // namespace ram::channels

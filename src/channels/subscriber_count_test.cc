@@ -1,6 +1,7 @@
 #include "channels/subscriber_count.h"
 
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -9,84 +10,126 @@
 namespace ram::channels {
 namespace {
 
-constexpr size_t kAll = size_t{1} << 30;
+class CountUpdates : public ::testing::Test {
+ protected:
+  static constexpr NodeId kSender{7};
+  static constexpr size_t kStepBytes = 100;
 
-// Every name with its count.
-std::string text_of(const SubscriberCount& headcount) {
-  std::map<std::string, uint64_t> all;
-  for (size_t number = 0; number < SubscriberCount::kBuckets; ++number) {
-    for (const auto& [topic, count] : headcount.bucket(number)) {
-      all[std::to_string(static_cast<int>(topic.kind)) + topic.name] = count;
+  static Counts all_of(const SubscriberCount& counts) {
+    Counts all;
+    for (const auto kind : {ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded}) {
+      all.insert(counts.totals(kind).begin(), counts.totals(kind).end());
     }
+    return all;
   }
-  std::string text;
-  for (const auto& [name, count] : all) text += name + "=" + std::to_string(count) + " ";
-  return text;
+  void set(const std::string& name, uint64_t count, ChannelKind kind = ChannelKind::kPlain) {
+    sender_.add({kind, name}, count - count_in(sender_.totals(kind), {kind, name}));
+  }
+  void set_many(const std::string& prefix, size_t names, uint64_t count) {
+    for (size_t i = 0; i < names; ++i) set(prefix + std::to_string(i), count);
+  }
+  size_t channels() const { return receiver_.totals(ChannelKind::kPlain).size(); }
+  CountUpdate next() const { return sender_.update(receiver_.position(kSender), kStepBytes); }
+  bool is_current() const { return receiver_.position(kSender).has(sender_.last()); }
+  void catch_up() {
+    for (int steps = 0; steps < 10'000 && !is_current(); ++steps) receiver_.apply(kSender, next());
+    EXPECT_TRUE(is_current() && all_of(receiver_) == all_of(sender_)) << "the counts differ";
+  }
+
+  SubscriberCount sender_;
+  SubscriberCount receiver_;
+};
+
+TEST_F(CountUpdates, AChangeAmongManyIsSentAlone) {
+  set_many("room:", 1'000, 1);
+  catch_up();
+  set("room:5", 0);
+  set("room:5", 4, ChannelKind::kPattern);
+  const Counts changed{{{ChannelKind::kPlain, "room:5"}, 0},
+                       {{ChannelKind::kPattern, "room:5"}, 4}};
+  EXPECT_EQ(next().counts, changed);
+  catch_up();
 }
 
-TEST(SubscriberCount, KindsAreApart) {
-  SubscriberCount counts;
-  counts.set({ChannelKind::kPlain, "a"}, 2);
-  counts.set({ChannelKind::kSharded, "a"}, 3);
-  counts.set({ChannelKind::kPattern, "a"}, 4);
-  EXPECT_EQ(text_of(counts), "0a=2 1a=4 2a=3 ");
-  EXPECT_EQ(counts.count({ChannelKind::kSharded, "a"}), 3U);
-  counts.set({ChannelKind::kSharded, "a"}, 0);
-  EXPECT_EQ(counts.count({ChannelKind::kSharded, "a"}), 0U);
-  counts.clear();
-  EXPECT_EQ(text_of(counts), "");
+TEST_F(CountUpdates, ATransferAfterAGapKeepsCountingWhatStays) {
+  set_many("gone:", 100, 1);
+  set_many("stays:", 100, 1);
+  catch_up();
+  set_many("gone:", 100, 0);
+  set_many("new:", 100, 1);
+  set_many("new:", 100, 2);
+  for (int steps = 0; steps < 100 && !is_current(); ++steps) {
+    EXPECT_LE(next().counts.size(), kStepBytes / 8);
+    receiver_.apply(kSender, next());
+    EXPECT_EQ(count_in(all_of(receiver_), {ChannelKind::kPlain, "stays:99"}), 1U);
+  }
+  catch_up();
 }
 
-TEST(SubscriberCount, WhatIsHeardLateOrTooEarlyOrAgainChangesNothing) {
-  SubscriberCount here, there;
-  here.set({ChannelKind::kPlain, "a"}, 1);
-  const SubscriberCount::News first = here.news(0, kAll);
-  here.set({ChannelKind::kPlain, "a"}, 0);
-  here.set({ChannelKind::kPlain, "b"}, 1);
-  const SubscriberCount::News second = here.news(first.up_to, kAll);
-
-  there.hear(second);
-  EXPECT_EQ(there.last(), 0U) << "something is missing before it";
-  there.hear(first);
-  EXPECT_EQ(text_of(there), "0a=1 ");
-  there.hear(second);
-  there.hear(first);
-  EXPECT_EQ(text_of(there), "0b=1 ");
-  EXPECT_EQ(there.last(), here.last());
+TEST_F(CountUpdates, ALateOrEarlyUpdateChangesNothing) {
+  set_many("room:", 3, 1);
+  const CountUpdate first = next();
+  set("room:0", 2);
+  const CountUpdate second = sender_.update(first.to, kStepBytes);
+  receiver_.apply(kSender, second);
+  EXPECT_EQ(channels(), 0U) << "an update was applied out of order";
+  for (const CountUpdate& update : {first, second, first}) receiver_.apply(kSender, update);
+  EXPECT_EQ(all_of(receiver_), all_of(sender_));
 }
 
-TEST(SubscriberCount, ToldInPiecesWhileItChangesEndsEqual) {
+TEST_F(CountUpdates, ManyTopicsAreRemovedInSteps) {
+  constexpr size_t kStep = SubscriberCount::kRemovalsPerStep;
+  set_many("room:", 3 * kStep + 5, 1);
+  catch_up();
+  set_many("room:", 3 * kStep + 5, 0);
+  receiver_.apply(kSender, next());
+  EXPECT_EQ(channels(), 2 * kStep + 5);
+  EXPECT_FALSE(is_current());
+  receiver_.forget(kSender);
+  EXPECT_TRUE(receiver_.remove_forgotten());
+  EXPECT_EQ(channels(), kStep + 5);
+  set("back", 1);
+  catch_up();
+  EXPECT_FALSE(receiver_.remove_forgotten());
+  EXPECT_EQ(channels(), 1U);
+}
+
+TEST_F(CountUpdates, LossRepeatsAndReorderingEndEqual) {
   Random random(5);
-  SubscriberCount here, there;
-  for (int round = 0; round < 20'000; ++round) {
-    const std::string name = "c" + std::to_string(random.below(300));
-    const auto kind = static_cast<ChannelKind>(random.below(3));
-    here.set({kind, name}, random.below(3));
-    // Half of what is told gets lost.
-    if (const SubscriberCount::News news = here.news(there.last(), 50); random.one_in(2)) {
-      EXPECT_LE(news.buckets.size(), 4U);
-      there.hear(news);
+  std::vector<CountUpdate> sent;
+  set("first", 1);
+  for (int round = 1; round <= 10'000; ++round) {
+    for (uint64_t left = random.one_in(100) ? 80 : random.below(3); left > 0; --left) {
+      set("c" + std::to_string(random.below(25)), random.below(3),
+          static_cast<ChannelKind>(random.below(3)));
+    }
+    sent.push_back(next());
+    const size_t age = random.below(random.one_in(10) ? sent.size() : 3) % sent.size();
+    receiver_.apply(kSender, sent[sent.size() - 1 - age]);
+    if (random.one_in(200)) receiver_.forget(kSender);
+    if (random.one_in(10)) receiver_.remove_forgotten();
+    if (is_current()) {
+      ASSERT_EQ(all_of(receiver_), all_of(sender_)) << "in round " << round;
     }
   }
-  while (there.last() < here.last()) there.hear(here.news(there.last(), 50));
-  EXPECT_EQ(text_of(there), text_of(here));
+  catch_up();
 }
 
-TEST(SubscriberCount, ABucketThatWasMadeToBeHugeIsToldInPart) {
-  SubscriberCount here, there;
-  const std::string head(60'000, 'x');
-  const size_t meet = SubscriberCount::bucket_of({ChannelKind::kPlain, head});
-  here.set({ChannelKind::kPlain, head}, 1);
-  for (int i = 0; i < 5'000; ++i) {
-    const std::string name = "n" + std::to_string(i);
-    if (SubscriberCount::bucket_of({ChannelKind::kPlain, name}) == meet) {
-      here.set({ChannelKind::kPlain, name}, 1);
-    }
-  }
-  there.hear(here.news(0, kAll));
-  EXPECT_EQ(there.last(), here.last());
-  EXPECT_EQ(there.count({ChannelKind::kPlain, head}), 0U);
-  EXPECT_EQ(there.bucket(meet).size() + 1, here.bucket(meet).size());
+TEST_F(CountUpdates, BucketsCountUntilATransferReplacesThem) {
+  set_many("room:", 50, 1);
+  sender_.use_buckets(true);
+  const BucketCounts::News news = sender_.buckets().news(0, SIZE_MAX);
+  EXPECT_EQ(receiver_.apply(kSender, news), sender_.last());
+  EXPECT_FALSE(receiver_.remove_forgotten());
+  EXPECT_EQ(all_of(receiver_), all_of(sender_));
+
+  set("room:9", 0);
+  sender_.use_buckets(false);
+  receiver_.apply(kSender, next());
+  EXPECT_EQ(channels(), 50U);
+  catch_up();
+  receiver_.apply(kSender, news);
+  EXPECT_EQ(channels(), 49U) << "late buckets count";
 }
 
 }  // namespace

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 #include "base/glob.h"
 #include "base/home_process.h"
 #include "base/limits.h"
+#include "base/listener_limit.h"
 #include "channels/patterns.h"
 
 namespace ram {
@@ -29,6 +31,7 @@ struct Subscription::Inside {
   // Under the Subscriptions's lock.
   uint64_t count = 1;
   bool is_listed = false;
+  std::list<std::shared_ptr<Inside>>::iterator place;  // if it is
   // Held while the listener is called, which may end its own subscription.
   std::recursive_mutex calling;
   bool ended = false;
@@ -59,7 +62,7 @@ void Subscription::count_as(uint64_t subscribers) {
   if (audience == nullptr) return;
   const std::lock_guard lock(audience->mutex_);
   if (!inside_->is_listed) return;
-  audience->count_more({inside_->topic.kind, inside_->topic.name}, subscribers - inside_->count);
+  audience->counts_.add(view_of(inside_->topic), subscribers - inside_->count);
   inside_->count = subscribers;
 }
 
@@ -75,8 +78,13 @@ void Subscription::when_counted(std::function<void()> done) const {
 namespace ram::channels {
 namespace {
 
-// What a subscription takes beside its name, about.
-constexpr size_t kSubscriptionBytes = 512;
+// What a subscription of a Redis client takes in all layers: so much, and copies of its name.
+constexpr size_t kSubscriptionBytes = 1'024;
+constexpr size_t kNameCopies = 8;
+// Whatever the memory limit, they may take kListenerBytesMin at this size each, beside one name.
+constexpr size_t kSubscriptionBytesMin = 512;
+// for_each() copies so many names at a time, because the node's thread waits for the lock.
+constexpr size_t kNamesPerLock = 256;
 
 // Each pattern is looked at for each message, on the node's thread: that must not take long,
 // however it is made.
@@ -84,10 +92,6 @@ constexpr size_t kPatternBytesMax = 256;
 
 Status too_long(std::string_view what, size_t most) {
   return Status::invalid(std::string(what) + " has at most " + std::to_string(most) + " bytes");
-}
-
-size_t bytes_of(std::string_view name) {
-  return name.size() + kSubscriptionBytes;
 }
 
 }  // namespace
@@ -102,14 +106,12 @@ Result<Subscription> Subscriptions::subscribe(TopicView topic, Listener listener
   auto ear = std::make_shared<Subscription::Inside>(weak_from_this(), topic, std::move(listener));
   const std::lock_guard lock(mutex_);
   if (!closed_.ok()) return closed_;
-  if (bytes_ + bytes_of(topic.name) > kSubscriptionBytesMax) {
-    return Status::overloaded("this node has reached its limit for subscriptions, " +
-                              std::to_string(kSubscriptionBytesMax >> 20) + " MiB");
-  }
-  bytes_ += bytes_of(topic.name);
-  topics_[ear->topic].push_back(ear);
+  if (!has_room_for(topic.name)) return too_many_listeners("subscriptions");
+  name_bytes_ += topic.name.size();
+  Listed& listed = topics_[ear->topic];
+  ear->place = listed.insert(listed.end(), ear);
   ear->is_listed = true;
-  count_more(topic, ear->count);
+  counts_.add(topic, ear->count);
   listeners_.fetch_add(1, std::memory_order_release);
   return Subscription(std::move(ear));
 }
@@ -118,21 +120,25 @@ void Subscriptions::remove(Subscription::Inside& ear) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(ear.is_listed, false)) return;
   const auto found = topics_.find(ear.topic);
-  std::erase_if(found->second, [&ear](const auto& each) { return each.get() == &ear; });
+  found->second.erase(ear.place);
   if (found->second.empty()) topics_.erase(found);
-  bytes_ -= bytes_of(ear.topic.name);
-  count_more({ear.topic.kind, ear.topic.name}, uint64_t{0} - ear.count);
+  name_bytes_ -= ear.topic.name.size();
+  counts_.add(view_of(ear.topic), uint64_t{0} - ear.count);
   listeners_.fetch_sub(1, std::memory_order_release);
 }
 
-void Subscriptions::count_more(TopicView topic, uint64_t more) {
-  own_.set(topic, own_.count(topic) + more);
+// Requires: the lock.
+bool Subscriptions::has_room_for(std::string_view name) const {
+  const size_t count = listeners_ + 1;
+  const size_t names = name_bytes_ + name.size();
+  return count * kSubscriptionBytesMin + names <= kListenerBytesMin ||
+         count * kSubscriptionBytes + names * kNameCopies <= listener_bytes_max(memory_limit_);
 }
 
 void Subscriptions::tell(TopicView channel, std::string_view text) {
   {
     const std::lock_guard lock(mutex_);
-    const auto call = [this](const Ears& ears) {
+    const auto call = [this](const Listed& ears) {
       called_.insert(called_.end(), ears.begin(), ears.end());
     };
     if (const auto found = topics_.find(channel); found != topics_.end()) call(found->second);
@@ -158,9 +164,11 @@ void Subscriptions::end_all(const Status& why) {
     const std::lock_guard lock(mutex_);
     for (auto& [topic, ears] : topics_) std::ranges::move(ears, std::back_inserter(all));
     topics_.clear();
-    for (const auto& ear : all) ear->is_listed = false;
-    own_.clear();
-    bytes_ = 0;
+    for (const auto& ear : all) {
+      ear->is_listed = false;
+      counts_.add(view_of(ear->topic), uint64_t{0} - ear->count);
+    }
+    name_bytes_ = 0;
     listeners_.store(0, std::memory_order_release);
   }
   for (const auto& ear : all) ear->hear(why);
@@ -185,9 +193,12 @@ void Subscriptions::close(const Status& why) {
   {
     const std::lock_guard lock(mutex_);
     closed_ = why;
-    others_.clear();
   }
   end_all(why);
+  {
+    const std::lock_guard lock(mutex_);
+    counts_ = {};
+  }
   for (const auto& done : take_waiters()) done();
 }
 
@@ -218,9 +229,7 @@ std::vector<std::function<void()>> Subscriptions::take_waiters() {
 
 uint64_t Subscriptions::count(TopicView topic) const {
   const std::lock_guard lock(mutex_);
-  uint64_t count = own_.count(topic);
-  for (const auto& [node, theirs] : others_) count += theirs.count(topic);
-  return count;
+  return count_in(counts_.totals(topic.kind), topic);
 }
 
 uint64_t Subscriptions::reached_by(TopicView channel) const {
@@ -229,70 +238,41 @@ uint64_t Subscriptions::reached_by(TopicView channel) const {
   // Copied and then matched, as the node's thread waits for the lock.
   std::string names;
   std::vector<std::pair<size_t, uint64_t>> patterns;  // where each ends in `names`; its subscribers
-  for (size_t number = 0; number < SubscriberCount::kPatternBuckets; ++number) {
-    names.clear();
-    patterns.clear();
-    {
-      const std::lock_guard lock(mutex_);
-      const auto add = [&](const SubscriberCount& headcount) {
-        for_each_candidate(headcount.bucket(number), channel.name, [&](const auto& pattern) {
-          names += pattern.first.name;
-          patterns.emplace_back(names.size(), pattern.second);
-        });
-      };
-      add(own_);
-      for (const auto& [node, theirs] : others_) add(theirs);
-    }
-    size_t begin = 0;
-    for (const auto& [end, subscribers] : patterns) {
-      const std::string_view pattern = std::string_view(names).substr(begin, end - begin);
-      if (glob_match(pattern, channel.name)) reached += subscribers;
-      begin = end;
-    }
+  {
+    const std::lock_guard lock(mutex_);
+    const Counts& all = counts_.totals(ChannelKind::kPattern);
+    for_each_candidate(all, channel.name, [&](const auto& pattern) {
+      names += pattern.first.name;
+      patterns.emplace_back(names.size(), pattern.second);
+    });
+  }
+  size_t begin = 0;
+  for (const auto& [end, subscribers] : patterns) {
+    const std::string_view pattern = std::string_view(names).substr(begin, end - begin);
+    if (glob_match(pattern, channel.name)) reached += subscribers;
+    begin = end;
   }
   return reached;
 }
 
+size_t Subscriptions::patterns() const {
+  const std::lock_guard lock(mutex_);
+  return counts_.totals(ChannelKind::kPattern).size();
+}
+
 void Subscriptions::for_each(
     ChannelKind kind, FunctionRef<void(std::string_view name, uint64_t subscribers)> each) const {
-  const bool patterns = kind == ChannelKind::kPattern;
-  const size_t end = patterns ? SubscriberCount::kPatternBuckets : SubscriberCount::kBuckets;
-  for (size_t number = patterns ? 0 : SubscriberCount::kPatternBuckets; number < end; ++number) {
-    SubscriberCount::Bucket names;
+  for (std::optional next = Topic{kind, ""}; next;) {
+    std::vector<std::pair<Topic, uint64_t>> some;
     {
       const std::lock_guard lock(mutex_);
-      const auto add = [&](const SubscriberCount& headcount) {
-        for (const auto& [topic, subscribers] : headcount.bucket(number)) {
-          if (topic.kind == kind) names[topic] += subscribers;
-        }
-      };
-      add(own_);
-      for (const auto& [node, theirs] : others_) add(theirs);
+      const Counts& all = counts_.totals(kind);
+      auto at = all.lower_bound(*next);
+      for (; at != all.end() && some.size() < kNamesPerLock; ++at) some.emplace_back(*at);
+      next = at == all.end() ? std::nullopt : std::optional(at->first);
     }
-    for (const auto& [topic, subscribers] : names) each(topic.name, subscribers);
+    for (const auto& [topic, subscribers] : some) each(topic.name, subscribers);
   }
-}
-
-SubscriberCount::News Subscriptions::news(uint64_t after, size_t bytes_max) const {
-  const std::lock_guard lock(mutex_);
-  return own_.news(after, bytes_max);
-}
-
-uint64_t Subscriptions::last() const {
-  const std::lock_guard lock(mutex_);
-  return own_.last();
-}
-
-uint64_t Subscriptions::hear(NodeId node, SubscriberCount::News news) {
-  const std::lock_guard lock(mutex_);
-  SubscriberCount& theirs = others_[node];
-  theirs.hear(std::move(news));
-  return theirs.last();
-}
-
-void Subscriptions::forget(NodeId node) {
-  const std::lock_guard lock(mutex_);
-  others_.erase(node);
 }
 
 }  // namespace ram::channels

@@ -13,6 +13,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -22,7 +23,6 @@
 
 #include "base/function_ref.h"
 #include "base/hash_slot.h"
-#include "base/ids.h"
 #include "channels/subscriber_count.h"
 #include "ram/message.h"
 #include "ram/status.h"
@@ -37,9 +37,14 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   // name is too long, or there are too many.
   Result<Subscription> subscribe(TopicView topic, Listener listener);
 
+  // See base/listener_limit.h. Existing subscriptions stay.
+  void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
+
   // Subscribers to just that, and those that a message on `channel` reaches. (No pattern.)
   uint64_t count(TopicView topic) const;
   uint64_t reached_by(TopicView channel) const;
+  // The number of patterns that have subscribers.
+  size_t patterns() const;
   // Each name of that kind once. No lock is held while `each` is called.
   void for_each(ChannelKind kind,
                 FunctionRef<void(std::string_view name, uint64_t subscribers)> each) const;
@@ -65,33 +70,35 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   // Ends the subscriptions to shard channels outside `kept`.
   void end_outside(SlotRange kept, const Status& why);
 
-  // How many subscribe here: for others.
-  SubscriberCount::News news(uint64_t after, size_t bytes_max) const;
-  uint64_t last() const;
-  // What `node` says of itself. Returns up to where it was heard.
-  uint64_t hear(NodeId node, SubscriberCount::News news);
-  void forget(NodeId node);
+  // The counts of all nodes. Holds the lock, so call nothing else of this class meanwhile.
+  struct LockedCounts {
+    SubscriberCount* operator->() const { return &counts; }
+
+    std::lock_guard<std::mutex> lock;
+    SubscriberCount& counts;
+  };
+  LockedCounts counts() { return {std::lock_guard(mutex_), counts_}; }
 
  private:
   friend class ram::Subscription;
   using Ears = std::vector<std::shared_ptr<Subscription::Inside>>;
+  using Listed = std::list<std::shared_ptr<Subscription::Inside>>;
 
   void remove(Subscription::Inside& ear);
   void when_counted(std::function<void()> done);
-  // `more` may be less than 0, as unsigned numbers wrap.
-  void count_more(TopicView topic, uint64_t more);
+  bool has_room_for(std::string_view name) const;
 
   mutable std::mutex mutex_;
   std::atomic<size_t> listeners_{0};
   std::atomic<bool> has_waiters_{false};
+  std::atomic<size_t> memory_limit_{0};
   // Under mutex_.
   std::function<void()> wake_;
   std::vector<std::function<void()>> waiters_;
-  std::map<Topic, Ears, TopicOrder> topics_;
-  size_t bytes_ = 0;  // of topics_, about
+  std::map<Topic, Listed, TopicOrder> topics_;
+  size_t name_bytes_ = 0;  // of all subscriptions
   Status closed_ = Status::joining("this node is not part of a cluster yet");
-  SubscriberCount own_;
-  std::map<NodeId, SubscriberCount> others_;
+  SubscriberCount counts_;
 
   Ears called_;  // the node's thread: kept for its memory
 };

@@ -96,10 +96,11 @@ TEST_F(AudienceTest, CountsAreOfAllNodes) {
   one.count_as(5);
   const Subscription two = subscribe(ChannelKind::kPattern, "*", "two");
   SubscriberCount elsewhere;
-  elsewhere.set({ChannelKind::kPlain, "a"}, 2);
-  elsewhere.set({ChannelKind::kPlain, "b"}, 1);
-  elsewhere.set({ChannelKind::kPattern, "[ab]"}, 3);
-  EXPECT_EQ(audience->hear(NodeId(7), elsewhere.news(0, 1'000)), 3U);
+  elsewhere.add({ChannelKind::kPlain, "a"}, 2);
+  elsewhere.add({ChannelKind::kPlain, "b"}, 1);
+  elsewhere.add({ChannelKind::kPattern, "[ab]"}, 3);
+  audience->counts()->apply(NodeId(7), elsewhere.update({}, 1'000));
+  EXPECT_EQ(audience->patterns(), 2U);
   EXPECT_EQ(audience->count({ChannelKind::kPlain, "a"}), 7U);
   EXPECT_EQ(audience->reached_by({ChannelKind::kPlain, "a"}), 11U);
   EXPECT_EQ(audience->reached_by({ChannelKind::kSharded, "a"}), 0U);
@@ -113,7 +114,9 @@ TEST_F(AudienceTest, CountsAreOfAllNodes) {
   EXPECT_EQ(listed(ChannelKind::kPlain), (std::map<std::string, uint64_t>{{"a", 7}, {"b", 1}}));
   EXPECT_EQ(listed(ChannelKind::kPattern),
             (std::map<std::string, uint64_t>{{"*", 1}, {"[ab]", 3}}));
-  audience->forget(NodeId(7));
+  audience->counts()->forget(NodeId(7));
+  audience->counts()->remove_forgotten();
+  EXPECT_EQ(audience->patterns(), 1U);
   EXPECT_EQ(audience->reached_by({ChannelKind::kPlain, "a"}), 6U);
   audience->end_all(Status::unavailable(""));
   one.count_as(9);
@@ -139,8 +142,24 @@ TEST_F(AudienceTest, HasBounds) {
     many.push_back(*std::move(made));
   }
   EXPECT_GT(many.size(), 900U);
+  audience->set_memory_limit(size_t{4} << 30);
+  EXPECT_TRUE(audience->subscribe({ChannelKind::kPlain, name}, listener("")).ok());
+  audience->set_memory_limit(size_t{1} << 30);
+  EXPECT_FALSE(audience->subscribe({ChannelKind::kPlain, name}, listener("")).ok());
   many.pop_back();
   EXPECT_TRUE(audience->subscribe({ChannelKind::kPlain, name}, listener("")).ok());
+}
+
+TEST_F(AudienceTest, ALongListHasEachNameOnce) {
+  std::vector<Subscription> all;
+  std::vector<std::string> names;
+  for (int i = 1'000; i < 1'600; ++i) {
+    all.push_back(subscribe(ChannelKind::kSharded, names.emplace_back(std::to_string(i)), ""));
+  }
+  std::vector<std::string> listed;
+  audience->for_each(ChannelKind::kSharded,
+                     [&](std::string_view name, uint64_t) { listed.emplace_back(name); });
+  EXPECT_EQ(listed, names);
 }
 
 // What the listener uses may go right afterwards.

@@ -207,6 +207,29 @@ TEST_F(CountedMessages, ASubscriptionIsConfirmedWhenAllNodesCountIt) {
   }
 }
 
+// Sending them takes longer than a silent member is waited for.
+TEST_F(CountedMessages, ManyPatternsAreCountedAndUncountedWhenThatIsConfirmed) {
+  const Subscription anchor = listen(0, "c");
+  const auto patterns_when_confirmed = [&] {
+    const auto counts = std::make_shared<std::optional<std::pair<size_t, size_t>>>();
+    anchor.when_counted([this, counts] {
+      counts->emplace(village.audience(1).patterns(), village.audience(2).patterns());
+    });
+    EXPECT_TRUE(village.until([&] { return counts->has_value(); }));
+    return counts->value_or(std::pair(SIZE_MAX, SIZE_MAX));
+  };
+  const std::string prefix(240, 'u');
+  std::vector<Subscription> all;
+  while (all.size() < 5'000) {
+    const std::string pattern = prefix + std::to_string(all.size()) + ":*";
+    all.push_back(*village.audience(0).subscribe({ChannelKind::kPattern, pattern}, [](auto) {}));
+  }
+  EXPECT_EQ(patterns_when_confirmed(), std::pair(all.size(), all.size()));
+  EXPECT_EQ(village.audience(2).reached_by({ChannelKind::kPlain, prefix + "4999:a"}), 1U);
+  all.clear();
+  EXPECT_EQ(patterns_when_confirmed(), std::pair(all.size(), all.size()));
+}
+
 TEST_F(CountedMessages, AnUnreachableNodeDelaysOnlyTheFirstConfirmation) {
   const size_t lost = village.leader() == 1 ? 2 : 1;
   village.cut_off(lost, true);
@@ -219,6 +242,44 @@ TEST_F(CountedMessages, AnUnreachableNodeDelaysOnlyTheFirstConfirmation) {
   village.run(20ms);
   EXPECT_TRUE(*is_confirmed);
   EXPECT_EQ(count(3 - lost, "c"), 2U);
+}
+
+TEST(MessagesOfMixedVersions, AreCountedBeforeDuringAndAfterTheRaise) {
+  Village village(3, {}, {kLevelThree, kLevelOfThis, kLevelOfThis});
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  village.audience(1).set_wake([] {});
+  std::vector<Subscription> all;
+  const auto subscribe_and_confirm = [&](size_t names) {
+    while (all.size() < names) {
+      const std::string name = std::string(200, 'p') + std::to_string(all.size());
+      all.push_back(*village.audience(1).subscribe({ChannelKind::kPattern, name}, [](auto) {}));
+    }
+    const auto counted = std::make_shared<std::optional<size_t>>();
+    all.back().when_counted([&village, counted] {
+      *counted = std::min(village.audience(0).patterns(), village.audience(2).patterns());
+    });
+    EXPECT_TRUE(village.until([&] { return counted->has_value(); }));
+    EXPECT_EQ(*counted, names);
+  };
+  subscribe_and_confirm(300);
+
+  village.core(0).membership().leave();
+  ASSERT_TRUE(village.until([&] { return !village.lives(0); }));
+  village.set_level(0, kLevelOfThis);
+  village.start(0);
+  ASSERT_TRUE(
+      village.until([&] { return village.all_ok() && village.audience(0).patterns() == 300; }));
+  ASSERT_EQ(village.core(1).level(), kLevelThree);
+
+  village.before_each_step([&] { EXPECT_GE(village.audience(2).patterns(), 300U); });
+  village.core(0).operate(village.now(), AdminKind::kRaise, {}, village.now() + 5s,
+                          [](const Status& status) { EXPECT_TRUE(status.ok()); });
+  for (size_t names = 301; names < 1'000 && village.core(1).level() < kLevelFour; ++names) {
+    subscribe_and_confirm(names);
+  }
+  ASSERT_EQ(village.core(1).level(), kLevelOfThis);
+  subscribe_and_confirm(all.size() + 1);
+  village.run(1s);
 }
 
 }  // namespace

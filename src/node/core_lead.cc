@@ -62,6 +62,7 @@ void NodeCore::follow_leadership(Instant now) {
 void NodeCore::heartbeat(Instant now) {
   membership_.beat(now, [&] { return reporter_.status(now).waiting_for; });
   snapshots_.keep_fetching(now);
+  compactor_.beat(now);
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
   incarnations_.check_own(now);
@@ -71,6 +72,8 @@ void NodeCore::heartbeat(Instant now) {
       [&](NodeId voter) { return availability_.is_heard(now, voter, node_.timeouts().silence); });
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
+  waiters_.set_memory_limit(memory_.limit().bytes);
+  listeners_.set_memory_limit(memory_.limit().bytes);
   usage_sharing_.beat();
   disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   snapshots_.keep_sending(now);
@@ -95,7 +98,7 @@ void NodeCore::heartbeat(Instant now) {
   const bool leads = node_.leads() && node_.leader_watch().led();
   for (const NodeId rerouted : node_.peers().beat(now, leads)) resend_to(now, rerouted);
   level_.report_key_order(now);
-  subscriber_counts_.beat(node_.context(now), node_.machine().level() != kLevelZero);
+  subscriber_counts_.beat(now);
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
   leadership_.rounds.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());

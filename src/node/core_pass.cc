@@ -177,7 +177,7 @@ void NodeCore::answer_phase(Instant now) {
   admin_.settle();
   replication_waits_.turn(node_.replica());
   disk_reports_.turn(now);
-  subscriber_counts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
+  subscriber_counts_.turn(now);
   send_messages(now);
 
   node_.wake_if(snapshots_.give_out_states());

@@ -30,7 +30,8 @@ bool is_between_clusters(const PeerMessage& message) {
          std::holds_alternative<SplitAnswer>(message) ||
          std::holds_alternative<ShardProbe>(message) ||
          std::holds_alternative<ShardProbeAnswer>(message) ||
-         std::holds_alternative<ShardPublish>(message);
+         std::holds_alternative<ShardPublish>(message) ||
+         std::holds_alternative<ShardCallMessage>(message);
 }
 
 // What the leader submits, all must be able to apply.
@@ -67,6 +68,8 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     disk_reports_.on_message(now, from, heading, message);
   } else if constexpr (Handles<UsageSharing, Message>) {
     usage_sharing_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<SubscriberCounts, Message>) {
+    subscriber_counts_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
     level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {
@@ -78,6 +81,9 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
   } else if constexpr (Handles<ShardHints, Message>) {
     are_shards_due_ = true;
     hints_.on_message(now, from, heading, message);
+    contacts_.on_hint(now, message);
+  } else if constexpr (Handles<ShardContacts, Message>) {
+    contacts_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Split, Message>) {
     are_shards_due_ = true;
     split_.on_message(now, from, heading, message);
@@ -328,18 +334,6 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
                           const SlowLink& link) {
   if (!node_.accepts(heading) || from.id != node_.leader()) return;
   node_.round_trips().on_report(node_.context(now), link);
-}
-
-void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
-                          Subscribers&& told) {
-  if (!node_.accepts_from_member(from, heading)) return;
-  subscriber_counts_.on_message(node_.context(now), from.id, std::move(told));
-}
-
-void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
-                          const SubscribersQuestion& question) {
-  if (node_.accepts_from_member(from, heading))
-    subscriber_counts_.on_message(node_.context(now), from.id, question);
 }
 
 }  // namespace ram::node

@@ -31,7 +31,7 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
       ephemeral_(node_.incarnation(), node_.options().owners, silence_marks_, log,
                  [this] { node_.wake(); }),
       listeners_(audience, watches, waiters_, forwarding_),
-      subscriber_counts_(audience),
+      subscriber_counts_(node_, audience),
       snapshots_(
           node_, remains_,
           {.is_leaving = [this](NodeId id) { return membership_.admission().leaving(id); },
@@ -246,6 +246,7 @@ void NodeCore::on_time(Instant now) {
     next_heartbeat_ = now + node_.timeouts().heartbeat;
     if (runs) heartbeat(now);
   }
+  if (now >= compactor_.next_deadline()) compactor_.on_time(now);
   node_.wake();
 }
 
@@ -258,6 +259,7 @@ Instant NodeCore::next_deadline() const {
     return std::min(next_heartbeat_, next_call_deadline_);
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
   next = std::min(next, waiters_.next_deadline());
+  next = std::min(next, compactor_.next_deadline());
   next = std::min(next, split_.next_deadline());
   if (membership_.founding().phase() != Phase::kMember)
     next = std::min(next, membership_.founding().next_deadline());

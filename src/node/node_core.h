@@ -42,6 +42,7 @@
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
+#include "node/memory/compactor.h"
 #include "node/memory/memory_budget.h"
 #include "node/memory/usage_sharing.h"
 #include "node/outbox.h"
@@ -54,6 +55,7 @@
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
 #include "node/report/reporter.h"
+#include "node/shards/contacts.h"
 #include "node/shards/hints.h"
 #include "node/shards/publish_forwarding.h"
 #include "node/shards/shard_log.h"
@@ -154,7 +156,7 @@ class NodeCore final : consensus::Transport,
 
   // ---- queries ----
 
-  NodeStatus status(Instant now) const { return reporter_.status(now, !hints_.callers().empty()); }
+  NodeStatus status(Instant now) const;
   // Only the leader knows the callers and the copies.
   ShardReport shard_report(Instant now) const;
   std::vector<TableInfo> tables() const;
@@ -273,9 +275,6 @@ class NodeCore final : consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const RelayLoss& loss);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
   void on_message(Instant now, const Peer& from, const Heading& heading, const SlowLink& link);
-  void on_message(Instant now, const Peer& from, const Heading& heading, Subscribers&& told);
-  void on_message(Instant now, const Peer& from, const Heading& heading,
-                  const SubscribersQuestion& question);
   void hear_leader(Instant now, NodeId from, Term term, const LeaderNews& news);
   void hear_member(Instant now, const Heading& heading, Term term, const MemberNews& news);
 
@@ -376,6 +375,7 @@ class NodeCore final : consensus::Transport,
   EphemeralKeys ephemeral_;
   PublishForwarding forwarding_{node_, own_};
   Listeners listeners_;
+  Compactor compactor_{node_, listeners_};
   SubscriberCounts subscriber_counts_;
 
   SnapshotTransfer snapshots_;
@@ -395,6 +395,7 @@ class NodeCore final : consensus::Transport,
                       }};
   SlotSweep slot_sweep_{node_, shard_log_, own_};
   ShardHints hints_{node_, shard_log_};
+  ShardContacts contacts_{node_, shard_log_, hints_, reporter_, memory_};
   Split split_{node_, shard_log_, hints_, membership_, reads_.asker()};
   ShardRequests shard_requests_{node_, shard_log_, hints_, membership_.admission()};
   bool are_shards_due_ = false;  // for a turn

@@ -1,6 +1,7 @@
 """The rolling upgrade from 0.2.0 or later: three nodes with TTLs, users, loaded scripts, ephemeral
 keys and watches are replaced one by one under load. Each release's test adds its own data."""
 
+import contextlib
 import pathlib
 import random
 import subprocess
@@ -109,6 +110,19 @@ class RollingUpgrade(UpgradeChecks):
                          "keys expire")
         self.check_scripted_ttl(cluster)
         self.check_edits_of_a_large_string(cluster)
+        self.check_subscriber_counts(cluster)
+
+    def check_subscriber_counts(self, cluster):
+        """They travel in buckets below level 4."""
+        def all_count(subscribers, patterns):
+            return all(node.ask("PUBSUB", "NUMSUB", "news") == [b"news", subscribers] and
+                       node.ask("PUBSUB", "NUMPAT") == patterns for node in cluster)
+        with contextlib.ExitStack() as clients:
+            for node in cluster:
+                client = clients.enter_context(node.connect())
+                client.call_all([("SUBSCRIBE", "news"), ("PSUBSCRIBE", f"{node.name}:*")])
+            nodes.wait_until(lambda: all_count(3, 3), "all nodes count all subscribers")
+        nodes.wait_until(lambda: all_count(0, 0), "no node counts those that have gone")
 
     def check_edits_of_a_large_string(self, cluster):
         """They send the whole value below level 2. It keeps growing, in both forms."""

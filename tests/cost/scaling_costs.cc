@@ -1,5 +1,5 @@
-// What it costs to add one script or user among few and among ten times as many, in instructions.
-// test_scaling.py compares the two.
+// What a command costs among few scripts, users, clients or patterns, and among ten times as many,
+// in instructions. test_scaling.py compares the two.
 #include <gtest/gtest.h>
 
 #include <cstdint>
@@ -7,6 +7,7 @@
 #include <string_view>
 #include <thread>
 #include <utility>
+#include <vector>
 
 #include "access/users.h"
 #include "resp/testing/fake_cluster.h"
@@ -69,6 +70,27 @@ TEST_F(ScalingCosts, OfScriptsAndUsers) {
     count("ACL SETUSER", [&](uint64_t i) {
       expect_reply(request({"ACL", "SETUSER", "new" + std::to_string(i), "on"}), "+OK");
     });
+  }
+}
+
+TEST_F(ScalingCosts, OfClientsAndPatterns) {
+  fake_node().lease = true;
+  fake_node().serve();
+  std::vector<Subscription> patterns;
+  for (const uint64_t times : {1U, 10U}) {
+    while (patterns.size() < times * kFew) {
+      connect();
+      const std::string pattern = "user:" + std::to_string(patterns.size()) + ":*";
+      patterns.push_back(*node_->subscribe(
+          pattern, [](auto) {}, ChannelKind::kPattern));
+    }
+    const auto count = [&](const std::string& command, std::string_view begins) {
+      cost::count((command + " " + std::to_string(times) + "x").c_str(), kCounted, 1,
+                  [&](uint64_t) { expect_reply(command + "\r\n", begins); });
+    };
+    count("INFO clients", "$");
+    count("CLIENT KILL ID 99999", ":0");
+    count("PUBSUB NUMPAT", ":" + std::to_string(patterns.size()));
   }
 }
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that adding one script or user takes no more instructions among ten times as many."""
+"""Checks that commands take no more instructions among ten times as many scripts, users, clients
+or patterns."""
 
 import unittest
 
@@ -10,9 +11,10 @@ GROWTH_MAX = 1.25
 
 
 class Scaling(unittest.TestCase):
-    def test_the_cost_of_adding_one_does_not_grow_with_the_count(self):
+    def test_the_cost_of_a_command_does_not_grow_with_the_count(self):
         costs = test_costs.counted(str(test_costs.BUILD / "tests" / "cost" / "ram-scaling-costs"))
-        for path in ("SCRIPT LOAD", "EVAL after NOSCRIPT", "ACL SETUSER"):
+        for path in ("SCRIPT LOAD", "EVAL after NOSCRIPT", "ACL SETUSER", "INFO clients",
+                     "CLIENT KILL ID 99999", "PUBSUB NUMPAT"):
             with self.subTest(path):
                 few, many = costs[f"{path} 1x"], costs[f"{path} 10x"]
                 print(f"{few:9} among 1x, {many:9} among 10x: {path}")

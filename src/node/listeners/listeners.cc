@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/limits.h"
 #include "base/reason.h"
@@ -39,10 +40,9 @@ Cause cause_of(const value::Cell& cell) {
                                         std::string_view key, std::string_view value) {
   const store::Key hashed = store.key(key);
   const store::Entry& entry = *store.find(*store.find_table(table), hashed);
-  if (entry.revision() != revision) {  // it is in a series
-    return history.note(revision, table, key, hashed.hash, value, nullptr);
-  }
-  history.note(revision, table, key, hashed.hash, entry.value(), &entry.large()->bytes);
+  const bool is_stored = entry.revision() == revision;  // or else it is in a series
+  history.note(revision, table, key, hashed.hash, value,
+               is_stored ? &entry.large()->bytes : nullptr);
 }
 
 }  // namespace
@@ -80,6 +80,11 @@ void Listeners::follow_shard(const machine::Machine& machine) {
   const SlotRange owned = self ? self->range : kAllSlots;
   has_other_shards_ = !machine.shards().map.empty() || (self && self->split);
   has_unserved_keys_ = self && (self->unswept || served != owned);
+  // A shard that has lost its data knows only `default`, with all rights. Those who subscribed then
+  // must not receive what is published at the other shards.
+  if (!std::exchange(is_shard_, self.has_value()) && self && self->epoch > 0) {
+    audience_.end_all(Status::unavailable("this shard has been repaired; subscribe again"));
+  }
   if (served == served_ && owned == owned_) return;
   served_ = served;
   owned_ = owned;

@@ -40,6 +40,12 @@ class Listeners final : public machine::ChangeSink {
 
   bool is_empty() const { return waiters_.empty() && audience_.is_empty() && watches_.is_empty(); }
 
+  // Subscriptions and watches may take a share of it.
+  void set_memory_limit(size_t bytes) {
+    audience_.set_memory_limit(bytes);
+    watches_.set_memory_limit(bytes);
+  }
+
   // ---- a state ----
 
   // This node is a member of `cluster` from now on, with a state as of `revision`.
@@ -70,6 +76,12 @@ class Listeners final : public machine::ChangeSink {
   // So are all that were visible in this pass.
   void ring() { watches_.ring(); }
 
+  // Compaction has moved blocks of the key's tree, and will free those of `old`.
+  void on_tree_moved(std::string_view table, std::string_view key, const tree::Version& old,
+                     const tree::Version& moved) {
+    paged_.on_moved(table, key, old, moved);
+  }
+
   // Frees so many blocks of changes that nobody needs. True: there are more.
   bool give_back(size_t blocks) { return watches_.history().give_back(blocks); }
 
@@ -89,6 +101,7 @@ class Listeners final : public machine::ChangeSink {
   PagedHistory paged_;
   DeltaHistory deltas_;
   bool is_replaying_ = false;
+  bool is_shard_ = false;  // the shard table has `self`
   bool has_other_shards_ = false;
   bool has_unserved_keys_ = false;  // nobody hears of their changes
   SlotRange served_ = kAllSlots;

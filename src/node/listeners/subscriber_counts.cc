@@ -1,98 +1,173 @@
 #include "node/listeners/subscriber_counts.h"
 
+#include <algorithm>
 #include <utility>
-#include <vector>
 
+#include "base/level.h"
 #include "base/limits.h"
 
 namespace ram::node {
 namespace {
 
-// A member with subscribers says so at least once in so many heartbeats; in three times as many
-// without a word they count no more.
+// Without changes, a member sends an empty update once in so many heartbeats. See
+// Timeouts::subscriber_counts_lifetime.
 constexpr uint64_t kQuietBeatsMax = 8;
 
 }  // namespace
 
 SubscriberCounts::~SubscriberCounts() {
-  for (const Waiter& waiter : waiters_) waiter.done();
+  for (const Waiters& waiters : waiters_) {
+    for (const auto& done : waiters.done) done();
+  }
 }
 
-void SubscriberCounts::beat(const Context& context, bool is_understood) {
-  const consensus::Configuration& members = context.replica.latest();
-  const Duration silent = context.timeouts.subscriber_counts_lifetime;
+void SubscriberCounts::beat(Instant now) {
+  const consensus::Configuration& members = node_.replica().latest();
+  const Duration lifetime = node_.timeouts().subscriber_counts_lifetime;
   std::erase_if(heard_, [&](const auto& heard) {
-    const bool counts = context.now - heard.second < silent && members.find(heard.first) != nullptr;
-    if (!counts) audience_.forget(heard.first);
+    const bool counts = now - heard.second < lifetime && members.find(heard.first) != nullptr;
+    if (!counts) stop_counting(heard.first);
     return !counts;
   });
   std::erase_if(receivers_, [&](const auto& each) { return members.find(each.first) == nullptr; });
-  release(context);
-  const uint64_t last = audience_.last();
-  if (last == 0 || !is_understood) return;
-  if (last == told_ && waiters_.empty() && ++quiet_beats_ < kQuietBeatsMax) return;
-  broadcast(context);
+  follow_level();
+  release(now);
+  send(now, /*even_if_unchanged=*/++beats_ % kQuietBeatsMax == 0);
 }
 
-void SubscriberCounts::turn(const Context& context, bool is_understood) {
-  if (!audience_.has_waiters()) return;
-  std::vector<std::function<void()>> taken = audience_.take_waiters();
-  // Members that do not understand counts have none to wait for.
-  const uint64_t change = is_understood ? audience_.last() : 0;
-  for (std::function<void()>& done : taken) {
-    waiters_.push_back({change, context.now + context.timeouts.subscription, std::move(done)});
+void SubscriberCounts::turn(Instant now) {
+  if (has_forgotten_) {
+    has_forgotten_ = audience_.counts()->remove_forgotten();
+    node_.wake_if(has_forgotten_);
   }
-  if (is_understood) broadcast(context);
-  release(context);
+  if (!audience_.has_waiters()) return;
+  follow_level();
+  std::vector<std::function<void()>> done = audience_.take_waiters();
+  // Members at level 0 count only their own subscribers.
+  const uint64_t change = node_.machine().level() == kLevelZero ? 0 : audience_.counts()->last();
+  waiters_.push_back({change, now, std::move(done)});
+  send(now, /*even_if_unchanged=*/false);
+  release(now);
 }
 
-Subscribers SubscriberCounts::news_after(uint64_t after) const {
-  Subscribers message{audience_.news(after, kHeadcountBytes)};
+void SubscriberCounts::forget(NodeId member) {
+  stop_counting(member);
+  heard_.erase(member);
+  receivers_.erase(member);
+}
+
+void SubscriberCounts::stop_counting(NodeId member) {
+  audience_.counts()->forget(member);
+  has_forgotten_ = true;
+}
+
+// The two forms number their changes differently.
+void SubscriberCounts::follow_level() {
+  if (uses_buckets_ == (node_.machine().level() < kLevelFour)) return;
+  uses_buckets_ = !uses_buckets_;
+  audience_.counts()->use_buckets(uses_buckets_);
+  receivers_.clear();
+  for (Waiters& waiters : waiters_) waiters.change = audience_.counts()->last();
+}
+
+// ---- sending ----
+
+void SubscriberCounts::send(Instant now, bool even_if_unchanged) {
+  const uint64_t last = audience_.counts()->last();
+  if (last == 0 || node_.machine().level() == kLevelZero) return;
+  Subscribers buckets;
+  if (uses_buckets_) {
+    if (last == broadcast_ && waiters_.empty() && !even_if_unchanged) return;
+    buckets = buckets_after(std::exchange(broadcast_, last));
+  }
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id == node_.id()) continue;
+    uses_buckets_ ? node_.peers().post_to(server.id, buckets)
+                  : send_update(now, server.id, even_if_unchanged);
+  }
+}
+
+void SubscriberCounts::send_update(Instant now, NodeId member, bool even_if_unchanged) {
+  Receiver& receiver = receivers_[member];
+  SubscriberUpdate message;
+  if (receiver.question) {
+    // Only the question is repeated, so that a slow or dead member is sent little.
+    if (now - receiver.asked < node_.timeouts().heartbeat_gap_min) return;
+  } else {
+    const auto counts = audience_.counts();
+    if (receiver.position.has(counts->last()) && !even_if_unchanged) return;
+    message.update = counts->update(receiver.position, kHeadcountBytes);
+    receiver.question = Nonce(++questions_);
+  }
+  receiver.asked = now;
+  message.question = receiver.question;
+  node_.peers().post_to(member, std::move(message));
+}
+
+void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SubscriberAck& m) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  Receiver& receiver = receivers_[from.id];
+  if (!receiver.question || m.question != receiver.question) return;
+  receiver = {.position = m.position, .answered = now};
+  send_update(now, from.id, /*even_if_unchanged=*/false);
+  release(now);
+}
+
+// A member is waited for as long as it answers, since a burst or a transfer takes many round trips.
+void SubscriberCounts::release(Instant now) {
+  const Timeouts& timeouts = node_.timeouts();
+  while (!waiters_.empty()) {
+    const Waiters& oldest = waiters_.front();
+    for (const consensus::Server& server : node_.replica().latest().servers) {
+      if (server.id == node_.id()) continue;
+      Receiver& receiver = receivers_[server.id];
+      if (receiver.is_late || receiver.position.has(oldest.change)) continue;
+      const bool answers = now - std::max(oldest.since, receiver.answered) < timeouts.subscription;
+      if (answers && now - oldest.since < timeouts.subscription_max) return;
+      receiver.is_late = true;
+    }
+    const std::vector<std::function<void()>> released = std::move(waiters_.front().done);
+    waiters_.pop_front();
+    for (const auto& done : released) done();
+  }
+}
+
+// ---- receiving ----
+
+void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SubscriberUpdate& m) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  if (m.update) {
+    heard_[from.id] = now;
+    audience_.counts()->apply(from.id, *m.update);
+  }
+  const SubscriberAck ack{m.question, audience_.counts()->position(from.id)};
+  node_.peers().post_to(from.id, ack);
+}
+
+// ---- below level 4 ----
+
+Subscribers SubscriberCounts::buckets_after(uint64_t after) const {
+  Subscribers message{audience_.counts()->buckets().news(after, kHeadcountBytes)};
   if (!waiters_.empty()) ++message.news.last;
   return message;
 }
 
-void SubscriberCounts::broadcast(const Context& context) {
-  quiet_beats_ = 0;
-  const Subscribers news = news_after(std::exchange(told_, audience_.last()));
-  for (const consensus::Server& server : context.replica.latest().servers) {
-    if (server.id != context.replica.id()) context.peers.post_to(server.id, news);
-  }
+void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const Subscribers& m) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  heard_[from.id] = now;
+  const uint64_t heard = audience_.counts()->apply(from.id, m.news);
+  if (heard < m.news.last) node_.peers().post_to(from.id, SubscribersQuestion{heard});
 }
 
-void SubscriberCounts::release(const Context& context) {
-  while (!waiters_.empty()) {
-    for (const consensus::Server& server : context.replica.latest().servers) {
-      if (server.id == context.replica.id()) continue;
-      Receiver& receiver = receivers_[server.id];
-      if (receiver.is_late || receiver.acknowledged >= waiters_.front().change) continue;
-      if (context.now < waiters_.front().deadline) return;
-      receiver.is_late = true;
-    }
-    const std::function<void()> done = std::move(waiters_.front().done);
-    waiters_.pop_front();
-    done();
-  }
-}
-
-void SubscriberCounts::on_message(const Context& context, NodeId from, Subscribers&& told) {
-  heard_[from] = context.now;
-  const uint64_t last = told.news.last;
-  const uint64_t heard = audience_.hear(from, std::move(told.news));
-  if (heard < last) context.peers.post_to(from, SubscribersQuestion{heard});
-}
-
-void SubscriberCounts::on_message(const Context& context, NodeId from,
-                                  const SubscribersQuestion& question) {
-  receivers_[from] = {.acknowledged = question.after, .is_late = false};
-  release(context);
-  if (question.after < audience_.last()) context.peers.post_to(from, news_after(question.after));
-}
-
-void SubscriberCounts::forget(NodeId member) {
-  audience_.forget(member);
-  heard_.erase(member);
-  receivers_.erase(member);
+void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SubscribersQuestion& m) {
+  if (!node_.accepts_from_member(from, heading) || !uses_buckets_) return;
+  receivers_[from.id] = {.position = {m.after}, .answered = now};
+  release(now);
+  if (m.after < audience_.counts()->last()) node_.peers().post_to(from.id, buckets_after(m.after));
 }
 
 }  // namespace ram::node

@@ -1,67 +1,83 @@
-// How many subscribe to messages at each member: told to the others with heartbeats, as it changes.
+// Sends this node's subscriber counts to the other members, and receives theirs
+// (channels/subscriber_count.h). They are not part of the replicated state.
 //
-// None of it is part of the state. Who missed something asks from where on.
+// One update is in flight to each member. Its acknowledgement says what the member has, and so what
+// to send next. Changes go out with the next heartbeat, or at once if a subscriber waits for them.
 //
-// That question also serves as an acknowledgement. While a subscriber waits to be counted, the
-// counts go out at once and announce one more change than there is. Each receiver, of any version,
-// then asks for the rest, and so says how far it has heard.
+// Below level 4, buckets are broadcast instead, and a member asks for what it lacks. That question
+// is the acknowledgement: while a subscriber waits, the sender claims one more change than it has.
 //
-// One thread.
+// Loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
 #include "channels/subscriptions.h"
-#include "node/context.h"
+#include "node/local_node.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
 
 class SubscriberCounts {
  public:
-  // `audience` keeps them, and outlives this.
-  explicit SubscriberCounts(channels::Subscriptions& audience) : audience_(audience) {}
+  // Both outlive this.
+  SubscriberCounts(LocalNode& node, channels::Subscriptions& audience)
+      : node_(node), audience_(audience) {}
   // Releases all waiters.
   ~SubscriberCounts();
   SubscriberCounts(const SubscriberCounts&) = delete;
   SubscriberCounts& operator=(const SubscriberCounts&) = delete;
 
-  // With each heartbeat. `is_understood`: by all members.
-  void beat(const Context& context, bool is_understood);
-  // In each pass: takes the audience's new waiters.
-  void turn(const Context& context, bool is_understood);
-  // From a member.
-  void on_message(const Context& context, NodeId from, Subscribers&& told);
-  void on_message(const Context& context, NodeId from, const SubscribersQuestion& question);
+  // With each heartbeat, and in each pass. Both require a replica.
+  void beat(Instant now);
+  void turn(Instant now);
   // `member` has restarted, and numbers its changes anew.
   void forget(NodeId member);
 
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SubscriberUpdate& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SubscriberAck& m);
+  // Below level 4.
+  void on_message(Instant now, const Peer& from, const Heading& heading, const Subscribers& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const SubscribersQuestion& m);
+
  private:
-  struct Waiter {
-    uint64_t change;  // that the others must have heard
-    Instant deadline;
-    std::function<void()> done;
+  struct Waiters {
+    uint64_t change;  // that the others must have
+    Instant since;
+    std::vector<std::function<void()>> done;
   };
   struct Receiver {
-    uint64_t acknowledged = 0;
+    channels::CountPosition position = {};
+    Instant answered = Instant::min();
+    Nonce question = {};  // of the update in flight; 0: there is none
+    Instant asked = {};
     bool is_late = false;  // it missed a deadline, and is not waited for until it answers
   };
 
-  Subscribers news_after(uint64_t after) const;
-  void broadcast(const Context& context);
-  void release(const Context& context);
+  void stop_counting(NodeId member);
+  void follow_level();
+  void send(Instant now, bool even_if_unchanged);
+  void send_update(Instant now, NodeId member, bool even_if_unchanged);
+  Subscribers buckets_after(uint64_t after) const;
+  void release(Instant now);
 
+  LocalNode& node_;
   channels::Subscriptions& audience_;
-  uint64_t told_ = 0;         // up to where others were told
-  uint64_t quiet_beats_ = 0;  // in which there was nothing to tell
+  uint64_t beats_ = 0;
+  uint64_t questions_ = 0;
   std::map<NodeId, Instant> heard_;
+  bool has_forgotten_ = false;  // counts that are still to be removed
   std::map<NodeId, Receiver> receivers_;
-  std::deque<Waiter> waiters_;  // oldest first
+  std::deque<Waiters> waiters_;  // oldest first
+  bool uses_buckets_ = false;
+  uint64_t broadcast_ = 0;  // the last change of the buckets that all members were sent
 };
 
 }  // namespace ram::node

@@ -25,9 +25,10 @@ bool is_one_of_kinds(const PeerMessage& message) {
 // These kinds refer to a question of their addressee, or to one of its counters, which every
 // incarnation begins anew. Any other kind is merely late when it reaches a successor.
 bool is_for_one_incarnation(const PeerMessage& message) {
-  return is_one_of_kinds<FenceAnswer, ReservationGrant, SubscribersQuestion, AdminRefusal, Standing,
-                         StatePiece, StateRefusal, StateComing, RecoveryAnswer, SurvivorReport,
-                         RecoveryRequest, RecoveryResult, Deferral>(message);
+  return is_one_of_kinds<FenceAnswer, ReservationGrant, SubscribersQuestion, SubscriberAck,
+                         AdminRefusal, Standing, StatePiece, StateRefusal, StateComing,
+                         RecoveryAnswer, SurvivorReport, RecoveryRequest, RecoveryResult, Deferral>(
+      message);
 }
 
 LeaderNews* leader_news_in(PeerMessage& message) {

@@ -15,7 +15,7 @@
 namespace ram::node {
 namespace {
 
-using channels::SubscriberCount;
+using channels::BucketCounts;
 
 constexpr uint8_t kVersionWithIncarnations = kWireVersion | 0x80U;
 
@@ -122,22 +122,27 @@ void fields(auto io, Is<channels::Topic> auto& m) {
   io.text(m.name, kKeyBytesMax);
 }
 
-void write_bucket(Writer& out, const SubscriberCount::Bucket& bucket) {
-  out.varint(bucket.size());
-  for (const auto& [topic, subscribers] : bucket) {
+void write_counts(Writer& out, const channels::Counts& counts) {
+  out.varint(counts.size());
+  for (const auto& [topic, subscribers] : counts) {
     fields(FieldWriter(out), topic);
     out.varint(subscribers);
   }
 }
 
-SubscriberCount::Bucket read_bucket(Reader& in) {
-  SubscriberCount::Bucket bucket;
+channels::Counts read_counts(Reader& in) {
+  channels::Counts counts;
   for (uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
     channels::Topic topic;
     fields(FieldReader(in), topic);
-    bucket.insert_or_assign(std::move(topic), in.varint());
+    counts.insert_or_assign(std::move(topic), in.varint());
   }
-  return bucket;
+  return counts;
+}
+
+void fields(auto io, Is<channels::CountPosition> auto& m) {
+  io(m.change);
+  if (io.has(m.next)) fields(io, *m.next);
 }
 
 void fields(auto io, Is<MemberStatus> auto& m) {
@@ -305,9 +310,9 @@ void fields(auto io, Is<StableOnceTold> auto& m) {
 
 void fields(auto io, Is<Subscribers> auto& m) {
   io(m.news.after, m.news.up_to, m.news.last);
-  io.list(m.news.buckets, SubscriberCount::kBuckets, [&](auto& bucket) {
-    io.number(bucket.first, SubscriberCount::kBuckets - 1);
-    io.custom(bucket.second, write_bucket, read_bucket);
+  io.list(m.news.buckets, BucketCounts::kBuckets, [&](auto& bucket) {
+    io.number(bucket.first, BucketCounts::kBuckets - 1);
+    io.custom(bucket.second, write_counts, read_counts);
   });
 }
 
@@ -464,6 +469,33 @@ void fields(auto io, Is<ResourceReport> auto& m) {
     io.number(one.disk_bytes, INT64_MAX);
     io.number(one.disk_free_bytes, INT64_MAX);
   });
+}
+
+void fields(auto io, Is<ShardCallMessage> auto& m) {
+  io.custom(m.call, encode_shard_call, decode_shard_call);
+  if (io.has(m.digest)) io.fixed(*m.digest);
+  io(m.term);
+  io.choice(m.health, Health::kDown);
+  io.text(m.health_reason, kShardHealthReasonBytesMax);
+  io.list(m.nodes, kMembersMax, [&](auto& node) {
+    io(node.name, node.client, node.http, node.version);
+    io.choice(node.state, MemberState::kLeaving);
+    io(node.leader);
+  });
+}
+
+void fields(auto io, Is<SubscriberUpdate> auto& m) {
+  io(m.question);
+  if (!io.has(m.update)) return;
+  fields(io, m.update->from);
+  fields(io, m.update->to);
+  io(m.update->begins_transfer);
+  io.custom(m.update->counts, write_counts, read_counts);
+}
+
+void fields(auto io, Is<SubscriberAck> auto& m) {
+  io(m.question);
+  fields(io, m.position);
 }
 
 // ---- the frame ----

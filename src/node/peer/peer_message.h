@@ -353,10 +353,10 @@ struct StableOnceTold {
 };
 
 // How many subscribe to what at the sender, of what changed after `after`; with heartbeats, while
-// there are any. (channels/subscriber_count.h)
+// there are any. Below level 4 (channels/bucket_counts.h).
 struct Subscribers {
   static constexpr uint8_t kKind = 30;
-  channels::SubscriberCount::News news;
+  channels::BucketCounts::News news;
 };
 
 // What comes after that?
@@ -504,7 +504,7 @@ struct DiskReport {
   State state = State::kOk;
 };
 
-// Kinds 53 to 58: shard_messages.h.
+// Kinds 53 to 58, and 61: shard_messages.h.
 
 // To the leader: clients of the sender wait for entries to become stable (outbox.h). From level 3
 // on.
@@ -514,19 +514,33 @@ struct StableDemand {
 
 // Kind 60: report/resource_report.h.
 
+// Brings the receiver's copy of the sender's subscriber counts forward, and asks for kind 63. A
+// repeated question has no update. From level 4 on.
+struct SubscriberUpdate {
+  static constexpr uint8_t kKind = 62;
+  Nonce question;
+  std::optional<channels::CountUpdate> update;
+};
+
+// How much of those counts the sender has now.
+struct SubscriberAck {
+  static constexpr uint8_t kKind = 63;
+  Nonce question;
+  channels::CountPosition position;
+};
+
 // In the order of their kinds.
-using PeerMessage =
-    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
-                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
-                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
-                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
-                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
-                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
-                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink, ProgressQuery,
-                 ProgressAnswer, ImpairmentReport, RelayLoss, KeyTouches, IncarnationRefused,
-                 MemberAddresses, SyncQuery, DiskReport, ShardHint, SplitQuestion, SplitAnswer,
-                 ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand, ResourceReport>;
+using PeerMessage = std::variant<
+    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
+    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
+    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
+    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
+    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
+    DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
+    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
+    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand,
+    ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -163,7 +163,21 @@ std::vector<PeerMessage> all_kinds() {
           ShardProbeAnswer{"b", true},
           ShardPublish{{1, 2}, 9, "c", "hi"},
           StableDemand{},
-          ResourceReport{{{NodeId(2), 300, 4, 5, 6}}}};
+          ResourceReport{{{NodeId(2), 300, 4, 5, 6}}},
+          ShardCallMessage{{{1, 2}, shard, ShardState::kDoubt, "a"},
+                           7,
+                           Term(300),
+                           Health::kDegraded,
+                           "x",
+                           {{"n", "c", "h", "v", MemberState::kSilent, true}}},
+          SubscriberUpdate{Nonce(5), std::nullopt},
+          SubscriberUpdate{Nonce(5),
+                           channels::CountUpdate{.from = {3},
+                                                 .to = {300, {{ChannelKind::kSharded, "b"}}},
+                                                 .begins_transfer = true,
+                                                 .counts = {{{ChannelKind::kPlain, "a"}, 2},
+                                                            {{ChannelKind::kPattern, "n*"}, 0}}}},
+          SubscriberAck{Nonce(5), {300, {{ChannelKind::kSharded, "b"}}}}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -313,7 +327,11 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "39 0162 01",
       "3a" + id + "09 0163 026869",
       "3b",
-      "3c 01 0200000000000000 ac02 04 05 06"};
+      "3c 01 0200000000000000 ac02 04 05 06",
+      "3d" + id + row + "05 0161 01 0700000000000000 ac02 01 0178 01 016e 0163 0168 0176 01 01",
+      "3e 05 00",
+      "3e 05 01 03 00 ac02 01 02 0162 01 02 00 0161 02 01 026e2a 00",
+      "3f 05 ac02 01 02 0162"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
   EXPECT_EQ(kinds.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";

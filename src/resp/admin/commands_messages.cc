@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/server_port.h"
 #include "base/glob.h"
 #include "base/limits.h"
 #include "resp/data/common_replies.h"
@@ -65,8 +66,8 @@ void ask_channels(ControlCall& call, Ask ask, Write write) {
       });
 }
 
-// Replies with the topics on this node that match the request's pattern, or with their number.
-void list_on_this_node(ControlCall& call, ChannelKind kind, bool only_number) {
+// Replies with the topics on this node that match the request's pattern.
+void list_on_this_node(ControlCall& call, ChannelKind kind) {
   using Names = std::vector<std::string>;
   const Names patterns(call.words.begin() + 2, call.words.end());
   const auto ask = [kind, patterns](const Channels& channels) {
@@ -76,10 +77,9 @@ void list_on_this_node(ControlCall& call, ChannelKind kind, bool only_number) {
     });
     return names;
   };
-  ask_channels(call, ask, [only_number](const std::vector<Names>& answers, Reply& reply) {
+  ask_channels(call, ask, [](const std::vector<Names>& answers, Reply& reply) {
     std::set<std::string_view> all;
     for (const Names& names : answers) all.insert(names.begin(), names.end());
-    if (only_number) return reply.integer(uint64_t{all.size()});
     reply.array(all.size());
     for (const std::string_view name : all) reply.bulk(name);
   });
@@ -107,7 +107,7 @@ void count_on_this_node(ControlCall& call, ChannelKind kind) {
 
 void list(ControlCall& call, ChannelKind kind, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
-  if (counts_only_this_node(call)) return list_on_this_node(call, kind, /*only_number=*/false);
+  if (counts_only_this_node(call)) return list_on_this_node(call, kind);
   std::vector<std::string> names;
   call.node().subscribed(kind, [&](std::string_view name, uint64_t) {
     if (call.words.size() == 2 || glob_match(call.words[2], name)) names.emplace_back(name);
@@ -140,12 +140,9 @@ void shard_numsub(ControlCall& call, Reply& reply) {
 }
 
 void numpat(ControlCall& call, Reply& reply) {
-  if (counts_only_this_node(call)) {
-    return list_on_this_node(call, ChannelKind::kPattern, /*only_number=*/true);
-  }
-  uint64_t patterns = 0;
-  call.node().subscribed(ChannelKind::kPattern, [&](std::string_view, uint64_t) { ++patterns; });
-  reply.integer(patterns);
+  const bool is_local = counts_only_this_node(call);
+  reply.integer(uint64_t{is_local ? call.server().topic_counts().count(ChannelKind::kPattern)
+                                  : subscribed_patterns(call.node())});
 }
 
 AccessNeeds needs_of_publish(Words words) {
@@ -169,14 +166,14 @@ const Command kRows[] = {
     row("pubsub|channels", "[pattern]", -2, kFlags, "O(n), n: channels",
         "The channels that have subscribers.", "array", channels, "0.2.0"),
     help_row("pubsub|help"),
-    row("pubsub|numpat", "", 2, kFlags, "O(n), n: patterns",
-        "The number of patterns that have subscribers.", "integer", numpat, "0.2.0"),
-    row("pubsub|numsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: channels",
+    row("pubsub|numpat", "", 2, kFlags, "O(1)", "The number of patterns that have subscribers.",
+        "integer", numpat, "0.2.0"),
+    row("pubsub|numsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: arguments",
         "The number of subscribers of each channel, not counting patterns.",
         "array: channel, number, ...", numsub, "0.2.0"),
     row("pubsub|shardchannels", "[pattern]", -2, kFlags, "O(n), n: channels",
         "Like PUBSUB CHANNELS, for sharded channels.", "array", shard_channels, "0.2.0"),
-    row("pubsub|shardnumsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: channels",
+    row("pubsub|shardnumsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: arguments",
         "Like PUBSUB NUMSUB, for sharded channels.", "array: channel, number, ...", shard_numsub,
         "0.2.0"),
     row("spublish", "channel message", 3, kFast | kPubsub, one_key(use::kNotKey),

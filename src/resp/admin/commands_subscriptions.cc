@@ -1,6 +1,4 @@
 // SUBSCRIBE PSUBSCRIBE SSUBSCRIBE, and what ends them.
-#include <algorithm>
-#include <iterator>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,6 +40,8 @@ void begin(ControlCall& call, Reply& reply) {
       return reply.error(router.error_for(slots_of_key(name)));
     }
     const Status done = call.front().channels().subscribe(call.connection(), topic);
+    // Not TRYAGAIN: the node has too many subscriptions, and waiting does not help.
+    if (done.code() == Code::kOverloaded) return reply.error("ERR " + done.message());
     if (!done.ok()) return reply.error(done);
     confirm("subscribe", topic, call.connection().client(), reply);
   }
@@ -54,10 +54,7 @@ void end(ControlCall& call, Reply& reply) {
   for (const std::string_view name : call.words.subspan(1)) {
     ended.push_back({kind, std::string(name)});
   }
-  if (ended.empty()) {
-    std::ranges::copy_if(client.topics, std::back_inserter(ended),
-                         [](const Topic& topic) { return topic.kind == kind; });
-  }
+  if (ended.empty()) ended = client.topics.of_kind(kind);
   for (const Topic& topic : ended) {
     call.front().channels().unsubscribe(call.connection(), topic);
     confirm("unsubscribe", topic, client, reply);

@@ -42,8 +42,10 @@ std::optional<Options> read_options(Words words) {
 
 void answer_watch(const Result<Place>& begun, Reply& reply) {
   if (begun.ok()) return reply.bulk(begun->text());
-  const bool is_gone = begun.status().code() == Code::kInvalid;
-  is_gone ? reply.error("GONE " + begun.status().message()) : reply.error(begun.status());
+  const Status& why = begun.status();
+  if (why.code() == Code::kInvalid) return reply.error("GONE " + why.message());
+  // Not TRYAGAIN: the node has too many watches, and waiting does not help.
+  why.code() == Code::kOverloaded ? reply.error("ERR " + why.message()) : reply.error(why);
 }
 
 // First this node gets what is acknowledged by now: so a place that another one told is known here,
@@ -71,8 +73,8 @@ void watch(ControlCall& call, Reply& now) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
       Connection& connection = *front->find(id);
-      const Result<Place> begun =
-          front->watchers().begin(connection, watched, after, wants_progress);
+      const Result<Place> begun = front->watchers().begin(
+          connection, watched, after, wants_progress, front->server().memory()->cluster_limit());
       // In this order, because the node ends only the watches that exist when a slot leaves.
       if (front->options().shard.empty() || watched.is_prefix ||
           serves_slots(front->node().moment(), slots_of_key(watched.key))) {

@@ -5,10 +5,12 @@
 
 #include <array>
 #include <cstddef>
+#include <iterator>
 #include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <vector>
 
 #include "ram/message.h"
 
@@ -57,6 +59,10 @@ class Topics {
   size_t count(ChannelKind kind) const { return counts_[static_cast<size_t>(kind)]; }
   auto begin() const { return all_.begin(); }
   auto end() const { return all_.end(); }
+  std::vector<Topic> of_kind(ChannelKind kind) const {
+    const auto first = all_.lower_bound({kind, ""});
+    return {first, std::next(first, static_cast<ptrdiff_t>(count(kind)))};
+  }
 
  private:
   std::set<Topic> all_;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/listener_limit.h"
 #include "ram/detail.h"
 #include "resp/protocol/reply.h"
 
@@ -43,15 +44,15 @@ Watchers::Watchers(Node& node, const Channels& channels, Log& log, std::atomic<s
 // ---- watches ----
 
 Result<Place> Watchers::begin(Subscriber& subscriber, const Watched& watched,
-                              const std::optional<Place>& after, bool wants_progress) {
+                              const std::optional<Place>& after, bool wants_progress,
+                              size_t memory_limit) {
   poll();
   if (Status opened = feed_.open(); !opened.ok()) return opened;
   const Place now = feed_.end();
   Place start = after.value_or(now);
   if (Status known = feed_.check(start); !known.ok()) return known;
-  if (bytes_ + watch_bytes(watched) > kWatchesBytesMax) {
-    return Status::overloaded("this node has reached its limit for watches, " +
-                              std::to_string(kWatchesBytesMax >> 20) + " MiB of them");
+  if (bytes_ + watch_bytes(watched) > listener_bytes_max(memory_limit)) {
+    return too_many_listeners("watches");
   }
   end(subscriber, watched);
   start.cluster = now.cluster;

@@ -61,10 +61,10 @@ class Watchers {
            std::function<void()> wake);
 
   // Returns the place after which the client gets all changes. An earlier watch of the same name
-  // ends. Requires: the node has seen `after`, or never will.
-  // Errors: kInvalid, the history does not reach back to `after`; others as Node::watch().
+  // ends. `memory_limit`: see base/listener_limit.h. Requires: the node has seen `after`, or never
+  // will. Errors: kInvalid, the history does not reach back to `after`; others as Node::watch().
   Result<Place> begin(Subscriber& subscriber, const Watched& watched,
-                      const std::optional<Place>& after, bool wants_progress);
+                      const std::optional<Place>& after, bool wants_progress, size_t memory_limit);
   // False: the client does not watch it.
   bool end(Subscriber& subscriber, const Watched& watched);
   // Ends all watches of the client.

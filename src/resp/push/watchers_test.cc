@@ -40,6 +40,27 @@ TEST_F(WatchersTest, AClientHearsWhatChanges) {
   EXPECT_EQ(say(one, "RAM.UNWATCH"), ":1");
 }
 
+TEST_F(WatchersTest, TheirLimitFollowsTheMemoryLimit) {
+  const auto set_memory_limit = [this](uint64_t bytes) {
+    fake_node().status.memory_bytes_max = bytes;
+    front_->sweep();
+    settle();
+  };
+  const auto watch = [this](int number) {
+    return ask(one, request({"RAM.WATCH", std::to_string(number) + std::string(65'000, 'k')}));
+  };
+  say(one, "HELLO 3");
+  set_memory_limit(kMemoryBytesMin);
+  int watches = 0;
+  while (watches < 2'000 && watch(watches).starts_with("$")) ++watches;
+  EXPECT_GT(watches, 1'000);
+  EXPECT_EQ(brief(watch(watches)),
+            "-ERR this node has too many watches for the memory limit; end some, use another node, "
+            "or raise --max-memory on all nodes");
+  set_memory_limit(uint64_t{1} << 30);
+  EXPECT_TRUE(watch(watches).starts_with("$"));
+}
+
 TEST_F(WatchersTest, GoesOnAfterAPlace) {
   const std::string begin = ask(one, "RAM.WATCH a\r\n");
   say(two, "SET a 1");

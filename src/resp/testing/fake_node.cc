@@ -191,6 +191,12 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
 }
 
 // As with keys, no read here removes what is due.
+CompactionFigures compaction_figures(const Node&) {
+  return {};
+}
+
+void request_compaction(const Node&) {}
+
 void ask_shard_report(const Node&, const std::function<void(Result<ShardReport>)>& done) {
   done(ShardReport());
 }
@@ -454,6 +460,9 @@ void Node::subscribed(
     ChannelKind kind,
     const std::function<void(std::string_view name, uint64_t subscribers)>& each) const {
   inside_->fake.cluster().audience().for_each(kind, each);
+}
+size_t subscribed_patterns(const Node&) {
+  return fake_node().cluster().audience().patterns();
 }
 
 namespace {
