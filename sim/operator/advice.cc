@@ -211,6 +211,9 @@ bool Advice::evict_dead_members(Place& at) {
 
 bool Advice::separate_clusters() {
   if (empty_other_clusters() || correct_any_list() || stop_copies() || start_missing()) return true;
+  for (Place* stranger : fleet_.all(Purpose::kStranger)) {
+    if (evict_dead_members(*stranger)) return true;
+  }
   Place* const leader = fleet_.leader();
   return leader != nullptr && evict_dead_members(*leader);
 }

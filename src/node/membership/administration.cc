@@ -23,15 +23,15 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
     return false;
   }
   const bool anybody = kind != AdminKind::kEvict && name.empty();
-  const auto heard = [&](NodeId member) -> std::optional<Instant> {
-    return member == node_.id() ? now : node_.peers().last_heard(member);
-  };
   for (const Server& server : node_.replica().latest().servers) {
     const auto description = decode_description(server.description);
     if (anybody || !description || description->name != name) continue;
-    // Of two members with one name, an eviction means the one that is gone.
-    if (pending.target && kind == AdminKind::kEvict && heard(pending.target) <= heard(server.id)) {
-      continue;
+    // Of two members with one name, an eviction means the one that is gone. Only the leader knows
+    // which that is, and it refuses the other.
+    if (pending.target && kind == AdminKind::kEvict) {
+      pending.done = [this, other = pending](const Status& status) {
+        status.code() == Code::kInvalid ? requests_.add(other) : other.done(status);
+      };
     }
     pending.target = server.id;
   }
