@@ -85,7 +85,7 @@ class Deployment(nodes.Nodes):
         self.must("init", *names, "--nodes", self.size)
         return self.wait_ok()
 
-    def add_shard(self, name, parent=None, flags=()):
+    def add_shard(self, name, parent=None, flags=(), program=None, password=None):
         """Starts the nodes NAME1, NAME2, ..., and returns them once they listen."""
         clients, peers = nodes.free_ports(self.size), nodes.free_ports(self.size)
         flags = ["--shard", name, *self.flags, *flags]
@@ -97,6 +97,9 @@ class Deployment(nodes.Nodes):
             disk = ["--data-dir", str(self.directory / f"{name}{number}")] if self.durable else []
             self[name].append(self.add(f"{name}{number}", client, peer,
                                        [f"127.0.0.1:{port}" for port in peers], flags + disk))
+            self[name][-1].password = password
+            if program:
+                self[name][-1].become(program)
             self[name][-1].start()
         for node in self[name]:
             nodes.wait_until(lambda: node.is_ok() or node.status(), f"{node.name} listens")

@@ -67,7 +67,7 @@ class Backups(unittest.TestCase):
         c.ask("FUNCTION", "LOAD", LIBRARY + " -- changed")
         c.ask("ACL", "SETUSER", "ann")
         c.ask("ACL", "SETUSER", "cy", "on", ">secret")
-        self.assertIn("shard b differ", self.ram("dump", "-o", file, at=c))
+        self.ram("dump", "-o", file, at=c)
         with self.assertRaisesRegex(resp.CommandError, "only one shard"):
             a.ask("RAM.DUMP", "START")
 
@@ -75,7 +75,8 @@ class Backups(unittest.TestCase):
         self.ram("load", "--shard", "y", file, at=two["x"][0])
         self.assertEqual(content(two.all), [row for row in content(three.all)
                                             if shards.slot_of(row[1]) >= shards.SLOTS // 2])
-        self.ram("load", "--users", file, at=two["y"][0])
+        self.assertIn("library lib of shard c, user ann of shard c, user cy of shard c",
+                      self.ram("load", "--users", file, at=two["y"][0], code=1))
         self.assertEqual(content(two.all), content(three.all))
         for node in two.all:
             self.assertEqual(node.ask("FCALL", "one", 0), 1)
@@ -84,7 +85,7 @@ class Backups(unittest.TestCase):
         plain = self.enterContext(nodes.Nodes()).add("p", *nodes.free_ports(2)).start().wait_ok()
         self.ram("load", rdb, at=plain)
         self.assertEqual(content([plain]), in_rdb)
-        self.ram("load", file, at=plain)
+        self.ram("load", file, at=plain, code=1)  # without the library of c
         self.assertEqual(content([plain]), content(three.all))
 
         # A shard that is down, and then one that has returned without its data.
@@ -110,7 +111,8 @@ class Backups(unittest.TestCase):
         a, b = two.all
         text = two.directory / "text"
         self.ram("load", SAMPLE, at=a)
-        varying = re.compile(r"of \S+Z|\$\d+\n(?=ram dump whole)|crc64: \d+")
+        varying = re.compile(r"of \S+Z|\$\d+\n(?=ram dump whole)|commands: .*"
+                             r"|\*2\n\$4\nECHO\n\$\d+\nram dump sets setting .*\n")
         self.assertEqual(varying.sub("", self.ram("dump", at=b)),
                          varying.sub("", SAMPLE.read_text()))
         text.write_text(f"INCR {LOW}\nINCR {HIGH}\n")
@@ -130,14 +132,11 @@ class Backups(unittest.TestCase):
         for right in ("-ram.shard|report", "-ram.status", "-watch"):
             b.ask("ACL", "SETUSER", "default", right)
             self.assertIn("NOPERM", self.ram("load", text, at=b, code=1))
-        a.ask("ACL", "SETUSER", "ann")
         b.ask("ACL", "SETUSER", "default", "-acl|list")
-        self.assertIn("shard b differ", self.ram("dump", at=a))
+        self.assertIn("users of shard b are not in this dump", self.ram("dump", at=a))
         b.ask("ACL", "SETUSER", "default", "+@all")
         self.assertIn("no shard z", self.ram("load", "--shard", "z", text, at=a, code=2))
-        for flags in ([], ["--follow", "--abort"]):
-            self.assertIn("RDB file",
-                          self.ram("load", *flags, f"redis://{address_of(b)}", at=a, code=2))
+        self.assertIn("RDB file", self.ram("load", f"redis://{address_of(b)}", at=a, code=2))
         piped = subprocess.run([nodes.BINARY, "load", "-", address_of(a)], input=b"SET k 1\n",
                                capture_output=True, timeout=300, check=False)
         self.assertIn(b"once for each shard", piped.stderr)

@@ -7,6 +7,7 @@ import random
 import re
 import shutil
 import signal
+import struct
 import time
 import unittest
 
@@ -23,6 +24,15 @@ ROUNDS = int(os.environ.get("RAM_SHARD_ROUNDS", 1))
 
 def state_of(node):
     return node.status().get("shard_state")
+
+
+def request_split(leader, name, founders):
+    """Sends the request of `ram shard split`, which would first wait for frozen copies. Requests
+    and reports both begin with a version, the cluster id, and the revision of `self`."""
+    head = leader.ask("RAM.SHARD", "REPORT")[:25]
+    no_change, split = bytes(10), struct.pack(f"<B{len(name) + 1}p", 1, name.encode())
+    return leader.ask("RAM.SHARD", "REQUEST",
+                      head + no_change + split + struct.pack("<HB", shards.SLOTS // 2, founders))
 
 
 def each(members, *actions):
@@ -51,9 +61,10 @@ class Case(clients.Checks, unittest.TestCase):
             each(copies, "resume")
             self.wait_for_copies("a")
             each(copies, "pause")
-            # tidy: timing: the command only starts the split, so that the test can interfere
-            error = deployment.run("split", "b", "--nodes", deployment.size, "--timeout", "1ms")[2]
-            return "under way" in error or deployment.status()["a"]["state"] == "stopped"
+            try:
+                return request_split(nodes.leader_of(deployment["a"]), "b", deployment.size)
+            except (resp.NotApplied, resp.Unknown, resp.CommandError):
+                return deployment.status()["a"]["state"] == "stopped"
         nodes.wait_until(is_stopped, "a is stopped")
         return copies
 

@@ -17,11 +17,13 @@ import migration  # noqa: E402
 import nodes  # noqa: E402
 import sandbox  # noqa: E402
 import scenes  # noqa: E402
+import sharding  # noqa: E402
 import terminal  # noqa: E402
 
 ATTEMPTS = 3
 DISTURBANCE = re.compile("this node leads, term|this node did not run for")
-CAUSES_ELECTIONS = re.compile(r"\b(kill|run|serve|recover|transfer|shard)\b")
+CAUSES_ELECTIONS = re.compile(r"\b(kill|run|serve|recover|transfer)\b"
+                              r"|\bshard (init|split|repair|restore)\b")
 
 
 @dataclasses.dataclass
@@ -126,7 +128,7 @@ def _main(page, place, mode, programs, scratch):
     (session,) = (each for each in marks.read(pathlib.Path(page))[0]
                   if each.blocks[0].place == place)
     sandbox.furnish(scratch)
-    scene = scenes.Scene(_open_terminal(scratch, programs), mode, scratch / "bin")
+    scene = sharding.Scene(_open_terminal(scratch, programs), mode, scratch / "bin")
     outcome = Outcome()
     try:
         _play(session, scene, outcome)

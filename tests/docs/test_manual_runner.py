@@ -16,6 +16,7 @@ import migration  # noqa: E402
 import sandbox  # noqa: E402
 import scenes  # noqa: E402
 import session  # noqa: E402
+import sharding  # noqa: E402
 import terminal  # noqa: E402
 
 
@@ -42,7 +43,7 @@ class Marks(WithFolder):
         named = {step[0] for page in marks.pages() for each in marks.read(page)[0]
                  for step in each.steps()}
         self.assertLessEqual({"running", "migrated"}, named)
-        self.assertLessEqual(named, set(scenes.steps_of(scenes.Scene, migration.Source)))
+        self.assertLessEqual(named, set(scenes.steps_of(sharding.Scene, migration.Source)))
 
     def test_an_unmarked_block_fails_in_every_form(self):
         for text in ("```sh\nls\n```", "```bash\nls\n```", "```console\n$ ls\n```",
