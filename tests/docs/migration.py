@@ -113,7 +113,8 @@ class Source:
         terminal = self._scene.terminal
         for master in MASTERS:
             port = master.address[-4:]
-            options = f"--port {port} --cluster-enabled yes"  # tidy: peer: the section's subject
+            # tidy: peer: cluster mode is the subject; in the sandbox, peers see another address
+            options = f"--port {port} --cluster-enabled yes --cluster-announce-ip 10.0.0.9"
             terminal.start(f"sh -c 'mkdir {port} && cd {port} && exec {command} {options}'")
             nodes.wait_until(master.answers, "the master answers")
         terminal.run("(unset REDISCLI_AUTH; redis-cli --cluster-yes --cluster create "
@@ -197,7 +198,7 @@ class Source:
     @step
     def following(self):
         """The page's loader runs."""
-        self._scene.type(marks.fenced(PAGE, "ram load --follow").strip())
+        self._scene.type(marks.fenced(PAGE, "--follow redis://10.0.0.9:6379").strip())
         self.follows()
 
     @step
