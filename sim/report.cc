@@ -42,7 +42,8 @@ std::string describe(const RunCounters& c) {
        << " % waited for an entry), writes " << c.writes << " (" << share(c.writes_done, c.writes)
        << " % done, " << c.writes_unknown << " unknown, " << c.writes_refused << " refused, "
        << c.conditions_failed << " conditions failed), groups of writes " << c.groups << " ("
-       << c.groups_split << " split), entries " << c.entries << "\n"
+       << c.groups_split << " split), entries " << c.entries << ", blocks moved " << c.moved_blocks
+       << "\n"
        << "elections " << c.elections << ", crashes " << c.crashes << " (" << c.leader_crashes
        << " of leaders), while founding " << c.founding_crashes << " (" << c.reliefs
        << " relieved), partitions " << c.partitions << ", one-way cuts " << c.one_way_cuts

@@ -10,6 +10,7 @@
 #include "sim/checkers/claims.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/held_records.h"
+#include "sim/checkers/stored_data.h"
 #include "sim/checkers/votes.h"
 #include "sim/disk_faults.h"
 #include "sim/faults.h"
@@ -240,6 +241,8 @@ class Run {
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
+    if (world_.events() % 256 != 0) return;
+    if (std::string wrong = stored_data_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
   }
 
   void count_safeguards(const Place& place) {
@@ -251,7 +254,9 @@ class Run {
 
   void collect(RunCounters& counters) {
     for (const auto& place : places_) {
-      if (place->lives()) count_safeguards(*place);
+      if (!place->lives()) continue;
+      count_safeguards(*place);
+      counters.moved_blocks += place->slot().compaction_status().moved_blocks;
     }
     count_basics(world_, network_, history_, faults_, counters);
     const Agreement::Counters& agreed = agreement_.counters();
@@ -284,6 +289,7 @@ class Run {
   Claims claims_;
   Votes votes_{swarm_};
   HeldRecordsChecker held_records_{swarm_};
+  StoredData stored_data_;
   SimNetwork& network_;
   Places& places_;
   Calls calls_;

@@ -37,7 +37,7 @@ struct RunCounters {
   uint64_t reads = 0, reads_done = 0, leased = 0, waited = 0;
   uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
   uint64_t conditions_failed = 0, groups = 0, groups_split = 0;
-  uint64_t elections = 0, entries = 0, compactions = 0;
+  uint64_t elections = 0, entries = 0, compactions = 0, moved_blocks = 0;
   uint64_t states_joined = 0, states_installed = 0, bulk_frames = 0;
   uint64_t crashes = 0, leader_crashes = 0, founding_crashes = 0, reliefs = 0;
   uint64_t partitions = 0, one_way_cuts = 0, storms = 0, pauses = 0, drifts = 0;

@@ -50,6 +50,7 @@ TEST(Run, MeetsFaultsAndGetsThingsDone) {
   EXPECT_GT(sum.reads_done, sum.reads / 2);
   EXPECT_GT(sum.writes_unknown, 0u);
   EXPECT_GT(sum.elections, 12u);
+  EXPECT_GT(sum.moved_blocks, 1'000u);
   EXPECT_GT(sum.crashes + sum.founding_crashes, 5u);
   EXPECT_GT(sum.partitions + sum.ambushes, 12u);
   EXPECT_GT(sum.states_joined, 5u);

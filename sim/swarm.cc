@@ -136,6 +136,10 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
     if (transfers.one_in(2)) limits.transfer_log_bytes = transfers.between(8'000, 100'000);
     if (transfers.one_in(2)) limits.kept_bytes = transfers.between(100, 20'000);
   }
+  Random compaction = world.stream("compaction");
+  for (node::CoreLimits& limits : swarm.limits) {
+    if (compaction.one_in(3)) limits.forced_compaction = compaction.between(10, 300);
+  }
   swarm.pass_max = random.one_in(2) ? Duration(0) : draw(random, microseconds(10), milliseconds(2));
   swarm.timer_late = draw(random, microseconds(1), milliseconds(2));
 

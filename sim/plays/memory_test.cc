@@ -1,4 +1,4 @@
-// The memory limit, when a node's writes arrive long after it has admitted them.
+// The memory limit, when a node's writes arrive long after it has admitted them; and compaction.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "owners/owners.h"
+#include "sim/checkers/stored_data.h"
 #include "sim/plays/test_play.h"
 #include "value/transaction_codec.h"
 
@@ -119,6 +120,33 @@ TEST(MemoryLimit, EvictOldestSparesEphemeralKeysAndGoesOnAfterAFailover) {
   swarm.memory_bytes_max = kLimit;
   swarm.when_full = WhenFull::kEvictOldest;
   expect_well(cache_turns_over, swarm);
+}
+
+// Only the first node compacts. The second round overwrites the values that it has moved.
+bool one_node_compacts(Script& s) {
+  if (!s.found()) return false;
+  const std::vector<size_t> sizes = {1, 100, 3'000, 5'000, 15'000, 40'000};
+  const store::CompactionStatus& status = s.at(0).slot().compaction_status();
+  StoredData stored;
+  for (const char letter : {'a', 'b'}) {
+    for (const size_t size : sizes) {
+      if (!s.written(s.leader(), std::to_string(size), std::string(size, letter))) return false;
+    }
+    const uint64_t before = status.moved_blocks;
+    s.pass(std::chrono::seconds(1));
+    s.expect(status.moved_blocks > before + sizes.size(), "nothing was moved");
+    for (size_t at = 0; at < 3; ++at) {
+      const std::string wrong = stored.look(s.at(at));
+      s.expect(wrong.empty(), wrong);
+    }
+  }
+  return true;
+}
+
+TEST(MemoryCompaction, ChangesNoValueAndNoDigest) {
+  Swarm swarm = Script::swarm();
+  swarm.limits[0].forced_compaction = 1'000;
+  expect_well(one_node_compacts, swarm);
 }
 
 }  // namespace memory_play

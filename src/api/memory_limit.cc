@@ -1,4 +1,5 @@
 // Node::set_memory_limit: a row for this node in a system table (value/tables/memory_tables.h).
+// Also the server's calls about compaction.
 
 #include <algorithm>
 #include <cstdint>
@@ -8,6 +9,8 @@
 #include <vector>
 
 #include "api/node_inside.h"
+#include "api/server_port.h"
+#include "api/table_access.h"
 #include "base/hex.h"
 #include "base/limits.h"
 #include "node/peer/member_description.h"
@@ -71,6 +74,23 @@ void Node::set_memory_limit(size_t bytes, WriteOptions options, Callback<Status>
 Status Node::set_memory_limit(size_t bytes, WriteOptions options) {
   return inside_->wait_for<Status>(
       [&](auto callback) { set_memory_limit(bytes, options, std::move(callback)); });
+}
+
+CompactionFigures compaction_figures(const Node& node) {
+  const store::CompactionStatus& status =
+      TableAccess::inside(node).runtime->slot().compaction_status();
+  // acquire, and first: the loop sets is_running before it resets the request.
+  const bool is_requested = status.is_requested.load(std::memory_order_acquire);
+  return {.is_running = is_requested || status.is_running.load(std::memory_order_relaxed),
+          .spare_bytes = status.spare_bytes.load(std::memory_order_relaxed),
+          .moved_blocks = status.moved_blocks.load(std::memory_order_relaxed),
+          .longest_step_us = status.longest_step_us.load(std::memory_order_relaxed)};
+}
+
+void request_compaction(const Node& node) {
+  node::Runtime& runtime = *TableAccess::inside(node).runtime;
+  if (runtime.slot().compaction_status().is_requested.exchange(true)) return;
+  runtime.look([](const Status&, const node::NodeCore*, Instant) {});  // wakes the loop
 }
 
 }  // namespace ram

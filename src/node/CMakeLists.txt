@@ -17,7 +17,7 @@ ram_layer(NAME node
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          memory/oldest_keys.cc memory/usage_sharing.cc
+          memory/compactor.cc memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/peer_message.cc peer/peers.cc
           persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
           persistence/replay.cc persistence/snapshot_saver.cc persistence/snapshot_schedule.cc
@@ -29,7 +29,8 @@ ram_layer(NAME node
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/text.cc report/verdict.cc
           shards/repair_plan.cc
-          shards/slot_sweep.cc
+          shards/restore_plan.cc
+          shards/contacts.cc shards/definitions_digest.cc shards/slot_sweep.cc
           shards/copies.cc shards/hints.cc shards/parent_search.cc shards/publish_forwarding.cc
           shards/shard_log.cc shards/shard_requests.cc shards/split.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
@@ -44,13 +45,13 @@ ram_test(NAME node
           core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
-          core_identity_test.cc core_split_test.cc outbox_test.cc
+          core_contact_test.cc core_identity_test.cc core_split_test.cc outbox_test.cc
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc
           listeners/string_history_test.cc
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
-          memory/memory_gate_test.cc
+          memory/compactor_test.cc memory/memory_gate_test.cc
           peer/peer_message_test.cc
           persistence/stored_values_test.cc shards/repair_plan_test.cc
           progress/member_progress_test.cc

@@ -52,6 +52,8 @@ struct CoreLimits {
   size_t message_entries = kMessageEntriesMax;
   size_t replication_bytes = kReplicationBytesMax;
   size_t held_bytes = kHeldBytesMax;  // during a reservation
+  // If not 0, each heartbeat moves blocks for this budget, fragmented or not (store/compaction.h).
+  size_t forced_compaction = 0;
   int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
   int stable_delay_scale = 1;         // of the durations in outbox.h, for slow simulated networks
   size_t snapshot_log_bytes = size_t{64} << 20U;  // the least log on disk between two snapshots

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 
 #include "base/aligned_allocation.h"
 #include "base/check.h"
@@ -15,6 +16,7 @@ namespace {
 
 // The address sanitizer knows malloc's blocks, and keeps those that were freed apart for a while.
 constexpr size_t kFromSlabsMax = kAddressSanitizer ? 0 : Slabs::kBlockBytesMax;
+constexpr size_t kFromCoarseSlabsMax = kAddressSanitizer ? 0 : Slabs::kCoarseBytesMax;
 
 void* checked(void* block) {
   RAM_CHECK(block != nullptr);                               // out of memory ends the process
@@ -32,7 +34,11 @@ Blocks::~Blocks() {
 
 void* Blocks::allocate(size_t bytes) {
   count(block_cost(bytes));
-  if (bytes <= kFromSlabsMax) return checked(slabs_.allocate(bytes));
+  return checked(bytes <= kFromSlabsMax ? slabs_.allocate(bytes) : allocate_long(bytes));
+}
+
+[[gnu::noinline]] void* Blocks::allocate_long(size_t bytes) {
+  if (bytes <= kFromCoarseSlabsMax) return slabs_.allocate_coarse(bytes);
   void* block = checked(std::malloc(bytes));
   if (bytes >= kLargePageBytes) prefer_large_pages(block, bytes);
   return block;
@@ -40,7 +46,11 @@ void* Blocks::allocate(size_t bytes) {
 
 void Blocks::release(void* block, size_t bytes) {
   uncount(block_cost(bytes));
-  bytes <= kFromSlabsMax ? slabs_.release(block, bytes) : std::free(block);
+  bytes <= kFromSlabsMax ? slabs_.release(block, bytes) : release_long(block, bytes);
+}
+
+[[gnu::noinline]] void Blocks::release_long(void* block, size_t bytes) {
+  bytes <= kFromCoarseSlabsMax ? slabs_.release_coarse(block, bytes) : std::free(block);
 }
 
 void* Blocks::allocate_line() {
@@ -86,7 +96,24 @@ bool Blocks::give_back(size_t& budget) {
     if (last.bytes == 0) leaving_.pop_back();
     budget -= std::min(budget, kUnmapCost);
   }
-  return slabs_.give_back(budget) || !leaving_.empty();
+  return slabs_.give_back(budget) || shared_slabs_->give_back(budget) || !leaving_.empty();
+}
+
+bool Blocks::close_spare(size_t& budget) {
+  return slabs_.close_spare(budget) ||
+         shared_slabs_->locked([&](Slabs& shared) { return shared.close_spare(budget); });
+}
+
+bool Blocks::has_closed() const {
+  return slabs_.has_closed() || shared_slabs_->locked(std::mem_fn(&Slabs::has_closed));
+}
+
+size_t Blocks::held_bytes() const {
+  return slabs_.held_bytes() + shared_slabs_->locked(std::mem_fn(&Slabs::held_bytes));
+}
+
+size_t Blocks::spare_bytes() const {
+  return slabs_.spare_bytes() + shared_slabs_->locked(std::mem_fn(&Slabs::spare_bytes));
 }
 
 size_t Blocks::leaving_bytes() const {

@@ -1,11 +1,11 @@
 // The memory of one store, and the count of it.
 //
-// Overflow buckets and small entries come from slabs, other entries from malloc, large arrays of
-// buckets from the kernel, as zeroes that cost nothing until they are touched. Large arrays are
-// given back a piece at a time.
+// Blocks of up to 16 KiB come from slabs, which compaction keeps dense. Larger ones come from
+// malloc, and share few pages with others. Large arrays of buckets come from the kernel, as zeroes
+// that cost nothing until they are touched, and are given back a piece at a time.
 //
-// Counted are the bytes that a block takes there, not those asked for; the count depends on nothing
-// but what was asked for.
+// A block counts with its size and about its allocator's overhead. The count depends on nothing but
+// what was asked for.
 //
 // Loop thread only, but for bytes().
 #pragma once
@@ -13,8 +13,10 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
+#include "store/shared_slabs.h"
 #include "store/slabs.h"
 
 namespace ram::store {
@@ -57,6 +59,15 @@ class Blocks {
   }
   size_t leaving_bytes() const;  // of such arrays
 
+  // For large values, which count by themselves.
+  const std::shared_ptr<SharedSlabs>& shared_slabs() const { return shared_slabs_; }
+
+  // As in Slabs, for the store's own slabs and the shared ones together.
+  bool close_spare(size_t& budget);
+  bool has_closed() const;
+  size_t held_bytes() const;
+  size_t spare_bytes() const;
+
   // For what is allocated elsewhere and belongs to the store.
   void count(size_t bytes) { set(this->bytes() + bytes); }
   void uncount(size_t bytes) { set(this->bytes() - bytes); }
@@ -80,11 +91,16 @@ class Blocks {
   static constexpr size_t kUnmapPiece = 1 << 20;  // some tens of microseconds
   static constexpr size_t kUnmapCost = 256;
 
+  // For more than Slabs::allocate() takes.
+  void* allocate_long(size_t bytes);
+  void release_long(void* block, size_t bytes);
+
   void set(size_t bytes) { bytes_.store(bytes, std::memory_order_relaxed); }  // one writer
 
   std::atomic<size_t> bytes_{0};
   size_t live_ = 0;
   std::vector<Mapping> leaving_;
+  const std::shared_ptr<SharedSlabs> shared_slabs_ = std::make_shared<SharedSlabs>();
   Slabs slabs_;
 };
 

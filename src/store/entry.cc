@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "base/copy_bytes.h"
 #include "base/large_pages.h"
 #include "base/platform.h"
+#include "base/sanitizer.h"
 #include "store/trees.h"
 
 namespace ram::store {
@@ -17,17 +19,39 @@ constexpr size_t kCountsBytes = 32;
 // From here on, a system call is cheap beside the copy.
 constexpr size_t kPopulatedBytesMin = 256 << 10;
 
-SharedBytes copy_of(std::string_view value) {
-  const std::shared_ptr<char[]> block = std::make_shared_for_overwrite<char[]>(value.size());
-  if (value.size() >= kLargePageBytes) prefer_large_pages(block.get(), value.size());
-  if (value.size() >= kPopulatedBytesMin) platform::populate_pages(block.get(), value.size());
-  value.copy(block.get(), value.size());
-  return {block, {block.get(), value.size()}};
-}
-
 }  // namespace
 
-[[gnu::noinline]] LargeValue::LargeValue(std::string_view value) : bytes(copy_of(value)) {}
+[[gnu::noinline]] LargeValue* LargeValue::make(Blocks& blocks, std::string_view value) {
+  const size_t words = (sizeof(LargeValue) + value.size() + 7) / 8;
+  std::shared_ptr<uint64_t[]> block =
+      value.size() <= kInSlabBytesMax && !kAddressSanitizer
+          ? std::allocate_shared_for_overwrite<uint64_t[]>(
+                SharedSlabs::Allocator<uint64_t>(blocks.shared_slabs()), words)
+          : std::make_shared_for_overwrite<uint64_t[]>(words);
+  void* const start = block.get();
+  char* const text = static_cast<char*>(start) + sizeof(LargeValue);
+  if (value.size() >= kLargePageBytes) prefer_large_pages(text, value.size());
+  if (value.size() >= kPopulatedBytesMin) platform::populate_pages(text, value.size());
+  value.copy(text, value.size());
+  blocks.count(cost(value.size()));
+  return new (start) LargeValue(SharedBytes(std::move(block), {text, value.size()}));
+}
+
+LargeValue* LargeValue::copy(Blocks& blocks) const {
+  LargeValue* const made = make(blocks, bytes.view());
+  made->cardinality.store(cardinality.load(std::memory_order_relaxed),  // relaxed: a cache
+                          std::memory_order_relaxed);
+  made->hash = hash;
+  made->share = share;
+  return made;
+}
+
+void LargeValue::let_go(Blocks& blocks) {
+  if (--holders > 0) return;
+  blocks.uncount(cost(bytes.size()));
+  const SharedBytes keeps_this = bytes;
+  std::destroy_at(this);
+}
 
 size_t LargeValue::cost(size_t bytes) {
   return Blocks::cost(sizeof(LargeValue)) + Blocks::cost(bytes + kCountsBytes);
@@ -56,16 +80,30 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
     if (large != nullptr && large->bytes.view().data() == parts.value.data()) {
       ++large->holders;
     } else {
-      large = new LargeValue(parts.value);
-      blocks.count(LargeValue::cost(value_bytes));
+      large = LargeValue::make(blocks, parts.value);
     }
-    const Apart apart{large->bytes.view(), large};
-    std::memcpy(at, &apart, sizeof apart);
+    entry->set_large(*large);
   } else {
     copy_bytes(at, parts.value);
   }
   if (parts.end) std::memcpy(at + place, &*parts.end, sizeof *parts.end);
   return entry;
+}
+
+Entry* Entry::copy(Blocks& blocks, const tree::Version* tree, bool copies_large) const {
+  auto* const entry = static_cast<Entry*>(
+      std::memcpy(blocks.allocate(block_bytes()), static_cast<const void*>(this), block_bytes()));
+  if (is_tree()) entry->set_tree(*tree);
+  if (LargeValue* const shared = large()) {
+    if (!copies_large) ++shared->holders;
+    entry->set_large(copies_large ? *shared->copy(blocks) : *shared);
+  }
+  return entry;
+}
+
+void Entry::set_large(LargeValue& large) {
+  const Apart apart{large.bytes.view(), &large};
+  std::memcpy(const_cast<char*>(body()) + key_bytes_, &apart, sizeof apart);
 }
 
 void Entry::set_tree(const tree::Version& version) {
@@ -97,10 +135,7 @@ tree::Version Entry::tree() const {
 
 void Entry::free(Blocks& blocks, Entry* entry) {
   const size_t block_bytes = entry->block_bytes();
-  if (LargeValue* const large = entry->large(); large != nullptr && --large->holders == 0) {
-    blocks.uncount(LargeValue::cost(large->bytes.size()));
-    delete large;
-  }
+  if (LargeValue* const large = entry->large()) large->let_go(blocks);
   if (entry->is_tree()) {
     Tree& tree = Tree::of(entry->tree());
     if (tree.newest == entry) tree.newest = nullptr;  // its table was cleared

@@ -88,6 +88,10 @@ class Entry {
     const tree::Version* tree = nullptr;  // in the place of the value; the entry becomes a holder
   };
   static Entry* make(Blocks& blocks, const Parts& parts, const Entry* older);
+  // The same version in a new block, with the same link to the older one. `tree` is given exactly
+  // if it is a tree, and has the same elements. A large value is shared, unless `copies_large`.
+  Entry* copy(Blocks& blocks, const tree::Version* tree, bool copies_large) const;
+  size_t block_bytes() const { return bytes_with(value_place()); }
   static void free(Blocks& blocks, Entry* entry);
   // The same for an entry that owns nothing but its block.
   static void free_block(Blocks& blocks, Entry* entry, size_t bytes);
@@ -190,6 +194,7 @@ class Entry {
                                          tree_padding(key_bytes_));
   }
   void set_tree(const tree::Version& version);
+  void set_large(LargeValue& large);
   const Entry* older() const {
     const Entry* entry = nullptr;
     std::memcpy(&entry, older_.data(), older_.size());
@@ -203,7 +208,6 @@ class Entry {
   size_t bytes_with(size_t value_bytes) const {
     return sizeof(Entry) + key_bytes_ + value_bytes + tail_bytes(tag_);
   }
-  size_t block_bytes() const { return bytes_with(value_place()); }
   bool is_large() const { return value_bytes_ == kLargeValueBytes; }
   static size_t value_place(size_t key_bytes, size_t value_bytes) {
     if (value_bytes < kLargeValueBytes) return value_bytes;

@@ -146,6 +146,33 @@ uint64_t HashIndex::walk(uint64_t position, FunctionRef<void(const Entry&)> each
   return range.end();
 }
 
+void HashIndex::replace(const Entry& old, const Entry& copy) {
+  const Key key{old.key(), rehash(old)};
+  std::atomic<Word>* const slot = find_slot(key);
+  RAM_CHECK(slot != nullptr && entry_of(own(*slot)) == &old);
+  slot->store(word_of(key.hash, &copy), std::memory_order_release);  // publishes the copy's bytes
+  RAM_STORE_STEP();
+}
+
+// A reader that is in the old line finds all that it held, and goes on to the rest of the list.
+void HashIndex::move_overflow(uint64_t position, FunctionRef<bool(const void* line)> should_move) {
+  Bucket* before = bucket(number_of(reversed(position), buckets()));
+  for (; next_of(before) != nullptr; before = next_of(before)) {
+    Bucket* const old = next_of(before);
+    if (!should_move(old)) continue;
+    found_ = nullptr;
+    auto* const copy = new (blocks_.allocate_line()) Bucket{};
+    // relaxed: nobody sees it yet.
+    for (size_t i = 0; i < kSlots; ++i) {
+      copy->slot[i].store(own(old->slot[i]), std::memory_order_relaxed);
+    }
+    copy->next.store(next_of(old), std::memory_order_relaxed);
+    before->next.store(copy, std::memory_order_release);  // publishes the copy
+    RAM_STORE_STEP();
+    limbo_.retire(Retired(Retired::Kind::kOverflow, old), Blocks::kLineCost);
+  }
+}
+
 std::atomic<HashIndex::Word>* HashIndex::find_slot(const Key& key) const {
   const uint64_t tag = tag_of(key.hash);
   Bucket* line = bucket(number_of(key.hash, state_.load(std::memory_order_relaxed)));

@@ -111,6 +111,11 @@ class HashIndex {
   // returns the position after it, 0 at the end.
   uint64_t walk(uint64_t position, FunctionRef<void(const Entry&)> each) const;
 
+  // For compaction. Puts `copy` in the place of `old`, the same version. The caller retires `old`.
+  void replace(const Entry& old, const Entry& copy);
+  // Copies those overflow lines of the bucket at `position` that `should_move` picks.
+  void move_overflow(uint64_t position, FunctionRef<bool(const void* line)> should_move);
+
   // Keys that exist, unpublished writes included.
   size_t size() const { return size_; }
   // What the newest versions and the buckets that lead to them take: of Blocks::live(), until

@@ -155,13 +155,17 @@ const Entry* HashIndex::sample(uint64_t chance, Revision at) const {
 //
 // Left out is what lies below `position`, from a half that was merged after it had been handed out,
 // and what lies beyond the range: not yet removed by a split, or already copied for a merge. What
-// moved forward out of an overflow list may be met twice.
+// moved forward out of an overflow list may be met twice, and at two addresses if compaction has
+// copied it meanwhile.
 ptrdiff_t HashIndex::give_versions(const Entry** entries, size_t size, uint64_t position,
                                    const Range& range, Revision at) const {
   const Entry** end = entries;
   for (size_t i = 0; i < size; ++i) {
     const Entry* entry = entries[i]->version_at(at);
-    if (entry == nullptr || std::find(entries, end, entry) != end) continue;
+    const auto is_same = [&](const Entry* other) {
+      return other->revision() == entry->revision() && same_bytes(entry->key(), other->key());
+    };
+    if (entry == nullptr || std::any_of(entries, end, is_same)) continue;
     // The range may end at 0, which is 2^64.
     if (reversed(rehash(*entry)) - position >= range.end() - position) continue;
     *end++ = entry;

@@ -2,6 +2,8 @@
 // something else, such as when it ends, have it in common, and who is told of a change keeps it
 // without a copy.
 //
+// It lies at the start of the block that `bytes` share, and so needs no allocation of its own.
+//
 // Loop thread only, but for `bytes`, which is immutable, and `cardinality`.
 #pragma once
 
@@ -9,15 +11,24 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <utility>
 
 #include "base/bytes.h"
+#include "store/blocks.h"
 
 namespace ram::store {
 
 struct LargeValue {
-  explicit LargeValue(std::string_view value);
+  // A value of up to this size lies in a slab. The rest is for this struct and shared_ptr's counts.
+  static constexpr size_t kInSlabBytesMax = Slabs::kCoarseBytesMax - 256;
+
+  explicit LargeValue(SharedBytes shared) : bytes(std::move(shared)) {}
   LargeValue(const LargeValue&) = delete;
 
+  // `blocks` counts it, until its last holder calls let_go().
+  static LargeValue* make(Blocks& blocks, std::string_view value);
+  LargeValue* copy(Blocks& blocks) const;
+  void let_go(Blocks& blocks);
   static size_t cost(size_t bytes);
 
   const SharedBytes bytes;

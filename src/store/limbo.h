@@ -64,6 +64,8 @@ class Limbo {
   bool anything_sealed() const { return !batches_.empty() || next_ < taken_; }
   // Requires: all that was written is published. A barrier of all cores.
   void seal();
+  // The epoch of the newest batch; 0: there is none.
+  uint64_t newest_epoch() const { return batches_.empty() ? 0 : batches_.back().epoch; }
 
   // Whether next() has something. Asks the readers, if `poll`.
   bool ready(bool poll) { return next_ < taken_ || (!batches_.empty() && take_some(poll)); }

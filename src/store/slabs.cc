@@ -26,6 +26,15 @@ constexpr size_t kPrefetchedBytesMax = 512;
 constexpr size_t kSizesInGroup = Slabs::kBlockBytesMax / Slabs::kStepBytes / 64;
 static_assert(Slabs::kBlockBytesMax / Slabs::kStepBytes % 64 == 0);
 
+size_t coarse_blocks_in_slab(size_t bytes) {
+  RAM_CHECK(bytes > Slabs::kBlockBytesMax && bytes <= Slabs::kCoarseBytesMax);
+  return Slabs::kSlabBytes / Slabs::cost(bytes);
+}
+
+size_t coarse_bytes(size_t blocks_in_slab) {
+  return Slabs::kSlabBytes / blocks_in_slab / Slabs::kStepBytes * Slabs::kStepBytes;
+}
+
 }  // namespace
 
 struct Slabs::Slab {
@@ -35,6 +44,7 @@ struct Slabs::Slab {
   char* fresh = nullptr;     // from here on nothing was handed out yet
   uint32_t blocks = 0;
   uint32_t taken = 0;
+  bool is_closed = false;
 };
 
 struct Slabs::Region {
@@ -79,14 +89,28 @@ Slabs::~Slabs() {
 }
 
 void* Slabs::allocate(size_t bytes) {
-  void* const recent = std::exchange(recent_[(bytes - 1) / kStepBytes], nullptr);
-  return recent != nullptr ? recent : take_from_slab(bytes);
+  const size_t size = (bytes - 1) / kStepBytes;
+  void* const recent = std::exchange(recent_[size], nullptr);
+  return recent != nullptr ? recent : take_from_slab(sizes_[size], cost(bytes));
 }
 
 void Slabs::release(void* block, size_t bytes) {
   const size_t size = (bytes - 1) / kStepBytes;
-  recent_groups_ |= uint64_t{1} << (size / kSizesInGroup);
-  if (void* const older = std::exchange(recent_[size], block)) return_to_slab(older, bytes);
+  if (closed_ == 0 || !is_closed(block)) [[likely]] {
+    recent_groups_ |= uint64_t{1} << (size / kSizesInGroup);
+    block = std::exchange(recent_[size], block);
+  }
+  if (block != nullptr) return_to_slab(sizes_[size], block, cost(bytes));
+}
+
+void* Slabs::allocate_coarse(size_t bytes) {
+  const size_t blocks = coarse_blocks_in_slab(bytes);
+  return take_from_slab(sizes_[kFineSizes + blocks], coarse_bytes(blocks));
+}
+
+void Slabs::release_coarse(void* block, size_t bytes) {
+  const size_t blocks = coarse_blocks_in_slab(bytes);
+  return_to_slab(sizes_[kFineSizes + blocks], block, coarse_bytes(blocks));
 }
 
 void Slabs::return_recent() {
@@ -94,55 +118,99 @@ void Slabs::return_recent() {
     const size_t first = static_cast<size_t>(std::countr_zero(recent_groups_)) * kSizesInGroup;
     for (size_t size = first; size < first + kSizesInGroup; ++size) {
       if (void* const block = std::exchange(recent_[size], nullptr)) {
-        return_to_slab(block, (size + 1) * kStepBytes);
+        return_to_slab(sizes_[size], block, (size + 1) * kStepBytes);
       }
     }
   }
 }
 
-[[gnu::noinline]] void* Slabs::take_from_slab(size_t bytes) {
-  List& with_room = with_room_for(bytes);
-  if (with_room.first() == nullptr) {
-    Slab& slab = take_empty();
-    Region& region = Region::of(&slab);
-    slab = {.fresh = region.begin_of(slab),
-            .blocks = static_cast<uint32_t>(region.bytes_of(slab) / cost(bytes))};
-    with_room.add(slab);
-  }
-  Slab& slab = *with_room.first();
-  if (++slab.taken == slab.blocks) with_room.remove(slab);
+[[gnu::noinline]] void* Slabs::take_from_slab(SizeClass& size, size_t bytes) {
+  if (size.open.first() == nullptr) open_slab(size, bytes);
+  Slab& slab = *size.open.first();
+  size.free_bytes -= bytes;
+  if (++slab.taken == slab.blocks) size.open.remove(slab);
   void* block = slab.released;
   if (block == nullptr) {
-    block = std::exchange(slab.fresh, slab.fresh + cost(bytes));
+    block = std::exchange(slab.fresh, slab.fresh + bytes);
   } else {
     std::memcpy(&slab.released, block, sizeof slab.released);
   }
-  if (const Slab* const next = with_room.first()) {
+  if (const Slab* const next = size.open.first()) {
     prefetch_for_write(next->released != nullptr ? next->released : next->fresh,
                        std::min(bytes, kPrefetchedBytesMax));
   }
   return block;
 }
 
-[[gnu::noinline]] void Slabs::return_to_slab(void* block, size_t bytes) {
+[[gnu::noinline]] void Slabs::open_slab(SizeClass& size, size_t bytes) {
+  if (Slab* const closed = size.closed.first()) {
+    size.closed.remove(*closed);
+    closed->is_closed = false;
+    --closed_;
+    return size.open.add(*closed);
+  }
+  Slab& slab = take_empty();
+  Region& region = Region::of(&slab);
+  slab = {.fresh = region.begin_of(slab),
+          .blocks = static_cast<uint32_t>(region.bytes_of(slab) / bytes)};
+  size.free_bytes += slab.blocks * bytes;
+  size.open.add(slab);
+}
+
+[[gnu::noinline]] void Slabs::return_to_slab(SizeClass& size, void* block, size_t bytes) {
   Slab& slab = Region::of(block).slab_of(block);
   RAM_CHECK(slab.taken > 0);
   std::memcpy(block, &slab.released, sizeof slab.released);
   slab.released = block;
-  if (slab.taken-- == slab.blocks) with_room_for(bytes).add(slab);
+  size.free_bytes += bytes;
+  if (slab.taken-- == slab.blocks) size.open.add(slab);
   if (slab.taken > 0) return;
-  with_room_for(bytes).remove(slab);
+  size.free_bytes -= slab.blocks * bytes;
+  if (slab.is_closed) --closed_;
+  (slab.is_closed ? size.closed : size.open).remove(slab);
   empty_.add(slab);
+}
+
+// Any slabs will do: none has more bytes to move than it frees.
+bool Slabs::close_spare(size_t& budget) {
+  return_recent();
+  for (SizeClass& size : sizes_) {
+    // Each slab has less than kSlabBytes free, so some stay open.
+    for (; size.closed.size() < size.free_bytes / kSlabBytes; --budget) {
+      if (budget == 0) return true;
+      Slab& slab = *size.open.first();
+      size.open.remove(slab);
+      slab.is_closed = true;
+      size.closed.add(slab);
+      ++closed_;
+    }
+  }
+  return false;
+}
+
+[[gnu::noinline]] bool Slabs::is_closed(const void* within) {
+  return Region::of(const_cast<void*>(within)).slab_of(within).is_closed;
 }
 
 bool Slabs::give_back(size_t& budget) {
   return_recent();
-  for (; budget > 0 && empty_.size() > kEmptySlabsKept; --budget) make_bare(*empty_.first());
+  for (; budget > 0 && can_give_back(); --budget) make_bare(*empty_.first());
+  return can_give_back();
+}
+
+bool Slabs::can_give_back() const {
   return empty_.size() > kEmptySlabsKept;
 }
 
 size_t Slabs::held_bytes() const {
   return (regions_ * kSlabsInRegion - bare_.size()) * kSlabBytes;
+}
+
+size_t Slabs::spare_bytes() const {
+  if (regions_ == 0) return 0;
+  size_t slabs = can_give_back() ? empty_.size() - kEmptySlabsKept : 0;
+  for (const SizeClass& size : sizes_) slabs += size.free_bytes / kSlabBytes;
+  return slabs * kSlabBytes;
 }
 
 [[gnu::noinline]] Slabs::Slab& Slabs::take_empty() {

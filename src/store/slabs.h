@@ -7,6 +7,10 @@
 // A slab is full, or in one of the lists: of those of its size that have room, of the empty ones,
 // or of the bare ones, whose pages the system has. A region that is all bare is unmapped.
 //
+// Compaction (compaction.h) *closes* as many slabs of a size as the free blocks of that size add up
+// to. The other slabs then have room for all their blocks. A closed slab hands out no block, and
+// opens again only if its size would otherwise take a new slab. So closing never costs memory.
+//
 // The block of each size that was released last is probably in the cache. It is handed out next,
 // and returns to its slab only when another takes its place, or with give_back().
 //
@@ -26,6 +30,7 @@ class Slabs {
   static constexpr size_t kStepBytes = 8;
   static constexpr size_t kBlockBytesMax = 2048;
   static constexpr size_t kSlabBytes = size_t{64} << 10;
+  static constexpr size_t kCoarseBytesMax = kSlabBytes / 4;
 
   Slabs() = default;
   Slabs(const Slabs&) = delete;
@@ -40,13 +45,26 @@ class Slabs {
   void* allocate(size_t bytes);
   // Overwrites the first eight bytes.
   void release(void* block, size_t bytes);
+  // The same for more than kBlockBytesMax, up to kCoarseBytesMax. Such a block is rounded up to a
+  // whole fraction of a slab, by at most a quarter.
+  void* allocate_coarse(size_t bytes);
+  void release_coarse(void* block, size_t bytes);
+
+  // Closes a slab for each of `budget`. True: more to do.
+  bool close_spare(size_t& budget);
+  bool has_closed() const { return closed_ > 0; }
+  // `within`: any address in a block that was handed out.
+  static bool is_closed(const void* within);
 
   // Gives the pages of an empty slab back to the system for each of `budget`, but for a few that
   // are kept for what comes next. True: more to do.
   bool give_back(size_t& budget);
+  bool can_give_back() const;
 
   // Of slabs that are not bare.
   size_t held_bytes() const;
+  // The part of that which compaction and give_back() can return to the system. O(sizes).
+  size_t spare_bytes() const;
 
  private:
   struct Slab;
@@ -63,18 +81,29 @@ class Slabs {
     size_t size_ = 0;
   };
 
-  List& with_room_for(size_t bytes) { return with_room_[(bytes - 1) / kStepBytes]; }
-  void* take_from_slab(size_t bytes);
-  void return_to_slab(void* block, size_t bytes);
+  // The slabs of one size that are neither full nor empty.
+  struct SizeClass {
+    List open;
+    List closed;
+    size_t free_bytes = 0;  // in both
+  };
+  static constexpr size_t kFineSizes = kBlockBytesMax / kStepBytes;
+  static constexpr size_t kCoarseSizes = kSlabBytes / kBlockBytesMax;  // by blocks in a slab
+
+  // `bytes` is the size of the class.
+  void* take_from_slab(SizeClass& size, size_t bytes);
+  void return_to_slab(SizeClass& size, void* block, size_t bytes);
+  void open_slab(SizeClass& size, size_t bytes);
   void return_recent();
   Slab& take_empty();
   void map_region();
   void make_bare(Slab& slab);
 
-  std::array<List, kBlockBytesMax / kStepBytes> with_room_;
-  std::array<void*, kBlockBytesMax / kStepBytes> recent_{};
+  std::array<SizeClass, kFineSizes + kCoarseSizes> sizes_;
+  std::array<void*, kFineSizes> recent_{};
   // A bit for each group of sizes that may have a recent block.
   uint64_t recent_groups_ = 0;
+  size_t closed_ = 0;  // slabs of all sizes
   List empty_;
   List bare_;
   size_t regions_ = 0;

@@ -29,6 +29,7 @@
 #include "base/served_slots.h"
 #include "store/blocks.h"
 #include "store/change_stamps.h"
+#include "store/compaction.h"
 #include "store/entry.h"
 #include "store/expiry_heap.h"
 #include "store/frozen_view.h"
@@ -68,7 +69,8 @@ class Store {
   // neither readers nor views can want it. Requires: it has no keys; nothing is written to it.
   void drop_table(Table& table);
 
-  // The newest version, published or not. Valid until a later publish or tick; its tree: trees.h.
+  // The newest version, published or not. Valid until a later publish, tick or step of compaction;
+  // its tree: trees.h.
   const Entry* find(const Table& table, const Key& key) const {
     return table.root().index.find_newest(key);
   }
@@ -198,10 +200,13 @@ class Store {
   // unless something was published since the last tick. Cost: a barrier of all cores.
   void seal_if_idle();
 
+  Compaction& compaction() { return compaction_; }
+
   // O(entries).
   void check_invariants() const;
 
  private:
+  friend class Compaction;
   friend class FrozenView;
   friend class Reading;
   friend class StoreSlot;
@@ -295,6 +300,7 @@ class Store {
   std::deque<Tree*> unswept_;
   size_t sweep_credit_ = 0;
   KeyUsage usage_{blocks_};
+  Compaction compaction_{*this};
 };
 
 }  // namespace ram::store

@@ -33,10 +33,11 @@ std::string fixed(size_t i) {
 
 // Money moves between the accounts of all tables, of which those without money do not exist; now
 // and then a table is cleared and filled again, or the whole store replaced. Beside that, one table
-// grows to thousands of keys and shrinks to none.
+// grows to thousands of keys and shrinks to none, and compaction moves every block.
 class Bank {
  public:
-  Bank() : slot_(std::make_unique<Store>(1)) {
+  // Compaction gives a version a second address.
+  explicit Bank(bool compacts = true) : compacts_(compacts), slot_(std::make_unique<Store>(1)) {
     for (auto& table : balances_) table.fill(kMoney);
     fill(store());
     store().publish(revision_, LogIndex());
@@ -63,6 +64,7 @@ class Bank {
       for (int k = 0; k < 3; ++k) grow_or_shrink();
       store().publish(revision_, LogIndex(revision_.value));
       slot_.tick(8);
+      if (compacts_ && i % 8 == 0) move_some_blocks(store(), 200);
     }
   }
 
@@ -124,6 +126,7 @@ class Bank {
     for (size_t i = 0; i < kTables; ++i) fill_table(store, i);
   }
 
+  const bool compacts_;
   Random random_{5};
   StoreSlot slot_;
   Revision revision_{1};
@@ -195,7 +198,7 @@ TEST(StoreReaders, SeeAllTheMoneyInEveryScan) {
 }
 
 TEST(StoreReaders, SampleOnlyVersionsOfTheirRevision) {
-  Bank bank;
+  Bank bank(/*compacts=*/false);
   std::array<uint64_t, kReaders> draws{};
   beside(bank, kRecords, [&](size_t reader) {
     const Reading reading(bank.slot());

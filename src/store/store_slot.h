@@ -44,6 +44,9 @@ class StoreSlot {
   // Of the current store and of those given up.
   size_t memory_bytes() const;
 
+  // Any thread.
+  CompactionStatus& compaction_status() const { return compaction_status_; }
+
   // Cluster time, as the loop last heard of it: for answers, which are late by a heartbeat. Who
   // finds a key with an end finds a time here that is not from before the end was set.
   ElapsedMs time() const { return time_.known(); }
@@ -88,6 +91,7 @@ class StoreSlot {
   // On lines of its own: it is written in every pass, and readers begin with current_.
   alignas(128) TimeEstimate time_;
   std::atomic<int64_t> wall_ahead_{0};
+  mutable CompactionStatus compaction_status_;
 };
 
 }  // namespace ram::store

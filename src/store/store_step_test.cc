@@ -36,6 +36,7 @@ class Steps {
         StorePeer::seal(store());
       }
       for (int i = 0; i < 5; ++i) {
+        move_some_blocks(store(), 20);
         if (random_.one_in(3)) {
           watched_scan();
         } else {
@@ -111,6 +112,7 @@ class Steps {
       reading_ = false;
       if (random_.one_in(2)) store().tick(random_.below(1'000));
       if (random_.one_in(2) && fillers_ < 2'000) grow(random_.below(200));
+      if (scanning_ && random_.one_in(8)) move_all_unchecked();
       if (random_.one_in(4)) shrink(std::min(random_.below(200), fillers_));
       write(random_.below(5), /*puts_of_ten=*/5);
       reading_ = true;
@@ -119,6 +121,11 @@ class Steps {
       check_what_is_published();
       checking_ = false;
     }
+  }
+  void move_all_unchecked() {
+    checking_ = true;
+    move_some_blocks(store(), 10'000);
+    checking_ = false;
   }
   // From within a write, so as of before it.
   void check_what_is_published() {

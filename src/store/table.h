@@ -59,6 +59,7 @@ class Table {
   bool is_expiry_paused() const { return is_expiry_paused_.load(std::memory_order_relaxed); }
 
  private:
+  friend class Compaction;
   friend class FrozenView;
   friend class Reading;
   friend class Store;

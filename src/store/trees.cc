@@ -69,9 +69,22 @@ tree::Version Trees::commit(tree::Draft& draft) {
 void Trees::let_go(Tree& tree) {
   if (--tree.holders > 0) return;
   Trees& trees = *tree.trees;
-  trees.subtrees_.push_back({&tree::block_of(*tree.elements), kUnseen});
-  if (tree.index != nullptr) trees.subtrees_.push_back({&tree::block_of(*tree.index), kUnseen});
+  for (const tree::Node* const root : {tree.elements, tree.index}) {
+    if (root != nullptr) trees.subtrees_.push_back({&tree::block_of(*root), kUnseen});
+  }
   trees.blocks_.release(&tree, sizeof tree);
+}
+
+Tree& Trees::move(Tree& tree) {
+  RAM_CHECK(tree.holders == 1);
+  Tree& moved = *new (blocks_.allocate(sizeof(Tree))) Tree(tree);
+  moved.holders = 0;
+  tree = {.trees = this, .holders = 1};
+  return moved;
+}
+
+bool Trees::is_in_view(const tree::Block& block) const {
+  return !views_.empty() && block.birth < views_.back()->birth_;
 }
 
 void Trees::route(const DeadBlock& dead) {

@@ -69,6 +69,11 @@ class Trees final : public tree::Allocator {
   // that next.
   tree::Version commit(tree::Draft& draft);
   static void let_go(Tree& tree);
+  // Returns a new owner for the blocks of `tree`, without a holder yet. Requires: only the newest
+  // entry holds `tree`.
+  Tree& move(Tree& tree);
+  // Whether an open view may see `block`, which the newest state has.
+  bool is_in_view(const tree::Block& block) const;
 
   // To the newest view that needs it, or to limbo.
   void route(const DeadBlock& dead);

@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "base/sanitizer.h"
 #include "store/testing/test_support.h"
 #include "tree/draft.h"
 
@@ -304,6 +305,7 @@ TEST(StoreTrees, ViewsShowTheirMomentWhateverHappensToTrees) {
       readers.push_back({s.store().freeze(), model});
     }
     s.slot.tick(random.below(40));
+    move_some_blocks(s.store(), random.between(1, 200));
     if (readers.empty() || !random.one_in(2)) continue;
     const auto reader = readers.begin() + static_cast<ptrdiff_t>(random.below(readers.size()));
     const bool is_read = !reader->step();
@@ -315,6 +317,88 @@ TEST(StoreTrees, ViewsShowTheirMomentWhateverHappensToTrees) {
   s.settle();
   EXPECT_EQ(s.store().limbo_bytes(), 0);
   for (const auto& [key, scores] : model) EXPECT_TRUE(scores_in(s.find(key)->tree()) == scores);
+}
+
+// With long elements and long separators. Some fields of the hash have deadlines.
+void add_elements(tree::Draft& draft, uint64_t first, uint64_t last) {
+  for (uint64_t i = first; i < last; ++i) {
+    const std::string key = std::string(i % 4 == 0 ? 300 : 20, 'k') + std::to_string(i);
+    const std::string value(i % 64 == 0 ? 5'000 : 40, 'v');
+    const tree::Order order = draft.version().order;
+    if (order == tree::Order::kPosition) {
+      draft.insert(draft.version().count(), key + value);
+    } else if (order == tree::Order::kScored) {
+      draft.set_score(key, static_cast<double>(i % 7));
+    } else {
+      draft.put(key, value, /*flag=*/order == tree::Order::kHashed && i % 5 == 0);
+    }
+  }
+}
+
+TEST(StoreTrees, CompactionEmptiesTheSlabsOfLargeAndSmallTreesOfEveryOrder) {
+  using tree::Order;
+  for (const Order order : {Order::kPosition, Order::kBytes, Order::kHashed, Order::kScored}) {
+    for (const uint64_t trees : {20U, 20'000U}) {
+      TreeSubject s;
+      const uint64_t elements = 40'000 / trees;
+      // They grow side by side, so that their blocks share slabs.
+      for (uint64_t first = 0; first < elements; first += 10) {
+        for (uint64_t i = 0; i < trees; ++i) {
+          const std::string key = std::to_string(i);
+          tree::Draft& draft = first == 0 ? s.drafts.create(order) : s.open(key);
+          add_elements(draft, first + 1, std::min(first + 10, elements) + 1);
+          s.write(key, draft, End{});
+          s.finish();
+        }
+      }
+      for (uint64_t i = 0; i < trees; ++i) {
+        if (i % 10 != 0) s.erase(std::to_string(i));
+      }
+      s.settle();
+      const size_t live = s.live_bytes();
+      const uint64_t digest = s.find("0")->tree().digest();
+      Compaction& compaction = s.store().compaction();
+      const size_t spare = compaction.spare_bytes();
+      EXPECT_TRUE(kAddressSanitizer || spare > live) << spare;
+      s.compact();
+      // Empty slabs that are kept for reuse do not count as spare.
+      EXPECT_LE(compaction.spare_bytes(), 4 * Slabs::kSlabBytes) << trees << " of " << spare;
+      s.compact(Compaction::Moves::kAll);
+      s.settle();
+      EXPECT_EQ(s.store().memory_bytes(), live);
+      EXPECT_EQ(s.find("0")->tree().digest(), digest);
+      for (uint64_t i = 0; i < trees; i += 10) s.find(std::to_string(i))->tree().check_invariants();
+    }
+  }
+}
+
+TEST(StoreTrees, CompactionTakesManyStepsForOneTreeAndKeepsItsStaleMembers) {
+  TreeSubject s;
+  s.fill("z", 0, 6'000);
+  s.cut("z", 0, 2'000);
+  const Scores scores = scores_in(s.find("z")->tree());
+  size_t steps = 0;
+  do {
+    EXPECT_LT(move_some_blocks(s.store(), 100), 40U);
+    ++steps;
+  } while (s.store().compaction().is_running());
+  EXPECT_GT(steps, 50U);
+  EXPECT_EQ(s.find("z")->tree().stale_members(), 2'000);
+  s.find("z")->tree().check_invariants();
+  s.settle();
+  EXPECT_TRUE(scores_in(s.find("z")->tree()) == scores);
+}
+
+TEST(StoreTrees, CompactionAddsNothingToWhatAViewKeeps) {
+  TreeSubject s;
+  s.fill("old", 0, 2'000);
+  ViewReader reader{s.store().freeze(), {{"old", scores_in(s.find("old")->tree())}}};
+  s.fill("new", 0, 2'000);
+  EXPECT_GT(s.compact(Compaction::Moves::kAll), 200U);
+  ASSERT_EQ(reader.view->kept_bytes(), 0);
+  while (reader.step()) {
+  }
+  EXPECT_TRUE(reader.read == reader.expected);
 }
 
 TEST(StoreTrees, AReplacedStoreIsFreedInStepsWithWhateverWaitsInIt) {
@@ -339,7 +423,7 @@ TEST(StoreTrees, AReplacedStoreIsFreedInStepsWithWhateverWaitsInIt) {
 }
 
 // The set is a window of numbers that moves up, so a reader knows every member from the first.
-TEST(StoreTrees, ReadersSeeWholeVersionsBesideEditsCutsAndSweeps) {
+TEST(StoreTrees, ReadersSeeWholeVersionsBesideEditsCutsSweepsAndCompaction) {
   TreeSubject s;
   constexpr uint64_t kStep = tree::Draft::kEagerCutMax + 100;
   s.fill("z", 0, kStep);
@@ -365,6 +449,7 @@ TEST(StoreTrees, ReadersSeeWholeVersionsBesideEditsCutsAndSweeps) {
     for (const uint64_t goal = end + kStep; end < goal; end += 4) {
       s.fill("z", end, end + 4);
       if (end % 64 == 0) s.slot.tick(64);
+      if (end % 32 == 0) move_some_blocks(s.store(), 500);
     }
     s.cut("z", 0, kStep);
   }

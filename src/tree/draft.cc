@@ -361,6 +361,18 @@ uint64_t Draft::sweep(uint64_t position, size_t& budget) {
   return 0;
 }
 
+bool Draft::relocate(Relocation& job) {
+  const uint64_t count = version_.count();
+  const uint64_t end = count + version_.member_index().count();
+  begin_edit();
+  if (job.position < count) version_.root = elements().relocate(*version_.root, 0, job);
+  if (job.position >= count && job.position < end) {
+    version_.index = index().relocate(*version_.index, count, job);
+  }
+  end_edit();
+  return job.position >= end;
+}
+
 // ---- who owns which block ----
 
 void Draft::open(const Version& base) {

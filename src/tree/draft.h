@@ -61,6 +61,17 @@ struct Overwritten {
   std::string bytes;
 };
 
+// A walk that copies some blocks of a tree to new addresses, in steps.
+struct Relocation {
+  FunctionRef<bool(const Block&)> should_move;
+  // Where it goes on: among the elements, and after those in the member index.
+  uint64_t position;
+  // In units of some 100 ns. `should_move` may reduce it too.
+  size_t& budget;
+
+  void spend(size_t units) { budget -= units < budget ? units : budget; }
+};
+
 // An edit invalidates the elements and cursors that were read from version(). They may still be the
 // arguments of that edit.
 class Draft {
@@ -126,6 +137,9 @@ class Draft {
   // Erases stale members from the index, from `position` in it on, and reduces `budget` by the work
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.
   uint64_t sweep(uint64_t position, size_t& budget);
+  // Copies the blocks that `job` picks, and the paths to them, until its budget is spent. The
+  // elements and the shape stay the same. It always makes progress. True: it has reached the end.
+  bool relocate(Relocation& job);
   // The caller now owns the blocks of version(), and those that `each` is told of. Once; no edit
   // and no undo may follow. base() stays readable at least until Drafts::clear().
   void commit(FunctionRef<void(const Replaced&)> each);

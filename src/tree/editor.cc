@@ -18,6 +18,9 @@ namespace {
 constexpr size_t kNodeStepBytes = 16;
 // Editor::fill() of a node that is full.
 constexpr size_t kFull = 1024;
+// The work of a Relocation for each node that it reads, and for each that it copies on a path.
+constexpr size_t kVisitUnits = 2;
+constexpr size_t kCopyUnits = 6;
 
 char* write_bytes(char* to, std::string_view bytes) {
   if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
@@ -695,6 +698,66 @@ void Editor::join(Children& children, size_t left) {
   unlink(&b);
   std::copy(pair + 2, children.child.data() + children.size, pair + 1);
   --children.size;
+}
+
+// ---- moving blocks ----
+
+const Node* Editor::relocate(const Node& node, uint64_t start, Relocation& job) {
+  job.spend(kVisitUnits);
+  const Node* now = job.should_move(node) ? &writable(node) : &node;
+  if (node.level == 0) return relocate_long_elements(now->leaf(), start, job);
+  const auto edit = [&]() -> Inner& {
+    if (now == &node) job.spend(kCopyUnits);
+    Inner& copy = writable(now->inner());
+    now = &copy;
+    return copy;
+  };
+  const Inner& old = node.inner();
+  for (size_t i = 0; i < old.slots; start += old.counts()[i++]) {
+    if (start + old.counts()[i] <= job.position) continue;
+    if (i + 1 < old.slots) __builtin_prefetch(old.children()[i + 1]);
+    const Long* const apart = old.separator(i).long_block();
+    if (apart != nullptr && job.should_move(*apart)) {
+      const auto moved = reinterpret_cast<uintptr_t>(make_long(apart->key(), {}, apart->hash));
+      edit().set_separator(i, {old.heads()[i], moved << 8 | Separator::kIsLong});
+      unlink(apart);
+    }
+    const Node* const child = relocate(*old.children()[i], start, job);
+    if (child != old.children()[i]) edit().set_child(i, *child);
+    if (job.budget == 0) break;
+  }
+  return now;
+}
+
+const Node* Editor::relocate_long_elements(const Leaf& leaf, uint64_t start, Relocation& job) {
+  const Leaf* now = &leaf;
+  const size_t first = job.position - std::min(job.position, start);
+  for (size_t i = first; leaf.memory > leaf.block_bytes && i < leaf.slots; ++i) {
+    const Long* const apart = now->owned_block(i);
+    if (apart == nullptr) continue;
+    job.spend(1);
+    if (job.should_move(*apart)) {
+      const Long* const moved = make_long(apart->key(), apart->value(), apart->hash);
+      if (now == &leaf) job.spend(kCopyUnits);
+      now = &writable(*now);
+      unlink_element(*now, i);
+      write_word(const_cast<char*>(now->data()) + now->offset(i), moved);
+      if (of_index_) draft_.elements().repoint_member(*moved, job);
+    }
+    job.position = start + i + 1;
+    if (job.budget == 0) return now;
+  }
+  job.position = start + leaf.slots;
+  return now;
+}
+
+// The score tree borrows a long member from the index, unless that member is stale.
+void Editor::repoint_member(const Long& moved, Relocation& job) {
+  job.spend(kCopyUnits * (root_->level + size_t{1}));
+  Path path;
+  if (!descend(*root_, {load<uint64_t>(moved.value().data()), moved.key()}, path)) return;
+  const Leaf& leaf = resummarize(path, {}, {});
+  write_word(const_cast<char*>(leaf.data()) + leaf.offset(path.index[0]), &moved);
 }
 
 }  // namespace ram::tree

@@ -60,6 +60,9 @@ class Editor {
   void append(std::span<const Element> elements);
   // Gives up a former tree, whose long elements this one has taken over.
   void unlink_nodes(const Node& node);
+  // As in Draft. Returns `node` or its copy. `start` is the position of its first element.
+  // Requires: job.position is before its end.
+  const Node* relocate(const Node& node, uint64_t start, Relocation& job);
 
  private:
   enum class Change : uint8_t { kInside, kGrewAtFront, kGrewAtBack, kShrank };
@@ -127,6 +130,9 @@ class Editor {
   bool can_join(const Inner& parent, size_t i, const Node& child) const;
   void join_around(Children& children, size_t i);
   void join(Children& children, size_t left);
+
+  const Node* relocate_long_elements(const Leaf& leaf, uint64_t start, Relocation& job);
+  void repoint_member(const Long& moved, Relocation& job);
 
   void unlink(const Block* block, bool with_children = false);
   void unlink_element(const Leaf& leaf, size_t i);

@@ -81,9 +81,10 @@ class DeltaHistory::Value final : public changes::DeferredValue {
 };
 
 void DeltaHistory::note(Revision revision, std::string_view table, std::string_view key,
-                        uint64_t key_hash, std::string_view value, const SharedBytes* whole) {
+                        uint64_t key_hash, std::string_view value, const SharedBytes* stored) {
   if (!history_.keeps_any() || value.size() > value::kContiguousBytesMax) {
-    return history_.note(revision, table, key, value, Cause::kPut, whole);
+    if (stored != nullptr) value = stored->view();
+    return history_.note(revision, table, key, value, Cause::kPut, stored);
   }
   Chain& chain = chains_[key_hash % kChains];
   std::optional<std::string> runs;
@@ -93,12 +94,19 @@ void DeltaHistory::note(Revision revision, std::string_view table, std::string_v
   }
   if (!runs) {
     chain = {.key_hash = key_hash,
-             .base = whole != nullptr ? *whole : SharedBytes(std::string(value)),
+             .base = stored != nullptr ? *stored : SharedBytes(std::string(value)),
              .newest = {},
-             .last = nullptr};
+             .last = nullptr,
+             .is_base_stored = stored != nullptr};
+    // That copies nothing if the value lies in the record, as that of a SET does.
+    if (stored != nullptr) return history_.note(revision, table, key, value, Cause::kPut);
     return history_.note(revision, table, key, chain.base.view(), Cause::kPut, &chain.base);
   }
   history_.charge(delta_history::kOverheadBytes + runs->size());
+  if (std::exchange(chain.is_base_stored, false)) {
+    chain.base = SharedBytes(std::string(chain.base.view()));
+    history_.charge(chain.base.size());
+  }
   if (chain.deltas++ == 0) {
     chain.newest = value;
   } else {

@@ -5,6 +5,8 @@
 // the chain. Any value can be the base of another, so other changes of the key need not be
 // reported.
 //
+// The history never keeps the store's copy of such a value, which would pin a whole slab.
+//
 // Loop thread only. The values that it gives to the history are immutable, and may outlive it.
 #pragma once
 
@@ -24,15 +26,15 @@ class DeltaHistory {
  public:
   explicit DeltaHistory(changes::History& history) : history_(history) {}
 
-  // Notes in the history that the key holds `value`. `key_hash` only selects the base. `whole`
-  // owns those bytes, or is null if they must be copied.
+  // Notes in the history that the key holds `value`. `key_hash` only selects the base. `stored`
+  // is the store's copy of that value, if it has one.
   void note(Revision revision, std::string_view table, std::string_view key, uint64_t key_hash,
-            std::string_view value, const SharedBytes* whole);
+            std::string_view value, const SharedBytes* stored);
   // Releases the chains. Call it when the history is emptied.
   void forget();
 
  private:
-  // The chains keep at most 3 MiB for which the history is not charged.
+  // The chains keep at most 5 MiB for which the history is not charged.
   static constexpr size_t kChains = 32;
   static constexpr size_t kDeltasPerChainMax = 64;
   static constexpr size_t kDeltaBytesMax = 256;
@@ -45,6 +47,7 @@ class DeltaHistory {
     std::string newest;                 // from then on
     std::shared_ptr<const Delta> last;  // shared with the history, and with the next delta
     size_t deltas = 0;
+    bool is_base_stored = false;
   };
 
   changes::History& history_;

@@ -179,6 +179,16 @@ void PagedHistory::on_cleared(std::string_view table) {
   logs_.erase(found);
 }
 
+void PagedHistory::on_moved(std::string_view table, std::string_view key, const tree::Version& old,
+                            const tree::Version& moved) {
+  const auto keys = logs_.find(table);
+  if (keys == logs_.end()) return;
+  const auto known = keys->second.find(key);
+  if (known == keys->second.end()) return;
+  const std::shared_ptr<UndoLog> log = known->second.lock();
+  if (log != nullptr && log->newest().root == old.root) log->set_newest(moved);
+}
+
 void PagedHistory::forget() {
   copy_bytes_left_ = 0;
   while (!logs_.empty()) on_cleared(logs_.begin()->first);

@@ -47,6 +47,10 @@ class PagedHistory {
   // Must follow the on_paged() calls of a draft that was not committed yet.
   void on_series_stored(const value::Cell& cell);
 
+  // Compaction has replaced `old` by `moved`. Must be called before the blocks of `old` are freed.
+  void on_moved(std::string_view table, std::string_view key, const tree::Version& old,
+                const tree::Version& moved);
+
   // Must be called before the store is freed. Values that refer to it are lost.
   void forget();
 

@@ -1,6 +1,7 @@
 // The values of edited strings that the watch history rebuilds: PagedHistory and DeltaHistory.
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "machine/testing/testing.h"
 #include "node/listeners/delta_history.h"
 #include "node/listeners/paged_history.h"
+#include "node/testing/test_village.h"
 #include "value/strings/patch.h"
 
 namespace ram::node {
@@ -172,6 +174,43 @@ TEST(StringHistory, KeepsSmallEditsOfContiguousStringsInLittleMemory) {
     history.add(Revision(all.size()));
   }
   EXPECT_TRUE(values_after(history, start) == all);
+}
+
+TEST(StringHistory, HasEachVersionOfAPagedStringThatCompactionMoves) {
+  Village village(1, {.forced_compaction = 100});
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  const changes::History& history = village.watches(0).history();
+  const Place start = history.now();
+  Values all;
+  std::string text;
+  for (size_t page = 10; page > 0; --page) {
+    const std::string bytes(100, static_cast<char>('a' + page));
+    text.resize(std::max(text.size(), page * value::kPageBytes + bytes.size()));
+    all.push_back(text.replace(page * value::kPageBytes, bytes.size(), bytes));
+    Transaction edit;
+    (void)village.write(0, patch(edit, page * value::kPageBytes, bytes).bytes());
+    village.run(std::chrono::milliseconds(200));
+    ASSERT_TRUE(values_after(history, start) == all) << page;
+  }
+  EXPECT_GT(village.core(0).node().slot().compaction_status().moved_blocks, 100U);
+}
+
+TEST(StringHistory, KeepsNoValueThatLiesInASlabOfTheStore) {
+  Village village(1);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  const Place start = village.watches(0).history().now();
+  const store::Store& store = village.core(0).node().slot().current();
+  Values all;
+  std::vector<std::weak_ptr<const void>> stored;
+  for (const char last : {'a', 'b', 'c'}) {  // a whole value, and then two deltas
+    all.push_back(std::string(5'000, ' ') + last);
+    ASSERT_TRUE(village.write_and_wait(0, "k", all.back()));
+    stored.push_back(store.find(*store.find_table("t"), store.key("k"))->large()->bytes.block());
+  }
+  village.run(std::chrono::milliseconds(200));
+  EXPECT_TRUE(stored[0].expired());
+  EXPECT_TRUE(stored[1].expired());
+  EXPECT_TRUE(values_after(village.watches(0).history(), start) == all);
 }
 
 }  // namespace string_history_test

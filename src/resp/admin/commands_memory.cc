@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/server_port.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
@@ -69,7 +70,8 @@ void doctor(ControlCall& call, Reply&) {
   }));
 }
 
-void purge(ControlCall&, Reply& reply) {
+void purge(ControlCall& call, Reply& reply) {
+  request_compaction(call.node());
   reply.ok();
 }
 
@@ -85,8 +87,9 @@ const Command kRows[] = {
     row("memory|malloc-stats", "", 2, kInScripts, "O(1)",
         "Replies that the allocator has no statistics.", "bulk", malloc_stats, "0.2.0"),
     row("memory|purge", "", 2, kInScripts, "O(1)",
-        "Accepted, but has no effect. Freed memory returns to the system by itself.", "OK", purge,
-        "0.2.0"),
+        "Starts compacting this node's memory now, in the background. `active_defrag_running` in "
+        "INFO memory is 1 until that ends. A node also compacts by itself when it is fragmented.",
+        "OK", purge, "0.2.0"),
     row("memory|stats", "", 2, kInScripts, "O(n), n: tables",
         "The figures of Redis that apply to ram: peak.allocated total.allocated startup.allocated "
         "clients.normal keys.count keys.bytes-per-key dataset.bytes. INFO memory has more.",

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "api/server_port.h"
 #include "ram/attempt.h"
 #include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
@@ -114,6 +115,22 @@ Value fragmentation(const MetricSource& source) {
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
   return with_two_decimals(ratio);
+}
+
+Value fragmentation_bytes(const MetricSource& source) {
+  const uint64_t used = source.node.memory_bytes + source.front.server().resident_at_start();
+  return std::max(resident_bytes(), used) - used;
+}
+
+template <auto kField>
+Value compaction(const MetricSource& source) {
+  return uint64_t{compaction_figures(source.front.node()).*kField};
+}
+
+Value slab_fragmentation(const MetricSource& source) {
+  const auto spare = static_cast<double>(compaction_figures(source.front.node()).spare_bytes);
+  const auto used = static_cast<double>(source.node.memory_bytes);
+  return with_two_decimals(used == 0 ? 1 : 1 + spare / used);
 }
 
 Value shard_name(const MetricSource& source) {
@@ -301,8 +318,28 @@ constexpr Metric kMetrics[] = {
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText, .help = "Resident memory divided by used memory.",
      .of_server = fragmentation},
+    {.section = Section::kMemory, .redis = "mem_fragmentation_bytes",
+     .help = "Resident memory beyond used memory and the program. It includes the log.",
+     .of_server = fragmentation_bytes},
+    {.section = Section::kMemory, .redis = "allocator_frag_ratio", .measure = Measure::kText,
+     .help = "Used memory plus allocator_frag_bytes, divided by used memory.",
+     .of_server = slab_fragmentation},
+    {.section = Section::kMemory, .redis = "allocator_frag_bytes",
+     .prometheus = "memory_fragmented_bytes",
+     .help = "Memory between the data that compaction can return to the system.",
+     .of_server = compaction<&CompactionFigures::spare_bytes>},
+    {.section = Section::kMemory, .redis = "active_defrag_running",
+     .prometheus = "compaction_running", .help = "1 while this node compacts its memory.",
+     .of_server = compaction<&CompactionFigures::is_running>},
+    {.section = Section::kStats, .redis = "active_defrag_hits",
+     .prometheus = "compaction_moved_blocks", .measure = Measure::kCount,
+     .help = "Blocks of memory that compaction has moved.",
+     .of_server = compaction<&CompactionFigures::moved_blocks>},
+    {.section = Section::kStats, .redis = "active_defrag_longest_step_usec",
+     .help = "The CPU time of the longest step of compaction, during which writes wait.",
+     .of_server = compaction<&CompactionFigures::longest_step_us>},
     {.section = Section::kMemory, .redis = "mem_clients_normal",
-     .help = "Bytes in the input and output buffers of clients.",
+     .help = "Bytes in the input and output buffers of clients. Measured once a second.",
      .of_server = reported<&FrontReport::buffered_bytes>},
     {.section = Section::kMemory, .redis = "mem_allocator",
      .measure = Measure::kText, .help = "The allocator's name and version.",
@@ -439,10 +476,10 @@ constexpr Metric kMetrics[] = {
            return uint64_t{source.front.options().clients_max};
          }},
     {.section = Section::kClients, .redis = "client_recent_max_input_buffer",
-     .help = "The largest input buffer of a client, in bytes.",
+     .help = "The largest input buffer of a client, in bytes. Measured once a second.",
      .of_server = reported<&FrontReport::input_bytes_max>},
     {.section = Section::kClients, .redis = "client_recent_max_output_buffer",
-     .help = "The largest output buffer of a client, in bytes.",
+     .help = "The largest output buffer of a client, in bytes. Measured once a second.",
      .of_server = reported<&FrontReport::output_bytes_max>},
     {.section = Section::kClients, .redis = "blocked_clients", .prometheus = "clients_blocked",
      .help = "Connections blocked in WAIT, BLPOP or a similar command.",

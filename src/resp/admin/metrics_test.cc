@@ -110,6 +110,8 @@ TEST_F(MetricTable, WhatWasToldOnceIsToldForEver) {
       "used_memory_human used_memory_rss used_memory_rss_human used_memory_peak "
       "used_memory_peak_human used_memory_dataset total_system_memory total_system_memory_human "
       "maxmemory maxmemory_human maxmemory_policy mem_fragmentation_ratio mem_clients_normal "
+      "mem_fragmentation_bytes allocator_frag_ratio allocator_frag_bytes active_defrag_running "
+      "active_defrag_hits "
       "mem_allocator loading rdb_changes_since_last_save rdb_bgsave_in_progress "
       "rdb_last_bgsave_status aof_enabled aof_rewrite_in_progress total_connections_received "
       "total_commands_processed instantaneous_ops_per_sec total_net_input_bytes "

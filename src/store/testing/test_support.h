@@ -26,6 +26,13 @@ struct StorePeer {
   static HashIndex& index(const Table& table) { return table.root().index; }
 };
 
+// One step of a pass that moves every block. Returns how many it has moved.
+inline size_t move_some_blocks(Store& store, size_t budget) {
+  Compaction& compaction = store.compaction();
+  if (!compaction.is_running()) compaction.start(Compaction::Moves::kAll);
+  return compaction.step(budget, [](const Table&, const Entry&, const Entry&) {});
+}
+
 // A store in its slot, with one table.
 struct Subject {
   explicit Subject(uint64_t seed = 1) : slot(std::make_unique<Store>(seed)) {
@@ -64,6 +71,16 @@ struct Subject {
   void drain() {
     while (slot.tick(1'000)) {
     }
+  }
+  // A whole pass, after all that waits was freed. Returns how many blocks it has moved.
+  size_t compact(Compaction::Moves moves = Compaction::Moves::kFromSparseSlabs) {
+    drain();
+    drain();
+    size_t moved = 0;
+    store().compaction().start(moves);
+    while (store().compaction().is_running()) moved += move_some_blocks(store(), 500);
+    drain();
+    return moved;
   }
 
   StoreSlot slot;
