@@ -1,4 +1,5 @@
 // The parts of an Attempt's large values (value/staged_values.h).
+#include <deque>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,9 +42,9 @@ Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visib
   return BatchAccess::result_of(reply, {});
 }
 
-std::vector<Batch> StagedParts::batches(const Attempt& attempt, Batch& cleanup) {
+std::vector<Batch> StagedParts::batches(Attempt& attempt, Batch& cleanup) {
   constexpr size_t kGuardsMax = 64;
-  const machine::Attempt& inside = attempt.edits_->attempt;
+  machine::Attempt& inside = attempt.edits_->attempt;
   Batch guarded;
   size_t guards = 0;
   inside.for_each_guard([&](const value::Condition& guard) {
@@ -51,9 +52,11 @@ std::vector<Batch> StagedParts::batches(const Attempt& attempt, Batch& cleanup) 
   });
   std::vector<Batch> parts;
   std::vector<value::Operation> renewals;  // the last edit of each value, which sets its TTL
-  for (const std::string_view transaction : inside.ahead()) {
+  std::deque<std::string> names;           // that those refer to
+  for (HeadroomBuffer& taken : inside.take_ahead()) {
+    const HeadroomBuffer transaction = std::move(taken);  // to free it before the next is copied
     Batch& part = parts.emplace_back(guarded);
-    value::TransactionReader reader(transaction);
+    value::TransactionReader reader(transaction.view());
     for (value::Condition own; reader.next(own);) BatchAccess::condition(part, own);
     for (value::Operation edit; reader.next(edit);) {
       BatchAccess::edit(part, edit);
@@ -63,6 +66,9 @@ std::vector<Batch> StagedParts::batches(const Attempt& attempt, Batch& cleanup) 
       }
       renewals.back() = edit;
     }
+    renewals.back().table = names.emplace_back(renewals.back().table);
+    renewals.back().key = names.emplace_back(renewals.back().key);
+    renewals.back().value = names.emplace_back(renewals.back().value);
     // The finished values must not expire while this one is sent.
     for (size_t i = 0; i + 1 < renewals.size(); ++i) BatchAccess::edit(part, renewals[i]);
   }

@@ -262,6 +262,17 @@ void Attempt::run_ahead(HeadroomBuffer transaction, bool is_visible, value::Repl
   work_.set_spent(bytes, parts);
 }
 
+std::vector<HeadroomBuffer> Attempt::take_ahead() {
+  close();
+  std::vector<HeadroomBuffer> taken;
+  for (HeadroomBuffer& transaction : transactions_) {
+    if (taken.size() < ahead_.size() && transaction.view().data() == ahead_[taken.size()].data()) {
+      taken.push_back(std::move(transaction));
+    }
+  }
+  return taken;
+}
+
 bool Attempt::begin_run(value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();

@@ -101,6 +101,8 @@ class Attempt {
   // towards the limits.
   void run_ahead(HeadroomBuffer transaction, bool is_visible, value::Reply& reply);
   const std::vector<std::string_view>& ahead() const { return ahead_; }
+  // Gives up the bytes of those. Requires: the attempt is only destroyed afterwards.
+  std::vector<HeadroomBuffer> take_ahead();
   // What the edits so far count towards kTransactionParts for their elements.
   uint64_t element_parts() const { return work_.parts(); }
   size_t work_bytes() const { return work_.bytes(); }

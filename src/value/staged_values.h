@@ -10,7 +10,8 @@
 
 namespace ram {
 
-// The parts of one attempt, which are all in the memory of its node at once.
+// The parts of one attempt, which are all in the memory of its node at once. A lower memory limit
+// binds first (resp/data/result_memory.h).
 inline constexpr size_t kStagedBytesMax = size_t{256} << 20;
 
 }  // namespace ram

@@ -103,11 +103,20 @@ class At(Loopback):
 class Limited(Loopback):
     """Where a process may have so much of a resource (`resource.RLIMIT_...`), as under ulimit."""
 
-    def __init__(self, which, most):
-        self._limit = which, (most, most)
+    def __init__(self, which, most, soft=None):
+        self._limit = which, (soft or most, most)
 
     def enter(self):
         resource.setrlimit(*self._limit)
+
+
+def memory_bound(max_memory):
+    """The bytes that `ram serve` asks for with this --max-memory, when it has too few."""
+    done = subprocess.run([BINARY, "serve", "--check-config", "--max-memory", max_memory],
+                          capture_output=True, text=True, timeout=PATIENCE, check=True,
+                          env=ENVIRONMENT | {"RAM_IO_THREADS": "1"},
+                          preexec_fn=Limited(resource.RLIMIT_DATA, 256 << 20).enter)
+    return int(re.search(r"can need (\d+) MiB", done.stderr)[1]) << 20
 
 
 class Node:
@@ -184,6 +193,11 @@ class Node:
 
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
+
+    def memory(self, field):
+        """The bytes of `field` in /proc/PID/status: VmRSS now, or VmHWM at its peak."""
+        status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text("ascii")
+        return int(re.search(rf"{field}:\s*(\d+) kB", status)[1]) << 10
 
     def log(self):
         return self.log_path.read_text(errors="replace")

@@ -196,6 +196,54 @@ class Results(LargeResults):
         self.assertEqual(self.call("EXISTS", "l", "v0"), 2)
 
 
+class Refused(LargeResults):
+    COPIES = [("COPY", "l", f"c{i}") for i in range(10)]
+    SCRIPT = "for i = 1, 10 do redis.call('COPY', 'l', i) end"
+
+    def setUp(self):
+        self.start(flags=("--max-memory", "32MiB"))
+        for _ in range(20):
+            self.call("RPUSH", "l", *[b"v" * 10_000] * 100)
+
+    def refuse(self, commands):
+        """Repeats `commands` until they fail for lack of memory, and not for a timeout."""
+        def is_refused():
+            with self.assertRaises(resp.NotApplied) as refusal:
+                client.call_all(commands)
+            return str(refusal.exception).startswith("OOM the results of this transaction")
+        with resp.Client(self.all[0].client_port, timeout=nodes.PATIENCE) as client:
+            nodes.wait_until(is_refused, "it is refused")
+
+    def test_many_clients_share_one_total(self):
+        payload = self.call("DUMP", "l")
+        kinds = [[("MULTI",), *commands, ("EXEC",)] for commands in (
+            self.COPIES,
+            [("SORT", "l", "BY", "nosort", "STORE", key) for _, _, key in self.COPIES],
+            [("RESTORE", key, 0, payload) for _, _, key in self.COPIES])]
+        with concurrent.futures.ThreadPoolExecutor(7) as pool:
+            list(pool.map(self.refuse, [*kinds, *kinds, [("EVAL", self.SCRIPT, 0)]]))
+        self.assertEqual(self.call("KEYS", "*"), [b"l"])
+        peak = self.all[0].memory("VmHWM")
+        print(f"the peak is {peak // MIB} MiB")
+        if not nodes.sanitizer():
+            self.assertLess(peak, nodes.memory_bound("32MiB"))
+
+    def test_a_higher_limit_applies_at_once(self):
+        block = [("MULTI",), *self.COPIES[:4], ("EXEC",)]
+        self.refuse(block)
+        self.call("CONFIG", "SET", "maxmemory", "128mb")
+        self.assertEqual(self.client.call_all(block)[-1], [1] * 4)
+
+    def test_temporary_results_may_exceed_the_limit(self):
+        block = [("MULTI",), *self.COPIES[:2], ("DEL", "c0", "c1"), ("EXEC",)]
+        self.assertEqual(self.client.call_all(block)[-1], [1, 1, 2])
+
+    def test_no_limit_applies_to_a_script_that_allows_oom(self):
+        self.call("CONFIG", "SET", "script-timeout", "80s")  # tidy: timing: it copies 80 MB
+        self.call("EVAL", "#!lua flags=allow-oom\n" + self.SCRIPT.replace("10", "4"), 0)
+        self.assertEqual(self.call("DBSIZE"), 5)
+
+
 class Faults(LargeResults):
     def test_a_result_beyond_the_limit_is_refused(self):
         self.start()

@@ -4,7 +4,7 @@ ram_folder(
           combination.cc commands_combinations.cc commands_sets.cc commands_sorted_set_ranges.cc
           commands_sorted_sets.cc sorted_set_pops.cc
           commands_stream_groups.cc commands_stream_info.cc commands_streams.cc stream_reads.cc
-          commands_import.cc staged_value.cc streams.cc
+          commands_import.cc result_memory.cc staged_value.cc streams.cc
           commands_field_ttls.cc
           commands_geo.cc geo.cc geo_search.cc commands_increx.cc
           commands_restore.cc commands_strings.cc commands_strings_set.cc edits.cc expiry_args.cc

@@ -11,6 +11,7 @@
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "resp/data/edits.h"
+#include "resp/data/result_memory.h"
 #include "resp/data/scan_args.h"
 #include "resp/registry/stream.h"
 #include "value/collections/editor.h"
@@ -144,7 +145,7 @@ void note_field_ttls_read(const Attempt& attempt, std::string_view table, std::s
 // ---- Replacement ----
 
 bool Replacement::is_too_large() const {
-  return of_all_.bytes > kStagedBytesMax;
+  return !has_memory_ || of_all_.bytes > kStagedBytesMax;
 }
 
 bool Replacement::add(const Element& element) {
@@ -174,6 +175,7 @@ bool Replacement::count_added(uint64_t parts) {
   of_last_chunk_.add(added);
   of_all_.add(added);
   ++size_;
+  has_memory_ = call_.results == nullptr || call_.results->take(added.bytes);
   // On the loop, store() will ask for a worker.
   return !is_too_large() && (!call_.is_on_loop || of_all_.fits(nullptr));
 }
@@ -224,10 +226,16 @@ bool Replacement::stage(Batch& batch, std::string_view event) {
 
 bool Replacement::store(std::string_view event, Reply& error, const std::optional<Ending>& ttl) {
   Batch batch;
+  if (!has_memory_) {
+    call_.over_limit = call_.results->refusal();
+    error.error(call_.over_limit);
+    return false;
+  }
   if (size_ == 0) {
     batch.erase(table_, key_);
   } else if (of_all_.fits(&call_.attempt)) {
     fill(batch, event);
+    chunks_.clear();  // before the attempt builds the collection
   } else if (call_.moves_to_worker(UINT64_MAX)) {
     return false;
   } else if (!stage(batch, event)) {

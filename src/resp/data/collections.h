@@ -78,6 +78,7 @@ class Replacement {
   EditSize of_last_chunk_;
   EditSize of_all_;
   uint64_t size_ = 0;
+  bool has_memory_ = true;  // as the call's ResultShare says
 };
 
 }  // namespace ram::resp

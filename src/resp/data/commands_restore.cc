@@ -9,6 +9,7 @@
 #include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
+#include "resp/data/result_memory.h"
 #include "resp/data/staged_value.h"
 #include "resp/data/streams.h"
 #include "resp/protocol/words.h"
@@ -135,10 +136,22 @@ EditSize size_of_command(Words words) {
   return size;
 }
 
+// The bytes of one of them that the collection will hold. A stream keeps its field names only once.
+size_t stored_bytes(Words words) {
+  const size_t step = words[0] == "XADD" ? 2 : 1;
+  size_t bytes = 0;
+  for (size_t i = 2 * step; i < words.size(); i += step) bytes += words[i].size() + 1;
+  return bytes;
+}
+
 // The commands that a payload stands for: one SET, or a DEL and what adds the elements.
 class RestoreCommands final : public rdb::CommandSink {
  public:
   [[gnu::flatten]] void command(Words words) override {
+    if (results != nullptr && !results->take(stored_bytes(words))) {
+      has_memory = false;
+      return;
+    }
     has_field_ttls |= words[0] == "HPEXPIREAT";
     for (const std::string_view word : words) words_.add(word);
     ends_.push_back(words_.words().size());
@@ -156,6 +169,8 @@ class RestoreCommands final : public rdb::CommandSink {
     return words_.words().first(ends_[index]).subspan(index == 0 ? 0 : ends_[index - 1]);
   }
 
+  ResultShare* results = nullptr;
+  bool has_memory = true;  // as that says
   bool has_field_ttls = false;
   EditSize size;
   std::string refusal;  // empty: none
@@ -264,10 +279,16 @@ bool decode(WriteCall& call, RestoreCommands& restored, Reply& error) {
   const bool is_long = payload.size() > kPayloadOnLoopBytesMax && payload[0] != rdb::kString;
   if (is_long && moves_to_worker(call)) return false;
   const bool is_on_worker = call.update != nullptr && !call.update->is_on_loop;
+  if (is_on_worker) restored.results = call.update->results;
   bool is_too_large = false;
   const Status read =
       rdb::read_payload(payload, call.words[1], restored,
                         is_on_worker ? kLimitsOnWorker : rdb::PayloadLimits(), &is_too_large);
+  if (is_on_worker && !restored.has_memory) {
+    call.update->over_limit = restored.results->refusal();
+    error.error(call.update->over_limit);
+    return false;
+  }
   const Attempt* const attempt = call.update == nullptr ? nullptr : &call.update->attempt;
   if ((is_too_large || !restored.size.fits(attempt)) && moves_to_worker(call)) return false;
   if (!read.ok()) {

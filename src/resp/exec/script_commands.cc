@@ -141,6 +141,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   };
   const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
   call.run_script = &wrapped;
+  call.results = &tries_->results;
   call.shares_worker = has_slice(job);
   call.is_last = tries_->pool == ScriptPool::kSlow && job.said->commands.size() == 1;
   just_now_ = began_;
@@ -161,12 +162,18 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   job.replies.lookups += call.lookups;
   if (end != End::kDone) return end;
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
-  if (ran == AttemptRun::End::kTooLarge) {
-    // Jobs with a slice share the attempt and its limits. This one may fit when it is alone.
-    return has_slice(job) ? End::kSlow : refuse(job, commands.refusal());
-  }
+  if (ran == AttemptRun::End::kTooLarge) return on_too_large(job, commands.refusal());
   job.replies.join_pieces();
   return End::kDone;
+}
+
+[[gnu::cold]] ScriptCommands::End ScriptCommands::on_too_large(ScriptJob& job, std::string why) {
+  const ResultShare& results = tries_->results;
+  job.needs_result_turn |= results.needs_turn();
+  // Jobs with a slice share the attempt and its limits. This one may fit when it is alone.
+  if (has_slice(job) || results.needs_turn()) return End::kSlow;
+  if (!results.refusal().empty()) why = results.refusal();
+  return refuse(job, std::move(why));
 }
 
 ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
@@ -326,7 +333,9 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   std::optional<RunningFunctions::Call> listed;
   if (is_function && !has_slice(job))
     listed.emplace(sources_.running_functions(), words, began, stop_);
+  tries_->results.allow_oom(job.allows_oom && run.program.allows_oom);
   script::Ending ending = interpreter_.run(run, reply);
+  tries_->results.allow_oom(false);
   listed.reset();
   Instant due = run.deadline;  // without what preemption has added
   if (const std::optional<Duration> compiling = interpreter_.compile_time()) {
@@ -353,8 +362,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
     return End::kSlow;
   }
   if (host_.is_too_much()) {
-    if (has_slice(job)) return End::kSlow;  // it may fit when it is alone
-    return refuse(job, script_is_too_large() + "; nothing was applied. Split it");
+    return on_too_large(job, script_is_too_large() + "; nothing was applied. Split it");
   }
   // What is remembered is forgotten with a flush before it.
   if (!is_function && tries_->may_add && (has_flushed_ || sources_.is_wanted(run.program.sha))) {

@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "ram/attempt.h"
+#include "resp/data/result_memory.h"
 #include "resp/exec/script_host.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_sources.h"
@@ -39,6 +40,7 @@ using OffCpuTime = Duration (*)();
 
 // The state shared by the successive attempts at one group of jobs.
 struct ScriptTries {
+  ResultShare& results;
   Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
   OffCpuTime off_cpu_time = nullptr;  // does not count against a slice; null: all time counts
@@ -109,6 +111,8 @@ class ScriptCommands {
   // Returns whether the portion has to yield.
   bool end_portion();
   End run_commands(ScriptJob& job);
+  // For a job that has exceeded a limit of the transaction. `why` is its error.
+  End on_too_large(ScriptJob& job, std::string why);
   // Whether the next command may run here.
   End admit(ScriptJob& job, const Deferred& next);
   End run_scripted(ScriptJob& job, const Deferred& command, std::string& reply);

@@ -40,7 +40,7 @@ struct JobContext : RequestContext {
   // For CLIENT TRACKING NOLOOP. The jobs of a group are not told which revision is whose.
   bool needs_own_revision = false;
   Duration script_timeout = std::chrono::hours(1);  // for each run
-  size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
+  size_t memory_limit = 0;  // of the cluster, for the script cache and large results; 0: none
   // May be null: an EXEC runs again after a conflict, and its user may be disabled by then.
   std::shared_ptr<const access::User> user = nullptr;
   std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
@@ -93,6 +93,7 @@ struct ScriptJob {
   bool strays = false;                // it read a key that it had not declared
   bool is_outrun = false;             // it has conflicted at least once
   bool awaits_expiry = false;         // it has left the reading pool to remove an expired key
+  bool needs_result_turn = false;     // see data/result_memory.h
   uint64_t revision = 0;              // of its commit
   // The clients that were blocked when it arrived. Later ones are concurrent with it.
   const BlockedKeys* blocked_keys = nullptr;

@@ -1,5 +1,7 @@
 #include "resp/exec/script_runner.h"
 
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <chrono>
 #include <functional>
@@ -50,6 +52,23 @@ std::optional<size_t> contention_hash(const Transaction& said) {
 
 Duration thread_off_cpu_time() {
   return net::BootClock().now().time_since_epoch() - net::thread_cpu_time();
+}
+
+// jemalloc gives each thread an arena, which keeps what was freed for ten seconds. Each worker
+// would then hold the peak of its last large transaction, so they share one. Other allocators lack
+// this.
+void use_arena_of_workers() {
+  using Control = int (*)(const char*, void*, size_t*, void*, size_t);
+  static const auto control = reinterpret_cast<Control>(dlsym(RTLD_DEFAULT, "mallctl"));
+  if (control == nullptr) return;
+  static const unsigned shared = [] {
+    unsigned created = 0;  // on failure, the first arena
+    size_t bytes = sizeof created;
+    (void)control("arenas.create", &created, &bytes, nullptr, 0);
+    return created;
+  }();
+  unsigned arena = shared;
+  (void)control("thread.arena", nullptr, nullptr, &arena, sizeof arena);
 }
 
 }  // namespace
@@ -221,12 +240,13 @@ void ScriptRunner::add_threads(Pool& pool, std::vector<ScriptJob>& refused) {
   for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
        ++free) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
-        node_, clock_, log_, sources_,
+        node_, clock_, log_, sources_, results_,
         [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); },
         readers_of(pool), pool.id.kind == ScriptPool::kSlow ? nullptr : thread_off_cpu_time));
     Result<SizedThread> thread =
         SizedThread::start(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
           const CLocale locale;
+          use_arena_of_workers();
           work(pool, worker);
         });
     if (thread.ok()) {

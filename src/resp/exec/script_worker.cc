@@ -104,10 +104,12 @@ TimeBudget budget_of(const ScriptJob& job, Instant now) {
 }  // namespace
 
 ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources,
-                           PassOn pass_on, TakeReaders take_readers, OffCpuTime off_cpu_time)
+                           ResultMemory& results, PassOn pass_on, TakeReaders take_readers,
+                           OffCpuTime off_cpu_time)
     : node_(node),
       clock_(clock),
       sources_(sources),
+      results_(results),
       pass_on_(pass_on),
       take_readers_(std::move(take_readers)),
       off_cpu_time_(off_cpu_time),
@@ -117,7 +119,12 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
 
 ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool,
                                       const TakeMore& take_more) {
-  ScriptTries tries{.slice = slice, .pool = pool, .off_cpu_time = off_cpu_time_};
+  const bool takes_turn =
+      pool == ScriptPool::kSlow && std::ranges::any_of(jobs, &ScriptJob::needs_result_turn);
+  ResultShare results(node_, results_, takes_turn);
+  if (takes_turn) last_progress_ = clock_.now();
+  ScriptTries tries{
+      .results = results, .slice = slice, .pool = pool, .off_cpu_time = off_cpu_time_};
   last_commit_ = {};
   policy_.restart();
   for (ScriptJob& job : jobs) job.restart_timeout(last_progress_);
@@ -181,6 +188,7 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
                                     Jobs& later) {
   reservations_.before_run(tries);
   tries.has_added = false;
+  tries.results.begin_run(jobs.front().context.memory_limit);
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
@@ -193,21 +201,23 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   }
   batch = prepare(attempt, jobs, tries);
   const bool needs_preparation = batch.has_value();
-  if (attempt.changes() && !needs_preparation) {
+  const bool changes = attempt.changes();
+  const bool commits = changes && !needs_preparation;
+  if (commits) {
     reservations_.before_commit(attempt, tries);
     table_guards_.choose(attempt, may_guard_tables(jobs, tries.pool, clock_.now()));
     batch = batch_of(attempt, jobs);
-    if (StagedUpload::is_needed(attempt)) {
-      upload_ = std::make_unique<StagedUpload>(node_, attempt,
-                                               std::ranges::all_of(jobs, &ScriptJob::allows_oom));
-    }
   }
   reservations_.on_run(jobs, attempt);
+  if (commits && StagedUpload::is_needed(attempt)) {
+    upload_ = std::make_unique<StagedUpload>(node_, attempt,
+                                             std::ranges::all_of(jobs, &ScriptJob::allows_oom));
+  }
   if (tries.pool == ScriptPool::kSlow && !jobs.empty()) on_progress(jobs, tries);
   if (tries.patient_runs > 0) --tries.patient_runs;
   // A reservation has to last for the upload, too.
   const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
-  return policy_.on_run({attempt.changes(), needs_preparation, took});
+  return policy_.on_run({changes, needs_preparation, took});
 }
 
 void ScriptWorker::reserve(Jobs& jobs, ScriptTries& tries, Jobs& later) {

@@ -6,7 +6,7 @@
 
 namespace ram::resp {
 
-StagedUpload::StagedUpload(Node& node, const Attempt& attempt, bool allows_oom)
+StagedUpload::StagedUpload(Node& node, Attempt& attempt, bool allows_oom)
     : node_(node), parts_(StagedParts::batches(attempt, cleanup_)) {
   for (Batch& part : parts_) {
     if (allows_oom) part.allow_oom();

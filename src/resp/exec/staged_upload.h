@@ -19,7 +19,8 @@ class StagedUpload {
  public:
   static bool is_needed(const Attempt& attempt) { return StagedParts::has_any(attempt); }
 
-  StagedUpload(Node& node, const Attempt& attempt, bool allows_oom);
+  // Takes the parts out of `attempt`. Requires: that is only destroyed afterwards.
+  StagedUpload(Node& node, Attempt& attempt, bool allows_oom);
   StagedUpload(const StagedUpload&) = delete;
   StagedUpload& operator=(const StagedUpload&) = delete;
   ~StagedUpload();

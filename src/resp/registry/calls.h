@@ -47,6 +47,7 @@ struct Client;
 struct Command;
 class Connection;
 class Front;
+class ResultShare;
 class ServerState;
 class SharedOutput;
 
@@ -269,6 +270,7 @@ struct UpdateCall {
   Lookups lookups = {};                   // of the reads that ran on the attempt
   std::vector<Looked>* looked = nullptr;  // if not null, collects the keys of those reads
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
+  ResultShare* results = nullptr;         // counts the results that it builds; null: none does
   bool is_nested = false;                 // it comes from a script or RAM.ONCE
   bool is_in_multi = false;               // it shares the limits of a transaction with others
   bool is_on_loop = false;                // other clients wait while the handler runs
@@ -288,6 +290,7 @@ struct UpdateCall {
             .table = table,
             .words = inner,
             .looked = looked,
+            .results = results,
             .is_nested = true,
             .is_on_loop = is_on_loop};
   }
