@@ -40,6 +40,8 @@ Parsed parse(std::string bytes, size_t piece_max) {
       return parsed;
     }
     if (progress == Parser::Progress::kIncomplete) {
+      if (parser.is_skipping()) begin += parser.take_skipped();
+      if (begin > end) std::abort();
       if (end == bytes.size()) return parsed;
       const size_t piece = 1 + static_cast<unsigned char>(bytes[end]) % piece_max;
       end = std::min(bytes.size(), end + piece);
@@ -51,6 +53,7 @@ Parsed parse(std::string bytes, size_t piece_max) {
       if (span.offset > shown.size() || span.size > shown.size() - span.offset) std::abort();
       words.emplace_back(shown.data() + span.offset, span.size);
     }
+    if (progress == Parser::Progress::kOversized) words = {parser.skipped_name(), parser.error()};
     parsed.requests.push_back(std::move(words));
     begin += parser.size();
     parser.accept();

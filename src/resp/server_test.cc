@@ -182,7 +182,7 @@ TEST_F(ServerTest, SaysWhyBeforeItClosesEvenIfTheClientIsStillSending) {
   fake_node().serve();
   start();
   Socket socket(port());
-  socket.send("PING\r\n*2\r\n$3\r\nSET\r\n$99999999\r\n" + std::string(1 << 20, 'x'));
+  socket.send("PING\r\n*2\r\n$3\r\nSET\r\n$999999999\r\n" + std::string(1 << 20, 'x'));
   EXPECT_EQ(socket.receive_all(),
             "+PONG\r\n-ERR Protocol error: invalid bulk length: at most 16777216 bytes\r\n");
 }

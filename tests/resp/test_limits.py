@@ -95,10 +95,9 @@ REFUSALS = [
 
 # The start of a request, after which the connection closes.
 PROTOCOL_REFUSALS = [
-    (b"*1048577\r\n", "invalid multibulk length: at most 1048576 arguments"),
-    (b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % (VALUE + 1), f"invalid bulk length: at most {VALUE} bytes"),
-    (b"*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$%d\r\n" % (64 * MIB),
-     f"a request is at most {64 * MIB} bytes"),
+    (b"*2147483648\r\n", "invalid multibulk length: at most 1048576 arguments"),
+    (b"*2\r\n$4\r\nECHO\r\n$%d\r\n" % (512 * MIB + 1),
+     f"invalid bulk length: at most {VALUE} bytes"),
 ]
 
 WAYS_TO_TRIM = {
@@ -134,6 +133,26 @@ class Refusals(OneNode):
             with self.subTest(request), support.Raw(self.node.client_port) as raw:
                 raw.send(request)
                 self.assertEqual(raw.rest().decode(), f"-ERR Protocol error: {limit}\r\n")
+
+    def test_an_oversized_request_is_skipped_and_the_pipeline_goes_on(self):
+        def set_head(size):
+            return b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n" % size
+
+        peak = self.node.memory("VmHWM")
+        for head, piece, count, limit in (
+                (set_head(512 * MIB), b"x" * MIB, 512, b"a value is at most %d" % VALUE),
+                (b"*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$%d\r\n" % (64 * MIB), b"x" * MIB,
+                 64, b"a request is at most %d" % (64 * MIB)),
+                (b"*1048577\r\n$3\r\nDEL", b"\r\n$1\r\nk" * 1024, 1024, b"at most 1048576 arg")):
+            self.raw.send(support.encode("SET", "k", "old") + head)
+            for _ in range(count):
+                self.raw.send(piece)
+            self.raw.send(b"\r\n" + support.encode("GET", "k"))
+            self.assertEqual(self.raw.reply(), b"+OK\r\n")
+            self.assertRegex(self.raw.reply(), b"^-ERR .*" + limit)
+            self.assertEqual(self.raw.reply(), b"$3\r\nold\r\n")
+        if not nodes.sanitizer():
+            self.assertLess(self.node.memory("VmHWM"), peak + 32 * MIB)
 
     def test_a_payload_of_redis_is_refused_with_the_limit_that_it_exceeds(self):
         redis = self.start_redis()

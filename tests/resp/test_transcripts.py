@@ -146,7 +146,7 @@ class Transcripts(unittest.TestCase):
         self.assertTrue(reply.startswith(b"-ERR "), reply[:100])
         self.assertEqual(self.raw.ask("EXISTS", "a", "b", "c"), b":0\r\n")
         with Raw(self.node.client_port) as other:
-            other.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$16777217\r\n")
+            other.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$536870913\r\n")
             self.assertEqual(
                 other.rest(),
                 b"-ERR Protocol error: invalid bulk length: at most 16777216 bytes\r\n")
@@ -154,7 +154,7 @@ class Transcripts(unittest.TestCase):
     def test_hostile_bytes_end_their_own_connection_only(self):
         cases = {
             b"*x\r\n": b"invalid multibulk length",
-            b"*1048577\r\n": b"invalid multibulk length: at most 1048576 arguments",
+            b"*2147483648\r\n": b"invalid multibulk length: at most 1048576 arguments",
             b"*1\r\n$-1\r\n": b"invalid bulk length",
             b"*1\r\n:1\r\n": b"expected '$', got ':'",
             b"*1\r\n$1\r\nabc": b"a bulk does not end with CRLF",

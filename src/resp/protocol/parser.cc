@@ -12,6 +12,10 @@ namespace {
 
 // The longest number that may be meant: a sign, 19 digits, and some slack for a clear error.
 constexpr size_t kNumberBytesMax = 32;
+// Redis accepts requests up to these, so they are skipped and not taken for garbage.
+constexpr int64_t kSkippedArgumentsMax = INT32_MAX;
+constexpr int64_t kSkippedBulkBytesMax = int64_t{512} << 20;
+constexpr size_t kSkippedNameBytesMax = 32;
 
 bool is_blank(char c) {
   return c == ' ' || c == '\t' || c == '\v' || c == '\f' || c == '\r';
@@ -79,7 +83,9 @@ size_t read_short_number(std::string_view input, size_t at, size_t& number) {
     scanned_ = 0;
     state_ = seen.front() == '*' ? State::kCount : State::kInline;
   }
-  if (state_ == State::kMalformed) return Progress::kMalformed;
+  if (state_ >= State::kMalformed) [[unlikely]] {
+    return state_ == State::kMalformed ? Progress::kMalformed : skip(seen);
+  }
   if (state_ == State::kInline) return step_inline(input);
   if (state_ == State::kCount) {
     if (const Progress step = step_count(seen); step != Progress::kRequest) return step;
@@ -236,7 +242,7 @@ Parser::Progress Parser::step_count(std::string_view input) {
   int64_t count = 0;
   const Progress progress = read_number(input, "multibulk length", count);
   if (progress != Progress::kRequest) return progress;
-  if (count > static_cast<int64_t>(limits_.arguments_max)) return refuse_count();
+  if (count > static_cast<int64_t>(limits_.arguments_max)) return refuse_count(input, count);
   // Trust no count: words_ grows only with the words that arrive.
   words_left_ = count > 0 ? static_cast<size_t>(count) : 0;
   state_ = words_left_ > 0 ? State::kBulkSize : State::kDone;
@@ -267,12 +273,56 @@ Parser::Progress Parser::step_bulk(std::string_view input) {
   return Progress::kRequest;
 }
 
+// ---- oversized requests ----
+
+[[gnu::cold]] Parser::Progress Parser::begin_skip(std::string_view input, State state,
+                                                  const std::string& why) {
+  error_ = why + "; the command did not run. Send the data in parts";
+  awaits_name_ = words_.empty();
+  skipped_name_.clear();
+  if (!awaits_name_ && words_[0].size <= kSkippedNameBytesMax) {
+    skipped_name_ = input.substr(words_[0].offset, words_[0].size);
+  }
+  words_.clear();
+  state_ = state;
+  return skip(input);
+}
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::skip(std::string_view input) {
+  while (state_ != State::kSkipped) {
+    if (state_ == State::kSkipSize) {
+      if (at_ >= input.size()) return Progress::kIncomplete;
+      if (input[at_] != '$') return refuse_bulk_type(input[at_]);
+      int64_t bytes = 0;
+      const Progress progress = read_number(input, "bulk length", bytes);
+      if (progress != Progress::kRequest) return progress;
+      if (bytes < 0 || bytes > kSkippedBulkBytesMax) return malformed("invalid bulk length");
+      bulk_bytes_ = static_cast<size_t>(bytes);
+      state_ = State::kSkipBulk;
+    }
+    awaits_name_ &= skipped_name_.size() + bulk_bytes_ <= kSkippedNameBytesMax;
+    const std::string_view piece = input.substr(at_, bulk_bytes_);
+    if (awaits_name_) skipped_name_ += piece;
+    at_ += piece.size();
+    bulk_bytes_ -= piece.size();
+    if (input.size() - at_ < 2) return Progress::kIncomplete;
+    if (!has_crlf_at(input, at_)) return malformed("a bulk does not end with CRLF");
+    at_ += 2;
+    awaits_name_ = false;
+    state_ = --words_left_ > 0 ? State::kSkipSize : State::kSkipped;
+  }
+  return Progress::kOversized;
+}
+
 // ---- errors ----
 
-[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_count() {
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_count(std::string_view input,
+                                                                   int64_t count) {
   if (limits_.is_unauthenticated) return malformed("unauthenticated multibulk length");
-  return malformed("invalid multibulk length: at most " + std::to_string(limits_.arguments_max) +
-                   " arguments");
+  const std::string most = "at most " + std::to_string(limits_.arguments_max) + " arguments";
+  if (count > kSkippedArgumentsMax) return malformed("invalid multibulk length: " + most);
+  words_left_ = static_cast<size_t>(count);
+  return begin_skip(input, State::kSkipSize, "a request has " + most);
 }
 
 [[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_type(char type) {
@@ -288,13 +338,15 @@ Parser::Progress Parser::step_bulk(std::string_view input) {
 [[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_size(std::string_view input,
                                                                        int64_t bytes) {
   if (bytes < 0) return malformed("invalid bulk length");
-  if (static_cast<size_t>(bytes) <= limits_.bulk_bytes_max || awaits_payload(input)) {
-    return malformed("a request is at most " + std::to_string(limits_.request_bytes_max) +
-                     " bytes");
-  }
   if (limits_.is_unauthenticated) return malformed("unauthenticated bulk length");
-  return malformed("invalid bulk length: at most " + std::to_string(limits_.bulk_bytes_max) +
-                   " bytes");
+  const bool may_be_so_long = bulk_bytes_ <= limits_.bulk_bytes_max || awaits_payload(input);
+  const std::string most =
+      "at most " +
+      std::to_string(may_be_so_long ? limits_.request_bytes_max : limits_.bulk_bytes_max) +
+      " bytes";
+  if (bytes > kSkippedBulkBytesMax) return malformed("invalid bulk length: " + most);
+  return begin_skip(input, State::kSkipBulk,
+                    (may_be_so_long ? "a request is " : "a value is ") + most);
 }
 
 [[gnu::cold, gnu::noinline]] Parser::Progress Parser::malformed(std::string_view why) {

@@ -11,6 +11,9 @@
 // Nothing is copied: a word is a Span of the input; quoted inline words are unescaped in place,
 // which never lengthens them.
 //
+// A multibulk request that exceeds a limit is skipped, so the requests behind it can be understood.
+// It is malformed only beyond Redis' own limits, or if the client has not authenticated.
+//
 // Stricter than Redis where Redis shrugs: a bulk must end with CRLF, and numbers are canonical.
 //
 // Not thread-safe.
@@ -21,6 +24,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/check.h"
@@ -48,6 +52,7 @@ class Parser {
 
   enum class Progress : uint8_t {
     kRequest,     // words() and size() tell which; no words: an empty request, to be ignored
+    kOversized,   // as kRequest, but there are no words, and error() names the limit
     kIncomplete,  // more input is needed
     kMalformed,   // error() says why; nothing after it can be understood
   };
@@ -71,8 +76,9 @@ class Parser {
   };
   static Peeked peek(std::string_view input, const Limits& limits,
                      std::span<std::string_view> words);
-  // False if it holds a request or an error, for which it may have changed the input.
-  bool may_restart() const { return state_ != State::kDone && state_ != State::kMalformed; }
+  // False if it holds a request or an error, for which it may have changed the input; or if the
+  // input begins within a request that it skips.
+  bool may_restart() const { return state_ < State::kDone; }
   // Forgets the part of a request that it has seen.
   void restart() {
     state_ = State::kStart;
@@ -83,21 +89,40 @@ class Parser {
   // After kIncomplete: the request has so many bytes at least.
   size_t size_at_least() const { return state_ == State::kBulk ? at_ + bulk_bytes_ + 2 : at_; }
 
-  // After kRequest, until accept().
+  // After kIncomplete: whether the request is being skipped.
+  bool is_skipping() const { return state_ == State::kSkipSize || state_ == State::kSkipBulk; }
+  // Returns how many bytes it has skipped. The next input begins behind them.
+  size_t take_skipped() { return std::exchange(at_, 0); }
+
+  // After kRequest or kOversized, until accept().
+  bool is_oversized() const { return state_ == State::kSkipped; }
   std::span<const Span> words() const { return words_; }
   size_t size() const { return at_; }
   void accept() {
-    RAM_CHECK(state_ == State::kDone);
+    RAM_CHECK(state_ == State::kDone || state_ == State::kSkipped);
     restart();
     // A request of a million words leaves no million words behind.
     if (words_.capacity() > 4096) words_.shrink_to_fit();
   }
 
-  // After kMalformed: a line without its end, "Protocol error: ...".
+  // After kMalformed or kOversized: a line without its end. The first is "Protocol error: ...".
   const std::string& error() const { return error_; }
+  // After kOversized: the request's first word; empty if that is too long for a command's name.
+  const std::string& skipped_name() const { return skipped_name_; }
 
  private:
-  enum class State : uint8_t { kStart, kInline, kCount, kBulkSize, kBulk, kDone, kMalformed };
+  enum class State : uint8_t {
+    kStart,
+    kInline,
+    kCount,
+    kBulkSize,
+    kBulk,
+    kDone,
+    kMalformed,
+    kSkipSize,
+    kSkipBulk,
+    kSkipped
+  };
 
   // A step that returns kRequest has moved to another state.
   Progress step_inline(std::span<char> input);
@@ -110,10 +135,12 @@ class Parser {
   Progress read_number(std::string_view input, const char* what, int64_t& number);
   Progress read_any_number(std::string_view input, const char* what, int64_t& number);
   bool split_words(std::span<char> line, size_t offset);
-  Progress refuse_count();
+  Progress refuse_count(std::string_view input, int64_t count);
   Progress refuse_bulk_type(char type);
   bool awaits_payload(std::string_view input) const;
   Progress refuse_bulk_size(std::string_view input, int64_t bytes);
+  Progress begin_skip(std::string_view input, State state, const std::string& why);
+  Progress skip(std::string_view input);
   Progress malformed(std::string_view why);
 
   Limits limits_;
@@ -121,9 +148,11 @@ class Parser {
   size_t at_ = 0;       // first byte not understood yet
   size_t scanned_ = 0;  // kInline: no line end before this
   size_t words_left_ = 0;
-  size_t bulk_bytes_ = 0;
+  size_t bulk_bytes_ = 0;  // kSkipBulk: those that are left
   std::vector<Span> words_;
   std::string error_;
+  std::string skipped_name_;
+  bool awaits_name_ = false;  // while skipping: the first word has not ended
 };
 
 }  // namespace ram::resp

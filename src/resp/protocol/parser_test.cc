@@ -36,6 +36,7 @@ Parsed parse(std::string bytes, Parser::Limits limits, NextPiece next_piece) {
       return parsed;
     }
     if (progress == Parser::Progress::kIncomplete) {
+      if (parser.is_skipping()) begin += parser.take_skipped();
       if (end == bytes.size()) return parsed;
       end = std::min(bytes.size(), end + next_piece());
       continue;
@@ -43,6 +44,9 @@ Parsed parse(std::string bytes, Parser::Limits limits, NextPiece next_piece) {
     std::vector<std::string> words;
     for (const Span span : parser.words()) {
       words.emplace_back(shown.data() + span.offset, span.size);
+    }
+    if (progress == Parser::Progress::kOversized) {
+      words = {parser.skipped_name(), parser.error().substr(0, parser.error().find(';'))};
     }
     if (!words.empty()) parsed.requests.push_back(std::move(words));
     EXPECT_GT(parser.size(), 0U);
@@ -98,13 +102,17 @@ TEST(Parser, SaysWhatIsMalformed) {
       {"*\r\n", "invalid multibulk length"},
       {"*1\rx", "invalid multibulk length"},
       {"*99999999999999999999999999999999999", "invalid multibulk length"},
-      {"*1048577\r\n", "invalid multibulk length: at most 1048576 arguments"},
+      {"*2147483648\r\n", "invalid multibulk length: at most 1048576 arguments"},
       {"*9223372036854775807\r\n", "invalid multibulk length: at most 1048576 arguments"},
       {"*1\r\nGET", "expected '$', got 'G'"},
       {"*1\r\n\x01", "expected '$', got '?'"},
       {"*1\r\n$-1\r\n", "invalid bulk length"},
       {"*1\r\n$abc\r\n", "invalid bulk length"},
-      {"*1\r\n$16777217\r\n", "invalid bulk length: at most 16777216 bytes"},
+      {"*1\r\n$536870913\r\n", "invalid bulk length: at most 16777216 bytes"},
+      {"*1048577\r\n$536870913\r\n", "invalid bulk length"},
+      {"*1048577\r\n$-1\r\n", "invalid bulk length"},
+      {"*1048577\r\nGET", "expected '$', got 'G'"},
+      {"*1048577\r\n$1\r\nab\r\n", "a bulk does not end with CRLF"},
       {"*1\r\n$1\r\nab\r\n", "a bulk does not end with CRLF"},
   };
   for (const auto& [bytes, why] : cases) {
@@ -125,15 +133,28 @@ TEST(Parser, APeerIsToldThatThisPortIsForClients) {
 TEST(Parser, BoundsEverythingThatIsSent) {
   const Parser::Limits small{
       .arguments_max = 3, .bulk_bytes_max = 8, .inline_bytes_max = 10, .request_bytes_max = 40};
-  EXPECT_EQ(parse("*4\r\n", small).error,
-            "Protocol error: invalid multibulk length: at most 3 arguments");
-  EXPECT_EQ(parse("*1\r\n$9\r\n", small).error,
-            "Protocol error: invalid bulk length: at most 8 bytes");
   EXPECT_EQ(parse("0123456789\n", small).error, "");
   EXPECT_EQ(parse("01234567890", small).error, "Protocol error: too big inline request");
   EXPECT_EQ(parse("01234567890\n", small).error, "Protocol error: too big inline request");
-  EXPECT_EQ(parse("*3\r\n$8\r\n12345678\r\n$8\r\n12345678\r\n$8\r\n", small).error,
-            "Protocol error: a request is at most 40 bytes");
+}
+
+TEST(Parser, SkipsAnOversizedRequestAndTakesTheNext) {
+  const Parser::Limits small{.arguments_max = 3, .bulk_bytes_max = 8, .request_bytes_max = 40};
+  const std::string eight = "$8\r\n12345678\r\n";
+  const std::pair<std::string, std::vector<std::string>> cases[] = {
+      {"*4\r\n$3\r\nDEL\r\n$0\r\n\r\n" + eight + eight,
+       {"DEL", "a request has at most 3 arguments"}},
+      {"*3\r\n$3\r\nSET\r\n$14\r\n*1\r\n$4\r\nQUIT\r\n\r\n" + eight,
+       {"SET", "a value is at most 8 bytes"}},
+      {"*1\r\n$33\r\n" + std::string(33, 'x') + "\r\n", {"", "a value is at most 8 bytes"}},
+      {"*3\r\n" + eight + eight + eight, {"12345678", "a request is at most 40 bytes"}},
+  };
+  for (const auto& [request, refusal] : cases) {
+    for (size_t piece = 1; piece < 60; ++piece) {
+      const Parsed parsed = parse(request + request + "PING\r\n", small, [=] { return piece; });
+      ASSERT_EQ(parsed, (Parsed{.requests = {refusal, refusal, {"PING"}}, .error = ""})) << piece;
+    }
+  }
 }
 
 TEST(Parser, LooksAtEachByteOnce) {

@@ -243,6 +243,38 @@ TEST_F(ConnectionTest, MalformedInputEndsTheConnectionAfterItsReplies) {
   EXPECT_EQ(fake_node().commits, 1U);
 }
 
+class SmallRequestsTest : public FrontTest {
+ protected:
+  SmallRequestsTest() : FrontTest({.parser = {.arguments_max = 3, .bulk_bytes_max = 8}}) {}
+
+  static std::string refusal(const std::string& limit) {
+    return "-ERR " + limit + "; the command did not run. Send the data in parts\r\n";
+  }
+};
+
+TEST_F(SmallRequestsTest, AnOversizedValueIsNotKeptOrTakenForCommands) {
+  const std::string get = "*2\r\n$3\r\nGET\r\n$1\r\na\r\n";
+  TestClient& client = connect();
+  const std::string head = "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$" + std::to_string(100 * get.size());
+  EXPECT_EQ(ask(client, "SET a 1\r\n" + head + "\r\n"), "+OK\r\n");
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_EQ(ask(client, get), "");
+    ASSERT_EQ(client.connection.input_bytes(), 0U);
+  }
+  EXPECT_EQ(ask(client, "\r\n" + get), refusal("a value is at most 8 bytes") + "$1\r\n1\r\n");
+}
+
+TEST_F(SmallRequestsTest, AnOversizedRequestAbortsItsTransaction) {
+  const std::string keys = "$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n";
+  const std::string refused = refusal("a request has at most 3 arguments");
+  TestClient& client = connect();
+  EXPECT_TRUE(ask(client, "SET b 1\r\nMULTI\r\nSET a 1\r\n*4\r\n$3\r\nDEL\r\n" + keys + "EXEC\r\n")
+                  .starts_with("+OK\r\n+OK\r\n+QUEUED\r\n" + refused + "-EXECABORT"));
+  EXPECT_TRUE(ask(client, "*4\r\n$5\r\nWATCH\r\n" + keys + "MULTI\r\nSET a 1\r\nEXEC\r\n")
+                  .starts_with(refused + "+OK\r\n+QUEUED\r\n"));
+  EXPECT_EQ(ask(client, "GET a\r\n"), "$-1\r\n");
+}
+
 TEST_F(ConnectionTest, BrowsersAreSentAway) {
   for (const char* method : {"POST", "GET", "HEAD", "PUT", "Host:"}) {
     type(std::string(method) + " / HTTP/1.1\r\nHost: x\r\n\r\nSET a 1\r\n");

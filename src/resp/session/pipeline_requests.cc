@@ -67,6 +67,11 @@ bool Pipeline::parse() {
     if (!held_) {
       const Parser::Progress progress = parser_.next(input_.from(parsed_));
       if (progress == Parser::Progress::kIncomplete) {
+        if (parser_.is_skipping()) [[unlikely]] {
+          // Queued commands hold the input before it, and so would keep all that is skipped.
+          if (!queue_.empty()) break;
+          parsed_ += parser_.take_skipped();
+        }
         stalled_ = false;
         expect(input_, parsed_ + parser_.size_at_least());
         break;
@@ -99,6 +104,14 @@ Words Pipeline::request() {
 bool Pipeline::dispatch() {
   const Words words = request();
   if (words.empty()) {
+    if (parser_.is_oversized()) {
+      if (!refuse("ERR " + parser_.error())) return false;
+      if (const Command* const skipped = find_command(parser_.skipped_name())) {
+        front_.command_stats().rejected(*skipped);
+        on_failed(*skipped, client_);
+      }
+      return true;
+    }
     if (queue_.empty()) client_.skip_next_reply = false;  // as in Redis
     return scripts_ == nullptr;
   }
