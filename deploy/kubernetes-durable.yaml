@@ -84,7 +84,7 @@ spec:
           # The node keeps serving until the Service's proxies have stopped sending it new clients.
           lifecycle:
             preStop: {sleep: {seconds: 5}}
-          # Twice --max-memory plus 2 GiB: change them together.
+          # Change this together with --max-memory: see "Sizing" in docs/operating/plan.md.
           resources:
             requests: {cpu: 500m, memory: 3Gi}
             limits: {memory: 3Gi}

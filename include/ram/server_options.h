@@ -43,7 +43,7 @@ struct ServerOptions : NodeOptions {
   // changes. Empty: clients on this machine need no password, and others are refused.
   std::string password_file;
 
-  // Client connections, 1 to 10,000. Fewer are accepted if the process may open too few files.
+  // Client connections, at least 1. Fewer are accepted if the process may open too few files.
   size_t clients_max = 10'000;
   // How long a client's command may wait; above 0 and at most 24 h. Empty: three times
   // failover_after, but no more than request_timeout and no less than 1.8 s, which is below the

@@ -1,6 +1,6 @@
 # Sourced by ./test: the steps of `./test long`. Each can run alone.
 
-# Name, budget in minutes on two fast cores after .ci/run, and purpose. The budgets add up to five
+# Name, budget in minutes on two fast cores after .ci/run, and purpose. The budgets add up to six
 # hours: a step that needs more takes it from another.
 long_table='
 many-seeds   20  the simulator: 110 s of seeds in each of its modes
@@ -11,6 +11,7 @@ variants     10  each protocol suite with the disks and I/O threads that ./test 
 protocol     40  generated commands, client libraries, job queues, a migration of a million keys
 clusters     50  real clusters under faults, and upgrades from the older releases
 stability    10  elections and local reads on saturated cores, and over 20 ms links
+endurance    65  a durable cluster stays within its memory bound for an hour, and leaks nothing
 plain        25  every source and header compiled alone; names in the unity builds of tests
 analyzer     15  clang-tidy with its static analyzer
 packages     20  Debian packages from source, the image, C++, Mix and rebar3 projects, newest OTP
@@ -78,6 +79,11 @@ step_stability() {
     run_command "${test[@]}" --busy-loops 0 --round-trip-ms 20 --write-rate 1000 \
       --max-leader-changes 0 --min-local-percent 99.9
   fi
+  end
+}
+
+step_endurance() {
+  build_preset release ram && run_command python3 -B tests/cluster/test_endurance.py --minutes 60
   end
 }
 

@@ -14,6 +14,8 @@ namespace {
 constexpr uint64_t kUnlimited = kNoCgroupLimit;
 // The program, its threads' stacks, its connections.
 constexpr uint64_t kProgramBytes = uint64_t{64} << 20;
+constexpr uint64_t kBesideDataBytes = kLogBytesMax + kTransferLogBytesMax + kProgramBytes;
+constexpr uint64_t kUnreadDivisor = 16;
 
 uint64_t limit_of_group(const std::string& group) {
   return std::min(limit_in(group + "/memory.max"), limit_in(group + "/memory.high"));
@@ -58,11 +60,16 @@ MemoryRoom memory_room(const MemorySources& sources) {
 }
 
 uint64_t unread_room(uint64_t room) {
-  return std::min<uint64_t>(kClientsUnreadBytesMax, room / 16);
+  return std::min<uint64_t>(kClientsUnreadBytesMax, room / kUnreadDivisor);
+}
+
+uint64_t process_bytes(uint64_t data) {
+  const uint64_t rest = 2 * std::min(data, UINT64_MAX / 4) + kBesideDataBytes;
+  return rest + std::min<uint64_t>(kClientsUnreadBytesMax, rest / (kUnreadDivisor - 1));
 }
 
 uint64_t data_room(uint64_t room) {
-  const uint64_t beside = kLogBytesMax + kTransferLogBytesMax + unread_room(room) + kProgramBytes;
+  const uint64_t beside = kBesideDataBytes + unread_room(room);
   const uint64_t left = room - std::min(room, beside);
   return std::max(left / 2, room / 4);
 }

@@ -103,6 +103,14 @@ TEST(DataRoom, LeavesRoomForTheLogAndAStateBesideTheData) {
   EXPECT_EQ(data_room(512 * kMiB), 128 * kMiB);
 }
 
+TEST(DataRoom, IsWhatThatRoomIsNeededFor) {
+  for (uint64_t room = 2 * kGiB; room <= 64 * kGiB; room += 61 * kMiB + 1) {
+    EXPECT_LE(process_bytes(data_room(room)), room) << room;
+    EXPECT_GT(process_bytes(data_room(room) + kMiB), room) << room;
+  }
+  EXPECT_GT(process_bytes(UINT64_MAX), process_bytes(kGiB << 20U));
+}
+
 TEST(DataRoom, GrowsWithTheRoom) {
   uint64_t before = 0;
   for (uint64_t room = 0; room <= 32 * kGiB; room += 64 * kMiB) {

@@ -215,8 +215,8 @@ constexpr OptionRow kRows[] = {
               options.keep_voters <= std::max(least, options.voters_max);
      }},
     {"failover-after", kCluster, &NodeOptions::failover_after, "",
-     "The election timeout: how long followers wait for an\n"
-     "unreachable leader. Fixed at bootstrap",
+     "The election timeout, which sets the other times: followers\n"
+     "wait 0.45 of it for a silent leader. Fixed at bootstrap",
      "from 20ms to 1m",  // below, a pause is taken for a crash; above, a crash is a long outage
      [](const ServeOptions& options) {
        return options.failover_after >= 20ms && options.failover_after <= 1min;
@@ -311,10 +311,7 @@ constexpr OptionRow kRows[] = {
     {"max-clients", kLimits, &ServeOptions::clients_max, "N",
      "The limit on client connections. It is lower if the\n"
      "process may not open enough files (ulimit -Hn)",
-     "from 1 to 10000",
-     [](const ServeOptions& options) {
-       return options.clients_max >= 1 && options.clients_max <= kClientsMax;
-     }},
+     "at least 1", [](const ServeOptions& options) { return options.clients_max >= 1; }},
     {"io-threads", kLimits, &ServeOptions::io_threads, "N",
      "The threads that serve Redis clients. Default: one less\n"
      "than the CPUs that this node may use, from 1 to 8",

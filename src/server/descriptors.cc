@@ -12,6 +12,12 @@ constexpr uint64_t kRejectedShare = 8;
 
 }  // namespace
 
+uint64_t descriptors_for(size_t clients, size_t io_threads) {
+  // A descriptor is an int.
+  return std::min<uint64_t>(clients, INT32_MAX) + kClientsRejectedMax + kDescriptorsReserved +
+         io_thread_descriptors(io_threads);
+}
+
 uint64_t descriptor_limit() {
   rlimit limit{};
   return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
@@ -32,8 +38,7 @@ ClientShare client_share(uint64_t descriptors, size_t io_threads) {
       descriptors > kDescriptorsReserved ? descriptors - kDescriptorsReserved : 0;
   const uint64_t ours = std::max(unreserved, descriptors / 2);
   const uint64_t rejected = std::min<uint64_t>(ours / kRejectedShare, kClientsRejectedMax);
-  return {.taken = std::clamp<uint64_t>(ours - rejected, kClientsMin, kClientsMax),
-          .rejected = rejected};
+  return {.taken = std::max<uint64_t>(ours - rejected, kClientsMin), .rejected = rejected};
 }
 
 }  // namespace ram::server

@@ -47,16 +47,24 @@ TEST_F(Descriptors, StopAtWhatTheSystemAllows) {
 #endif
 
 TEST(ClientShare, IsWholeWhereAllIsThatIsWanted) {
-  for (const uint64_t descriptors : {uint64_t{kDescriptorsWanted}, uint64_t{RLIM_INFINITY}}) {
-    EXPECT_EQ(client_share(descriptors).taken, kClientsMax);
-    EXPECT_EQ(client_share(descriptors).rejected, kClientsRejectedMax);
+  for (const size_t clients : {kClientsDefault, size_t{1'000'000}}) {
+    EXPECT_EQ(client_share(descriptors_for(clients)).taken, clients);
+    EXPECT_EQ(client_share(descriptors_for(clients)).rejected, kClientsRejectedMax);
+    EXPECT_EQ(client_share(descriptors_for(clients) - 1).taken, clients - 1);
   }
-  EXPECT_EQ(client_share(kDescriptorsWanted - 1).taken, kClientsMax - 1);
+  EXPECT_GT(client_share(RLIM_INFINITY).taken, size_t{INT32_MAX});
+  EXPECT_GE(client_share(20'000, /*io_threads=*/8).taken, 19'000U);
+}
+
+TEST(ClientShare, IsEnoughWithTheDescriptorsThatAnyNumberAsksFor) {
+  for (size_t clients = 1; clients < 4'000; ++clients) {
+    ASSERT_GE(client_share(descriptors_for(clients, 3), 3).taken, clients);
+  }
 }
 
 TEST(ClientShare, LeavesTheReserveOrHalf) {
   uint64_t taken_of_less = 0;
-  for (uint64_t descriptors = 2 * kClientsMin; descriptors <= kDescriptorsWanted; ++descriptors) {
+  for (uint64_t descriptors = 2 * kClientsMin; descriptors <= 12'000; ++descriptors) {
     const ClientShare share = client_share(descriptors);
     const uint64_t left = descriptors - share.taken - share.rejected;
     ASSERT_GE(left, std::min<uint64_t>(kDescriptorsReserved, descriptors / 2)) << descriptors;

@@ -54,8 +54,8 @@ TEST(IoThreads, AChosenNumberStandsIfTheProcessCanStartIt) {
 }
 
 TEST(IoThreads, TakeTheirDescriptorsFromTheClients) {
-  EXPECT_LT(client_share(kDescriptorsWanted, 8).taken, kClientsMax);
-  EXPECT_EQ(client_share(kDescriptorsWanted + io_thread_descriptors(8), 8).taken, kClientsMax);
+  EXPECT_LT(client_share(descriptors_for(kClientsDefault), 8).taken, kClientsDefault);
+  EXPECT_EQ(client_share(descriptors_for(kClientsDefault, 8), 8).taken, kClientsDefault);
 }
 
 }  // namespace

@@ -42,7 +42,7 @@ TEST(EmbeddedServer, DefaultsToLoopbackAndNoWebServer) {
   EXPECT_EQ(options.listen, "127.0.0.1:6379");
   EXPECT_EQ(options.http_listen, "");
   EXPECT_FALSE(options.insecure);
-  EXPECT_EQ(options.clients_max, kClientsMax);
+  EXPECT_EQ(options.clients_max, kClientsDefault);
 }
 
 TEST(EmbeddedServer, StopClosesAllPortsAndKeepsTheNodeCallable) {

@@ -5,6 +5,7 @@
 
 #include "api/server_port.h"
 #include "cli/serve/log_lines.h"
+#include "cli/serve/machine_limits.h"
 #include "options/option_text.h"
 #include "resp/session/options.h"
 
@@ -75,10 +76,10 @@ Status LiveOptions::change(const std::map<std::string, std::string>& values,
     changed.script_limit = changed.script_timeout.value_or(changed.request_timeout);
   }
   if (Status bad = check_ranges(changed); !bad.ok()) return bad;
-  if (values.contains("max-clients") && changed.clients_max > clients_room_) {
-    return Status::invalid("max-clients: the limit on open files allows only " +
-                           std::to_string(clients_room_) +
-                           " clients; restart the node with a higher limit (ulimit -Hn)");
+  if (values.contains("max-clients")) {
+    const Status room =
+        make_room_for_clients(changed.clients_max, std::max<size_t>(changed.io_threads, 1));
+    if (!room.ok()) return Status::invalid("max-clients: " + room.message());
   }
   for (const Live& live : kLive) {
     if (values.contains(std::string(live.option))) live.tell(changed, front);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <cstddef>
 #include <map>
 #include <string>
 #include <utility>
@@ -15,9 +14,7 @@ namespace ram::cli {
 
 class LiveOptions final : public resp::ProgramOptions {
  public:
-  // `clients_room` is the number of clients that the limit on open files allows.
-  LiveOptions(ServeOptions options, size_t clients_room)
-      : options_(std::move(options)), clients_room_(clients_room) {}
+  explicit LiveOptions(ServeOptions options) : options_(std::move(options)) {}
 
   std::vector<std::pair<std::string, std::string>> all(const Node& node) const override;
   std::string ignored() const override;
@@ -28,7 +25,6 @@ class LiveOptions final : public resp::ProgramOptions {
 
  private:
   ServeOptions options_;
-  const size_t clients_room_;
   std::atomic<bool> is_found_from_unused_ = false;
 };
 

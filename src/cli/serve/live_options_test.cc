@@ -24,7 +24,7 @@ class LiveOptionsTest : public testing::Test {
 
   const std::unique_ptr<Node> node_ =
       *Node::start({.cluster_listen = "127.0.0.1:0", .log_from = Severity::kError});
-  LiveOptions options_{ServeOptions(), 100};
+  LiveOptions options_{ServeOptions()};
   resp::FrontOptions front_;
 };
 
@@ -40,7 +40,7 @@ TEST_F(LiveOptionsTest, ChangeAllOrNothing) {
   EXPECT_EQ(change({{"max-clients", "50"}, {"request-timeout", "5"}}),
             "request-timeout: '5' is not a duration; write for example 500ms, 5s or 2m");
   EXPECT_TRUE(change({{"request-timeout", "25h"}}).starts_with("request-timeout: out of range; "));
-  EXPECT_TRUE(change({{"max-clients", "101"}}).starts_with("max-clients: the limit on open "));
+  EXPECT_TRUE(change({{"max-clients", "4000000000"}}).ends_with("(ulimit -Hn)"));
   EXPECT_EQ(change({{"join", "a:1"}}),
             "join: it cannot be changed at run time; restart the node with --join");
   EXPECT_EQ(front_.clients_max, resp::FrontOptions().clients_max);

@@ -39,7 +39,6 @@
 #include "options/option_table.h"
 #include "ram/ram.h"
 #include "resp/server.h"
-#include "server/descriptors.h"
 #include "server/io_threads.h"
 #include "server/plan.h"
 #include "server/port_check.h"
@@ -97,7 +96,10 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
   ServeOptions options = sources.options();
   options.log = log_to_stderr();
   options.io_threads = server::io_threads_of(options, server::Resources::of_this_process());
-  raise_client_limit(options.clients_max, options.io_threads, options.log);
+  if (const Status few = make_room_for_clients(options.clients_max, options.io_threads);
+      !few.ok()) {
+    options.log(Severity::kWarning, few.message());
+  }
   if (options.no_bootstrap && options.data_dir.empty()) {
     options.log(Severity::kWarning,
                 "--no-bootstrap is set without --data-dir, so this node can only join a running "
@@ -140,9 +142,7 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   options.clients_max = limits.clients_max;
   options.request_timeout = limits.patience();
   options.script_limit = limits.script_timeout;
-  const size_t clients_room =
-      server::client_share(server::descriptor_limit(), options.io_threads).taken;
-  limits.program = std::make_shared<LiveOptions>(std::move(options), clients_room);
+  limits.program = std::make_shared<LiveOptions>(std::move(options));
   return plan;
 }
 

@@ -40,10 +40,11 @@ void Waiters::add(Instant now, Pointer waiter) {
   }
   if (const Status refusal = port_.refusal(now); !refusal.ok()) return waiter->done(refusal);
   if (!is_in_served_slots(*waiter)) return waiter->done(not_served());
-  if (waited_keys_ + request.keys.size() > kWaitedKeysMax) {
-    return waiter->done(Status::overloaded("the blocked clients of this node wait for " +
-                                           std::to_string(kWaitedKeysMax) +
-                                           " keys, which is the limit; use another node"));
+  const size_t most = std::max(kWaitedKeysMin, memory_limit_ >> 10U);
+  if (waited_keys_ + request.keys.size() > most) {
+    return waiter->done(Status::overloaded(
+        "the blocked clients of this node wait for " + std::to_string(most) +
+        " keys, which is the limit; use another node, or raise --max-memory on all nodes"));
   }
   waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
   if (can_skip_queues(*waiter)) return pop(waiter, now, /*all_keys=*/true);

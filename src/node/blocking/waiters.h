@@ -44,8 +44,9 @@
 
 namespace ram::node {
 
-// The most keys that the waiters of one node may wait for together.
-inline constexpr size_t kWaitedKeysMax = size_t{1} << 20;
+// The waiters of one node may wait for so many keys together, or for one with each KiB of the
+// memory limit if that is more.
+inline constexpr size_t kWaitedKeysMin = size_t{1} << 20;
 // The most for one waiter. The node's thread handles all of them in one step.
 inline constexpr size_t kKeysOfWaiterMax = 10'000;
 
@@ -84,6 +85,8 @@ class Waiters {
 
   // `port` outlives this.
   explicit Waiters(Port& port) : port_(port) {}
+  // Existing waiters stay.
+  void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
 
   // ---- calls ----
 
@@ -212,6 +215,7 @@ class Waiters {
   Queues queues_;  // an empty one is removed when it is looked at
   Deadlines by_deadline_;
   size_t waited_keys_ = 0;
+  size_t memory_limit_ = 0;
 
   // The work of the next turn.
   std::deque<Pointer> early_;  // writes that arrived before them may be unsent

@@ -151,6 +151,20 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   void TearDown() override { waiters.close(); }
 };
 
+TEST_F(WaiterQueues, AHigherMemoryLimitAdmitsMoreKeys) {
+  const auto add = [this] {
+    auto waiter = std::make_shared<Popper>(
+        Waiter::Request{.table = "t", .keys = std::vector<std::string>(kKeysOfWaiterMax, "a")},
+        *this);
+    waiters.add(now, waiter);
+    return waiter->outcome;
+  };
+  for (size_t i = 0; i < kWaitedKeysMin / kKeysOfWaiterMax; ++i) ASSERT_EQ(add(), "");
+  EXPECT_EQ(add(), code_name(Code::kOverloaded));
+  waiters.set_memory_limit(size_t{2} << 30);
+  EXPECT_EQ(add(), "");
+}
+
 TEST_F(WaiterQueues, SendsOnePopForEachElementInOrderOfArrival) {
   const auto first = block("a"), second = block("a"), third = block("a");
   set('a', "xy");

@@ -97,6 +97,9 @@ constexpr std::string_view kMemoryOption = "max-memory";
 constexpr std::string_view kPolicyOption = "when-full";
 
 constexpr Parameter kParameters[] = {
+    {.name = "activedefrag",
+     .value = [](const Front& /*front*/) { return std::string("yes"); },
+     .fixed = "compaction is always on, and costs nothing while memory is not fragmented"},
     {.name = "appendfsync",
      .value = [](const Front& /*front*/) { return std::string("always"); },
      .fixed = kSetByDataDir,

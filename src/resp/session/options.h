@@ -44,7 +44,7 @@ struct FrontOptions {
   std::string data_dir;  // empty: the node is memory-only
 
   // The limit on connections. A further one gets an error and is closed.
-  size_t clients_max = kClientsMax;
+  size_t clients_max = kClientsDefault;
   // How many rejected connections may stay open to read their error. Further ones are closed
   // silently.
   size_t clients_rejected_max = kClientsRejectedMax;
