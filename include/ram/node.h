@@ -162,6 +162,9 @@ enum class HealthCode : uint8_t {
   kNoJoin,
   kSameName,
   kOptionsIgnored,
+  kShardSilent,
+  kShardDiffers,
+  kShardRival,
 };
 // "loading", "no-quorum", "voter-unreachable" and so on.
 RAM_EXPORT std::string_view health_code_name(HealthCode code);
@@ -177,6 +180,39 @@ struct HealthReason {
 };
 // The `health_reason` of RAM.STATUS: the summaries of all reasons but notes, joined by "; ".
 RAM_EXPORT std::string health_reason(std::span<const HealthReason> reasons);
+
+enum class MemberState : uint8_t {
+  kUp,
+  kSilent,
+  kCatchingUp,
+  kLeaving,
+  kJoining,  // no member yet: it has asked to be one. Only the leader knows of it
+};
+// "up" "silent" "catching-up" "leaving" "joining"
+RAM_EXPORT std::string_view member_state_name(MemberState state);
+
+// Another shard of the deployment, as this node has heard of it.
+struct OtherShard {
+  struct Node {
+    std::string name;
+    std::string client;  // HOST:PORT of its Redis port; empty: none
+    std::string http;    // of its web page; empty: none
+    std::string version;
+    MemberState state = MemberState::kUp;
+    bool leader = false;
+  };
+
+  std::string name;
+  uint64_t first_slot = 0;
+  uint64_t end_slot = 0;  // the first that it does not have
+  bool silent = false;    // HealthCode::kShardSilent
+  bool differs = false;   // HealthCode::kShardDiffers
+  // Of a shard below cluster level 4, only the nodes' `client`, `state` and `leader` are known.
+  std::vector<Node> nodes;
+  uint64_t term = 0;             // 0: not known
+  std::optional<Health> health;  // of its leader; nothing: not known now
+  std::string health_reason;
+};
 
 struct NodeStatus {
   std::string name;
@@ -253,22 +289,13 @@ struct NodeStatus {
   std::vector<HealthReason> reasons;  // notes come last; a code can occur more than once
   // How many more voters may fail: the reachable ones minus a majority. 0 without a quorum.
   uint64_t failures_survived = 0;
+  std::vector<OtherShard> other_shards;  // by slot; empty unless the cluster is a shard
 };
 
 // Adds a reason to `status`, and lowers its health to match. For a server around a node, which has
 // conditions of its own. The reason's text is `summary`, "; " and `advice`.
 RAM_EXPORT void add_health_reason(NodeStatus& status, HealthCode code, std::string_view summary,
                                   std::string_view advice);
-
-enum class MemberState : uint8_t {
-  kUp,
-  kSilent,
-  kCatchingUp,
-  kLeaving,
-  kJoining,  // no member yet: it has asked to be one. Only the leader knows of it
-};
-// "up" "silent" "catching-up" "leaving" "joining"
-RAM_EXPORT std::string_view member_state_name(MemberState state);
 
 struct Member {
   std::string name;
@@ -302,6 +329,7 @@ struct Member {
   // Its DiskInfo::bytes and free_bytes, as it last reported them. Both 0: not known.
   uint64_t disk_bytes = 0;
   uint64_t disk_free_bytes = 0;
+  std::string copy_for;  // the shard that it will found by a split; empty: an ordinary member
 };
 
 struct Digest {

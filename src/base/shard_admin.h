@@ -25,7 +25,8 @@ struct ShardFlags {
 struct ShardCopy {
   std::string shard;
   std::string name;
-  std::string waits_for;  // empty: it can be a founder now
+  std::string waits_for;    // empty: it can be a founder now
+  std::string client = {};  // the address that it will advertise
 };
 
 // A shard that has sent a hint, or a waiting child that has asked for its grant.
@@ -34,6 +35,21 @@ struct ShardCaller {
   ShardRow row;
   bool is_waiting = false;
 };
+
+// What the leader of another cluster has said of itself, even in doubt or without data.
+struct ShardCall {
+  ClusterId deployment;  // 0 without `self`
+  ShardRow row;
+  ShardState state = ShardState::kNone;  // as served; kNone without `self`
+  std::string called;                    // the shard that it means to reach; empty: any
+  bool is_rival = false;  // it serves in another deployment, and has called this shard by its name
+
+  bool operator==(const ShardCall&) const = default;
+};
+
+// Without `is_rival`, which the receiver decides.
+void encode_shard_call(Writer& writer, const ShardCall& call);
+ShardCall decode_shard_call(Reader& reader);
 
 struct ShardReport {
   ClusterId cluster;
@@ -44,7 +60,10 @@ struct ShardReport {
   std::vector<ShardCaller> callers;  // one for each split id
   Duration listened{};               // since this node leads; 0 if it does not
   std::vector<ShardCopy> copies;
-  std::string why_cancelled;  // of the last split, if this node has cancelled it
+  std::string why_cancelled;          // of the last split, if this node has cancelled it
+  std::vector<ShardCall> calls = {};  // of the last kShardCallLifetime, one for each cluster
+  // This node has no shard's data in memory or on disk, and is not receiving any.
+  bool has_no_data = false;
 };
 
 struct ShardRequest {
@@ -64,5 +83,7 @@ struct ShardRequest {
 
 // A leader has heard all running shards after this long.
 inline constexpr Duration kShardListenTime = std::chrono::seconds(2);
+inline constexpr Duration kShardHintInterval = kShardListenTime / 2;  // and that of calls
+inline constexpr Duration kShardCallLifetime = std::chrono::seconds(10);
 
 }  // namespace ram

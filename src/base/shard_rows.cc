@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/fields.h"
+#include "base/shard_admin.h"
 
 namespace ram {
 namespace {
@@ -61,6 +62,14 @@ void fields(auto io, Is<SetShard> auto& change) {
   io.check(change.revision_floor.value < kShardRevisionMax);
   if (io.has(change.self)) fields(io, *change.self);
   fields(io, change.rows);
+}
+
+void fields(auto io, Is<ShardCall> auto& call) {
+  io(call.deployment);
+  fields(io, call.row);
+  io.choice(call.state, ShardState::kDoubt);
+  io(call.called);
+  io.check(call.called.empty() || is_shard_name(call.called));
 }
 
 template <class T>
@@ -152,6 +161,14 @@ void encode_shard_change(Writer& writer, const SetShard& change) {
 
 SetShard decode_shard_change(Reader& reader) {
   return decode_shard_value<SetShard>(reader);
+}
+
+void encode_shard_call(Writer& writer, const ShardCall& call) {
+  fields(FieldWriter(writer), call);
+}
+
+ShardCall decode_shard_call(Reader& reader) {
+  return decode_shard_value<ShardCall>(reader);
 }
 
 std::optional<ShardTable> decode_shard_table(std::string_view self, Revision self_revision,

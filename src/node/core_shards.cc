@@ -40,6 +40,7 @@ std::optional<LogIndex> NodeCore::append_shard_record(Instant now, SharedBytes r
 void NodeCore::beat_shards(Instant now) {
   shard_log_.expire(now);
   hints_.beat(now);
+  if (shard_log_.table().self || !node_.options().shard.empty()) contacts_.beat(now);
   if (!shard_log_.table().self) return;
   are_shards_due_ = true;
   if (node_.is_copy()) connect_future_founders(node_);
@@ -126,9 +127,23 @@ void NodeCore::fork_child(Instant now) {
   node_.wake();
 }
 
+NodeStatus NodeCore::status(Instant now) const {
+  NodeStatus status = reporter_.status(now, !hints_.callers().empty());
+  if (node_.has_replica()) contacts_.report(now, status);
+  return status;
+}
+
 ShardReport NodeCore::shard_report(Instant now) const {
-  if (!node_.has_replica()) return {};
-  ShardReport report = shard_requests_.report(now);
+  ShardReport report;
+  if (!node_.has_replica()) {
+    report.has_no_data = membership_.restart().is_over() && !snapshots_.is_fetching();
+    if (report.has_no_data) report.own.name = node_.options().shard;
+    return report;
+  }
+  report = shard_requests_.report(now);
+  report.calls = contacts_.calls(now);
+  // A follower may only be behind.
+  report.has_no_data = !report.table.self && shard_log_.leads();
   report.why_cancelled = split_.why_cancelled();
   return report;
 }

@@ -1,14 +1,19 @@
 // The messages between nodes of different shards (docs/internals/shards.md). They name no
-// destination, and only nodes of level 3 read them.
+// destination, and only nodes of level 3 read them. The call needs level 4.
 //
 // Values.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
+#include "base/shard_admin.h"
 #include "base/shard_rows.h"
+#include "ram/node.h"
 
 namespace ram::node {
 
@@ -59,6 +64,19 @@ struct ShardPublish {
   uint64_t number = 0;  // rises within the sender's incarnation
   std::string channel;
   std::string message;
+};
+
+inline constexpr size_t kShardHealthReasonBytesMax = 1'024;
+
+// From the leader of any shard, even in doubt or without data. It is for reports only.
+struct ShardCallMessage {
+  static constexpr uint8_t kKind = 61;
+  ShardCall call;
+  std::optional<uint64_t> digest;  // shards/definitions_digest.h; none without `self`
+  Term term;
+  Health health = Health::kOk;
+  std::string health_reason;
+  std::vector<OtherShard::Node> nodes;
 };
 
 }  // namespace ram::node

@@ -1,5 +1,6 @@
 #include "node/report/event_watch.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -8,7 +9,12 @@ namespace ram::node {
 std::vector<Event> EventWatch::look(const NodeStatus& status, const std::vector<Member>& members) {
   std::vector<Event> events;
   // A node that joins anew knows of no members for a while; they have not gone.
-  if (!status.cluster.empty()) look_at_members(members, events);
+  // A copy only visits its parent, so neither side reports the other as lost when they split.
+  const bool is_copy = std::ranges::any_of(members, [&status](const Member& member) {
+    return member.id == status.id && !member.copy_for.empty();
+  });
+  if (is_copy) members_.clear();
+  if (!status.cluster.empty() && !is_copy) look_at_members(members, events);
   if (!status.leader.empty() && status.leader != leader_) {
     leader_ = status.leader;
     events.push_back({EventKind::kLeaderChanged, leader_});
@@ -29,7 +35,9 @@ std::vector<Event> EventWatch::look(const NodeStatus& status, const std::vector<
 
 void EventWatch::look_at_members(const std::vector<Member>& members, std::vector<Event>& events) {
   std::set<uint64_t> there;
-  const auto is_member = [](const Member& member) { return member.state != MemberState::kJoining; };
+  const auto is_member = [](const Member& member) {
+    return member.state != MemberState::kJoining && member.copy_for.empty();
+  };
   for (const Member& member : members) {
     if (is_member(member)) there.insert(member.id);
   }

@@ -48,6 +48,25 @@ TEST(EventWatch, ANewIncarnationTakesTheOldOnesPlace) {
       ElementsAre(Event{EventKind::kMemberLeft, "b"}, Event{EventKind::kMemberJoined, "b"}));
 }
 
+TEST(EventWatch, ASplitLosesNoMember) {
+  const auto copy = [](MemberState state) {
+    Member copied = member(2, "b1", state);
+    copied.copy_for = "b";
+    return copied;
+  };
+  NodeStatus own = status(NodeState::kOk, "a1");
+  EventWatch parent;
+  parent.look(own, {member(1, "a1"), copy(MemberState::kUp)});
+  EXPECT_THAT(parent.look(own, {member(1, "a1"), copy(MemberState::kSilent)}), IsEmpty());
+  EXPECT_THAT(parent.look(own, {member(1, "a1")}), IsEmpty());
+
+  own.id = 2;
+  EventWatch child;
+  child.look(own, {member(1, "a1"), copy(MemberState::kUp)});
+  EXPECT_THAT(child.look(own, {member(2, "b1")}),
+              ElementsAre(Event{EventKind::kMemberJoined, "b1"}));
+}
+
 TEST(EventWatch, WhoJoinsHasJoinedOnceItIsAMember) {
   EventWatch watch;
   watch.look(status(NodeState::kOk, "a"), {member(1, "a")});

@@ -114,8 +114,8 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   if (!node_.options().shard.empty() && !node_.machine().shards().self &&
       (is_called_as_shard || is_known_to_parent)) {
     found.push_back({HealthCode::kShardUnserved, "this shard is in doubt, and serves no keys",
-                     "it has lost its data, so run `ram shard repair --accept-loss`, and then load "
-                     "a dump"});
+                     "it has lost its data, so fill it from a dump with `ram shard restore`, or "
+                     "serve its slots empty with `ram shard repair --accept-loss`"});
   }
   return found;
 }

@@ -28,7 +28,11 @@ std::optional<Member> describe(NodeId id, const std::string& description) {
   member.name = std::move(decoded->name);
   member.id = id.value;
   member.address = std::move(decoded->address);
-  if (!decoded->is_copy) member.client = std::move(decoded->client);
+  if (decoded->is_copy) {
+    member.copy_for = std::move(decoded->shard);
+  } else {
+    member.client = std::move(decoded->client);
+  }
   member.version = std::move(decoded->version);
   member.level = static_cast<uint64_t>(decoded->level);
   member.holds_level = decoded->holds;

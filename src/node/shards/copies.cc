@@ -24,7 +24,10 @@ std::string why_shard_refuses(const machine::Machine& machine, const MemberDescr
     return "--shard needs cluster level 3; upgrade all nodes, and run `ram raise`";
   }
   if (!joiner.is_copy) return why_wrong_shard(table, joiner.shard);
-  if (!table.self) return "the cluster of --split-from is no shard yet; run `ram shard init`";
+  if (!table.self) {
+    return "the cluster of --split-from is no shard yet; run `ram shard init` there if it is new, "
+           "or repair or restore it first if it has lost its data";
+  }
   const ShardSelf& self = *table.self;
   const ShardState state = machine.served().state;
   if (state == ShardState::kDoubt) {

@@ -4,12 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ram::node {
 namespace {
 
-constexpr Duration kHintInterval = kShardListenTime / 2;
 constexpr Duration kHintWarningInterval = std::chrono::minutes(1);
 // A repair jumps far enough above a revision in a map if that is at most this old.
 constexpr uint64_t kMapRevisionLagMax = uint64_t{1} << 30U;
@@ -46,15 +46,29 @@ ShardHint ShardHints::own_hint(bool is_reply) const {
 
 // A follower only notes the caller, so it needs no map.
 void ShardHints::send(Instant now) {
-  next_send_ = now + kHintInterval;
+  next_send_ = now + kShardHintInterval;
   sent_ = log_.own_row();
   const PeerMessage full = own_hint(/*is_reply=*/false);
   const PeerMessage brief = ShardHint{log_.self().deployment, /*is_reply=*/false, sent_, {}};
+  // These lead to the parent even after all nodes of both shards have moved.
+  const std::vector<std::string>& listed = node_.options().split_from;
+  std::set<std::string> unmapped(listed.begin(), listed.end());
   for (const ShardRow& row : log_.table().map) {
     for (const ShardMember& member : row.members) {
       node_.peers().post(member.address, NodeId(), member.id == row.leader ? full : brief);
+      unmapped.erase(member.address);
     }
   }
+  for (const std::string& address : unmapped) node_.peers().post(address, NodeId(), full);
+}
+
+// A shard that has moved may know only this follower. It hears from the leader once that has logged
+// its row. The hint goes as a reply, so that it is neither answered nor passed on again.
+void ShardHints::pass_to_leader(ShardHint hint) {
+  if (std::exchange(hint.is_reply, true) || node_.leads() || !node_.leader()) return;
+  if (!is_news(hint.sender) || log_.own_row().supersedes(hint.sender)) return;
+  const std::string leader = node_.peers().address_of(node_.leader());
+  if (!leader.empty()) node_.peers().post(leader, NodeId(), hint);
 }
 
 void ShardHints::on_message(Instant now, const Peer& from, const Heading&, const ShardHint& hint) {
@@ -64,6 +78,7 @@ void ShardHints::on_message(Instant now, const Peer& from, const Heading&, const
                    "which belongs to another `ram shard init`; stop one of the deployments");
   }
   note_caller(now, {hint.deployment, hint.sender, /*is_waiting=*/false});
+  pass_to_leader(hint);
   if (!log_.has_started() || !log_.leads()) return;
   if (!hint.is_reply) node_.peers().post(from.address, NodeId(), own_hint(/*is_reply=*/true));
   if (hint.sender.epoch < log_.self().epoch && log_.own_row().supersedes(hint.sender)) {

@@ -38,6 +38,7 @@ class ShardHints {
 
   ShardHint own_hint(bool is_reply) const;
   void send(Instant now);
+  void pass_to_leader(ShardHint hint);
   void warn_of(Instant now, const Peer& from, const ShardRow& row, const char* why);
   void log_news(Instant now, const ShardMap& heard);
   bool is_news(const ShardRow& row) const;

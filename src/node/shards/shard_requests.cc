@@ -34,7 +34,8 @@ std::vector<ShardRequests::Copy> ShardRequests::copies(Instant now) const {
     MemberDescription member = description_or_empty(description);
     if (!std::exchange(member.is_copy, false)) return;
     if (find_shard(log_.table().map, member.shard) != nullptr) return;  // it is being removed
-    found.push_back({{member.shard, member.name, waits_for}, {id, encode_description(member)}});
+    found.push_back(
+        {{member.shard, member.name, waits_for, member.client}, {id, encode_description(member)}});
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
     add(server.id, server.description, what_copy_waits_for(now, server));
