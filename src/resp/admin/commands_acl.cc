@@ -10,6 +10,7 @@
 #include "access/password.h"
 #include "access/users.h"
 #include "base/ascii.h"
+#include "base/shard_rows.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
@@ -56,6 +57,7 @@ struct Change {
   std::vector<std::string> rules;
   Status (*prepare)(const Change& change, const Moment& moment, Batch& batch);
   void (*answer)(int64_t sum, Reply& reply);  // of the batch's numbers
+  bool is_restore = false;                    // it must not apply once the shard has slots
   int attempts = 0;
 };
 constexpr int kAttemptsMax = 100;
@@ -198,6 +200,12 @@ void attempt(const std::shared_ptr<Change>& change) {
   change->node.fence(change->options, [change](const Status& current) {
     if (!current.ok()) return finish_with(change->finish, current);
     Batch batch;
+    if (change->is_restore) {
+      if (change->node.moment().peek(kShardsTable, kShardSelfKey).exists()) {
+        return change->finish([](Reply& reply) { reply.error(kRestoreIsOver); });
+      }
+      batch.if_absent(kShardsTable, kShardSelfKey);
+    }
     const Status wrong = change->prepare(*change, change->node.moment(), batch);
     if (!wrong.ok()) return finish_with(change->finish, wrong);
     std::vector<Node::Call> calls;
@@ -224,7 +232,8 @@ void setuser(ControlCall& call, Reply& error) {
                                           .names = {std::string(name)},
                                           .rules = {rules.begin(), rules.end()},
                                           .prepare = prepare_user,
-                                          .answer = [](int64_t, Reply& reply) { reply.ok(); }}));
+                                          .answer = [](int64_t, Reply& reply) { reply.ok(); },
+                                          .is_restore = call.connection().client().is_restoring}));
 }
 
 void deluser(ControlCall& call, Reply& error) {
@@ -241,7 +250,8 @@ void deluser(ControlCall& call, Reply& error) {
              .names = {names.begin(), names.end()},
              .rules = {},
              .prepare = prepare_deletion,
-             .answer = [](int64_t sum, Reply& reply) { reply.integer(sum); }}));
+             .answer = [](int64_t sum, Reply& reply) { reply.integer(sum); },
+             .is_restore = call.connection().client().is_restoring}));
 }
 
 // ---- what there is ----

@@ -2,6 +2,7 @@
 #include <optional>
 #include <string>
 
+#include "access/users.h"
 #include "api/server_port.h"
 #include "base/ascii.h"
 #include "resp/protocol/shard_messages.h"
@@ -64,9 +65,37 @@ void allow_cross_slot(ControlCall& call, Reply& reply) {
   reply.ok();
 }
 
-void shard_report(ControlCall& call, Reply&) {
-  const auto write = [](const ShardReport& report, Reply& reply) {
-    reply.bulk(encode_shard_report(report));
+void begin_restore(ControlCall& call, Reply& reply) {
+  const ShardView view = call.server().shard_view();
+  if (view.name().empty() || view.table().self) {
+    return reply.error("ERR only a node with --shard whose cluster has no slots can be restored");
+  }
+  Client& client = call.connection().client();
+  client.is_restoring = client.allows_cross_slot = true;
+  reply.ok();
+}
+
+// ACL LIST adds the passwords of --password-file, which must not be copied into the rules.
+void default_rules(ControlCall& call, Reply& error) {
+  const access::User* const user = call.connection().login().user();
+  if (user == nullptr || !user->may_run("acl|list", catalogue())) {
+    return error.error("NOPERM this needs the right to run ACL LIST");
+  }
+  const auto write = [node = &call.node()](Reply& reply) {
+    const Moment now = node->moment();
+    const std::optional<Found> row = now.get(kUsersTable, access::kDefaultUser);
+    reply.bulk(row ? access::Account::read(row->value).rules.text() : std::string(kRulesOfAnybody));
+  };
+  call.node().fence(call.read_options(), [finish = call.later(), write](const Status& current) {
+    finish([current, write](Reply& reply) { current.ok() ? write(reply) : reply.error(current); });
+  });
+}
+
+void shard_report(ControlCall& call, Reply& error) {
+  const bool with_calls = call.words.size() == 3 && is_word(call.words[2], "CALLS");
+  if (!with_calls && call.words.size() > 2) return error.error("ERR syntax error");
+  const auto write = [with_calls](const ShardReport& report, Reply& reply) {
+    reply.bulk(encode_shard_report(report, with_calls));
   };
   ask_shard_report(call.node(), answer_with(call.later(), write));
 }
@@ -106,11 +135,19 @@ const Command kRows[] = {
     row("ram.shard|crossslot", "", 2, kLoading | kStale, {}, "O(1)",
         "Lets this connection use several slots of this shard in one request.", "OK",
         allow_cross_slot, "0.4.0"),
+    row("ram.shard|defaultrules", "", 2, kByOperators | kAsksOthers, {}, "O(1)",
+        "The stored rules of the user `default`, without the passwords of `--password-file`. It "
+        "also needs the right to run ACL LIST.",
+        "bulk", default_rules, "0.5.0"),
     help_row("ram.shard|help"),
-    row("ram.shard|report", "", 2, kByOperators, {}, "O(n), n: nodes",
+    row("ram.shard|report", "[CALLS]", -2, kByOperators, {}, "O(n), n: nodes",
         "What this node knows of the shards.", "bulk", shard_report, "0.4.0"),
     row("ram.shard|request", "bytes", 3, kByOperators | kAsksOthers, {}, "O(n), n: nodes",
         "Sets up, splits or repairs the shard that this node leads.", "OK", shard_request, "0.4.0"),
+    row("ram.shard|restore", "", 2, kByOperators, {}, "O(1)",
+        "Lets this connection read, and write with MULTI, in a shard that has lost its data. Each "
+        "EXEC applies only while the shard has no slots.",
+        "OK", begin_restore, "0.5.0"),
     row("ram.transfer", "[name]", -1, kByOperators | kAsksOthers, {}, "O(1)",
         "Transfers leadership to the named voter, or to any voter that is ready.",
         "OK, once leadership has moved", transfer),

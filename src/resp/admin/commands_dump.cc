@@ -7,7 +7,9 @@
 
 #include "api/server_port.h"
 #include "base/ascii.h"
+#include "base/eviction_policy.h"
 #include "resp/admin/health.h"
+#include "resp/admin/server_info.h"
 #include "resp/protocol/dump_part.h"
 #include "resp/push/completions.h"
 #include "resp/registry/bootstrap.h"
@@ -15,6 +17,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/dump_stream.h"
 #include "resp/session/front.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {
@@ -35,7 +38,20 @@ bool may_list_users(Front& front, uint64_t client) {
   return user != nullptr && user->may_run("acl|list", catalogue());
 }
 
-void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& node, Reply& reply) {
+// What a backup user may learn in no other way.
+void add_definitions(Front& front, const NodeStatus& node, DumpStream::Options& options) {
+  options.settings.emplace_back(kEvictionPolicySetting, policy_of(front));
+  options.settings.emplace_back(value::kKeyEventsSetting, front.key_events().text());
+  for (const HealthReason& reason : node.reasons) {
+    if (reason.code == HealthCode::kShardRival) options.rivals.push_back(reason.text);
+  }
+}
+
+enum class Extent : uint8_t { kAll, kShard, kShardWithDefinitions };
+
+void begin_dump(Front& front, uint64_t client, Extent extent, const NodeStatus& node,
+                Reply& reply) {
+  const bool is_part = extent != Extent::kAll;
   // A stale read passes whatever the node has. What it has before it has any state would look like
   // the whole dump of an empty cluster, and a later one than any other.
   if (node.cluster.empty() || !front.server().serves()) {
@@ -54,20 +70,25 @@ void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& n
     return reply.error(
         "TRYAGAIN another client is running a dump on this node; ask another node, or wait");
   }
-  const DumpStream::Options options{.with_users = may_list_users(front, client),
-                                    .has_password_file = front.acl().users().has_passwords(),
-                                    .is_part = is_part};
-  client_of(front, client).dump =
-      std::make_unique<DumpStream>(front.node(), front.clock(), options, std::move(permit));
+  DumpStream::Options options{.with_users = may_list_users(front, client),
+                              .has_password_file = front.acl().users().has_passwords(),
+                              .is_part = is_part};
+  if (extent == Extent::kShardWithDefinitions) add_definitions(front, node, options);
+  client_of(front, client).dump = std::make_unique<DumpStream>(
+      front.node(), front.clock(), std::move(options), std::move(permit));
   reply.ok();
 }
 
 void start(ControlCall& call, Reply& error) {
-  const bool is_part = call.words.size() == 3 && is_word(call.words[2], "SHARD");
-  if (!is_part && call.words.size() > 2) return error.error(wrong_arity(*find_command(call.words)));
-  const auto begin = [front = &call.front(), id = call.connection().client().id, is_part](
+  const Words words = call.words.subspan(2);
+  if (words.size() > 2 || (!words.empty() && !is_word(words[0], "SHARD")) ||
+      (words.size() == 2 && !is_word(words[1], "DEFINITIONS"))) {
+    return error.error(wrong_arity(*find_command(call.words)));
+  }
+  const auto extent = static_cast<Extent>(words.size());
+  const auto begin = [front = &call.front(), id = call.connection().client().id, extent](
                          const NodeStatus& node, Reply& reply) {
-    begin_dump(*front, id, is_part, node, reply);
+    begin_dump(*front, id, extent, node, reply);
   };
   const Finish finish = call.later();
   call.node().fence(call.read_options(),
@@ -133,11 +154,11 @@ const Command kRows[] = {
         "The next commands of the dump, about 512 KiB, or none if it has none ready. The dump is "
         "abandoned if the client reads nothing for 20 s.",
         "bulk; null at the end", next, "0.2.0"),
-    row("ram.dump|start", "[SHARD]", -2,
+    row("ram.dump|start", "[SHARD [DEFINITIONS]]", -2,
         kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys, "O(n), n: tables",
         "Starts a dump of the current snapshot for this connection. Each node runs one dump at a "
         "time. The dump contains the users only if the connection may run ACL LIST. A shard "
-        "requires SHARD.",
+        "requires SHARD. With DEFINITIONS, it also reports its settings.",
         "OK", start, "0.2.0"),
     row("ram.in", "table command key [argument [argument ...]]", -4,
         kWrite | kDenyOom | kWraps | kNamesTable, {key_at(3, use::kRW)}, "O(1)",

@@ -7,6 +7,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/codec.h"
 #include "base/shard_rows.h"
@@ -20,6 +22,9 @@ inline constexpr std::string_view kDumpNeedsShards =
 struct DumpPart {
   ShardSelf self;  // with the effective state; the keys that follow are those of its range
   ShardMap map;
+  // The rest is only in answer to START SHARD DEFINITIONS, and is of the time of that request.
+  std::vector<std::pair<std::string, std::string>> settings = {};  // as CONFIG GET shows them
+  std::vector<std::string> rivals = {};  // the text of each reason `shard-rival`
 };
 
 inline std::string encode_dump_part(const DumpPart& part) {
@@ -27,12 +32,28 @@ inline std::string encode_dump_part(const DumpPart& part) {
   Writer writer(bytes);
   encode_shard_self(writer, part.self);
   encode_shard_map(writer, part.map);
+  if (part.settings.empty()) return bytes;  // 0.4.0 reads no more
+  writer.varint(part.settings.size());
+  for (const auto& [name, value] : part.settings) {
+    writer.bytes(name);
+    writer.bytes(value);
+  }
+  writer.varint(part.rivals.size());
+  for (const std::string& rival : part.rivals) writer.bytes(rival);
   return bytes;
 }
 
 inline std::optional<DumpPart> decode_dump_part(std::string_view bytes) {
   Reader reader(bytes);
   DumpPart part{decode_shard_self(reader), decode_shard_map(reader)};
+  if (reader.finished()) return part;
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    const std::string_view name = reader.bytes();
+    part.settings.emplace_back(name, reader.bytes());
+  }
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    part.rivals.emplace_back(reader.bytes());
+  }
   if (!reader.finished()) return std::nullopt;
   return part;
 }

@@ -25,7 +25,7 @@ SetShard read_shard_head(Reader& reader, ClusterId& cluster) {
 
 }  // namespace
 
-std::string encode_shard_report(const ShardReport& report) {
+std::string encode_shard_report(const ShardReport& report, bool with_calls) {
   std::string bytes;
   Writer writer(bytes);
   const ShardTable& table = report.table;
@@ -50,6 +50,14 @@ std::string encode_shard_report(const ShardReport& report) {
     writer.bytes(copy.name);
     writer.bytes(copy.waits_for);
   }
+  if (!with_calls) return bytes;
+  for (const ShardCopy& copy : report.copies) writer.bytes(copy.client);
+  writer.flag(report.has_no_data);
+  writer.varint(report.calls.size());
+  for (const ShardCall& call : report.calls) {
+    encode_shard_call(writer, call);
+    writer.flag(call.is_rival);
+  }
   return bytes;
 }
 
@@ -71,6 +79,13 @@ std::optional<ShardReport> decode_shard_report(std::string_view bytes) {
   }
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
     report.copies.push_back({text(), text(), text()});
+  }
+  if (reader.finished()) return report;
+  for (ShardCopy& copy : report.copies) copy.client = text();
+  report.has_no_data = reader.flag();
+  for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
+    report.calls.push_back(decode_shard_call(reader));
+    report.calls.back().is_rival = reader.flag();
   }
   if (!reader.finished()) return std::nullopt;
   return report;

@@ -11,7 +11,9 @@
 
 namespace ram::resp {
 
-std::string encode_shard_report(const ShardReport& report);
+// Only `with_calls` does it have `calls`, `has_no_data` and the copies' `client`, which 0.4.0
+// cannot read.
+std::string encode_shard_report(const ShardReport& report, bool with_calls = false);
 std::optional<ShardReport> decode_shard_report(std::string_view bytes);
 
 std::string encode_shard_request(const ShardRequest& request);

@@ -24,10 +24,10 @@ class DumpStream::Running {
   Running(Node& node, const Clock& clock, Options options, std::shared_ptr<const void> permit)
       : node_(node),
         clock_(clock),
-        options_(options),
+        options_(std::move(options)),
         permit_(std::move(permit)),
         began_(clock.wall()),
-        keys_(node, options.with_users) {}
+        keys_(node, options_.with_users) {}
 
   void prepare(std::function<void()> ready) {
     is_fetching_ = written_ == batch_.keys.size() && !batch_.is_last;
@@ -48,7 +48,8 @@ class DumpStream::Running {
   std::string write(size_t bytes) {
     if (batch_.keys.empty() && !batch_.is_last) return {};
     if (options_.is_part && !std::exchange(has_told_part_, true)) {
-      DumpPart part{batch_.shards.self.value_or(ShardSelf()), batch_.shards.map};
+      DumpPart part{batch_.shards.self.value_or(ShardSelf()), batch_.shards.map, options_.settings,
+                    options_.rivals};
       part.self.state = batch_.served.state;
       slots_ = part.self.range;
       return encode_dump_part(part);
@@ -91,8 +92,8 @@ DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
                        std::shared_ptr<const void> permit)
     : node_(node),
       clock_(clock),
-      options_(options),
-      running_(std::make_unique<Running>(node, clock, options, std::move(permit))),
+      options_(std::move(options)),
+      running_(std::make_unique<Running>(node, clock, options_, std::move(permit))),
       asked_at_(clock.now()),
       memory_(std::make_shared<Memory>()) {}
 

@@ -13,6 +13,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "ram/node.h"
@@ -26,6 +28,9 @@ class DumpStream {
     bool has_password_file = false;  // so `default` needs a password, whatever its rules say
     // The first piece is a DumpPart. Without this, a dump fails unless it has all slots.
     bool is_part = false;
+    // For that DumpPart.
+    std::vector<std::pair<std::string, std::string>> settings = {};
+    std::vector<std::string> rivals = {};
   };
 
   // Dumps what `node` has applied by now. `node` and `clock` outlive this. `permit` is held until

@@ -24,6 +24,22 @@ bool runs_without_slots(const Command& command, const ShardView& view) {
   return (command.has(kLoading) && !command.has(kSubscribes)) || view.is_in_doubt();
 }
 
+// A restore writes only while no client can: each of its transactions watches the absent `self`.
+// Returns the error, if any.
+std::string_view guard_restore(const Node& node, const Command& command, Client& client) {
+  const Moment now = node.moment();
+  if (now.peek(kShardsTable, kShardSelfKey).exists()) return kRestoreIsOver;
+  if (!client.in_multi()) {
+    const bool may_write_keys =
+        (command.is<Scripted>() || command.has(kWrite)) && !command.name.starts_with("function|");
+    return may_write_keys ? "ERR a restore writes keys only between MULTI and EXEC" : "";
+  }
+  if (command.is<Exec>() && !client.transaction->watch(now, kShardsTable, kShardSelfKey)) {
+    return "ERR the transaction is too large";
+  }
+  return {};
+}
+
 }  // namespace
 
 [[gnu::noinline]] Pipeline::Routed Pipeline::route(const Command& command, Words words) {
@@ -35,18 +51,31 @@ bool runs_without_slots(const Command& command, const ShardView& view) {
     if (!refuse(error)) return Routed::kWaits;
     front_.command_stats().rejected(command);
     // A redirected WATCH is repeated on another connection, and must not fail an EXEC on this one.
-    if (!error.starts_with("MOVED")) on_failed(command, client_);
+    error.starts_with("MOVED") ? front_.command_stats().redirected(command)
+                               : on_failed(command, client_);
     if (is_exec) client_.transaction.reset();
     return Routed::kRefused;
   };
   if (command.has(kUnsharded)) {
     return reject("ERR " + to_upper(words[0]) + " is not available on a node with --shard");
   }
-  if (slots_.size() > 1 && !client_.allows_cross_slot) {
+  // Watched keys may have other slots of this shard.
+  const SlotRange named = is_exec ? slots_of_commands(client_.transaction->commands) : slots_;
+  if (named.size() > 1 && !client_.allows_cross_slot) {
     return reject("CROSSSLOT Keys in request don't hash to the same slot");
+  }
+  if (client_.is_restoring) {
+    slots_ = {};
+    const std::string_view error = guard_restore(front_.node(), command, client_);
+    return error.empty() ? Routed::kHere : reject(error);
   }
   if (route_fence_ != 0 && !await_route_fence()) return Routed::kWaits;
   if (!router.serves(slots_)) router.refresh();
+  if (is_exec && !named.empty() && router.has_moved(slots_) && !router.has_moved(named)) {
+    // No shard has both the commands' slot and the watched key, so a redirect would not help.
+    client_.transaction->has_failed_watch = true;
+    slots_ = named;
+  }
   if (router.serves(slots_) || (slots_.empty() && runs_without_slots(command, router.view()))) {
     if (scripts_ != nullptr) add_slots(follower_slots_, slots_);
     return Routed::kHere;
@@ -65,6 +94,7 @@ bool runs_without_slots(const Command& command, const ShardView& view) {
 }
 
 bool Pipeline::route_follower(std::span<const Deferred> commands) {
+  if (client_.is_restoring) return false;  // route() guards each of its transactions
   const SlotRange slots = slots_of_commands(commands);
   if (slots.size() > 1 || !front_.shard_router().serves(slots)) return false;
   add_slots(follower_slots_, slots);

@@ -59,6 +59,9 @@ std::string ShardRouter::error_for(SlotRange slots) const {
     const ShardRow* const owner = shard_at(table.map, slot);
     const std::string target = owner == nullptr ? "" : redirect_target(*owner);
     if (!target.empty()) return "MOVED " + std::to_string(slot) + " " + target;
+    if (owner != nullptr && owner->members.empty()) {
+      return not_served_because("shard " + owner->name + " has not been restored yet");
+    }
     return not_served_because("no node of its shard advertises an address for clients");
   }
   if (view_.is_copy() || view_.is_in_doubt()) return error_line(view_.why_unserved());

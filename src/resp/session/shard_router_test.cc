@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "base/shard_rows.h"
+#include "base/users_table.h"
+#include "resp/protocol/dump_part.h"
+#include "resp/protocol/shard_messages.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
 
@@ -111,11 +114,14 @@ TEST_F(ShardRouting, ARequestHasOneSlotEvenOnOneShard) {
   EXPECT_THAT(ask("RAM.ONCE a GET"), StartsWith("-ERR wrong number"));
 }
 
-TEST_F(ShardRouting, ATransactionSharesOneSlotWithItsWatch) {
+TEST_F(ShardRouting, ATransactionHasOneSlotButMayWatchOthers) {
   set_state(ShardState::kServing);
   EXPECT_THAT(ask("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC"), EndsWith("+QUEUED\r\n" + kCrossSlot));
-  EXPECT_THAT(ask("WATCH a\r\nMULTI\r\nSET b 1\r\nEXEC"), EndsWith("+QUEUED\r\n" + kCrossSlot));
-  EXPECT_EQ(ask("DBSIZE"), ":0\r\n");
+  EXPECT_THAT(ask("WATCH a\r\nSET a 1\r\nMULTI\r\nINCR b\r\nEXEC"), EndsWith("*-1\r\n"));
+  EXPECT_THAT(ask("WATCH a\r\nMULTI\r\nINCR b\r\nEXEC"), EndsWith("*1\r\n:1\r\n"));
+  ask("WATCH a\r\nMULTI\r\nINCR b");
+  finish_split();
+  EXPECT_EQ(ask("EXEC\r\nINCR b"), "*-1\r\n:2\r\n");
 }
 
 TEST_F(ShardRouting, ARequestThatCouldShareACommitHasOneSlotToo) {
@@ -267,7 +273,8 @@ TEST_F(ShardRouting, AnUndeclaredKeyOfAnotherShardEndsTheAttempt) {
             ":1\r\n" + kNonLocal + ":1\r\n");
   ask("RPUSH {b}list c");
   EXPECT_EQ(ask("SORT {b}list BY * GET *"), "*1\r\n$1\r\n1\r\n");
-  EXPECT_EQ(ask("SORT {b}list BY {a}* STORE b\r\nTYPE b"), kNonLocal + "+string\r\n");
+  EXPECT_THAT(ask("SORT {b}list BY {a}* STORE b\r\nTYPE b"),
+              testing::AllOf(StartsWith("-ERR a BY or GET pattern"), EndsWith("+string\r\n")));
 }
 
 TEST_F(ShardRouting, ScansSkipKeysThatAwaitTheSweep) {
@@ -303,6 +310,77 @@ TEST_F(ShardRouting, SentinelAndOrderedTablesAreRefused) {
   set_state(ShardState::kServing);
   EXPECT_THAT(ask("SENTINEL MASTERS"), StartsWith("-ERR SENTINEL is not available"));
   EXPECT_THAT(ask("RAM.CREATE t ORDERED"), StartsWith("-ERR RAM.CREATE is not available"));
+}
+
+TEST_F(ShardRouting, AShardWithoutMembersIsDown) {
+  ShardSelf self;
+  self.name = "left";
+  self.range = {0, kHalf};
+  fake_node().cluster().set_shard(self, {ShardRow{.name = "right", .first = kHalf}});
+  EXPECT_EQ(ask("GET a"), kUnserved + "shard right has not been restored yet\r\n");
+  EXPECT_EQ(ask("SET b 1"), "+OK\r\n");
+}
+
+TEST_F(ShardRouting, ARestoreWritesInTransactionsUntilTheShardHasSlots) {
+  EXPECT_THAT(ask("GET a"), StartsWith(kUnserved));
+  EXPECT_EQ(ask("RAM.SHARD RESTORE"), "+OK\r\n");
+  EXPECT_THAT(ask("MULTI\r\nMSET a 1 b 2\r\nEXEC\r\nGET b"), EndsWith("*1\r\n+OK\r\n$1\r\n2\r\n"));
+  for (const char* line : {"SET b 3", "INCRBYFLOAT b 1", "FLUSHALL", "EVAL x 1 b"}) {
+    EXPECT_THAT(ask(line), HasSubstr("only between MULTI and EXEC")) << line;
+  }
+  finish_split();
+  for (const char* line : {"GET b", "ACL SETUSER app on", "FUNCTION FLUSH", "RAM.SHARD RESTORE"}) {
+    EXPECT_EQ(ask(line), "-" + std::string(kRestoreIsOver) + "\r\n") << line;
+  }
+  EXPECT_THAT(ask(connect(), "RAM.SHARD RESTORE\r\n"), StartsWith("-ERR only a node"));
+}
+
+TEST_F(ShardRouting, ARestoresWriteThatARepairOvertakesIsNotApplied) {
+  TestClient& keys = connect();
+  TestClient& users = connect();
+  for (TestClient* client : {&keys, &users}) ask(*client, "RAM.SHARD RESTORE\r\n");
+  keys.type("MULTI\r\nSET b restored\r\nEXEC\r\n");
+  users.type("ACL SETUSER revoked on\r\n");
+  front_->turn();
+  finish_split();
+  EXPECT_THAT(all_replies(keys, ""), EndsWith("*-1\r\n")) << "the key was restored";
+  EXPECT_THAT(all_replies(users, ""), HasSubstr(kRestoreIsOver)) << "the user was restored";
+  EXPECT_FALSE(node_->moment().peek("0", "b").exists());
+}
+
+TEST_F(ShardRouting, TheStoredRulesOfDefaultAreThoseOfAclList) {
+  const std::string rules(kRulesOfAnybody);
+  EXPECT_THAT(ask("ACL LIST"), EndsWith("user default " + rules + "\r\n"));
+  EXPECT_THAT(ask("RAM.SHARD DEFAULTRULES"), EndsWith("\n" + rules + "\r\n"));
+  ask("ACL SETUSER default -keys");
+  EXPECT_THAT(ask("RAM.SHARD DEFAULTRULES"), EndsWith(rules + " -keys\r\n"));
+  ask("ACL SETUSER default -acl|list");
+  EXPECT_THAT(ask("RAM.SHARD DEFAULTRULES"), StartsWith("-NOPERM"));
+}
+
+TEST(ShardMessages, WhatOlderToolsCannotReadComesOnlyIfAskedFor) {
+  ShardReport report;
+  report.copies = {{"b", "b1", "", "10.0.0.4:7000"}};
+  report.calls = {{{3, 4}, map_row("b", kHalf), ShardState::kServing, "a", true}};
+  report.in_doubt = report.has_no_data = true;
+  const std::string plain = encode_shard_report(report);
+  const std::string full = encode_shard_report(report, /*with_calls=*/true);
+  const ShardReport read = decode_shard_report(full).value_or(ShardReport());
+  EXPECT_EQ(read.calls, report.calls);
+  EXPECT_EQ(encode_shard_report(read, /*with_calls=*/true), full);
+  for (size_t size = 0; size < full.size(); ++size) {
+    EXPECT_EQ(decode_shard_report(full.substr(0, size)).has_value(), size == plain.size());
+  }
+
+  DumpPart part{{.name = "a", .range = kAllSlots}, {}};
+  const size_t plain_size = encode_dump_part(part).size();
+  part.settings = {{"maxmemory-policy", "noeviction"}};
+  part.rivals = {"shard b"};
+  const std::string bytes = encode_dump_part(part);
+  EXPECT_EQ(encode_dump_part(decode_dump_part(bytes).value_or(DumpPart())), bytes);
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_EQ(decode_dump_part(bytes.substr(0, size)).has_value(), size == plain_size);
+  }
 }
 
 }  // namespace shard_routing

@@ -92,6 +92,7 @@ const CommandCounts& CommandStats::of(const Command& command) const {
 CommandCounts& CommandCounts::operator+=(const CommandCounts& more) {
   failed += more.failed;
   rejected += more.rejected;
+  redirected += more.redirected;
   latencies += more.latencies;
   return *this;
 }

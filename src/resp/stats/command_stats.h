@@ -56,8 +56,9 @@ class Latencies {
 };
 
 struct CommandCounts {
-  uint64_t failed = 0;    // of those that ran
-  uint64_t rejected = 0;  // before they ran; they are not in `latencies`
+  uint64_t failed = 0;      // of those that ran
+  uint64_t rejected = 0;    // before they ran; they are not in `latencies`
+  uint64_t redirected = 0;  // of those, with MOVED to another shard
   Latencies latencies;
 
   CommandCounts& operator+=(const CommandCounts& more);
@@ -79,6 +80,7 @@ class CommandStats {
     notes_.back().failed += failed ? 1 : 0;
   }
   void rejected(const Command& command) { ++at(command).rejected; }
+  void redirected(const Command& command) { ++at(command).redirected; }
   void settle();
 
   // The counts for one row of the command table.
