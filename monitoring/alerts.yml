@@ -1,7 +1,10 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
 # targets (docs/operating/monitor.md). A job counts as ram's if it has `ram` as a word in its
-# name, or has had a node that answered within the last day. If a job has several shards, each
-# target needs a label `shard`.
+# name, or has had a node that answered within the last day.
+#
+# A job may have all shards of a deployment, because their series have a label `shard`. `up` lacks
+# it, so the rules take it from the target's last series. Nodes of version 0.4 lack it too; their
+# targets need a label `shard`, or each shard a job.
 #
 # If a target has a label that ram also exports, Prometheus renames ram's to exported_NAME. So the
 # rules select by ram_cluster and ram_role, and by both forms of other labels. Nodes before version
@@ -20,13 +23,16 @@ groups:
           description: "Restart it; it rejoins and catches up by itself."
 
       # The series of a node vanish with it, so the rules below see nothing when all nodes are down.
-      # With service discovery even `up` vanishes; the last lines stand in for it, for a job and
-      # for one of its shards.
+      # With service discovery even `up` vanishes; the lines with `0 *` stand in for it, for a job
+      # and for one of its shards. A shard counts once it has served slots.
       - alert: RamClusterDown
         expr: >-
           (max by (job, shard) (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
           or up and on (job) last_over_time(ram_info[1d]))
           or on (job) 0 * max by (job, shard) (last_over_time(ram_info[1h]))
+          or max by (job, shard) ((max_over_time(ram_shard_slots{shard!=""}[1d]) > 0)
+          * on (job, instance) group_left () max by (job, instance) (up))
+          or 0 * max by (job, shard) (max_over_time(ram_shard_slots{shard!=""}[1h]) > 0)
           or 0 * max by (job, shard) (last_over_time(up{shard!=""}[1h])
           and on (job) last_over_time(ram_info[1h]))) == 0
         for: 30s
@@ -68,7 +74,9 @@ groups:
           ((sum by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"})
           - floor(count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) / 2) - 1)
           and (count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) > 1
-          or count by (job, shard) (up) > 1)) < 1
+          or count by (job, shard) (up) > 1
+          or count by (job, shard) (max by (job, shard, instance) (last_over_time(ram_info[1d]))
+          and on (job, instance) up) > 1)) < 1
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -144,6 +152,33 @@ groups:
         annotations:
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has met another cluster: clients may see two stores"
           description: "`ram status` names it. See docs/operating/recover.md#two-clusters."
+
+      # A node that is cut off from its own shard says nothing about the others.
+      - alert: RamShardSilent
+        expr: >-
+          max by (job, shard) (ram_health_code{code="shard-silent"}
+          unless on (job, instance) ram_health_code{code="no-quorum"} == 1) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} does not hear another shard: some slots may be unavailable"
+          description: "`ram status` names that shard, and says what to do."
+
+      - alert: RamShardRival
+        expr: max by (job, shard) (ram_health_code{code="shard-rival"}) == 1
+        for: 10s
+        labels: {severity: critical}
+        annotations:
+          summary: "Another deployment claims {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}: two shards may serve the same slots"
+          description: "`ram shard status` names the caller. Stop the wrong side (docs/operating/shards.md)."
+
+      - alert: RamShardDiffers
+        expr: max by (job, shard) (ram_health_code{code="shard-differs"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The users, functions or settings of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} differ from another shard's"
+          description: "`ram shard status` names them, and `ram shard sync` makes them equal."
 
       - alert: RamShardNew
         expr: max by (job, shard) (ram_health_code{code="shard-new"}) == 1

@@ -51,7 +51,8 @@ std::string escaped(std::string_view text, bool quoted) {
 
 class Writer {
  public:
-  explicit Writer(std::string& out) : out_(out) {}
+  // Unless `shard` is empty, every sample gets it as a label.
+  Writer(std::string& out, std::string_view shard) : out_(out), shard_(shard) {}
 
   // All samples of a family follow it at once.
   void family(std::string_view name, std::string_view type, std::string_view help) {
@@ -63,13 +64,17 @@ class Writer {
   void sample(Labels labels, std::string_view value, std::string_view suffix = "") {
     out_.append(name_).append(suffix);
     char before = '{';
-    for (const auto& [label, text] : labels) {
+    const auto add = [&](const Label& label) {
       // Names are bytes; here is UTF-8 alone.
-      out_.append(1, before).append(label).append("=\"");
-      out_.append(escaped(printable(text), true)).append("\"");
+      out_.append(1, before).append(label.first).append("=\"");
+      out_.append(escaped(printable(label.second), true)).append("\"");
       before = ',';
+    };
+    std::ranges::for_each(labels, add);
+    if (!shard_.empty() && std::ranges::count(labels, "shard", &Label::first) == 0) {
+      add({"shard", shard_});
     }
-    if (labels.size() > 0) out_ += '}';
+    if (before == ',') out_ += '}';
     out_.append(" ").append(value).append("\n");
   }
   void sample(Labels labels, uint64_t value, std::string_view suffix = "") {
@@ -81,20 +86,25 @@ class Writer {
 
  private:
   std::string& out_;
+  const std::string_view shard_;
   std::string name_;
 };
 
 // Scrape targets often have labels named `cluster` and `role`, and Prometheus then renames ours.
 // `ram_cluster` and `ram_role` repeat them under names that rules can rely on.
-void write_node(const NodeStatus& node, Writer& out) {
+void write_node(const NodeStatus& node, const resp::ShardView& shard, Writer& out) {
+  // Until its shard has started, a node is in its parent's cluster, or in one that may be
+  // cancelled. That id would look like a cluster of this shard that was replaced.
+  const bool is_visiting = shard.is_copy() || shard.served().state == ShardState::kWaiting;
+  const std::string_view cluster = is_visiting ? std::string_view() : node.cluster;
   char id[17];
   std::snprintf(id, sizeof id, "%016llx", static_cast<unsigned long long>(node.id));
   out.family(families::kInfo);
   out.sample({{"name", node.name},
               {"id", id},
-              {"cluster", node.cluster},
+              {"cluster", cluster},
               {"version", node.version},
-              {"ram_cluster", node.cluster}},
+              {"ram_cluster", cluster}},
              uint64_t{1});
   out.family(families::kState);
   for (const NodeState state :
@@ -201,8 +211,9 @@ void write_commands(const StatusSnapshot& snapshot, Writer& out) {
 
 std::string metrics_text(const StatusSnapshot& snapshot) {
   std::string text;
-  Writer out(text);
-  write_node(snapshot.node, out);
+  const resp::ShardView& shard = snapshot.shard;
+  Writer out(text, shard.name());
+  write_node(snapshot.node, shard, out);
   const DiskInfo& disk = snapshot.node.disk;
   for (const StatusSnapshot::Sample& sample : snapshot.metrics) {
     // A zero would look like a full disk.
@@ -216,7 +227,6 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   out.sample({}, snapshot.tables);
   write_disk(disk, out);
   out.family(families::kShardState);
-  const resp::ShardView& shard = snapshot.shard;
   out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}},
              uint64_t{!shard.name().empty()});
   write_import(snapshot.import_status, out);

@@ -26,6 +26,7 @@ void write_command(const StatusSnapshot::Counted& counted, JsonWriter& json) {
     json.key("name").value(counted.command->name);
     json.key("failed").value(counts.failed);
     json.key("rejected").value(counts.rejected);
+    json.key("redirected").value(counts.redirected);
     // Where each bucket ends, in microseconds, and how many calls are in it.
     json.key("latencies").array([&] {
       counts.latencies.for_each([&](Duration limit, uint64_t count) {
@@ -35,16 +36,51 @@ void write_command(const StatusSnapshot::Counted& counted, JsonWriter& json) {
   });
 }
 
-void write_shard(const resp::ShardView::Listed& shard, const std::vector<Member>& members,
-                 JsonWriter& json) {
-  const auto leader = std::ranges::find_if(members, &Member::leader);
-  const std::string own_leader = leader == members.end() ? "" : leader->client;
+void write_shard(const OtherShard& shard, bool is_own, std::string_view leader, JsonWriter& json) {
   json.object([&] {
-    json.key("name").value(shard.name).key("own").value(uint64_t{shard.row == nullptr});
-    json.key("first").value(uint64_t{shard.slots.first});
-    json.key("last").value(uint64_t{shard.slots.end} - 1);
-    json.key("leader").value(shard.row == nullptr ? own_leader : resp::redirect_target(*shard.row));
+    json.key("name").value(shard.name).key("own").value(uint64_t{is_own});
+    json.key("first").value(shard.first_slot).key("last").value(shard.end_slot - 1);
+    json.key("leader").value(leader);
+    json.key("health").value(shard.health ? health_name(*shard.health) : "");
+    json.key("health_reason").value(shard.health_reason);
+    json.key("silent").value(uint64_t{shard.silent}).key("differs").value(uint64_t{shard.differs});
+    json.key("nodes").array([&] {
+      for (const OtherShard::Node& node : shard.nodes) {
+        json.object([&] {
+          json.key("name").value(node.name).key("client").value(node.client);
+          json.key("http").value(node.http).key("version").value(node.version);
+          json.key("state").value(member_state_name(node.state));
+          json.key("leader").value(uint64_t{node.leader});
+        });
+      }
+    });
   });
+}
+
+// The client address of the leader among `nodes`.
+std::string leader_among(const auto& nodes) {
+  const auto leader = std::ranges::find_if(nodes, [](const auto& node) { return node.leader; });
+  return leader == nodes.end() ? "" : leader->client;
+}
+
+// The nodes and the health of the own shard are in `members` and `status`.
+void write_shards(const StatusSnapshot& snapshot, JsonWriter& json) {
+  const std::vector<OtherShard>& others = snapshot.node.other_shards;
+  // A shard that has lost its data has no map, and knows only those that call it.
+  if (!snapshot.shard.table().self) {
+    for (const OtherShard& shard : others)
+      write_shard(shard, false, leader_among(shard.nodes), json);
+  }
+  for (const resp::ShardView::Listed& listed : snapshot.shard.list()) {
+    const bool is_own = listed.row == nullptr;
+    const auto known = std::ranges::find(others, listed.name, &OtherShard::name);
+    OtherShard shard = known != others.end() ? *known : OtherShard();
+    shard.name = listed.name;
+    shard.first_slot = listed.slots.first;
+    shard.end_slot = listed.slots.end;
+    write_shard(shard, is_own,
+                is_own ? leader_among(snapshot.members) : resp::redirect_target(*listed.row), json);
+  }
 }
 
 void write_reason(const HealthReason& reason, JsonWriter& json) {
@@ -98,12 +134,11 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
           for (const resp::MemberField& field : resp::member_fields()) {
             write_value(field.get(member), json.key(field.name));
           }
+          json.key("copy_for").value(member.copy_for);
         });
       }
     });
-    json.key("shards").array([&] {
-      for (const auto& shard : snapshot.shard.list()) write_shard(shard, snapshot.members, json);
-    });
+    json.key("shards").array([&] { write_shards(snapshot, json); });
     json.key("tables").array([&] {
       for (const TableInfo& table : snapshot.largest_tables) {
         json.object([&] {

@@ -75,13 +75,15 @@ class Window {
         name: command.name,
         ever: total(command),
         calls: latencies.reduce((all, [, count]) => all + count, 0),
-        failed: command.failed + command.rejected - (before ? before.failed + before.rejected : 0),
+        failed: failures(command) - (before ? failures(before) : 0),
         latencies,
       };
     });
     return {known, ms, commands: commands.sort((a, b) => b.ever - a.ever)};
   }
 }
+// A redirect to another shard is no failure.
+const failures = ({failed, rejected, redirected}) => failed + rejected - redirected;
 const total = (command) => [...command.latencies.values()].reduce((all, count) => all + count, 0);
 
 const within = (share, {calls, latencies}) => {
@@ -158,18 +160,19 @@ const readsOf = ({state, lease, lease_reason: why}) => {
 };
 
 // The address comes from another machine: it becomes a link only if it is a plain HOST:PORT.
-const linkOf = (scheme, {http}) =>
-    /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(http) ? `${scheme}//${http}/` : '';
+function linkOf(status, {http}) {
+  // Without a certificate, HTTPS is that of a proxy, which the other nodes lack.
+  const scheme = status.certificate_until > 0 ? location.protocol : 'http:';
+  return /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(http) ? `${scheme}//${http}/` : '';
+}
+const linked = (text, href) => Object.assign(make(href ? 'a' : 'span', '', text), href ? {href} : {});
 
 function showNodes({status, members}) {
   each($('marks'), members, (member) => member.id, () => make('span'),
       (mark, member) => { mark.className = `${markOf(member)}${member.leader ? ' leads' : ''}`; });
-  // Without a certificate, HTTPS is that of a proxy, which the other nodes lack.
-  const scheme = status.certificate_until > 0 ? location.protocol : 'http:';
-  const hrefOf = (member) => member.id === status.id ? '' : linkOf(scheme, member);
+  const hrefOf = (member) => member.id === status.id ? '' : linkOf(status, member);
   each($('nodes'), members, (member) => `${member.id} ${hrefOf(member)}`, (member) => {
-    const name = make(hrefOf(member) ? 'a' : 'span', '', member.name);
-    if (hrefOf(member)) name.href = hrefOf(member);
+    const name = linked(member.name, hrefOf(member));
     const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where',
       'wide where'];
     return make('tr', '', rowHead(make('span'), name), ...cells.map((kind) => make('td', kind)));
@@ -178,7 +181,7 @@ function showNodes({status, members}) {
     const answers = member.state !== 'silent' && member.state !== 'joining';
     const figure = (value) => answers && value >= 0 ? amount(value) : '–';
     head.firstChild.className = markOf(member);
-    put(role, member.leader ? 'leader' : member.role);
+    put(role, member.leader ? 'leader' : member.copy_for ? `copy for ${member.copy_for}` : member.role);
     put(state, stateOf(member));
     state.classList.toggle('bad', member.state === 'silent');
     state.classList.toggle('care', member.delaying_ms > 0 || member.state === 'catching-up');
@@ -233,14 +236,41 @@ function showFigures({status, members, pulse}) {
   ]);
 }
 
-function showShards({shards}) {
-  const own = shards.find((shard) => shard.own);
-  $('shards-section').hidden = !own;
-  put($('cluster-title'), own ? `Shard ${own.name}` : 'Whole cluster');
+// [mood, words]. A shard that runs ram 0.4 reports no health.
+function shardHealthOf({health, health_reason: reason, silent, differs}) {
+  if (health === 'down') return ['bad', `down: ${reason}`];
+  if (silent) return ['bad', 'silent'];
+  if (health === 'degraded') return ['care', `degraded: ${reason}`];
+  return differs ? ['care', 'its definitions differ'] : ['', health || 'not reported'];
+}
+
+function showShards({status, members, shards: listed}) {
+  const nodes = members.filter((member) => member.state !== 'joining' && !member.copy_for);
+  const shards = listed.map((shard) => !shard.own ? shard
+      : {...shard, nodes, health: status.health, health_reason: status.health_reason});
+  $('shards-section').hidden = shards.length === 0;
+  // A copy shows the figures of its parent.
+  const name = shards.find((shard) => shard.own)?.name ?? status.shard;
+  put($('cluster-title'), name ? `Shard ${name}` : 'Whole cluster');
   each($('shards'), shards, (shard) => shard.name,
-      (shard) => make('tr', '', rowHead(shard.name), make('td'), make('td')), (row, shard) => {
-        put(row.children[1], `${shard.first}–${shard.last}`);
-        put(row.children[2], shard.leader || '–');
+      (shard) => make('tr', '', rowHead(shard.name), make('td', 'medium'), make('td', 'text'),
+          make('td', 'text', make('ul'))), (row, shard) => {
+        const [, slots, health, {firstChild: items}] = row.children;
+        const [mood, words] = shardHealthOf(shard);
+        put(slots, `${shard.first}–${shard.last}`);
+        put(health, words);
+        health.className = `text ${mood}`;
+        // What a silent shard last said of its nodes may no longer be true.
+        const isOld = shard.silent && !shard.health;
+        each(items, [...shard.nodes.entries()], ([place, node]) => `${place} ${node.name} ${node.client} ${node.http}`,
+            ([, node]) => make('li', '', make('span'), linked(node.name || node.client || '?', linkOf(status, node)),
+                make('span', 'where')),
+            (item, [, node]) => {
+              const state = {up: node.leader ? 'leader' : '', silent: 'unreachable'}[node.state] ??
+                  node.state.replace('-', ' ');
+              item.firstChild.className = isOld ? 'mark silent' : markOf(node);
+              put(item.lastChild, [!isOld && state, node.name && node.client, node.version].filter(Boolean).join(', '));
+            });
       });
 }
 
@@ -282,6 +312,10 @@ function say(mood, headline, detail, reasons = []) {
 
 function show(data) {
   latest = data;
+  // A node of a shard may be current, and still serve no keys.
+  for (const event of data.events) {
+    if (data.status.shard && event.kind === 'current') event.kind = 'caught-up';
+  }
   say(...newsOf(data), data.reasons);
   put($('name'), data.status.name);
   showFigures(data);

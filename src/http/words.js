@@ -55,6 +55,7 @@ const kEvents = {
   'quorum-lost': () => 'the quorum was lost',
   'quorum-regained': () => 'the quorum is back',
   'current': (name) => `${name} serves reads and writes`,
+  'caught-up': (name) => `${name} has caught up with its cluster`,
   'stale': (name) => `${name} stopped serving`,
 };
 const told = (event) => (kEvents[event.kind] ?? ((name) => `${event.kind} ${name}`))(event.member);
@@ -66,7 +67,7 @@ const toleranceOf = ({failures_survived: spare}, members) => {
 };
 
 // The cluster's health: [mood, headline, detail].
-const newsOf = ({status, reasons, members: all}) => {
+const newsOf = ({status, reasons, shards, members: all}) => {
   const isTold = reasons.some(({text}) => text.includes(status.waiting_for));
   const waiting = status.waiting_for && !isTold ? `Waiting: ${status.waiting_for}.` : '';
   if (status.health === 'down') return ['bad', `Down: ${status.health_reason}`, waiting];
@@ -83,6 +84,11 @@ const newsOf = ({status, reasons, members: all}) => {
   ].filter(Boolean).join(' ');
   const subject = status.shard ? `Shard ${status.shard}` : 'The cluster';
   if (status.health !== 'ok') return ['care', `Degraded: ${status.health_reason}`, detail];
-  return reasons.some(({code}) => code === 'shard-copy')
-      ? ['care', `${subject} has no slots yet`, detail] : ['fine', `${subject} is healthy`, detail];
+  const has = (wanted) => reasons.some(({code}) => code === wanted);
+  if (has('shard-copy')) return ['care', `${subject} has no slots yet`, detail];
+  if (has('shard-rival')) return ['bad', `Another deployment claims shard ${status.shard}`, detail];
+  const silent = shards.filter((shard) => shard.silent).map((shard) => shard.name);
+  if (silent.length === 0) return ['fine', `${subject} is healthy`, detail];
+  const others = silent.length === 1 ? `shard ${silent[0]} is` : `${silent.length} other shards are`;
+  return ['care', `${subject} serves, but ${others} silent`, detail];
 };

@@ -22,7 +22,13 @@ MONITORING = pathlib.Path(os.environ["RAM_SOURCE_DIR"], "monitoring")
 UNPACKED = pathlib.Path(os.environ["RAM_BUILD_DIR"], "prometheus").resolve()
 
 # What Grafana puts in the place of its variables, for all nodes and a scrape each second.
-VARIABLES = {"$job": ".*", "$instance": ".*", "$__rate_interval": "4s"}
+VARIABLES = {"$job": ".*", "$shard": ".*", "$instance": ".*", "$__rate_interval": "4s"}
+
+
+def filled_in(expression):
+    for name, value in VARIABLES.items():
+        expression = expression.replace(name, value)
+    return expression
 
 
 def unpack_prometheus():
@@ -54,9 +60,12 @@ class Rules(unittest.TestCase):
         """After five minutes of `inputs`, exactly these alerts fire."""
         expected = [{"labels": f'{{alertname="{name}",severity="{severity}"}}', "value": 1}
                     for name, severity in severities.items()]
+        self.assert_results(inputs, 'max by (alertname, severity) (ALERTS{alertstate="firing"})',
+                            expected)
+
+    def assert_results(self, inputs, expression, expected):
         test = {"interval": "1m", "input_series": inputs, "promql_expr_test": [
-            {"expr": 'max by (alertname, severity) (ALERTS{alertstate="firing"})',
-             "eval_time": "5m", "exp_samples": expected}]}
+            {"expr": expression, "eval_time": "5m", "exp_samples": expected}]}
         with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
             json.dump({"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "15s",
                        "tests": [test]}, file)
@@ -148,13 +157,15 @@ class Rules(unittest.TestCase):
     def test_health_codes_alert(self):
         def reported(code, values="1x5"):
             return [series("ram_health_code", values, instance=1, code=code, severity="note")]
-        for severity, codes in (("critical", "copy wrong-cluster shard-unserved other-cluster"),
+        for severity, codes in (("critical", "copy wrong-cluster shard-unserved other-cluster "
+                                             "shard-silent shard-rival"),
                                 ("warning", "disk-slow few-voters disk-low no-join same-name "
-                                            "options-ignored shard-new")):
+                                            "options-ignored shard-new shard-differs")):
             for code in codes.split():
                 name = "Ram" + code.title().replace("-", "")
                 self.assert_fires(reported(code), **{name: severity})
         self.assert_fires(reported("other-cluster", "0 1x4"))
+        self.assert_fires(reported("shard-silent") + reported("no-quorum"))
         self.assert_fires([*reported("shard-unserved"),
                            series("ram_impairments", "1x5", instance=1)],
                           RamShardUnserved="critical")
@@ -172,6 +183,50 @@ class Rules(unittest.TestCase):
         self.assert_fires(shard("a", "ok") + shard("b", "no-quorum"), RamNoMajority="critical")
         vanished = [series(name, "1 1 stale", shard="b") for name in ("up", "ram_info")]
         self.assert_fires(shard("a", "ok") + vanished, RamClusterDown="critical")
+
+    def test_shards_need_no_label_on_their_targets(self):
+        def shard(name, *up, voters=None, slots=8192, job="ram"):
+            """`up` has the values of each target. A dead node's other series end."""
+            def of_node(metric, value, i, **labels):
+                values = f"{value}x5" if up[i] == "1x5" else f"{value} stale"
+                return series(metric, values, job, instance=f"{name}{i}", shard=name, **labels)
+            return [*(one for i, values in enumerate(up) for one in (
+                        series("up", values, job, instance=f"{name}{i}"),
+                        of_node("ram_info", 1, i, ram_cluster=name),
+                        of_node("ram_shard_slots", slots, i))),
+                    *(of_node("ram_member_up", int(values == "1x5"), 0, ram_role="voter", member=i)
+                      for i, values in enumerate(up[:voters]))]
+        lives, dies, vanishes = "1x5", "1 0x4", "1 stale"
+        a = shard("a", lives, lives, lives)
+        down = {"RamNodeDown": "warning"}
+        self.assert_fires(a + shard("b", lives, lives, lives))
+        self.assert_fires(shard("a", lives) + shard("b", lives))
+        self.assert_fires(a + shard("b", lives, lives, dies), RamNoneMayFail="critical", **down)
+        self.assert_fires(a + shard("b", dies, dies, dies), RamClusterDown="critical", **down)
+        self.assert_fires(a + shard("b", vanishes, vanishes), RamClusterDown="critical")
+        self.assert_fires(a + shard("b", vanishes, slots=0))  # a copy that never split
+        for job in ("ram", "ram-b"):
+            self.assert_fires(a + shard("b", lives, lives, lives, voters=1, job=job),
+                              RamNoneMayFail="critical")
+
+    def test_an_upgrade_that_adds_the_label_shard_raises_nothing(self):
+        self.assert_fires([series("up", "1x5", instance=1), *(
+            series(name, values, instance=1, ram_cluster="a", **shard)
+            for name in ("ram_info", "ram_shard_slots")
+            for values, shard in (("1 1 stale", {}), ("_ _ 1x3", {"shard": "a"})))])
+
+    def test_the_dashboard_adds_up_the_shards(self):
+        dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
+        asked = {panel["title"]: filled_in(panel["targets"][0]["expr"])
+                 for panel in dashboard["panels"]}
+        inputs = [
+            *(series("ram_keys", f"{keys}x5", instance=node, shard=node[0])
+              for node, keys in (("a1", 10), ("a2", 10), ("b1", 7), ("c1", 10))),
+            series("ram_health_code", "1x5", instance="c1", shard="c", code="shard-copy"),
+            *(series("ram_member_up", f"{int(node != 'b3')}x5", instance=node[0], shard=node[0],
+                     member=node, ram_role="voter") for node in "a1 a2 a3 b1 b2 b3".split())]
+        self.assert_results(inputs, asked["Keys"], [{"labels": "{}", "value": 17}])
+        self.assert_results(inputs, asked["Voters that can fail"], [{"labels": "{}", "value": 0}])
 
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
@@ -255,9 +310,7 @@ class Monitoring(unittest.TestCase):
         dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
         for panel in dashboard["panels"]:
             for target in panel["targets"]:
-                expression = target["expr"]
-                for name, value in VARIABLES.items():
-                    expression = expression.replace(name, value)
+                expression = filled_in(target["expr"])
                 self.assertNotIn("$", expression)
                 if "ram_health_code" in expression:  # a healthy node reports none
                     expression = expression.removesuffix(" > 0")

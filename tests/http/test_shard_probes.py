@@ -26,7 +26,7 @@ class Shards(unittest.TestCase):
         nodes.wait_until(lambda: get(port, "/ready")[::2] == ready, f"/ready is {ready}")
         nodes.wait_until(lambda: get(port, "/health")[0] == 200, "it is alive")
         lines = {f'ram_shard_state{{shard="{node.name[0]}",state="{state}"}} 1',
-                 f"ram_shard_slots {slots}"}
+                 f'ram_shard_slots{{shard="{node.name[0]}"}} {slots}'}
         nodes.wait_until(lambda: lines <= set(get(port, "/metrics")[2].splitlines()), lines)
 
     def test_only_a_node_with_slots_is_ready(self):
@@ -41,10 +41,18 @@ class Shards(unittest.TestCase):
         child, = deployment.add_shard("b", parent="a")
         self.expect(child, "copy", 0)
         nodes.wait_until(lambda: verdict_of(child) == ("ok", "shard-copy"), "it has a note")
+        # Its parent's id would raise RamClusterReplaced after the split.
+        self.assertIn('ram_cluster=""', get(port_of(child), "/metrics")[2])
         deployment.split("b")
         self.expect(parent, "serving", 8192)
         self.expect(child, "serving", 8192)
-        self.assertEqual(json.loads(get(port_of(child), "/status.json")[2])["shards"], [
+        metrics = get(port_of(child), "/metrics")[2]
+        self.assertIn(f'ram_cluster="{child.status()["cluster"]}"', metrics)
+        self.assertEqual({line.count('shard="b"') for line in metrics.splitlines()
+                          if not line.startswith("#")}, {1})
+        listed = json.loads(get(port_of(child), "/status.json")[2])["shards"]
+        self.assertEqual([{field: shard[field] for field in "name own first last leader".split()}
+                          for shard in listed], [
             {"name": "a", "own": 0, "first": 0, "last": 8191, "leader": shards.address_of(parent)},
             {"name": "b", "own": 1, "first": 8192, "last": 16383,
              "leader": shards.address_of(child)}])
@@ -55,8 +63,8 @@ class Shards(unittest.TestCase):
         nodes.wait_until(lambda: "shard-unserved" in verdict_of(node)[1], "it is in doubt")
         self.expect(node, "doubt", 0)
         self.assertEqual(verdict_of(node)[0], "down")
-        self.assertIn('ram_health_code{code="shard-unserved",severity="down"} 1\n',
-                      get(port_of(node), "/metrics")[2])
+        self.assertIn('ram_health_code{code="shard-unserved",severity="down",'
+                      f'shard="{node.name[0]}"}} 1\n', get(port_of(node), "/metrics")[2])
         self.assertIn(b"cluster_state:fail", node.ask("CLUSTER", "INFO"))
         self.assertEqual((check(node), check(node, "--allow-full")), (4, 4))
         # Scripts wait for these, and then repair it.
@@ -65,7 +73,7 @@ class Shards(unittest.TestCase):
         self.assertEqual(check(node, "--allow-degraded", "--fail-on", "shard-unserved"), 4)
 
     def follow_the_advice(self, deployment, node):
-        (words,) = re.findall(r"`ram shard ([^`]*)`", node.status()["health_advice"])
+        (words,) = re.findall(r"`ram shard (repair[^`]*)`", node.status()["health_advice"])
         deployment.must(*words.split(), at=node)
         nodes.wait_until(lambda: check(node) == 0, "it is ok")
 
