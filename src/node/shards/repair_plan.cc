@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/reason.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -11,19 +12,29 @@ namespace {
 // More than a shard can have used up since the last version that others know of it.
 constexpr uint64_t kRepairRevisionJump = uint64_t{1} << 40U;
 
+bool has_row_at(const std::vector<ShardRow>& rows, const ShardRow& row) {
+  return std::ranges::any_of(rows, [&row](const ShardRow& other) {
+    return other.name == row.name && other.members == row.members;
+  });
+}
+
 class RepairPlanner {
  public:
   explicit RepairPlanner(const RepairInput& input)
       : input_(input), self_(input.own.table.self), name_(input.own.own.name) {}
 
   Result<RepairStep> next() {
+    if (input_.restore && self_) return RepairStep();
     if (!input_.own.in_doubt) return unless_child_is_dead();
     if (input_.own.listened < kShardListenTime) return RepairStep{.kind = Kind::kListen};
     if (Status foreign = gather(); !foreign.ok()) return foreign;
     for (const ShardRow& row : named_) {
-      if (!has_answered(row) && !was_asked(row)) return RepairStep{Kind::kAsk, row};
+      if (row.members.empty() || has_answered(row) || has_row_at(input_.asked, row)) continue;
+      return RepairStep{Kind::kAsk, row};
     }
-    if (self_ && has_lost_slots() && !self_->is_new_child()) return superseded(name_);
+    if (self_ && has_lost_slots() && !self_->is_new_child()) {
+      return with_reason(Reason::kShardSuperseded, superseded(name_));
+    }
     if (Status missing = check_all_answered(); !missing.ok()) return missing;
     Result<ShardSelf> self = self_ ? kept_self(*self_) : lost_self();
     if (!self.ok()) return self.status();
@@ -33,6 +44,10 @@ class RepairPlanner {
       }
     }
     if (Status rival = check_no_rival(*self); !rival.ok()) return rival;
+    if (!self_ && !input_.has_definitions) return define();
+    if (input_.restore && !has_loaded(self->range)) {
+      return RepairStep{.kind = Kind::kLoad, .slots = self->range};
+    }
     // A new revision of its row voids any grant that is on its way to a child or grandchild.
     for (const ShardReport* other : others_) {
       const std::optional<ShardSelf>& child = other->table.self;
@@ -109,6 +124,9 @@ class RepairPlanner {
       others_.push_back(&other);
       const std::optional<ShardSelf>& self = other.table.self;
       if (!self) continue;
+      if (is_all_lost() && !input_.restore->has_founded(self->deployment)) {
+        return not_all_lost(self->name);
+      }
       if (!deployment_) deployment_ = self->deployment;
       if (self->deployment != deployment_) {
         return Status::invalid("the nodes that answer as shard " + self->name +
@@ -124,7 +142,16 @@ class RepairPlanner {
       if (deployment_ && caller.deployment != deployment_) continue;
       caller.is_waiting ? named_.push_back(caller.row) : add_started(caller.row);
     }
+    // A shard in doubt sends no hint.
+    for (const ShardCall& call : input_.own.calls) {
+      if (call.deployment && (!deployment_ || call.deployment == deployment_)) {
+        named_.push_back(call.row);
+      }
+    }
     if (self_ && self_->split) named_.push_back(child_row(*self_->split));
+    if (input_.restore) {
+      for (const ShardRow& row : input_.restore->survivors) named_.push_back(row);
+    }
     return {};
   }
 
@@ -138,10 +165,12 @@ class RepairPlanner {
     return row.cluster == input_.own.cluster || std::ranges::any_of(others_, is_it);
   }
 
-  bool was_asked(const ShardRow& row) const {
-    return std::ranges::any_of(input_.asked, [&row](const ShardRow& asked) {
-      return asked.name == row.name && asked.members == row.members;
-    });
+  // Its members may be stale, and the shard may run elsewhere. So this holds only for a shard that
+  // is known to have started, which keeps its slots.
+  bool has_lost_data(const ShardRow& row) const {
+    const ShardRow* const newest = find_shard(started_, row.name);
+    if (newest == nullptr || newest->split_id != row.split_id) return false;
+    return newest->members.empty() || has_row_at(input_.empty, *newest);
   }
 
   Status check_all_answered() const {
@@ -149,12 +178,20 @@ class RepairPlanner {
       // Other maps still have the cluster that this one replaces, which is expected to be dead.
       const auto has_called = [&row](const ShardCaller& caller) { return caller.row == row; };
       if (row.name == name_ && std::ranges::none_of(input_.own.callers, has_called)) continue;
-      if (has_answered(row) || is_dead(row.name) || is_void(row)) continue;
-      return Status::unavailable("shard " + row.name +
-                                 " does not answer; start its nodes, or name one with --also if "
-                                 "it has moved. If you are sure that it is not running, add "
-                                 "--without " +
-                                 row.name);
+      if (has_answered(row) || is_void(row) || has_lost_data(row)) continue;
+      if (find_shard(input_.refused, row.name) != nullptr) {
+        return Status::unavailable("shard " + row.name +
+                                   " runs, but refuses this command; use its TLS options, and a "
+                                   "user who may run RAM.SHARD there");
+      }
+      if (is_dead(row.name)) continue;
+      return with_reason(
+          Reason::kShardSilent,
+          Status::unavailable("shard " + row.name +
+                              " does not answer; start its nodes, or name one with --also if it "
+                              "has moved. If you are sure that it is not running, or has lost all "
+                              "its data, add --without " +
+                              row.name));
     }
     return {};
   }
@@ -209,24 +246,50 @@ class RepairPlanner {
     return self.in_state(may_serve ? ShardState::kServing : ShardState::kWaiting);
   }
 
-  Result<ShardSelf> lost_self() const {
+  bool is_all_lost() const { return input_.restore && input_.restore->all_lost; }
+
+  bool has_loaded(SlotRange range) const {
+    return input_.restore->loaded_into == input_.own.cluster && input_.restore->loaded == range;
+  }
+
+  Result<ShardSelf> lost_self() {
+    // A survivor that was passed over with --without must not make this a total loss.
+    if (is_all_lost() && input_.restore->survivors.empty() && !deployment_) {
+      Result<ShardMap> rows = rows_after_total_loss(*input_.restore, name_);
+      if (!rows.ok()) return rows.status();
+      started_ = std::move(*rows);
+      deployment_ = input_.restore->new_deployment();
+    }
     const ShardRow* const known = find_shard(started_, name_);
     if (known == nullptr || !deployment_) {
-      return Status::invalid("no other shard knows shard " + name_ +
-                             "; name a node of one with --also. If there is no other shard, run "
-                             "ram shard init " +
-                             name_);
+      return with_reason(
+          Reason::kNoShardHasData,
+          Status::invalid("no other shard knows shard " + name_ +
+                          "; one may be slow to start, so name one of its nodes with --also. If "
+                          "all shards have lost their data, run ram shard restore --all-lost. If "
+                          "there has never been another shard, run ram shard init " +
+                          name_));
     }
-    if (!input_.accept_loss) {
+    if (!input_.accept_loss && !input_.restore) {
       return Status::invalid("shard " + name_ +
-                             " has lost its data; to serve its slots empty, add --accept-loss, "
-                             "and then restore a backup with ram load FILE ADDRESS --shard " +
-                             name_ + " --users");
+                             " has lost its data; fill it from a backup with ram shard restore "
+                             "FILE ADDRESS, or add --accept-loss to serve its slots empty");
     }
     return ShardSelf{.deployment = deployment_,
                      .name = name_,
                      .range = {known->first, kSlotCount},
                      .split_id = known->split_id};
+  }
+
+  // A dump may have users that were deleted since. So it counts only for a shard that has never
+  // served in this deployment.
+  RepairStep define() const {
+    RepairStep step{.kind = Kind::kDefine};
+    if (is_all_lost() && find_shard(started_, name_)->members.empty()) return step;
+    for (const ShardReport* other : others_) {
+      if (other->table.self) step.sources.push_back(other->own);
+    }
+    return step;
   }
 
   RepairStep repair(ShardSelf self) const {
@@ -263,6 +326,42 @@ class RepairPlanner {
 
 Result<RepairStep> plan_repair(const RepairInput& input) {
   return RepairPlanner(input).next();
+}
+
+Result<std::pair<ShardRequest, ShardRequest>> plan_introduction(const ShardReport& one,
+                                                                const ShardReport& other) {
+  const std::string both = "shards " + one.own.name + " and " + other.own.name;
+  if (one.cluster == other.cluster) {
+    return Status::invalid("that is a node of this shard; name a node of another one");
+  }
+  for (const ShardReport* shard : {&one, &other}) {
+    const std::optional<ShardSelf>& self = shard->table.self;
+    if (self && !self->served(shard->cluster).range.empty()) continue;
+    if (shard->own.name.empty()) return Status::invalid("that cluster is not sharded");
+    return Status::invalid("shard " + shard->own.name +
+                           " serves no slots; ram shard status at one of its nodes says why");
+  }
+  if (one.table.self->deployment != other.table.self->deployment) {
+    return Status::invalid(both + " belong to different deployments; stop the wrong one");
+  }
+  const auto accepts = [](const ShardReport& at, const ShardReport& of) {
+    ShardMap map = at.table.map;
+    merge_row(map, at.own);
+    merge_row(map, of.own);
+    const ShardRow* const merged = find_shard(map, of.own.name);
+    return merged != nullptr && merged->cluster == of.cluster &&
+           !at.table.self->served(at.cluster).range.contains(of.own.first);
+  };
+  if (!accepts(one, other) || !accepts(other, one)) {
+    return Status::invalid(both +
+                           " overlap, or a repair has replaced one of them; save the keys of the "
+                           "older one with ram dump --stale, and stop it");
+  }
+  const auto tell = [](const ShardReport& at, const ShardReport& of) {
+    return ShardRequest{.cluster = at.cluster,
+                        .change = {.expected = at.table.self_revision, .rows = {of.own}}};
+  };
+  return std::pair(tell(one, other), tell(other, one));
 }
 
 }  // namespace ram::node

@@ -6,14 +6,17 @@
 // calls again. After any failed request it starts over with a new report. All requests are
 // conditional, so a repair may be killed, repeated, or run twice at once.
 //
-// A pure function.
+// Pure functions.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/shard_admin.h"
+#include "node/shards/restore_plan.h"
 #include "ram/status.h"
 
 namespace ram::node {
@@ -28,6 +31,11 @@ struct RepairInput {
   std::vector<ClusterId> fenced;
   // Read before the answers. It orders this repair after those that no answer remembers.
   WallMs time{};
+  // Of `asked`, those whose leader has not answered, but:
+  std::vector<ShardRow> empty;    // all members have, with has_no_data()
+  std::vector<ShardRow> refused;  // a node has refused the login, the command or TLS
+  bool has_definitions = false;
+  std::optional<Restore> restore;  // implies `accept_loss`
 };
 
 struct RepairStep {
@@ -37,13 +45,32 @@ struct RepairStep {
     kAsk,     // add `shard` to `asked`, and the report of its leader, if any, to `answers`
     kFence,   // send `request` to the leader of `shard`, and add `request.cluster` to `fenced`
     kSend,    // send `request` to the own leader, and start over
+    // Only for a shard without `self`. Each of their writes must expect that it is still absent.
+    // Make its definitions equal to what all `sources` have alike, also by deleting. Without
+    // sources, take those of the dump. Then set `has_definitions`.
+    kDefine,
+    // Load the dump's keys of `slots`, set `loaded_into` and `loaded` in the Restore, and start
+    // over.
+    kLoad,
   };
   Kind kind = Kind::kDone;
   ShardRow shard;
   ShardRequest request;
+  ShardMap sources;
+  SlotRange slots;
 };
 
 // An error tells the operator what to do first. kUnavailable: a shard has not answered.
 Result<RepairStep> plan_repair(const RepairInput& input);
+
+// Whether `node` is the report of a node of `shard` without data.
+inline bool has_no_data(const ShardReport& node, const std::string& shard) {
+  return node.has_no_data && node.own.name == shard;
+}
+
+// `ram shard repair --also` outside doubt. Returns the requests for the leaders of `one` and of
+// `other` that give each the row of the other.
+Result<std::pair<ShardRequest, ShardRequest>> plan_introduction(const ShardReport& one,
+                                                                const ShardReport& other);
 
 }  // namespace ram::node

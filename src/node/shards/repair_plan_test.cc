@@ -2,8 +2,13 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
+
+#include "base/reason.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -22,7 +27,7 @@ class RepairPlan : public ::testing::Test {
                     id,
                     {Revision(10 + range.first), LogIndex(1)},
                     {},
-                    {},
+                    {{.id = NodeId(1), .address = name + ":7000"}},
                     range.end},
             .listened = kShardListenTime};
   }
@@ -34,15 +39,70 @@ class RepairPlan : public ::testing::Test {
     return report;
   }
 
+  static ShardReport emptied(const ShardReport& report) {
+    const ClusterId id{9, report.own.first};
+    return {.cluster = id,
+            .in_doubt = true,
+            .own = {.name = report.own.name, .cluster = id, .members = report.own.members},
+            .listened = kShardListenTime};
+  }
+
+  // The own report after the last step.
+  static ShardReport repaired(const RepairInput& input, const std::vector<ShardReport>& running) {
+    const SetShard change = plan(input, running)->request.change;
+    const ShardSelf self = change.self.value_or(ShardSelf());
+    ShardReport report = input.own;
+    report.in_doubt = false;
+    report.table = {self, Revision(1), change.rows};
+    std::erase_if(report.table.map, [&](const ShardRow& row) { return row.name == self.name; });
+    report.own.first = self.range.first;
+    report.own.end = self.range.end;
+    report.own.split_id = self.split_id;
+    report.own.epoch = self.epoch;
+    return report;
+  }
+
+  void finish_splits() {
+    a_ = shard("a", {0, 100}, "");
+    a_.table.map = {b_.own, c_.own};
+    b_.table.map = {a_.own, c_.own};
+    c_.table.map = {a_.own, b_.own};
+  }
+
+  Restore restore_of_all() const {
+    return {.all_lost = true, .dumped = {a_.own, b_.own, c_.own}, .file = 77, .random = 5};
+  }
+
+  static RepairInput loaded(const ShardReport& own, Restore restore, SlotRange slots) {
+    restore.loaded_into = own.cluster;
+    restore.loaded = slots;
+    return {.own = own, .restore = restore};
+  }
+
+  static std::string next_shard(Restore restore, const std::vector<ShardReport>& leaders,
+                                const std::vector<std::string>& filled = {}) {
+    const Result<std::optional<size_t>> next = next_to_restore(restore, leaders, filled);
+    if (!next.ok()) return next.status().message().substr(0, next.status().message().find(';'));
+    const std::optional<size_t> index = *next;
+    return index ? leaders[*index].own.name : "done";
+  }
+
   void take_slots_back() { a_.table.self->epoch = a_.own.epoch = 50; }
 
   void grant_b() {
     a_.table.self->state = ShardState::kGranted;
     a_.table.self->split = ShardSplit{"b", b_.own.first, b_.cluster};
+    const MemberDescription founder{.name = "b1", .address = "b:7000"};
+    a_.table.self->split->founders = {{NodeId(1), encode_description(founder)}};
   }
 
-  // Returns the first step that asks nobody. Only `running` answer.
+  // Returns the first step that neither asks nor defines. Only `running` answer.
   static Result<RepairStep> plan(RepairInput input, const std::vector<ShardReport>& running) {
+    input.has_definitions = true;
+    return next_step(std::move(input), running);
+  }
+
+  static Result<RepairStep> next_step(RepairInput input, const std::vector<ShardReport>& running) {
     while (true) {
       Result<RepairStep> step = plan_repair(input);
       if (!step.ok() || step->kind != Kind::kAsk) return step;
@@ -57,6 +117,9 @@ class RepairPlan : public ::testing::Test {
     const Result<RepairStep> step = plan(input, running);
     if (!step.ok()) return step.status().message().substr(0, step.status().message().find(';'));
     if (step->kind == Kind::kFence) return "fence " + step->shard.name;
+    if (step->kind == Kind::kLoad) {
+      return "load " + std::to_string(step->slots.first) + " " + std::to_string(step->slots.end);
+    }
     if (step->kind != Kind::kSend) return step->kind == Kind::kDone ? "done" : "listen";
     const ShardSelf& self = *step->request.change.self;
     return std::string(shard_state_name(self.state)) + " " + std::to_string(self.range.first) +
@@ -180,6 +243,148 @@ TEST_F(RepairPlan, AnEmptyClusterTakesTheRangeOfItsName) {
   EXPECT_EQ(outcome(input, {a_, b_}), "another cluster serves slot 100 as shard b");
   a_.table.self->deployment = {8, 8};
   EXPECT_EQ(outcome(input, {a_}), "the nodes that answer as shard a belong to another deployment");
+}
+
+TEST_F(RepairPlan, AStartedShardAnswersByHavingNoData) {
+  finish_splits();
+  RepairInput input{.own = emptied(a_), .accept_loss = true, .answers = {c_}};
+  EXPECT_EQ(reason_of(plan(input, {}).status()), Reason::kShardSilent);
+  input.empty = {b_.own};
+  EXPECT_EQ(outcome(input, {}), "serving 0 100");
+  // Another map says that it has moved.
+  ++b_.own.version.applied.value;
+  b_.own.members.front().address = "elsewhere:7000";
+  input.own.callers = {{{7, 7}, b_.own}};
+  EXPECT_EQ(outcome(input, {}), "shard b does not answer");
+}
+
+TEST_F(RepairPlan, EmptyFoundersDoNotProveThatAGrantedChildIsDead) {
+  grant_b();
+  EXPECT_EQ(outcome({.own = recovered(a_), .empty = {b_.own}}, {}), "shard b does not answer");
+}
+
+TEST_F(RepairPlan, ARefusalProvesThatTheShardRuns) {
+  finish_splits();
+  RepairInput input{.own = emptied(b_), .accept_loss = true, .answers = {c_}, .refused = {a_.own}};
+  EXPECT_EQ(plan(input, {}).status().message().find("--without"), std::string::npos);
+  input.without = {"a"};
+  EXPECT_EQ(outcome(input, {}), "shard a runs, but refuses this command");
+}
+
+TEST_F(RepairPlan, AsksAShardInDoubtThatHasCalled) {
+  a_.calls = {{{8, 8}, shard("foreign", {50, 60}, "").own}, {{}, c_.own}};
+  EXPECT_EQ(outcome({recovered(a_)}, {}), "serving 0 16384");
+  a_.calls.push_back({{7, 7}, recovered(b_).own, ShardState::kDoubt});
+  EXPECT_EQ(outcome({recovered(a_)}, {}), "shard b does not answer");
+  EXPECT_EQ(outcome({recovered(a_)}, {recovered(b_)}), "serving 0 100");
+}
+
+TEST_F(RepairPlan, IntroducesOnlyShardsThatServeSeparateSlots) {
+  EXPECT_FALSE(plan_introduction(a_, b_).ok());
+  EXPECT_FALSE(plan_introduction(b_, a_).ok());
+  grant_b();
+  EXPECT_TRUE(plan_introduction(a_, b_).ok());
+  finish_splits();
+  const auto requests = plan_introduction(a_, c_);
+  ASSERT_TRUE(requests.ok());
+  EXPECT_EQ(requests->first.cluster, a_.cluster);
+  EXPECT_EQ(requests->first.change, (SetShard{.expected = Revision(5), .rows = {c_.own}}));
+  EXPECT_EQ(requests->second.change.rows, ShardMap{a_.own});
+  for (const ShardReport& other : {a_, recovered(b_), emptied(b_), ShardReport()}) {
+    EXPECT_EQ(plan_introduction(a_, other).status().code(), Code::kInvalid);
+  }
+  b_.table.self->deployment = {8, 8};
+  EXPECT_FALSE(plan_introduction(a_, b_).ok());
+  // A repair has given its name to another cluster.
+  a_.table.map.back().cluster = {9, 9};
+  a_.table.map.back().epoch = 50;
+  EXPECT_FALSE(plan_introduction(a_, c_).ok());
+}
+
+using RestorePlan = RepairPlan;
+
+TEST_F(RestorePlan, ALostShardTakesItsDefinitionsFromTheSurvivors) {
+  finish_splits();
+  const Restore restore{.survivors = {a_.own}};
+  const Result<RepairStep> step = next_step({.own = emptied(b_), .restore = restore}, {a_, c_});
+  ASSERT_EQ(step->kind, Kind::kDefine);
+  EXPECT_EQ(step->sources, (ShardMap{a_.own, c_.own}));
+}
+
+TEST_F(RestorePlan, LoadsAgainIntoAnotherClusterOrRange) {
+  finish_splits();
+  RepairInput input = loaded(emptied(b_), {.survivors = {a_.own}}, {100, 200});
+  EXPECT_EQ(outcome(input, {a_, c_}), "serving 100 200");
+  EXPECT_EQ(outcome(loaded(emptied(b_), {.survivors = {a_.own}}, {100, 150}), {a_, c_}),
+            "load 100 200");
+  ++input.own.cluster.high;
+  EXPECT_EQ(outcome(input, {a_, c_}), "load 100 200");
+  input.own = recovered(b_);
+  EXPECT_EQ(outcome(input, {a_, c_}), "done");
+}
+
+TEST_F(RestorePlan, FillsOnlyEmptyShardsInSlotOrder) {
+  finish_splits();
+  EXPECT_EQ(next_shard({}, {a_, b_, c_}), "done");
+  EXPECT_EQ(next_shard({}, {c_, emptied(b_), emptied(a_)}), "a");
+  EXPECT_EQ(next_shard({}, {c_, emptied(b_), emptied(a_)}, {"a"}), "b");
+  EXPECT_EQ(next_shard({}, {c_, b_, emptied(a_)}, {"a"}),
+            "shard a has keys that are not from this dump, and was left alone");
+  EXPECT_EQ(next_shard({}, {a_, c_}), "shard b has no leader");
+  EXPECT_EQ(next_shard({}, {a_, b_, recovered(c_)}), "shard c is in doubt, and keeps its data");
+}
+
+TEST_F(RestorePlan, SilenceIsNoTotalLoss) {
+  finish_splits();
+  Restore restore;
+  EXPECT_EQ(reason_of(next_to_restore(restore, {emptied(a_)}, {}).status()),
+            Reason::kNoShardHasData);
+  restore = restore_of_all();
+  EXPECT_EQ(next_shard(restore, {emptied(a_)}), "a");
+  EXPECT_EQ(reason_of(next_to_restore(restore, {emptied(a_), c_}, {}).status()),
+            Reason::kNotAllLost);
+  RepairInput input{.own = emptied(a_), .restore = restore_of_all()};
+  input.own.callers = {{{7, 7}, b_.own}};
+  EXPECT_EQ(outcome(input, {}), "shard b does not answer");
+  EXPECT_EQ(reason_of(plan(input, {b_}).status()), Reason::kNotAllLost);
+  input.empty = {b_.own};
+  EXPECT_EQ(outcome(input, {}), "load 0 100");
+  input.own.listened /= 2;
+  EXPECT_EQ(outcome(input, {}), "listen");
+}
+
+TEST_F(RestorePlan, AllLostNeedsTheFirstShardOfAWholeDump) {
+  finish_splits();
+  Restore restore = restore_of_all();
+  EXPECT_EQ(outcome({.own = emptied(b_), .restore = restore}, {}), "this is a node of shard b");
+  restore.dumped = {a_.own, c_.own};
+  EXPECT_EQ(outcome({.own = emptied(a_), .restore = restore}, {}),
+            "no shard of the dump begins at slot 100");
+  restore.dumped = {};
+  EXPECT_EQ(outcome({.own = emptied(a_), .restore = restore}, {}), "load 0 16384");
+}
+
+TEST_F(RestorePlan, AfterATotalLossRowsWithoutMembersKeepTheRanges) {
+  finish_splits();
+  Restore restore = restore_of_all();
+  const ShardReport first = repaired(loaded(emptied(a_), restore, {0, 100}), {});
+  ASSERT_EQ(first.table.map.size(), 2U);
+  EXPECT_TRUE(first.table.map[0].members.empty());
+  EXPECT_NE(first.table.map[0].split_id, first.table.map[1].split_id);
+
+  // Another run resumes, but not one with another file.
+  ++restore.random;
+  EXPECT_EQ(next_shard({.all_lost = true, .file = 78}, {first, emptied(b_)}),
+            "shard a has its data, so not all is lost");
+  ASSERT_TRUE(next_to_restore(restore, {first, emptied(b_)}, {}).ok());
+  const RepairInput input = loaded(emptied(b_), restore, {100, 200});
+  ASSERT_EQ(outcome(input, {first}), "serving 100 200");
+  EXPECT_EQ(next_step(input, {first})->sources, ShardMap());
+
+  // Once it has served, the dump's users are out of date.
+  ShardReport informed = first;
+  merge_row(informed.table.map, repaired(input, {first}).own);
+  EXPECT_EQ(next_step(input, {informed})->sources, ShardMap{first.own});
 }
 
 }  // namespace
