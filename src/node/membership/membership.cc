@@ -368,6 +368,13 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
                             const JoinAnswer& answer) {
   if (heading.destination != node_.id() || !heading.cluster) return;
   if (node_.has_replica() && heading.cluster != node_.cluster()) return;
+  // This may be the parent's late answer to a copy. Before `ram shard init`, or after a loss of its
+  // data, the parent would admit this node as one of its own.
+  if (answer.kind == JoinAnswer::Kind::kAsk && !node_.options().split_from.empty() &&
+      !node_.has_replica() && !node_.is_copy() &&
+      std::ranges::count(founding_.members_seen(now), from.address) == 0) {
+    return;
+  }
   if (answer.reason == kAcceptsNonVoting) accepts_non_voting_ = heading.cluster;
   if ((answer.kind == JoinAnswer::Kind::kWait || answer.kind == JoinAnswer::Kind::kFetch) &&
       !may_join(heading.cluster)) {
