@@ -208,7 +208,8 @@ std::string Deployment::unsettled(const Place& place) const {
     const Place* const leads = leader(other);
     if (row == nullptr || leads == nullptr || row->leader != leads->member() ||
         row->cluster != leads->core().cluster() || row->first != swarm_.shards[other].range.first ||
-        row->members.size() != swarm_.shards[other].nodes) {
+        row->members.size() != swarm_.shards[other].nodes ||
+        std::ranges::count(row->members, leads->address(), &ShardMember::address) == 0) {
       return " has no current row of shard " + swarm_.shards[other].name;
     }
   }

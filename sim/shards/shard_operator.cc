@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/reason.h"
 #include "sim/mutants/injected.h"
 
 namespace ram::sim {
@@ -144,7 +145,9 @@ void ShardOperator::repair_later(size_t shard) {
     report(shard, [this, shard](const ShardReport* own) {
       if (own == nullptr) return repair_later(shard);
       const WallMs time{world_.now().time_since_epoch() / milliseconds(1)};
-      const node::RepairInput input{.own = *own, .accept_loss = true, .time = time};
+      // There are no users yet.
+      const node::RepairInput input{
+          .own = *own, .accept_loss = true, .time = time, .has_definitions = true};
       gather(shard, std::make_shared<node::RepairInput>(input), 0);
     });
   });
@@ -172,8 +175,7 @@ void ShardOperator::plan(size_t shard, const Repair& repair) {
   if (!next.ok()) last_refusal_ = next.status().message();
   const Deployment::Cluster* const cluster = deployment_.newest(shard);
   if (!next.ok() && restart_ && cluster != nullptr && cluster->id == repair->own.cluster &&
-      last_refusal_.find("slots of shard " + swarm_.shards[shard].name + " back") !=
-          std::string::npos) {
+      reason_of(next.status()) == Reason::kShardSuperseded) {
     restart_(shard);
   }
   if (!next.ok() || next->kind == Next::kDone || next->kind == Next::kListen) {

@@ -27,7 +27,7 @@ class ShardOperator {
 
   void start();
   void repeat_old_requests();
-  // No repair begins while a shard waits for `ram recover`.
+  // No repair begins while a shard waits for `ram recover`, or for another operator.
   void hold_repairs(bool holds) { holds_repairs_ = holds; }
   // Repairs go on without this shard, even if it runs.
   void declare_dead(std::optional<size_t> shard) { declared_dead_ = shard; }
@@ -35,16 +35,17 @@ class ShardOperator {
   void on_superseded(std::function<void(size_t shard)> restart) { restart_ = std::move(restart); }
   const std::string& last_refusal() const { return last_refusal_; }
 
- private:
   // Each is called exactly once. Null and false stand for any failure.
   using OnReport = std::function<void(const ShardReport* report)>;
   using OnDone = std::function<void(bool ok)>;
+  void report(size_t shard, const OnReport& then);
+  void send(size_t shard, const ShardRequest& request, const OnDone& done);
+
+ private:
   using Call = std::function<void(node::NodeCore&, Instant now, node::FenceDone)>;
   using Repair = std::shared_ptr<node::RepairInput>;
 
   void call(Place* place, const Call& begin, const OnDone& done);
-  void report(size_t shard, const OnReport& then);
-  void send(size_t shard, const ShardRequest& request, const OnDone& done);
 
   bool is_due(size_t shard) const;
   void create_later(size_t shard);

@@ -7,6 +7,7 @@
 #include "sim/checkers/false_alarms.h"
 #include "sim/disk_faults.h"
 #include "sim/shards/shard_disasters.h"
+#include "sim/shards/shard_rescue.h"
 
 namespace ram::sim {
 
@@ -39,9 +40,18 @@ std::vector<ShardLayout> draw_shards(Random& random, size_t nodes, bool has_disa
   return shards;
 }
 
+bool plays_disaster(const World& world) {
+  return world.stream("shards").one_in(3);
+}
+
+bool plays_rescue(const World& world) {
+  return world.stream("rescue").one_in(4);
+}
+
 Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
   Random random = world.stream("shards");
-  const bool has_disaster = random.one_in(3);
+  // The first draw is that of plays_disaster().
+  const bool has_disaster = random.one_in(3) || plays_rescue(world);
   const std::vector<ShardLayout> shards = draw_shards(random, options.nodes, has_disaster);
   Swarm swarm = draw_swarm(world, shards.back().first_place + shards.back().nodes, options.length);
   swarm.shards = shards;
@@ -55,7 +65,9 @@ Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
   swarm.think_max /= 4;
   swarm.losses = has_disaster;
   if (swarm.losses) swarm.operations = false;
-  if (random.one_in(16)) swarm.memory_bytes_max = random.between(1'000, 4'000);
+  if (random.one_in(16) && !plays_rescue(world)) {
+    swarm.memory_bytes_max = random.between(1'000, 4'000);
+  }
   if (options.disks) draw_disks(world, swarm);
   for (size_t place = 0; options.disks && place < swarm.places(); ++place)
     swarm.disks.insert(place);
@@ -102,8 +114,13 @@ class ShardRun {
   RunResult go() {
     world_.line(describe(swarm_));
     start();
-    if (swarm_.losses) disasters_.play();
+    if (plays_disaster(world_)) disasters_.play();
     run_until([this] { return has_split_twice(); }, swarm_.length / 3);
+    if (plays_rescue(world_)) {
+      calm();
+      settle();
+      rescue_.play();
+    }
     world_.line("HEAL");
     faults_.stop();
     strikes_.unmute_all();
@@ -134,6 +151,12 @@ class ShardRun {
     clients_.start();
     faults_.start();
     disk_faults_.start();
+  }
+
+  void calm() {
+    faults_.hold(true);
+    faults_.calm();
+    strikes_.unmute_all();
   }
 
   void look(Place& place) {
@@ -233,6 +256,7 @@ class ShardRun {
     counters.final_outages = has_lost_power_ ? 1 : 0;
     deployment_.count(counters);
     disasters_.count(counters);
+    rescue_.count(counters);
     disk_faults_.count(counters);
   }
 
@@ -251,6 +275,7 @@ class ShardRun {
   ClusterClients clients_;
   ShardOperator admin_;
   ShardDisasters disasters_{scene_, faults_, deployment_, strikes_, admin_, clients_};
+  ShardRescue rescue_{scene_, faults_, deployment_, admin_, clients_, [this] { calm(); }};
   size_t child_ = 1;  // of the latest split
   bool has_lost_power_ = false;
 };
