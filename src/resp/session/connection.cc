@@ -22,6 +22,8 @@ constexpr size_t kUnauthenticatedUnparsedMax = 16'384;
 constexpr size_t kUnauthenticatedUnreadMax = 16'384;
 // Behind a blocked command. The end of the input is seen only when all before it has been read.
 constexpr size_t kBlockedUnparsedMax = size_t{16} << 20;
+// A fast sender could otherwise double the input many times before the parser has seen any of it.
+constexpr size_t kUnparsedInTurnMax = size_t{1} << 20;
 
 }  // namespace
 
@@ -59,7 +61,7 @@ void Connection::reset() {
   client_.reads = front_.options().reads;
   client_.transaction.reset();
   client_.replies_off = client_.skip_next_reply = false;
-  client_.no_evict = client_.no_touch = client_.allows_cross_slot = false;
+  client_.no_evict = client_.no_touch = client_.allows_cross_slot = client_.is_restoring = false;
   front_.channels().forget(*this);
   front_.tracking().end(*this);
   front_.watchers().forget(*this);
@@ -75,6 +77,9 @@ void Connection::filled(size_t bytes) {
   client_.active_at = front_.arrival();
   front_.stats().input_bytes += bytes;
   ++front_.stats().socket_reads;
+  if (pipeline_.unparsed_bytes() >= kUnparsedInTurnMax && !std::exchange(paused_, true)) {
+    wire_.pause();  // until update_reading()
+  }
   front_.mark(*this);
 }
 
