@@ -17,6 +17,9 @@ namespace ram::resp {
 
 class AbsentKeys;
 
+inline constexpr std::string_view kRestoreIsOver =
+    "ERR this shard has been initialized or repaired meanwhile, so the restore must stop";
+
 struct Client : SubscriberState {
   std::string address;        // of the client
   std::string local_address;  // that it connected to
@@ -40,6 +43,7 @@ struct Client : SubscriberState {
   bool no_evict = false;
   bool no_touch = false;
   bool allows_cross_slot = false;    // a request may have keys of several slots of this shard
+  bool is_restoring = false;         // it fills a shard that has no slots (RAM.SHARD RESTORE)
   bool is_monitor = false;           // kept by Monitors
   std::unique_ptr<DumpStream> dump;  // the running dump, if any
 
