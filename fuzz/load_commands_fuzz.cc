@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/saved_text.h"
+#include "cli/client/reply_reader.h"
 #include "cli/load/dumped_shards.h"
 #include "cli/load/load_acl_check.h"
 #include "cli/load/load_commands.h"
@@ -18,9 +19,10 @@
 #include "cli/load/load_manifest.h"
 #include "cli/load/load_redis.h"
 #include "cli/load/load_survey.h"
-#include "cli/client/reply_reader.h"
 #include "cli/serve/dump_bootstrap.h"
 #include "resp/protocol/dump_format.h"
+#include "resp/protocol/dump_part.h"
+#include "resp/protocol/shard_messages.h"
 
 namespace {
 
@@ -127,6 +129,10 @@ std::string replies_in(const std::string& bytes, size_t piece) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  // What a shard says before a load or a dump.
+  const std::string_view reply(reinterpret_cast<const char*>(data), size);
+  (void)ram::resp::decode_shard_report(reply);
+  (void)ram::resp::decode_dump_part(reply);
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   const Read whole = read(bytes, std::max<size_t>(size, 1));
   if (!(read(bytes, 1) == whole)) std::abort();

@@ -346,7 +346,8 @@ process runs. `INFO` also has the other fields that Redis clients look for.
 ## Only in /metrics
 
 In rules, select by `ram_cluster` and `ram_role`. They repeat `cluster` and `role`, which Prometheus
-renames if the scrape target has labels of the same names.
+renames if the scrape target has labels of the same names. On a node of a shard, every series also
+has the label `shard`.
 
 | name | type | labels | meaning |
 |---|---|---|---|
