@@ -237,8 +237,9 @@ void ShardContacts::report_shard(Instant now, const ShardRow& row, NodeStatus& s
     add_health_reason(status, HealthCode::kShardDiffers,
                       "the users, functions or settings of shard " + row.name +
                           " differ from those of this shard",
-                      "`ram shard status` names them, and `ram shard sync " + log_.own_row().name +
-                          "` gives all shards those of this one");
+                      "`ram shard status` names them; repeat the last change with `ram shard "
+                      "each`. Only if this shard has missed no change, run `ram shard sync " +
+                          log_.own_row().name + "`");
   }
   status.other_shards.push_back(std::move(shard));
 }
