@@ -1,6 +1,7 @@
 """The commands that treat shards as one deployment: each, sync, restore, and repair."""
 
 import hashlib
+import shutil
 import subprocess
 import unittest
 
@@ -29,13 +30,13 @@ class Case(unittest.TestCase):
         self.dump = self.deployment.directory / "backup.ram"
         return self.deployment.start(*names).all if names else None
 
-    def ram(self, *words, code=0, text=""):
+    def ram(self, *words, code=0, text="", **environment):
         """Nodes stand for their addresses. Returns all output."""
         done = subprocess.run(
             [nodes.BINARY, *(address_of(word) if isinstance(word, nodes.Node) else str(word)
                              for word in words)],
             input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env=nodes.ENVIRONMENT, timeout=3 * nodes.PATIENCE, check=False)
+            env=nodes.ENVIRONMENT | environment, timeout=3 * nodes.PATIENCE, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
@@ -55,6 +56,7 @@ class Case(unittest.TestCase):
     def lose(self, *lost):
         for node in lost:
             node.kill()
+            shutil.rmtree(self.deployment.directory / node.name, ignore_errors=True)
         for node in lost:
             nodes.wait_until(node.start().status, f"{node.name} listens")
 
@@ -128,7 +130,7 @@ class Definitions(Case):
         for words in (("admin", "on", ">secret", "~*", "+@all"), ("app", "on", ">app"), ("kept",)):
             self.ram("shard", "each", *default, a, "--", "ACL", "SETUSER", *words)
         self.ram("dump", a, "-o", self.dump, *default)
-        a.ask("ACL", "DELUSER", "app")  # a revocation that has not reached c
+        self.ram("shard", "status", a, "--user", "admin", *admin, RAM_PASSWORD_FILE=files["node"])
         for node in (a, c):
             node.ask("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1))
             node.ask("CONFIG", "SET", "notify-keyspace-events", "KA")
@@ -143,7 +145,12 @@ class Definitions(Case):
         repair += ("--user", "admin")
         self.assertIn("another line of --password-file", self.ram(*repair, *admin, code=1))
         self.assertIn("differ in user default", self.ram(*repair, *both, code=1))
-        c.ask("ACL", "SETUSER", "default", "-@all")
+        login = ("--user", "admin", *both)
+        self.assertIn("not confirmed: b;", self.ram("shard", "sync", "a", a, *login, code=1))
+        self.lose(b)
+        with a.connect() as client:
+            client.call("AUTH", "admin", "secret")
+            client.call("ACL", "DELUSER", "app")  # a revocation that has not reached c
         self.assertIn("user app differs", self.ram(*repair, *both))
         self.assertIn("were skipped", self.ram("load", "--users", "--shard", "b", self.dump, b,
                                                "--user", "admin", *admin))
@@ -216,16 +223,23 @@ class Restores(Case):
         self.assertIn("nothing was restored", self.ram("shard", "restore", other, a, code=2))
 
     def test_a_lost_parent_is_repaired_although_its_child_is_lost_too(self):
-        a, b = self.deploy("a", "b")
-        [c] = self.deployment.add_shard("c", parent="b")
-        self.deployment.split("c")
-        self.deployment.wait_ok()
+        self.deploy(durable=True)
+        file = self.deployment.directory / "password"
+        file.write_text("secret")
+        login = ("--password-file", file)
+        a, b, c = (self.deployment.add_shard(name, parent, login, password="secret")[0]
+                   for name, parent in (("a", None), ("b", "a"), ("c", "b")))
+        self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
+        self.ram("shard", "split", "c", b, "--nodes", 1, *login)
+        self.ram("shard", "each", *login, a, "--", "ACL", "SETUSER", "admin", "on", ">secret",
+                 "+@all")
+        login += ("--user", "admin")
         self.lose(a, b)
         nodes.wait_until(lambda: "repair or restore that first" in self.ram(
-            "shard", "status", c, code=1), "status says what b waits for")
+            "shard", "status", c, *login, code=1), "status says what b waits for")
         for node in (a, b):
-            self.ram("shard", "repair", "--accept-loss", node)
-        self.ram("shard", "status", c)
+            self.ram("shard", "repair", "--accept-loss", node, *login)
+        self.ram("shard", "status", c, *login)
 
 
 class Contacts(Case):

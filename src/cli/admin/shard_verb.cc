@@ -27,7 +27,8 @@ struct ShardCommandLine {
   std::map<std::string, std::string> timeouts = {
       {"init", "1h"},    {"split", "1h"}, {"status", "5s"}, {"repair", "1m"},
       {"restore", "1h"}, {"each", "1m"},  {"sync", "1m"},   {"slots", "1m"}};
-  CredentialFlags credentials;
+  // By subcommand, because CLI11 also applies the environment to those that were not chosen.
+  std::map<std::string, CredentialFlags> credentials;
 };
 
 std::string check_shard_name(const std::string& word) {
@@ -81,7 +82,7 @@ int run_shard_command(const CLI::App& shard, ShardCommandLine& line) {
   const std::string& command = chosen.get_name();
   Status parsed = complete_shard_arguments(command, line);
   if (parsed.ok() && command == "each") parsed = read_each_command(chosen, line);
-  const Result<Credentials> credentials = parsed.ok() ? line.credentials.read() : parsed;
+  const Result<Credentials> credentials = parsed.ok() ? line.credentials[command].read() : parsed;
   if (!credentials.ok()) return fail("shard " + command, credentials.status());
   // A subcommand that tries again must not spend all its time on one silent shard.
   using std::chrono::milliseconds;
@@ -196,7 +197,7 @@ Verb add_shard(CLI::App& ram) {
     one->add_option("--timeout", line->timeouts[one->get_name()], "How long to keep trying")
         ->type_name("DURATION")
         ->capture_default_str();
-    add_credentials(*one, line->credentials);
+    add_credentials(*one, line->credentials[one->get_name()]);
   }
   return {app, [app, line] { return run_shard_command(*app, *line); }};
 }

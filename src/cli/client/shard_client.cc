@@ -68,19 +68,23 @@ Result<RespClient> ShardClient::connect(const std::string& address) const {
   const Status refused = client->log_in(credentials_);
   if (refused.ok()) return client;
   const Status why = classify_shard_error(*client, refused);
-  if (reason_of(why) != Reason::kWrongPassword || credentials_.user.empty() ||
+  // A node with a disk answers LOADING while it is in no cluster.
+  const bool is_loading = reason_of(why) == Reason::kLoading;
+  if ((!is_loading && reason_of(why) != Reason::kWrongPassword) || credentials_.user.empty() ||
       credentials_.user == access::kDefaultUser) {
     return why;
   }
-  if (client->log_in({.passwords = credentials_.passwords}).ok()) {
-    const Result<ShardReport> report = report_of(*client);
-    const bool has_no_data =
-        report.ok() && !report->table.self && (!report->cluster || !report->own.name.empty());
-    return has_no_data ? std::move(client) : why;
+  if (!client->log_in({.passwords = credentials_.passwords}).ok()) {
+    if (is_loading) return why;
+    return reworded(why, why.message() +
+                             " If that shard has lost its data, it knows only the user default; "
+                             "add that password as another line of --password-file");
   }
-  return reworded(why, why.message() +
-                           " If that shard has lost its data, it knows only the user default; add "
-                           "that password as another line of --password-file");
+  const Result<ShardReport> report = report_of(*client);
+  if (!report.ok()) return report.status().code() == Code::kInvalid ? why : report.status();
+  const bool is_unsharded = report->cluster && report->own.name.empty();
+  const bool has_no_data = is_loading ? report->has_no_data : !report->table.self && !is_unsharded;
+  return has_no_data ? std::move(client) : why;
 }
 
 Result<ShardReport> ShardClient::ask_node(const std::string& address) const {

@@ -63,6 +63,7 @@ bool has_rights_unseen(const CachedUser& cached) {
 // Whether a node without data would run the command, and it does more than report status. A stale
 // read could find data that arrived just after its user was looked up.
 bool needs_known_rights(const Command& command, Reads reads) {
+  if (command.name == "ram.shard|report") return false;  // a repair must hear that it has no data
   return command.has(kAdmin) || (reads == Reads::kStale && !command.has(kLoading));
 }
 
