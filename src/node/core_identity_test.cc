@@ -504,6 +504,31 @@ TEST_F(IdentityNames, TwoNodesTradeNamesAndKeepTheirIds) {
   EXPECT_EQ(status(0).name, "n1");
 }
 
+// The parameter is the machine that stops first.
+class IdentityOfOneName : public Machines, public ::testing::WithParamInterface<size_t> {};
+INSTANTIATE_TEST_SUITE_P(Either, IdentityOfOneName, ::testing::Values(size_t{0}, size_t{1}));
+
+TEST_P(IdentityOfOneName, AnEvictionMeansTheMemberThatHasBeenSilentForLonger) {
+  const List five = {"n0:1", "n1:1", "n2:1", "n3:1", "n4:1"};
+  for (size_t at = 0; at < 5; ++at) start(at, five);
+  ASSERT_TRUE(three_serve() && serves(3) && serves(4));
+  start(0, five, named("n1"));
+  ASSERT_TRUE(gets(2, HealthCode::kSameName) && serves(0));
+  const size_t gone = GetParam();
+  const uint64_t stays = status(1 - gone).id;
+  for (const size_t at : {gone, 1 - gone}) {
+    kill(at);
+    village.run(2s);
+  }
+  const size_t leader = village.leader();
+  ASSERT_LT(leader, 5U);
+  village.core(leader).operate(village.now(), AdminKind::kEvict, "n1", village.now() + 5s,
+                               [](const Status& status) { EXPECT_TRUE(status.ok()); });
+  ASSERT_TRUE(soon([&] { return names(leader).size() == 4; }));
+  village.run(1s);
+  EXPECT_EQ(village.member(leader, 1).id, stays);
+}
+
 TEST_F(IdentityNames, ANodeResumesIfOnlyItsManifestHasTheNewName) {
   ASSERT_TRUE(founds_three());
   kill(0);

@@ -23,17 +23,23 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
     return false;
   }
   const bool anybody = kind != AdminKind::kEvict && name.empty();
+  const auto heard = [&](NodeId member) -> std::optional<Instant> {
+    return member == node_.id() ? now : node_.peers().last_heard(member);
+  };
   for (const Server& server : node_.replica().latest().servers) {
     const auto description = decode_description(server.description);
     if (anybody || !description || description->name != name) continue;
-    // Of two members with one name, an eviction means the one that is gone. Only the leader knows
-    // which that is, and it refuses the other.
-    if (pending.target && kind == AdminKind::kEvict) {
-      pending.done = [this, other = pending](const Status& status) {
-        status.code() == Code::kInvalid ? requests_.add(other) : other.done(status);
-      };
+    if (!pending.target || kind != AdminKind::kEvict) {
+      pending.target = server.id;
+      continue;
     }
-    pending.target = server.id;
+    // Of two members with one name, an eviction means the one that has been silent for longer. A
+    // follower may not know which that is, so it tries the other if the leader refuses.
+    AdminRequests::Pending other = pending;
+    (heard(pending.target) <= heard(server.id) ? other : pending).target = server.id;
+    pending.done = [this, other](const Status& status) {
+      status.code() == Code::kInvalid ? requests_.add(other) : other.done(status);
+    };
   }
   if (!anybody && !pending.target) {
     pending.done(Status::invalid("there is no member '" + name + "'; `ram status` lists them"));
