@@ -228,6 +228,8 @@ Status ShardRescue::follow_advice(bool restores, bool has_moved, ShardTools::Fla
     flags.names_all = true;
     flags.without.clear();
     for (const size_t shard : lost) flags.without.push_back(swarm_.shards[shard].name);
+  } else if (advice == Reason::kNotAllLost) {
+    // A late call of a lost shard refuses --all-lost for a while.
   } else if (status.code() == Code::kInvalid) {
     world_.fail("a repair or restore gives up: " + status.message());
   }

@@ -184,6 +184,7 @@ class RepairPlanner {
                                    " runs, but refuses this command; use its TLS options, and a "
                                    "user who may run RAM.SHARD there");
       }
+      if (is_all_lost() && calls_with_old_data(row.name)) return not_all_lost(row.name);
       if (is_dead(row.name)) continue;
       return with_reason(
           Reason::kShardSilent,
@@ -247,6 +248,13 @@ class RepairPlanner {
   }
 
   bool is_all_lost() const { return input_.restore && input_.restore->all_lost; }
+
+  bool calls_with_old_data(const std::string& name) const {
+    return std::ranges::any_of(input_.own.calls, [&](const ShardCall& call) {
+      return call.row.name == name && call.deployment &&
+             !input_.restore->has_founded(call.deployment);
+    });
+  }
 
   bool has_loaded(SlotRange range) const {
     return input_.restore->loaded_into == input_.own.cluster && input_.restore->loaded == range;

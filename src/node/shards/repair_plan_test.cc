@@ -347,6 +347,10 @@ TEST_F(RestorePlan, SilenceIsNoTotalLoss) {
   input.own.callers = {{{7, 7}, b_.own}};
   EXPECT_EQ(outcome(input, {}), "shard b does not answer");
   EXPECT_EQ(reason_of(plan(input, {b_}).status()), Reason::kNotAllLost);
+  // It runs, and only its client port is unreachable.
+  input.own.calls = {{{7, 7}, b_.own, ShardState::kServing}};
+  input.without = {"b"};
+  EXPECT_EQ(reason_of(plan(input, {}).status()), Reason::kNotAllLost);
   input.empty = {b_.own};
   EXPECT_EQ(outcome(input, {}), "load 0 100");
   input.own.listened /= 2;
