@@ -1,4 +1,4 @@
-#include "channels/patterns.h"
+#include "base/channel_patterns.h"
 
 #include <set>
 
@@ -6,6 +6,7 @@
 
 #include "base/glob.h"
 #include "base/random.h"
+#include "channels/topic.h"
 
 namespace ram::channels {
 namespace {
@@ -21,8 +22,8 @@ TEST(Patterns, ThoseThatBeginOtherwiseAreNotLookedAt) {
   patterns[{ChannelKind::kPlain, "user:17:news"}] = -2;
   patterns[{ChannelKind::kSharded, "user:17:news"}] = -3;
   std::set<int> found;
-  for_each_candidate(patterns, "user:17:news",
-                     [&found](const auto& pattern) { found.insert(pattern.second); });
+  channel_patterns::for_each_candidate(
+      patterns, "user:17:news", [&found](const auto& pattern) { found.insert(pattern.second); });
   EXPECT_EQ(found, (std::set<int>{-1, 17}));
 }
 
@@ -43,7 +44,7 @@ TEST(Patterns, NoneThatMatchesIsPassedOver) {
     for (const auto& [pattern, number] : patterns) {
       if (glob_match(pattern.name, channel)) wanted.insert(pattern.name);
     }
-    for_each_candidate(patterns, channel, [&](const auto& pattern) {
+    channel_patterns::for_each_candidate(patterns, channel, [&](const auto& pattern) {
       if (glob_match(pattern.first.name, channel)) found.insert(pattern.first.name);
     });
     ASSERT_EQ(found, wanted) << seed << " " << channel;

@@ -5,11 +5,11 @@
 #include <optional>
 #include <utility>
 
+#include "base/channel_patterns.h"
 #include "base/glob.h"
 #include "base/home_process.h"
 #include "base/limits.h"
 #include "base/listener_limit.h"
-#include "channels/patterns.h"
 
 namespace ram {
 
@@ -143,7 +143,7 @@ void Subscriptions::tell(TopicView channel, std::string_view text) {
     };
     if (const auto found = topics_.find(channel); found != topics_.end()) call(found->second);
     if (channel.kind == ChannelKind::kPlain) {
-      for_each_candidate(topics_, channel.name, [&](const auto& pattern) {
+      channel_patterns::for_each_candidate(topics_, channel.name, [&](const auto& pattern) {
         if (glob_match(pattern.first.name, channel.name)) call(pattern.second);
       });
     }
@@ -241,7 +241,7 @@ uint64_t Subscriptions::reached_by(TopicView channel) const {
   {
     const std::lock_guard lock(mutex_);
     const Counts& all = counts_.totals(ChannelKind::kPattern);
-    for_each_candidate(all, channel.name, [&](const auto& pattern) {
+    channel_patterns::for_each_candidate(all, channel.name, [&](const auto& pattern) {
       names += pattern.first.name;
       patterns.emplace_back(names.size(), pattern.second);
     });

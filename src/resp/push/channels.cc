@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/channel_patterns.h"
 #include "base/glob.h"
 #include "base/reason.h"
 #include "base/served_slots.h"
@@ -244,10 +245,9 @@ void Channels::tell_here(std::string_view channel, std::string_view text) {
                                .ended = {}};
   const auto plain = by_topic_.find({ChannelKind::kPlain, heard.channel});
   if (plain != by_topic_.end()) tell(plain->first, plain->second, heard);
-  auto at = by_topic_.lower_bound({ChannelKind::kPattern, {}});
-  for (; at != by_topic_.end() && at->first.kind == ChannelKind::kPattern; ++at) {
-    if (glob_match(at->first.name, channel)) tell(at->first, at->second, heard);
-  }
+  channel_patterns::for_each_candidate(by_topic_, channel, [&](const auto& pattern) {
+    if (glob_match(pattern.first.name, channel)) tell(pattern.first, pattern.second, heard);
+  });
 }
 
 void Channels::dismiss(const TopicSubscribers& group, std::string_view why) {

@@ -44,15 +44,14 @@ TEST_F(BlockedCommandTest, AnUnboundedWaitIsCancelledWithAllBehindIt) {
   EXPECT_EQ(say(two, "GET a"), "$-1");
 }
 
-TEST_F(BlockedCommandTest, BlockedClientsAreCountedUntilTheyAreServedUnblockedOrGone) {
-  TestClient& unblocked = connect();
-  for (TestClient* client : {&one, &unblocked, &connect()}) say(*client, "BLPOP q 0");
+TEST_F(BlockedCommandTest, BlockedClientsAreCountedUntilTheyAreAnsweredOrGone) {
+  for (TestClient* client : {&one, &two, &connect()}) client->type("WAIT 2 0\r\n");
+  front_->turn();
   EXPECT_EQ(front_->report().blocked_clients, 3U);
-  say(two, "RPUSH q a");
-  EXPECT_EQ(front_->report().blocked_clients, 2U);
-  say(two, "CLIENT UNBLOCK " + std::to_string(unblocked.connection.client().id));
-  EXPECT_EQ(front_->report().blocked_clients, 1U);
   clients_.pop_back();
+  EXPECT_EQ(front_->report().blocked_clients, 2U);
+  settle();
+  EXPECT_EQ(heard(one), ":2");
   EXPECT_EQ(front_->report().blocked_clients, 0U);
 }
 

@@ -6,13 +6,11 @@
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include "channels/topic.h"
-
-namespace ram::channels {
+namespace ram::channel_patterns {
 
 // What all names that `pattern` matches begin with.
 inline std::string_view beginning_of(std::string_view pattern) {
@@ -26,22 +24,24 @@ inline std::string end_of(std::string_view beginning) {
   return end;
 }
 
-// Calls `each` with what `topics` has for them: a pair of the pattern and its value.
-template <class Value, class Each>
-void for_each_candidate(const std::map<Topic, Value, TopicOrder>& topics, std::string_view channel,
-                        Each each) {
-  auto at = topics.lower_bound(TopicView{ChannelKind::kPattern, {}});
-  while (at != topics.end() && at->first.kind == ChannelKind::kPattern) {
+// Calls `each` with what `topics` has for them: a pair of the pattern and its value. Its keys are a
+// ChannelKind `kind` and a `name`, in that order.
+template <class Map, class Each>
+void for_each_candidate(const Map& topics, std::string_view channel, Each each) {
+  using Topic = typename Map::key_type;
+  constexpr auto kPattern = decltype(Topic::kind)::kPattern;
+  auto at = topics.lower_bound(Topic{kPattern, {}});
+  while (at != topics.end() && at->first.kind == kPattern) {
     const std::string_view beginning = beginning_of(at->first.name);
     const auto differs = std::ranges::mismatch(beginning, channel).in1;
     if (differs == beginning.end()) {
       each(*at++);
       continue;
     }
-    const std::string end = end_of({beginning.begin(), differs + 1});
+    std::string end = end_of({beginning.begin(), differs + 1});
     if (end.empty()) return;
-    at = topics.lower_bound(TopicView{ChannelKind::kPattern, end});
+    at = topics.lower_bound(Topic{kPattern, std::move(end)});
   }
 }
 
-}  // namespace ram::channels
+}  // namespace ram::channel_patterns
