@@ -139,7 +139,7 @@ bool Advice::act(Place& place, const HealthReason& reason) {
 
 // The text says what the node waits for.
 bool Advice::help_to_join(Place& place, const std::string& text) {
-  if (mentions(text, "in use")) return stop_copies();
+  if (mentions(text, "in use")) return stop_copies() || empty_other_clusters();
   if (mentions(text, "--no-bootstrap") && mount_volume(place)) return true;
   if (mentions(text, "room in")) return enlarge_disks();
   if (mentions(text, "a write to")) return repair_disks();
