@@ -213,6 +213,9 @@ class Restores(Case):
         self.ram("dump", a, "-o", other)
         b.told("--max-memory", "2MiB")
         self.lose(b)
+        a.ask("ACL", "SETUSER", "keyless", "on", "nopass", "+@all")
+        self.assertIn("all keys", self.ram("shard", "restore", self.dump, a, "--user", "keyless",
+                                           code=1))
         self.assertRegex(self.ram("shard", "restore", self.dump, a, code=1), "OOM.*to resume")
         self.assertRaisesRegex(resp.NotApplied, "CLUSTERDOWN", b.ask, "GET", "{foo}0")
         self.assertIn("left alone", self.ram("shard", "restore", other, a, code=1))

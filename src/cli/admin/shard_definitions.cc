@@ -191,6 +191,7 @@ Status DefinitionsCopy::apply(const ShardClient& client, std::vector<std::string
   const bool is_guarded = is_lost && current.knows_stored();
   if (is_guarded) {
     const Status guarded = leader->call({"RAM.SHARD", "RESTORE"}).status();
+    if (is_access_error(reason_of(guarded))) return classify_shard_error(*leader, guarded);
     if (!guarded.ok()) return Status::unavailable(guarded.message());
   }
   for (const auto& [rank, change] : changes) {

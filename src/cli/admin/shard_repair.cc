@@ -139,11 +139,13 @@ Result<node::RepairStep> attempt_repair(const ShardClient& client, node::RepairI
     input.answers = std::move(*named);
   }
   std::string failures;
+  Status unasked;  // why this command cannot ask a shard, which may well run
   while (true) {
     Result<node::RepairStep> step = node::plan_repair(input);
     if (!step.ok()) {
       const Status& why = step.status();
       if (why.code() != Code::kUnavailable) return Status::invalid(why.message());
+      if (reason_of(why) == Reason::kShardSilent && !unasked.ok()) return unasked;
       // A restore also waits for lost shards whose nodes are still starting.
       const bool waits = input.restore && reason_of(why) == Reason::kShardSilent;
       return Status(waits ? Code::kUnavailable : Code::kInvalid, why.message() + failures);
@@ -170,6 +172,7 @@ Result<node::RepairStep> attempt_repair(const ShardClient& client, node::RepairI
             !why.ok() && step->shard.name != input.own.own.name &&
             failures.find(why.message()) == std::string::npos) {
           failures += " (" + step->shard.name + ": " + why.message() + ")";
+          if (why.code() == Code::kInvalid) unasked = about_shard(step->shard.name, why);
         }
     }
     if (!done.ok()) return done;

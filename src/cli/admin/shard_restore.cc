@@ -114,9 +114,8 @@ class ShardRestore {
       const Status refused = node->call({"RAM.SHARD", "RESTORE"}).status();
       if (refused.ok()) return node;
       const Status why = classify_shard_error(*node, refused);
-      if (report->table.self || !is_plain_error(reason_of(why))) {
-        return Status::unavailable(why.message());
-      }
+      if (report->table.self) return Status::unavailable(why.message());
+      if (!is_plain_error(reason_of(why))) return why;
       return Status::invalid(
           "it cannot be restored (" + why.message() +
           "); upgrade its nodes to ram 0.5, or run ram shard repair --accept-loss and then ram "
@@ -230,8 +229,12 @@ int run_shard_restore(const ShardClient& client, const ShardArguments& arguments
     return fail(kRestoreVerb, reworded(why, arguments.file + ": " + why.message()));
   }
   ShardRestore restore(client, arguments, *file);
-  return drive_shard(kRestoreVerb, client, arguments.timeout,
-                     [&restore](const ShardReport& typed) { return restore.attempt(typed); });
+  const auto attempt = [&restore](const ShardReport& typed) -> Result<std::string> {
+    Result<std::string> done = restore.attempt(typed);
+    if (!is_access_error(reason_of(done.status()))) return done;
+    return Status::invalid(done.status().message() + "; a restore needs all rights, and all keys");
+  };
+  return drive_shard(kRestoreVerb, client, arguments.timeout, attempt);
 }
 
 }  // namespace ram::cli

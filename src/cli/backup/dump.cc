@@ -169,7 +169,10 @@ bool is_refusal_of_shard(RespClient& node, Reason refusal) {
 // A shard with all slots allows a plain dump, which would have neither its settings nor its rivals.
 bool is_only_shard(RespClient& node) {
   const Result<bool> may_be = is_in_cluster_mode(node);
-  return may_be.ok() && *may_be && node.call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"}).ok();
+  if (!may_be.ok() || !*may_be) return false;
+  // An unsharded cluster and version 0.4.0 answer ERR. No other failure means "no".
+  const Status started = node.call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"}).status();
+  return !is_plain_error(reason_of(started));
 }
 
 Status write_dump(const DumpFlags& flags, const DumpSource& source) {
