@@ -38,7 +38,8 @@ Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visib
                            std::to_string(kStagedBytesMax) + " bytes; nothing was applied");
   }
   value::Reply reply;
-  inside.run_ahead(*std::move(transaction), is_visible, reply);
+  // The batch has grown by doubling, so an exact copy takes about half of its memory.
+  inside.run_ahead(std::string(transaction->view()), is_visible, reply);
   return BatchAccess::result_of(reply, {});
 }
 

@@ -65,7 +65,7 @@ uint64_t unread_room(uint64_t room) {
 
 uint64_t process_bytes(uint64_t data) {
   const uint64_t rest = 2 * std::min(data, UINT64_MAX / 4) + kBesideDataBytes;
-  return rest + std::min<uint64_t>(kClientsUnreadBytesMax, rest / (kUnreadDivisor - 1));
+  return rest + std::min<uint64_t>(kClientsUnreadBytesMax, (rest - 1) / (kUnreadDivisor - 1));
 }
 
 uint64_t data_room(uint64_t room) {

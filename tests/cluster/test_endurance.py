@@ -24,6 +24,7 @@ import resp
 
 MIB = 1 << 20
 SHORT_ROUNDS = 6
+LEVELLING_ROUNDS = 72  # in a third of them, each node has every role
 SURVIVING_ROUNDS = 10  # of the strings that a round does not delete
 CPU_SHARE = 0.2  # of one core, for the nodes and clients of a long run together
 # How much a figure's p10 may grow after the warm-up: a factor, and an amount beside it. A leak
@@ -222,7 +223,7 @@ class Run:
         return sum(os.times()[:4]) + ticks / os.sysconf("SC_CLK_TCK")
 
 
-def failures_of(run, cap, is_long):
+def failures_of(run, cap, has_levelled):
     """Prints the figures. The first third of the rounds is the warm-up."""
     print("p10 in each third of the rounds, and the highest sample:")
     for (name, figure), values in sorted(run.samples.items(), key=lambda item: item[0][::-1]):
@@ -233,7 +234,7 @@ def failures_of(run, cap, is_long):
         if figure == "disk MiB" and max(values) > 5 * run.limit // MIB + 200:  # as the manual says
             yield f"the directory of {name} took {max(values)} MiB"
         factor, amount = GROWTH[figure]
-        if (is_long or not figure.endswith("MiB")) and last > factor * middle + amount:
+        if (has_levelled or not figure.endswith("MiB")) and last > factor * middle + amount:
             yield f"{figure} of {name} grew from {middle} to {last} after the warm-up"
     for name, peak in run.peaks.items():
         print(f"peak of {name}: {peak // MIB} MiB of {cap // MIB}")
@@ -262,7 +263,8 @@ def main():
                 time.sleep(max(0, began + run.cpu_seconds() / CPU_SHARE - time.monotonic()))
         run.prepare()
         rounds = 0
-        while rounds < SHORT_ROUNDS or time.monotonic() < began + 60 * options.minutes:
+        least = LEVELLING_ROUNDS if options.minutes >= 60 else SHORT_ROUNDS
+        while rounds < least or time.monotonic() < began + 60 * options.minutes:
             run.round(rounds, pace)
             rounds += 1
             if options.minutes and rounds % 10 == 0:
@@ -271,7 +273,9 @@ def main():
         run.until(lambda: nodes.wait_equal_digests(run.cluster), "equal digests")
         print(f"--max-memory {limit // MIB}MiB: {rounds} rounds in {time.monotonic() - began:.0f} "
               f"s and {run.cpu_seconds():.0f} s of CPU; {dict(run.events)}")
-        failures = list(failures_of(run, cap, is_long=bool(options.minutes)))
+        failures = list(failures_of(run, cap, has_levelled=rounds >= LEVELLING_ROUNDS))
+        if rounds < LEVELLING_ROUNDS:
+            print("too few rounds to check that memory and disk use are flat")
         assert not failures, "; ".join(failures)
 
 

@@ -114,6 +114,7 @@ ram_resp_entry(generated_long generated CASES Generated LABELS long TIMEOUT 3300
 ram_resp_entry(generated_newer_long generated CASES Redis8 Valkey9 LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_SEEDS=100)
 ram_resp_entry(round_trip_long round_trip ENVIRONMENT RAM_SEEDS=150 LABELS long TIMEOUT 3300)
+ram_resp_entry(refused_results large_results CASES Refused)
 ram_resp_entry(large_results_long large_results ENVIRONMENT RAM_MEMBERS=1000000 LABELS long)
 ram_resp_entry(redis_cluster_long redis_cluster CASES SlowFaults LABELS long)
 ram_resp_entry(shard_large_results shard_features CASES LargeResults LABELS long)

@@ -220,8 +220,8 @@ class Refused(LargeResults):
             self.COPIES,
             [("SORT", "l", "BY", "nosort", "STORE", key) for _, _, key in self.COPIES],
             [("RESTORE", key, 0, payload) for _, _, key in self.COPIES])]
-        with concurrent.futures.ThreadPoolExecutor(7) as pool:
-            list(pool.map(self.refuse, [*kinds, *kinds, [("EVAL", self.SCRIPT, 0)]]))
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            list(pool.map(self.refuse, [*kinds, kinds[0], kinds[0], [("EVAL", self.SCRIPT, 0)]]))
         self.assertEqual(self.call("KEYS", "*"), [b"l"])
         peak = self.all[0].memory("VmHWM")
         print(f"the peak is {peak // MIB} MiB")

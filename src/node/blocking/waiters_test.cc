@@ -152,10 +152,10 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
 };
 
 TEST_F(WaiterQueues, AHigherMemoryLimitAdmitsMoreKeys) {
-  const auto add = [this] {
-    auto waiter = std::make_shared<Popper>(
-        Waiter::Request{.table = "t", .keys = std::vector<std::string>(kKeysOfWaiterMax, "a")},
-        *this);
+  Waiter::Request request{.table = "t", .keys = {}};
+  for (size_t i = 0; i < kKeysOfWaiterMax; ++i) request.keys.push_back(std::to_string(i));
+  const auto add = [&] {
+    auto waiter = std::make_shared<Popper>(request, *this);
     waiters.add(now, waiter);
     return waiter->outcome;
   };

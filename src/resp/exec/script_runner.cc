@@ -55,21 +55,38 @@ Duration thread_off_cpu_time() {
 }
 
 // jemalloc gives each thread an arena, which keeps what was freed for ten seconds. Each worker
-// would then hold the peak of its last large transaction, so they share one. Other allocators lack
-// this.
-void use_arena_of_workers() {
+// would then hold the peak of its last large transaction, so they share one. With any other
+// allocator, this does nothing. Thread-safe.
+class WorkerArena {
+ public:
+  static const WorkerArena& get() {
+    static const WorkerArena arena;
+    return arena;
+  }
+
+  // The calling thread allocates here from now on.
+  void enter() const {
+    unsigned index = index_;
+    if (index != 0) (void)control_("thread.arena", nullptr, nullptr, &index, sizeof index);
+  }
+  // Returns its free pages to the system.
+  void purge() const {
+    if (index_ == 0) return;
+    const std::string name = "arena." + std::to_string(index_) + ".purge";
+    (void)control_(name.c_str(), nullptr, nullptr, nullptr, 0);
+  }
+
+ private:
   using Control = int (*)(const char*, void*, size_t*, void*, size_t);
-  static const auto control = reinterpret_cast<Control>(dlsym(RTLD_DEFAULT, "mallctl"));
-  if (control == nullptr) return;
-  static const unsigned shared = [] {
-    unsigned created = 0;  // on failure, the first arena
-    size_t bytes = sizeof created;
-    (void)control("arenas.create", &created, &bytes, nullptr, 0);
-    return created;
-  }();
-  unsigned arena = shared;
-  (void)control("thread.arena", nullptr, nullptr, &arena, sizeof arena);
-}
+
+  WorkerArena() : control_(reinterpret_cast<Control>(dlsym(RTLD_DEFAULT, "mallctl"))) {
+    size_t bytes = sizeof index_;
+    if (control_ != nullptr) (void)control_("arenas.create", &index_, &bytes, nullptr, 0);
+  }
+
+  const Control control_;
+  unsigned index_ = 0;  // 0: there is none
+};
 
 }  // namespace
 
@@ -246,7 +263,7 @@ void ScriptRunner::add_threads(Pool& pool, std::vector<ScriptJob>& refused) {
     Result<SizedThread> thread =
         SizedThread::start(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
           const CLocale locale;
-          use_arena_of_workers();
+          WorkerArena::get().enter();
           work(pool, worker);
         });
     if (thread.ok()) {
@@ -316,6 +333,10 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
     const Instant began = clock_.now();
     std::vector<ScriptJob> later =
         worker.work(std::move(jobs), pool.slice, pool.id.kind, take_more);
+    // Refused transactions can follow each other quickly, and reuse little of what they free.
+    if (pool.id.kind == ScriptPool::kSlow && worker.last_commit().jobs == 0) {
+      WorkerArena::get().purge();
+    }
     lock.lock();
     const bool may_delay = pool.id.kind == ScriptPool::kWriting && later.empty();
     pool.jobs.put_back(std::move(later));
