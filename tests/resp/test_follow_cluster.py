@@ -257,18 +257,22 @@ class BesideValkey(Case):
         self.assertIn(b"pattern of SORT", ours.ask("SORT", f"{{{x}}}list", "GET", f"{TAGS[1]}*"))
 
     def check_the_view_of_slots(self):
-        """Its advice holds, with keys in two tables and a large slot."""
-        for table, key in ((1, f"{TAGS[0]}%d"), (2, "{%d}")):
+        """Its advice holds, with a large slot, and a table that takes several turns to scan."""
+        for table, keys in ((1, (f"{TAGS[0]}{i}" for i in range(500))),
+                            (2, itertools.islice(keys_between(*RANGES[0]), 9000))):
             with self.node.connect() as client:
                 client.call("SELECT", table)
-                client.call_all([("SET", key % i, 1) for i in range(1000)
-                                 if shards.slot_of(key % i) <= RANGES[0][1]])
+                client.call_all([("SET", key, 1) for key in keys])
+        in_one = [key for key in run(self.port, "KEYS *", 2)
+                  if shards.slot_of(key) == shards.slot_of(TAGS[0])]
+        self.assertEqual(run(self.port, f"CLUSTER COUNTKEYSINSLOT {shards.slot_of(TAGS[0])}", 2),
+                         len(in_one))
         slots = collections.Counter(
             shards.slot_of(key) for table in range(3) for key in run(self.port, "KEYS *", table))
         choices, largest = self.deployment.must("slots", at=self.node).split("largest")
         rows = [(int(at), int(keys)) for at, keys in re.findall(r"(\d+) +(\d+) +\d+ %", choices)]
         self.assertIn(f"{slots.total()} keys in slots 0-5460", choices)
-        self.assertGreater(len(rows), 1)
+        self.assertEqual(len(rows), 7)
         for at, keys in rows:
             self.assertEqual(keys, sum(count for slot, count in slots.items() if slot >= at))
         self.assertRegex(largest, r"share\n +%d +%d " % slots.most_common(1)[0])

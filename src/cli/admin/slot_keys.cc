@@ -64,7 +64,8 @@ std::string describe(std::vector<Slot> slots) {
     const auto best = std::ranges::min_element(
         slots.begin() + 1, slots.end(), {},
         [&](const Slot& slot) { return std::abs(slot.keys_from_here * kParts - total * part); });
-    if (&*best != listed) add_row(best->number, best->keys_from_here);
+    const bool divides = best->keys_from_here > 0 && best->keys_from_here < total;
+    if (divides && &*best != listed) add_row(best->number, best->keys_from_here);
     listed = &*best;
   }
 

@@ -134,10 +134,11 @@ std::optional<bool> Migration::is_source_fenced() {
 
 Status Migration::with_rights(const Status& why) {
   if (reason_of(why) != Reason::kNoPermission) return why;
-  return reworded(why, why.message() +
-                           "; the loader's user in ram needs ~* +@read +@write +@transaction "
-                           "+select +ram.import +ram.members +ram.status +ram.tables, and in a "
-                           "shard +cluster|nodes +ram.shard|crossslot");
+  return reworded(
+      why,
+      why.message() +
+          "; the loader's user in ram needs ~* +@read +@write +@transaction +select +ram.import "
+          "+ram.members +ram.status +ram.tables +cluster|nodes +ram.shard|crossslot");
 }
 
 std::string Migration::flush_advice(const ImportPosition& position) {

@@ -137,10 +137,11 @@ const Command kRows[] = {
         "The number of keys of the table in one slot. Each call scans the table, so use CLUSTER "
         "SLOT-STATS for many slots.",
         "integer; 0 for a slot of another shard", count_keys_in_slot, "0.5.0"),
-    row("cluster|slot-stats", "SLOTSRANGE first last|ORDERBY KEY-COUNT [LIMIT count] [ASC|DESC]",
+    row("cluster|slot-stats", "[SLOTSRANGE first last] [ORDERBY metric] [LIMIT count] [ASC|DESC]",
         -4, kReadonly | kSolo | kAllTables, "O(n), n: keys of all tables",
-        "The number of keys in each slot of this shard, in all tables together. Other clients are "
-        "served during the scan. `ram shard slots` summarizes it.",
+        "The number of keys in each slot of this shard, in all tables together. It takes either "
+        "SLOTSRANGE or `ORDERBY key-count`. Other clients are served during the scan. `ram shard "
+        "slots` summarizes it.",
         "array of pairs: a slot, and a map with `key-count`", slot_stats, "0.5.0"),
 };
 
