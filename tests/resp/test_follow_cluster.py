@@ -221,6 +221,21 @@ class Refusals(Case):
             self.assertEqual(self.ask(self.source, "SET", TAGS[master], 1), b"+OK\r\n")
             self.assertEqual(self.call("SET", TAGS[master], 1), b"OK")
 
+    def test_a_master_that_may_have_been_replaced_is_not_cut_over(self):
+        self.pair(0)
+        self.ask(self.source, "SET", TAGS[0], "copied")
+        for port in self.masters[1:]:
+            self.servers[port].stop()
+        for setting in (("cluster-node-timeout", 100), ("repl-diskless-sync-delay", 0)):
+            self.ask(self.source, "CONFIG", "SET", *setting)  # tidy: peer: saves 20 s
+        nodes.wait_until(lambda: b"cluster_state:fail" in self.ask(self.source, "CLUSTER", "INFO"),
+                         "the master is in a minority")
+        self.assertIn("cannot reach a majority", self.load("--cut-over", code=1))
+        with self.assertRaisesRegex(nodes.resp.CommandError, "^READONLY"):
+            self.call("SET", TAGS[0], 1)
+        self.load("--cut-over", "--partial")
+        self.assertEqual(self.call("GET", TAGS[0]), b"copied")
+
 
 class BesideValkey(Case):
     """The differences that remain are those of docs/reference/differences.md."""

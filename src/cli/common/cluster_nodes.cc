@@ -46,6 +46,7 @@ std::vector<ClusterNode> parse_cluster_nodes(const std::string& text) {
     fields >> node.id >> node.address >> flags >> node.master >> word >> word >> word >> word;
     node.address = cluster_node_address(node.address);
     node.is_asked = flags.find("myself") != std::string::npos;
+    node.is_failing = flags.find(",fail") != std::string::npos;  // fail or fail?, after the role
     while (fields >> word) add_node_slots(word, node);
     nodes.push_back(std::move(node));
   }
@@ -58,6 +59,17 @@ const ClusterNode* own_master(std::span<const ClusterNode> nodes) {
     found = std::ranges::find(nodes, found->master, &ClusterNode::id);
   }
   return found == nodes.end() ? nullptr : &*found;
+}
+
+bool is_in_minority(std::span<const ClusterNode> nodes) {
+  size_t masters = 0;
+  size_t failing = 0;
+  for (const ClusterNode& node : nodes) {
+    if (node.slots.empty()) continue;
+    ++masters;
+    if (node.is_failing) ++failing;
+  }
+  return failing > 0 && 2 * failing >= masters;
 }
 
 std::string list_slot_ranges(std::span<const SlotRange> ranges) {

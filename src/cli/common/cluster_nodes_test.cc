@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <string>
 #include <vector>
 
 namespace ram::cli {
@@ -17,6 +18,16 @@ TEST(ClusterNodes, AReplicaLeadsToTheSlotsOfItsMaster) {
   EXPECT_FALSE(nodes[0].is_resharding);
   EXPECT_EQ(nodes[1].address, "[::1]:7001");
   EXPECT_EQ(list_slot_ranges(nodes[1].slots), "none");
+}
+
+TEST(ClusterNodes, OnlyUnreachableMastersWithSlotsMakeAMinority) {
+  const std::string two =
+      "a :1@2 myself,master - 0 0 1 connected 0\nb :3@4 master,fail? - 0 0 2 disconnected 1\n";
+  EXPECT_TRUE(is_in_minority(parse_cluster_nodes(two)));
+  EXPECT_TRUE(is_in_minority(parse_cluster_nodes(two + "c :5@6 master,fail - 0 0 3 x 2\n")));
+  EXPECT_FALSE(is_in_minority(parse_cluster_nodes(
+      two + "c :5@6 master,nofailover - 0 0 3 x 2\nd :7@8 slave,fail a 0 0 1 x\n")));
+  EXPECT_FALSE(is_in_minority({}));
 }
 
 TEST(ClusterNodes, OnlyValidRangesCount) {

@@ -317,6 +317,13 @@ Status Follower::check_fence() {
   if (state->id != importer_.position().id) {
     return Status::unavailable("the source has a new replication id");
   }
+  // Such a master still has its role and its slots, and no longer lists the promoted replica.
+  if (!options_.partial && is_in_minority(state->cluster)) {
+    return Status::invalid(
+        "the source cannot reach a majority of its cluster's masters, so a replica may have "
+        "replaced it and have newer writes; repair the Redis Cluster, or add --partial to cut over "
+        "all the same");
+  }
   if (!options_.writers_stopped || state->unsaved_writes == unsaved_writes_) return {};
   if (state->unsaved_writes < unsaved_writes_) {
     return Status::unavailable("a save of the source has reset its count of writes");
