@@ -209,6 +209,8 @@ constexpr Metric kMetrics[] = {
      .help = "serving, stopped, granted, waiting, doubt, copy, joining; empty: not sharded.",
      .of_server = shard_state},
     {.name = "shard_slots", .help = "Hash slots that this node serves.", .of_server = shard_slots},
+    {.name = "other_shards", .help = "Other shards of the deployment that this node knows.",
+     .of_node = [](const NodeStatus& node) -> Value { return uint64_t{node.other_shards.size()}; }},
 
     // ---- reads and writes ----
     {.name = "lease",
