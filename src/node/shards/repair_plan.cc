@@ -182,7 +182,9 @@ class RepairPlanner {
       if (find_shard(input_.refused, row.name) != nullptr) {
         return Status::unavailable("shard " + row.name +
                                    " runs, but refuses this command; use its TLS options, and a "
-                                   "user who may run RAM.SHARD there");
+                                   "user who may run RAM.SHARD there. If the shard is gone and "
+                                   "another service has its address, stop that service, or make it "
+                                   "unreachable from this host, and repeat this command");
       }
       if (is_all_lost() && calls_with_old_data(row.name)) return not_all_lost(row.name);
       if (is_dead(row.name)) continue;

@@ -269,6 +269,9 @@ TEST_F(RepairPlan, ARefusalProvesThatTheShardRuns) {
   EXPECT_EQ(plan(input, {}).status().message().find("--without"), std::string::npos);
   input.without = {"a"};
   EXPECT_EQ(outcome(input, {}), "shard a runs, but refuses this command");
+  EXPECT_NE(plan(input, {}).status().message().find("stop that service"), std::string::npos);
+  input.refused.clear();
+  EXPECT_EQ(outcome(input, {}), "serving 100 200");
 }
 
 TEST_F(RepairPlan, AsksAShardInDoubtThatHasCalled) {
@@ -332,6 +335,23 @@ TEST_F(RestorePlan, FillsOnlyEmptyShardsInSlotOrder) {
             "shard a has keys that are not from this dump, and was left alone");
   EXPECT_EQ(next_shard({}, {a_, c_}), "shard b has no leader");
   EXPECT_EQ(next_shard({}, {a_, b_, recovered(c_)}), "shard c is in doubt, and keeps its data");
+}
+
+TEST_F(RestorePlan, DoesNotReplaceAShardThatASurvivorStillHears) {
+  finish_splits();
+  b_.own.leader = NodeId(1);
+  c_.calls = {{{7, 7}, a_.own, ShardState::kServing}, {{7, 7}, b_.own, ShardState::kServing}};
+  ShardReport empty = emptied(b_);
+  EXPECT_EQ(next_shard({}, {empty, a_, c_}), "b");  // it has the address of the caller
+  empty.own.members.front().address = "elsewhere:7000";
+  Restore restore;
+  EXPECT_EQ(next_to_restore(restore, {empty, a_, c_}, {}).status().code(), Code::kUnavailable);
+  EXPECT_EQ(next_shard({}, {empty, a_, c_}),
+            "shard c still hears another cluster that serves as shard b");
+  c_.calls.back().deployment = {8, 8};
+  EXPECT_EQ(next_shard({}, {empty, a_, c_}), "b");
+  c_.calls.pop_back();
+  EXPECT_EQ(next_shard({}, {empty, a_, c_}), "b");
 }
 
 TEST_F(RestorePlan, SilenceIsNoTotalLoss) {

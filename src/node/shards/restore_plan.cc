@@ -34,6 +34,35 @@ Status why_slot_is_unserved(uint16_t slot, const ShardMap& map,
                                          "it has moved"));
 }
 
+// Whether the leader that made `call` has ended, because a node of `empty` has its address.
+bool is_replaced_by(const ShardCall& call, const ShardRow& empty) {
+  const auto leader = std::ranges::find(call.row.members, call.row.leader, &ShardMember::id);
+  return leader != call.row.members.end() &&
+         std::ranges::count(empty.members, leader->address, &ShardMember::address) > 0;
+}
+
+// Fails if a leader still hears the shard that `empty` would replace. Only its client ports may be
+// unreachable.
+Status check_is_lost(const ShardReport& empty, ClusterId deployment,
+                     const std::vector<ShardReport>& leaders) {
+  for (const ShardReport& leader : leaders) {
+    for (const ShardCall& call : leader.calls) {
+      if (call.row.name != empty.own.name || call.deployment != deployment ||
+          call.row.cluster == empty.cluster || call.state == ShardState::kDoubt ||
+          call.state == ShardState::kWaiting || is_replaced_by(call, empty.own)) {
+        continue;
+      }
+      // The call may be the last one before the loss, so this is no reason to give up.
+      return Status::unavailable("shard " + leader.own.name +
+                                 " still hears another cluster that serves as shard " +
+                                 empty.own.name +
+                                 "; if that one has the data, stop the empty nodes. To replace it, "
+                                 "stop it, and wait 10 seconds");
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Status not_all_lost(const std::string& name) {
@@ -74,7 +103,9 @@ Result<std::optional<size_t>> next_to_restore(Restore& restore,
   if (!deployment && may_fill(leaders.front())) return std::optional<size_t>(0);
   for (const ShardRow& row : map) {
     for (size_t i = 0; i < leaders.size(); ++i) {
-      if (leaders[i].own.name == row.name && may_fill(leaders[i])) return std::optional(i);
+      if (leaders[i].own.name != row.name || !may_fill(leaders[i])) continue;
+      if (Status runs = check_is_lost(leaders[i], deployment, leaders); !runs.ok()) return runs;
+      return std::optional(i);
     }
   }
   std::ranges::sort(served, {}, &SlotRange::first);
