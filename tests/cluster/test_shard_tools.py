@@ -84,6 +84,11 @@ class Definitions(Case):
         for text in ("app (changed), new (extra), old (missing)", "one (missing), two (extra)",
                      "maxmemory-policy ('allkeys-lru', not 'noeviction')", "ram shard sync NAME"):
             self.assertIn(text, status)
+        self.ram(*each, "ACL", "SETUSER", "viewer", "on", "nopass", "+ram.shard|report",
+                 "+acl|list")
+        self.assertIn("app (changed), new (extra), old (missing)",
+                      self.ram("shard", "status", a, "--user", "viewer"))
+        self.ram(*each, "ACL", "DELUSER", "viewer")
         self.assertRegex(status, rf"b1 +b +{address_of(b)} +leader +{b.status()['version']} +ok")
 
         before = [definitions_at(node) for node in (a, b)]
@@ -200,7 +205,9 @@ class Restores(Case):
         self.assertEqual(self.ram("dump", a, "-o", partial), "")  # no load is unfinished
 
         self.lose(c)
-        self.ram(*restore, "--no-keys", a)
+        self.assertIn("--without z has changed nothing for shard c",
+                      self.ram(*restore, "--no-keys", "--without", "z", a))
+        self.assertIn("--without has changed nothing", self.ram(*restore, "--without", "z", a))
         self.assertEqual(self.read(), {"a": {b"3"}, "b": {b"3"}, "c": {None}})
 
     def test_a_restore_resumes_and_leaves_other_keys_alone(self):
@@ -224,6 +231,19 @@ class Restores(Case):
         self.assertEqual(b.ask("DBSIZE"), 40)
         other.write_bytes(other.read_bytes()[:-200])
         self.assertIn("nothing was restored", self.ram("shard", "restore", other, a, code=2))
+
+    def test_a_repair_deletes_the_position_of_an_unfinished_restore(self):
+        a, b = self.deploy("a", "b")
+        self.lose(b)
+        with b.wait_ok().connect() as client:
+            client.call("RAM.SHARD", "RESTORE")
+            client.call("SELECT", "ram.load")
+            client.call("MULTI")
+            client.call("SET", "restore-{foo}", "1")  # in a slot of b, so that no sweep takes it
+            self.assertEqual(client.call("EXEC"), [b"OK"])
+        self.assertIn("--without z has changed nothing for shard b",
+                      self.ram("shard", "repair", "--accept-loss", "--without", "z", b))
+        self.assertNotIn("unfinished", self.ram("dump", a, "-o", self.dump))
 
     def test_a_lost_parent_is_repaired_although_its_child_is_lost_too(self):
         self.deploy(durable=True)

@@ -108,13 +108,6 @@ Status read_definitions(RespClient& node, DefinitionKind kind, ShardDefinitions&
           ? node.call({"FUNCTION", "LIST", "WITHCODE"})
           : node.call({"CONFIG", "GET", kEvictionPolicySetting, "notify-keyspace-events"});
   if (!list.ok()) return classify_shard_error(node, list.status());
-  if (kind == DefinitionKind::kUser) {
-    const Result<RespValue> stored = node.call({"RAM.SHARD", "DEFAULTRULES"});
-    if (!stored.ok() && !is_plain_error(reason_of(stored.status()))) {
-      return classify_shard_error(node, stored.status());
-    }
-    if (stored.ok()) found.stored_default = stored->text;
-  }
   for (size_t i = 0; i < list->items.size(); ++i) {
     const RespValue& item = list->items[i];
     if (kind == DefinitionKind::kLibrary) {
@@ -125,6 +118,14 @@ Status read_definitions(RespClient& node, DefinitionKind kind, ShardDefinitions&
     } else if (i % 2 == 1) {
       found.listed[{kind, list->items[i - 1].text}] = item.text;
     }
+  }
+  // This comes last, so that a caller without the right to it still has the list.
+  if (kind == DefinitionKind::kUser) {
+    const Result<RespValue> stored = node.call({"RAM.SHARD", "DEFAULTRULES"});
+    if (!stored.ok() && !is_plain_error(reason_of(stored.status()))) {
+      return classify_shard_error(node, stored.status());
+    }
+    if (stored.ok()) found.stored_default = stored->text;
   }
   return {};
 }

@@ -1,14 +1,18 @@
 #include "cli/admin/shard_repair.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "cli/admin/shard_commands.h"
 #include "cli/admin/shard_definitions.h"
 #include "cli/common/output.h"
 #include "cli/common/wall_clock.h"
+#include "cli/load/load_places.h"
+#include "cli/load/load_target.h"
 
 namespace ram::cli {
 namespace {
@@ -97,6 +101,34 @@ Status introduce_shards(const ShardClient& client, const ShardReport& report,
   return {};
 }
 
+// Names each --without that the last step of a repair in doubt does not need.
+void note_needless_without(const node::RepairInput& input, ShardNotes& notes) {
+  const std::optional<ShardSelf>& self = input.own.table.self;
+  for (const std::string& name : input.without) {
+    if (self && self->split && self->split->name == name) continue;  // it may have begun the doubt
+    node::RepairInput other = input;
+    std::erase(other.without, name);
+    if (!node::plan_repair(other).ok()) continue;
+    notes.add("--without " + name + " has changed nothing for shard " + input.own.own.name +
+              ": it was not waiting for a shard of that name");
+  }
+}
+
+// A restore cannot resume in a shard that serves, and each dump would warn of its position. Those
+// of other slots are deleted with the other foreign keys.
+Status forget_restores(const ShardClient& client, const LoadShard& shard) {
+  LoadTarget target([&] { return shard.connect(client); }, client.timeout(), [](const auto&) {});
+  const std::array<std::string_view, 2> list = {"KEYS", "restore-*"};
+  RespValue keys;
+  Status done = target.run(kPlaces, list, keys);
+  for (const RespValue& key : keys.items) {
+    if (!done.ok() || !shard.self.range.has_key(key.text)) continue;
+    done = run_on_places(client, shard, {"DEL", key.text}).status();
+  }
+  // A repair needs no right to keys.
+  return is_access_error(reason_of(done)) ? Status() : done;
+}
+
 // Says which options have had no effect. `first` is the report with which the repair began.
 void note_unused_options(const ShardArguments& arguments, const ShardReport& first,
                          const ShardReport& last, ShardNotes& notes) {
@@ -158,6 +190,7 @@ Result<node::RepairStep> attempt_repair(const ShardClient& client, node::RepairI
       case Step::kListen:
         return Status::unavailable("the leader listens for other shards");
       case Step::kSend:
+        if (input.own.in_doubt) note_needless_without(input, notes);
         return request_of_leader(client, input.own, step->request);
       case Step::kFence:
         done = client.send(step->shard, step->request);
@@ -196,6 +229,12 @@ int run_shard_repair(const ShardClient& client, const ShardArguments& arguments)
     if (!met.ok()) return met;
     note_unused_options(arguments, *first, report, notes);
     const ShardSelf& self = *report.table.self;
+    if (arguments.accept_loss && self.state == ShardState::kServing) {
+      if (const Status why = forget_restores(client, {self, report.own}); !why.ok()) {
+        notes.add("cannot delete the position of an unfinished restore, if there is one: " +
+                  why.message() + "; if ram dump warns of an unfinished load, repeat this command");
+      }
+    }
     if (self.state == ShardState::kServing) return shard_slots_line(self);
     return "shard " + self.name + " is not in doubt, but a split is open; see ram shard status\n";
   };

@@ -205,6 +205,9 @@ class ShardRestore {
                     ? ", and was left alone\n"
                     : ", and was restored with " + std::to_string(writes->second) + " writes\n");
     }
+    if (writes_.empty() && !arguments_.without.empty()) {
+      notes_.add("--without has changed nothing: no shard had to be restored");
+    }
     if (arguments_.all_lost && file_.shards.lacks_users()) {
       notes_.add(
           "the dump was written without some users, so 'default' may have all rights; "

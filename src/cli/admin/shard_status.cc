@@ -74,8 +74,12 @@ void add_shard_figures(RespClient& leader, bool serves, ShardSummary& shard) {
     std::ranges::sort(shard.nodes, {}, &NodeSummary::name);
   }
   for (const DefinitionKind kind : kDefinitionKinds) {
+    if (!serves) break;
     ShardDefinitions found;
-    if (serves && read_definitions(leader, kind, found).ok()) shard.definitions[kind] = found;
+    // ACL LIST is enough to compare users, even without the right to the stored rules of `default`.
+    if (read_definitions(leader, kind, found).ok() || !found.listed.empty()) {
+      shard.definitions[kind] = found;
+    }
   }
 }
 
