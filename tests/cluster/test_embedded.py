@@ -130,6 +130,9 @@ class Embedded(unittest.TestCase):
         code, _, error = nodes.run("shard", "init", "a", address(server))
         self.assertEqual(code, 0, error)
         self.assertRegex(error, f"{peer} .*A program cannot embed a node of a shard")
+        self.assertIn("restart node by node with --redis-cluster", error)
+        self.assertIn("restart it with --redis-cluster",
+                      nodes.run("shard", "slots", address(server))[2])
 
     def test_the_peer_port_says_how_a_program_gets_a_client_port(self):
         node = self.start("a", *nodes.free_ports(1)).wait_ok()

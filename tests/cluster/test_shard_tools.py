@@ -73,6 +73,9 @@ class Definitions(Case):
         self.assertIn("not confirmed: a;", self.ram(*each, "GET", "foo", code=1))
         for wrong in (("PING",), ("--bogus", "--", "PING"), ("--",)):
             self.ram("shard", "each", a, *wrong, code=2)
+        self.assertIn("all shards have refused", self.ram(*each, "NOSUCH", code=1))
+        self.assertIn("address is missing", self.ram("shard", "each", "--", "ACL", "LIST", code=2))
+        self.assertIn("input is empty", self.ram("shard", "each", "-x", a, "--", "ECHO", code=2))
 
         a.ask("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1))
         a.ask("ACL", "SETUSER", "old")
@@ -95,7 +98,7 @@ class Definitions(Case):
         self.assertEqual(self.ram("dump", a, "-o", self.dump), "")
         self.assertIn("library two", self.ram("dump", a, "--format", "rdb", "-o",
                                               self.dump.with_suffix(".rdb"), code=1))
-        self.assertIn("does not serve", self.ram("shard", "sync", "z", a, code=1))
+        self.assertIn("there is no shard z", self.ram("shard", "sync", "z", a, code=1))
         self.assertIn("b: deleted user new", self.ram("shard", "sync", "a", b))
         self.assertEqual(definitions_at(b), before[0])
         self.assertEqual(self.ram("shard", "sync", "a", b), "b: nothing differs\n")
@@ -197,7 +200,9 @@ class Restores(Case):
         self.lose(a, b, c)
         self.assertIn("with --all-lost", self.ram(*restore, a, code=1))
         self.assertIn("does not exist", self.ram(*restore, "--all-lost", a, "--user", "x", code=1))
-        self.assertEqual(self.ram(*restore, "--all-lost", a).count("was restored"), 3)
+        said = self.ram(*restore, "--all-lost", a)
+        self.assertEqual(said.count("was restored"), 3)
+        self.assertIn("passwords are now those of the dump", said)
         self.assertEqual(self.read(), {name: {b"1"} for name in "abc"})
         self.assertEqual([definitions_at(node) for node in (a, b, c)], dumped)
         self.write(3)
@@ -209,6 +214,10 @@ class Restores(Case):
                       self.ram(*restore, "--no-keys", "--without", "z", a))
         self.assertIn("--without has changed nothing", self.ram(*restore, "--without", "z", a))
         self.assertEqual(self.read(), {"a": {b"3"}, "b": {b"3"}, "c": {None}})
+        advice = ("load", str(self.dump), address_of(a), "--shard", "c")
+        self.assertIn(" ".join(advice), self.ram(*restore, a))
+        self.ram(*advice)
+        self.assertEqual(self.read(), {"a": {b"3"}, "b": {b"3"}, "c": {b"1"}})
 
     def test_a_restore_resumes_and_leaves_other_keys_alone(self):
         a, b = self.deploy("a", "b")
@@ -231,6 +240,10 @@ class Restores(Case):
         self.assertEqual(b.ask("DBSIZE"), 40)
         other.write_bytes(other.read_bytes()[:-200])
         self.assertIn("nothing was restored", self.ram("shard", "restore", other, a, code=2))
+        self.lose(a, b)  # b has its low memory limit again
+        self.assertIn("run ram shard restore", self.ram("load", self.dump, a.wait_ok(), code=1))
+        self.assertIn("has restored these shards: a\n",
+                      self.ram("shard", "restore", "--all-lost", self.dump, a, code=1))
 
     def test_a_repair_deletes_the_position_of_an_unfinished_restore(self):
         a, b = self.deploy("a", "b")

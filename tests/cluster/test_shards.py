@@ -43,7 +43,8 @@ class Shards(clients.Checks, unittest.TestCase):
             self.assert_fails(deployment.run(*words.split()), 1, text)
         # tidy: timing: the subject is the message of a timeout, whose default is an hour
         hasty = ("split", "d", "--timeout", "1ms")
-        nodes.wait_until(lambda: "start nodes with --shard d" in deployment.run(*hasty)[2],
+        advice = ("start nodes with --shard d", "ram leave", "--nodes")
+        nodes.wait_until(lambda: all(map(deployment.run(*hasty)[2].count, advice)),
                          "split says what it waits for")
         deployment.add_shard("d", parent="b")
         self.assertEqual(deployment.split("d", "--at", 7000), deployment.split("d"))

@@ -156,6 +156,24 @@ class UnderWrites(Case):
             self.assertEqual(self.call("FCALL", "one", 0), 1)
             self.assertEqual(self.call("SET", TAGS[master], 1), b"OK")
         self.assertIn("done earlier", self.load("--cut-over", *flags))
+        self.go_back()
+
+    def go_back(self):
+        """The last master takes the data of its shard, as --abort advises."""
+        self.use(nodes.leader_of([node for node in self.deployment["c"] if node.runs()]))
+        self.call("ACL", "DELUSER", "loader")  # Redis refuses the users of a dump
+        advice = self.load("--abort", code=1)
+        self.configure_as_advised(advice)
+        file = self.directory / "shard.ram"
+        code, _, error = nodes.run("dump", "--stale", self.address, "-o", str(file))
+        self.assertEqual(code, 0, error)
+        for line in ("FLUSHALL", "FUNCTION FLUSH"):
+            run(self.source, line)
+        support.run("sh", "-c", f"{self.cli} -p {self.source} --pipe < {file}")
+        self.assertEqual(*nodes.without_election(
+            self.deployment["c"], lambda *_: (contents(self.port), contents(self.source))))
+        self.assertEqual(run(self.source, "FCALL one 0"), 1)
+        self.assertIn("ram dump --stale", advice)
 
 
 class Failovers(UnderWrites):

@@ -12,6 +12,7 @@
 #include "cli/admin/shard_attempts.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/common/output.h"
+#include "cli/load/load_shards.h"
 
 namespace ram::cli {
 namespace {
@@ -150,7 +151,10 @@ Result<std::string> attempt_split(const ShardClient& client, const ShardReport& 
     why += "; the last split was cancelled: " + parent.why_cancelled;
   if (std::cmp_less(std::ranges::count(parent.copies, name, &ShardCopy::shard), nodes)) {
     why += "; start nodes with --shard " + name + " and a --split-from that leads to shard " +
-           self.name + ", or ask them why they do not join (ram status)";
+           self.name +
+           ", or ask them why they do not join (ram status). A copy of another shard stays one "
+           "until you run ram leave on it, and restart it";
+    if (nodes > 1) why += ". For a shard of fewer nodes, set --nodes";
   }
   return Status::unavailable(why);
 }
@@ -197,15 +201,29 @@ void warn_of_embedded_members(const ShardRow& cluster) {
   }
 }
 
+void advise_cluster_mode(const ShardClient& client, const std::string& shard) {
+  Result<RespClient> node = client.connect(client.typed());
+  const Result<bool> is_on = node.ok() ? is_in_cluster_mode(*node) : node.status();
+  if (!is_on.ok() || *is_on) return;
+  note("shard init", client.typed() +
+                         " does not serve cluster clients yet; restart node by node with "
+                         "--redis-cluster, move the clients to cluster mode, and then restart "
+                         "with --shard " +
+                         shard);
+}
+
 }  // namespace
 
 int run_shard_init(const ShardClient& client, const ShardArguments& arguments) {
   bool has_looked = false;
   CopyCheck copies("shard init", client, arguments.names);
-  return drive_shard("shard init", client, arguments.timeout, [&](const ShardReport& report) {
+  const auto attempt = [&](const ShardReport& report) {
     if (!std::exchange(has_looked, true)) warn_of_embedded_members(report.own);
     return attempt_init(client, report, arguments, copies);
-  });
+  };
+  const int code = drive_shard("shard init", client, arguments.timeout, attempt);
+  if (code == kDone) advise_cluster_mode(client, arguments.names.front());
+  return code;
 }
 
 int run_shard_split(const ShardClient& client, const ShardArguments& arguments) {

@@ -71,6 +71,12 @@ Result<RespValue> call_shard_leader(const ShardClient& client, const FoundShard&
   return leader->call({command.begin(), command.end()});
 }
 
+// Whether the same command would get the same error again.
+bool is_final_refusal(const Result<RespValue>& reply) {
+  const Reason reason = reason_of(reply.status());
+  return is_plain_error(reason) || reason == Reason::kNoPermission;
+}
+
 // Changes nothing. Adds the shards that cannot be read to `failed`.
 Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
                                                const std::vector<FoundShard>& shards,
@@ -121,6 +127,9 @@ int run_shard_each(const ShardClient& client, const ShardArguments& arguments) {
     }
   }
   const int printed = finish(kVerb, lines);
+  if (std::ranges::all_of(replies, is_final_refusal) && slot_coverage_fault(shards).empty()) {
+    return fail(kFailed, kVerb, "all shards have refused the command; their replies say why");
+  }
   return std::max(printed, confirm_in_all_shards(kVerb, client, *typed, shards, failed));
 }
 
@@ -131,7 +140,10 @@ int run_shard_sync(const ShardClient& client, const ShardArguments& arguments) {
   if (!typed.ok()) return fail(kFailed, kVerb, typed.status().message());
   const std::vector<FoundShard> shards = walk_shards(client, {*typed});
   const auto found = std::ranges::find(shards, name, &FoundShard::name);
-  if (found == shards.end() || found->served().range.empty()) {
+  if (found == shards.end()) {
+    return fail(kFailed, kVerb, "there is no shard " + name + "; see ram shard status");
+  }
+  if (found->served().range.empty()) {
     return fail(kFailed, kVerb,
                 "shard " + name +
                     " does not serve, so nothing was changed; name one that "

@@ -5,11 +5,13 @@
 #include <charconv>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "access/password.h"
+#include "base/text.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/admin/shard_repair.h"
 #include "cli/admin/table_sizes.h"
@@ -96,12 +98,15 @@ class ShardRestore {
       const Result<bool> has = leader.table.self ? Result<bool>(false) : has_other_keys(leader);
       if (!has.ok()) return about_shard(leader.own.name, has.status());
       if (*has) filled.push_back(leader.own.name);
+      if (leader.table.self && writes_.contains(leader.own.name)) restored_.insert(leader.own.name);
     }
     const Result<std::optional<size_t>> next = node::next_to_restore(restore_, leaders, filled);
     if (!next.ok()) return next.status();
     if (*next) return fill(leaders[**next]);
     return finish_restore(shards);
   }
+
+  const std::set<std::string>& restored() const { return restored_; }
 
  private:
   // Its writes fail once the shard has `self`, so none can overwrite a client's.
@@ -125,13 +130,17 @@ class ShardRestore {
     return {connect, client_.timeout(), [this](const std::string& why) { notes_.add(why); }};
   }
 
-  // Whether it has keys that an earlier restore of this file has not written.
-  Result<bool> has_other_keys(const ShardReport& lost) {
-    Result<RespClient> leader = client_.connect(leader_address(lost.own));
+  Result<bool> has_keys(const ShardRow& row) const {
+    Result<RespClient> leader = client_.connect(leader_address(row));
     if (!leader.ok()) return leader.status();
     const Result<RespValue> info = leader->call({"INFO", "keyspace"});
     if (!info.ok()) return classify_shard_error(*leader, info.status());
-    if (TableSizes(info->text).keys() == 0) return false;
+    return TableSizes(info->text).keys() > 0;
+  }
+
+  // Whether it has keys that an earlier restore of this file has not written.
+  Result<bool> has_other_keys(const ShardReport& lost) {
+    if (Result<bool> has = has_keys(lost.own); !has.ok() || !*has) return has;
     if (arguments_.no_keys) return true;
     LoadTarget target = target_of(lost.own);
     if (const Result<uint64_t> from = target.begin_restore(file_.place(), kAllSlots); !from.ok()) {
@@ -187,6 +196,14 @@ class ShardRestore {
                            leader_address(row));
   }
 
+  void advise_load_if_empty(const ShardRow& row) {
+    if (arguments_.no_keys) return;
+    if (const Result<bool> has = has_keys(row); !has.ok() || *has) return;
+    notes_.add("shard " + row.name +
+               " is empty, but was repaired earlier; to fill it, run ram load " + arguments_.file +
+               " " + client_.typed() + " --shard " + row.name);
+  }
+
   // Returns the lines to print.
   Result<std::string> finish_restore(const std::vector<FoundShard>& shards) {
     std::string lines;
@@ -200,6 +217,7 @@ class ShardRestore {
         if (!deleted.ok()) return deleted;
       }
       const auto writes = writes_.find(shard.name);
+      if (writes == writes_.end() && self.epoch > 0) advise_load_if_empty(shard.report->own);
       lines += "shard " + shard.name + " serves slots " + slot_range_text(self.range) +
                (writes == writes_.end()
                     ? ", and was left alone\n"
@@ -207,6 +225,11 @@ class ShardRestore {
     }
     if (writes_.empty() && !arguments_.without.empty()) {
       notes_.add("--without has changed nothing: no shard had to be restored");
+    }
+    if (arguments_.all_lost && !writes_.empty()) {
+      notes_.add(
+          "users and passwords are now those of the dump; repeat any later change with "
+          "ram shard each");
     }
     if (arguments_.all_lost && file_.shards.lacks_users()) {
       notes_.add(
@@ -222,6 +245,7 @@ class ShardRestore {
   node::Restore restore_;
   ShardNotes notes_{kRestoreVerb};
   std::map<std::string, uint64_t> writes_;  // by shard
+  std::set<std::string> restored_;          // those of them that have their slots again
 };
 
 }  // namespace
@@ -237,7 +261,11 @@ int run_shard_restore(const ShardClient& client, const ShardArguments& arguments
     if (!is_access_error(reason_of(done.status()))) return done;
     return Status::invalid(done.status().message() + "; a restore needs all rights, and all keys");
   };
-  return drive_shard(kRestoreVerb, client, arguments.timeout, attempt);
+  const int code = drive_shard(kRestoreVerb, client, arguments.timeout, attempt);
+  if (code != kDone && !restore.restored().empty()) {
+    note(kRestoreVerb, "this run has restored these shards: " + comma_list(restore.restored()));
+  }
+  return code;
 }
 
 }  // namespace ram::cli

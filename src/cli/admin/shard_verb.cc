@@ -56,6 +56,11 @@ Status complete_shard_arguments(const std::string& command, ShardCommandLine& li
   for (const std::string& address : line.arguments.also) {
     if (Status bad = check_client_address(address); !bad.ok()) return bad;
   }
+  // Without an address, the first word of the command has taken its place.
+  if (command == "each" && line.address.find_first_of(":.") == std::string::npos) {
+    return Status::invalid(
+        "the address is missing, or has no port; write ram shard each HOST:PORT -- COMMAND");
+  }
   return check_client_address(line.address);
 }
 
@@ -69,6 +74,9 @@ Status read_each_command(const CLI::App& each, ShardCommandLine& line) {
   words.front() = line.first_word;
   if (line.reads_last_word) {
     words.emplace_back(std::istreambuf_iterator<char>(std::cin), std::istreambuf_iterator<char>());
+    if (words.back().empty()) {
+      return Status::invalid("-x: standard input is empty; pipe the last argument into it");
+    }
   }
   return {};
 }
@@ -121,7 +129,7 @@ void add_restore_arguments(CLI::App& restore, ShardArguments& arguments) {
                    "unreachable, two shards may serve the same keys");
   restore.add_flag("--no-keys", arguments.no_keys, "Restore all but the keys, as for a cache");
   restore.footer(
-      "Run it at a shard that has its data, or with --all-lost at the first shard. It fills only\n"
+      "Run it at a node of any shard, or with --all-lost at the first shard. It fills only\n"
       "shards that have no slots and no keys. They take their users, functions and settings from\n"
       "the other shards, or with --all-lost from the dump. To resume, run it again.");
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "cli/common/output.h"
+#include "cli/load/load_shards.h"
 
 namespace ram::cli {
 namespace {
@@ -32,9 +33,11 @@ Result<std::vector<Slot>> count(const ShardClient& client) {
   const Result<RespValue> reply = node->call({"CLUSTER", "SLOT-STATS", "SLOTSRANGE", "0", "16383"});
   if (!reply.ok()) {
     if (!is_plain_error(reason_of(reply.status()))) return reply.status();
-    return Status::unavailable(client.typed() +
-                               " cannot count keys by slot; that needs ram 0.5, with --shard or "
-                               "--redis-cluster");
+    const Result<bool> is_on = is_in_cluster_mode(*node);
+    if (!is_on.ok()) return is_on.status();
+    return Status::unavailable(
+        client.typed() + " cannot count keys by slot; " +
+        (*is_on ? "upgrade it to ram 0.5" : "restart it with --redis-cluster (ram 0.5 or later)"));
   }
   std::vector<Slot> slots;
   for (const RespValue& row : reply->items) {

@@ -22,12 +22,17 @@ Status end_import_mode(LoadTarget& target) {
   return reply.kind == RespValue::Kind::kError ? Status::unavailable(reply.text) : Status();
 }
 
-int refuse_after_cut_over(LoadTarget& target, const ImportPosition& position) {
+int refuse_after_cut_over(Migration& migration, const ImportPosition& position) {
   // A client may have begun import mode since.
-  if (Status ended = end_import_mode(target); !ended.ok()) {
+  if (Status ended = end_import_mode(migration.target); !ended.ok()) {
     return fail("load", Migration::with_rights(ended));
   }
   const std::string lift = position.fences.empty() ? "" : lifting_commands(position.fences) + "; ";
+  const std::string pipe =
+      migration.members.slots() == kAllSlots
+          ? "ram dump to redis-cli --pipe"
+          : "ram dump --stale at this shard's leader, which has only its slots, to redis-cli "
+            "--pipe at that master. Repeat this for each master";
   return fail(kFailed, "load",
               "the cut-over is complete, and cannot be aborted: no table is in import mode, so the "
               "cluster may have taken writes since. To go back, first read Back to Redis in "
@@ -35,7 +40,8 @@ int refuse_after_cut_over(LoadTarget& target, const ImportPosition& position) {
               "15. If a pipe loses nothing that you need, stop all writers; " +
                   lift +
                   "run FLUSHALL and FUNCTION FLUSH on the source, whose data is old; and pipe the "
-                  "output of ram dump to redis-cli --pipe");
+                  "output of " +
+                  pipe);
 }
 
 // Where the writes after the position may be.
@@ -85,7 +91,7 @@ int abort_migration(const MigrationOptions& options) {
     position = migration.stored().value_or(ImportPosition());
   }
   if (position.state == MigrationState::kDone) {
-    return aborting::refuse_after_cut_over(migration.target, position);
+    return aborting::refuse_after_cut_over(migration, position);
   }
 
   for (const std::string& key : migration.target.damaged_keys().describe()) note("load", key);

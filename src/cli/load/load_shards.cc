@@ -71,7 +71,9 @@ Result<std::vector<LoadShard>> find_load_shards(const ShardClient& client,
   Result<ShardReport> known = client.ask_node(client.typed());
   if (!known.ok()) return Status::unavailable(known.status().message());
   if (!known->table.self) {
-    return Status::unavailable("the node belongs to no shard; see ram shard status");
+    return Status::unavailable(
+        "the node's cluster has no slots; run ram shard restore if it has lost its data, or "
+        "ram shard init if it is new");
   }
   const std::vector<FoundShard> found = walk_shards(client, {*known}, only);
   if (found.empty()) {

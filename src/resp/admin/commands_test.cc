@@ -427,6 +427,13 @@ TEST_F(Commands, InfoHasTheMemoryThatMonitorsRead) {
   // Hardly any data, and nothing was given up: an alarm at 1.5 stays silent.
   EXPECT_GT(number("mem_fragmentation_ratio"), 0.5);
   EXPECT_LT(number("mem_fragmentation_ratio"), 1.5);
+
+  // A peak that only INFO has seen stays too.
+  status.memory_bytes = 4 << 20;
+  ask("INFO memory");
+  fake_node().run_all();
+  status.memory_bytes = 1 << 20;
+  EXPECT_NE(ask("INFO memory").find("\r\nused_memory_peak:4194304\r\n"), std::string::npos);
 }
 
 // Balancers and pools believe PING and INFO.

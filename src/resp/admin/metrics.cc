@@ -104,7 +104,10 @@ Value leave_timeout(const MetricSource& source) {
 }
 
 Value memory_peak(const MetricSource& source) {
-  return std::max(source.front.server().memory()->peak(), source.node.memory_bytes);
+  MemoryFigures& memory = *source.front.server().memory();
+  // A new peak may be over before the next periodic sample.
+  if (source.node.memory_bytes > memory.peak()) memory.refresh(source.front.node());
+  return std::max(memory.peak(), source.node.memory_bytes);
 }
 
 // As Redis writes it. The data and their index are what counts as used. The program, the log and
@@ -318,7 +321,8 @@ constexpr Metric kMetrics[] = {
            return std::string(policy_of(source.front));
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
-     .measure = Measure::kText, .help = "Resident memory divided by used memory.",
+     .measure = Measure::kText,
+     .help = "Resident memory, divided by the sum of used memory and what was resident at start.",
      .of_server = fragmentation},
     {.section = Section::kMemory, .redis = "mem_fragmentation_bytes",
      .help = "Resident memory beyond used memory and the program. It includes the log.",

@@ -36,7 +36,9 @@ void add_shard_reason(const ShardView& shard, NodeStatus& status) {
     add_health_reason(status, HealthCode::kShardUnserved, kInDoubt, "run `ram shard repair`");
   } else {
     add_health_reason(status, HealthCode::kShardCopy, why.message(),
-                      shard.is_copy() ? "" : "if this lasts, run `ram shard status`");
+                      shard.is_copy()
+                          ? "to copy another shard instead, run `ram leave`, and restart this node"
+                          : "if this lasts, run `ram shard status`");
   }
 }
 
