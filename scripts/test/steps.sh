@@ -21,7 +21,7 @@ step_unit() {
 
 # Further variants of tests that ./test has. The step `more` runs them, so that ./test stays short.
 more_tests='^((cluster|http)_.*_3_threads|docs_migration_(redis8|valkey9)|docs_manual_durable|'
-more_tests+='cluster_endurance|cluster_upgrade_0_4_MemoryOnly|resp_(generated|differential)_newer.*)$'
+more_tests+='cluster_(endurance|upgrade_0_4_MemoryOnly)|resp_(generated|differential)_newer.*)$'
 
 # The arguments are ctest's. These tests wait more than they compute.
 run_process_tests() {

@@ -217,9 +217,9 @@ Status ShardTools::attempt(const ShardReport& own, const Flags& flags, node::Res
   return tool_was_killed();
 }
 
-bool ShardTools::fill(size_t shard, const Edit& edit, const char* bug) {
+bool ShardTools::fill(size_t shard, const Edit& edit, bool is_guarded) {
   Transaction transaction{.edits = {edit}};
-  if (!injected::bug(bug)) {
+  if (is_guarded) {
     transaction.conditions = {{.key = {std::string(kShardsTable), std::string(kShardSelfKey)}}};
   }
   const auto is_same = [&](const auto& old) {
@@ -239,14 +239,14 @@ bool ShardTools::define(size_t shard, const ShardMap& sources) {
   }
   const Edit edit = has_user ? Edit{value::OperationKind::kPut, user(), "on"}
                              : Edit{value::OperationKind::kErase, user()};
-  return fill(shard, edit, "shard-lateusers");
+  return fill(shard, edit, !injected::bug("shard-lateusers"));
 }
 
 bool ShardTools::load(size_t shard, SlotRange slots) {
   return std::ranges::all_of(dumped_keys_, [&](const auto& dumped) {
     if (!slots.has_key(dumped.first.key)) return true;
     const Edit edit{value::OperationKind::kPut, dumped.first, dumped.second};
-    if (!fill(shard, edit, "shard-latebatch")) return false;
+    if (!fill(shard, edit, !injected::bug("shard-latebatch"))) return false;
     if (on_batch) on_batch(shard);
     return true;
   });

@@ -57,7 +57,7 @@ class ShardTools {
   std::vector<ShardReport> survey(size_t typed, const Flags& flags);
 
   Status attempt(const ShardReport& own, const Flags& flags, node::Restore* restore);
-  bool fill(size_t shard, const Edit& edit, const char* bug);
+  bool fill(size_t shard, const Edit& edit, bool is_guarded);
   bool define(size_t shard, const ShardMap& sources);
   bool load(size_t shard, SlotRange slots);
 
