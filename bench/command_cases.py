@@ -100,7 +100,8 @@ _CASES = {
 }
 # ram's own commands have no peer, and scripts are in bench/transactions. OBJECT IDLETIME always
 # fails, and OBJECT FREQ needs an eviction policy, which would change the cost of other commands.
-_NOT_MEASURED = re.compile(r"ram\.|function\||eval|fcall|object\|(freq|idletime)")
+# The CLUSTER commands need cluster mode, in which the cases with several keys would be refused.
+_NOT_MEASURED = re.compile(r"ram\.|cluster\||function\||eval|fcall|object\|(freq|idletime)")
 
 CommandTable = dict[str, list[bytes]]  # the flags of each command, and of each "command|subcommand"
 
