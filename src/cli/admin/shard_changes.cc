@@ -51,9 +51,10 @@ class CopyCheck {
       }
       const std::string own = eviction_policy_at(client_, copy.client);
       if (own.empty() || policy.empty() || own == policy) continue;
-      notes_.add("warning: copy " + copy.name + " has the eviction policy " + own + ", but shard " +
-                 parent.own.name + " has " + policy + "; restart it with the same --when-full, " +
-                 "or run ram shard sync " + parent.own.name + " " + client_.typed());
+      std::string note = "warning: copy " + copy.name + " has the eviction policy " + own;
+      note += ", but shard " + parent.own.name + " has " + policy;
+      note += "; restart it with the same --when-full, or run ram shard sync " + parent.own.name;
+      notes_.add(note + " " + client_.typed());
     }
     failing_since_.reset();
     return {};

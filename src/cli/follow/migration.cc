@@ -108,7 +108,7 @@ Status Migration::check_source(const ImportPosition& position) const {
 
 Status Migration::check_slots() const {
   const Status same = source_state->check_slots(members.slots());
-  if (same.ok()) return same;
+  if (same.ok()) return {};
   if (source_state->cluster.empty()) {
     return Status::invalid(same.message() +
                            "; migrate before the first split, or load the source's RDB file");
