@@ -215,6 +215,10 @@ void Operator::throttle_disks() {
   const Duration slowdown = fleet_.election() + duration_up_to(random_, 2 * fleet_.election());
   for (Place* place : fleet_.servers()) place->disk().set_slowdown(slowdown);
   cut_power();
+  // That takes a slow step for each file, so it has a limit of its own.
+  const auto is_loading = [](const Place* place) { return reports(*place, HealthCode::kLoading); };
+  fleet_.expect([&] { return std::ranges::none_of(fleet_.servers(), is_loading); }, 200 * slowdown,
+                "with slow disks, a node does not load its directory");
   const WorldTime since = world_.now();
   const auto has_read = [&](const Place* place) { return tallies_.has_read(*place, since); };
   fleet_.expect([&] { return std::ranges::any_of(fleet_.servers(), has_read); }, 60 * slowdown,
