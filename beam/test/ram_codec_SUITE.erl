@@ -9,6 +9,7 @@ all() ->
     [keys_have_their_golden_bytes, identifiers_have_their_golden_bytes,
      values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
      ordered_keys_have_their_golden_bytes, ordered_keys_compare_as_their_terms_do,
+     fill_marks_have_their_golden_names,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
      random_values_decode, terms_decode_as_the_vm_decodes_them,
      large_terms_decode_as_the_vm_decodes_them, large_terms_decode_in_many_steps].
@@ -68,6 +69,13 @@ values_have_their_golden_bytes(_) ->
     ?assertEqual(<<131, 110, 8, 0, 0:56, 128>>, ram_value:encode(1 bsl 63)),
     ?assertEqual(<<"7">>, ram_value:encode_object({key, 7}, 1)),
     ?assertEqual(<<130, 131, 104, 1, 97, 7>>, ram_value:encode_object({7}, 1)).
+
+%% A deletion at a node of one version cancels a fill at a node of another.
+fill_marks_have_their_golden_names(_) ->
+    Marks = <<"ram.fills.2657487194">>,
+    Erase = {erase, <<"0">>, <<"key">>},
+    ?assertEqual({Marks, <<1348858669:32>>}, ram_fill_mark:of_key(<<"0">>, <<"key">>)),
+    ?assertEqual([Erase, {erase, Marks, <<1348858669:32>>}], ram_fill_mark:cancel_fills([Erase])).
 
 random_keys_decode_and_sort_like_their_terms(_) ->
     %% In a tuple, because a bare binary is stored as it is.

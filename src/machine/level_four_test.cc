@@ -1,4 +1,7 @@
-// What records do differently from cluster level 4 on, and that they do as before at level 3.
+// Cluster level 4 is frozen, like level 3 (level_three_test.cc): what records do differently from
+// this level on, and that they do as before at level 3.
+#include <chrono>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -6,7 +9,9 @@
 
 #include "base/load_table.h"
 #include "machine/testing/golden_checks.h"
+#include "machine/testing/level_three_operations.h"
 #include "machine/testing/level_two_log.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/once_table.h"
 #include "value/tables/staged_table.h"
 
@@ -15,6 +20,9 @@ namespace {
 namespace level_four_test {
 
 using namespace machine::testing;
+
+// They decide whether a record fails with "too many tables".
+static_assert(kTablesMax == 65'536 && kLoadTable == "ram.load" && kFollowTable == "ram.import");
 
 void raise_to(Transcript& log, Level level) {
   log.apply("level " + std::to_string(static_cast<int>(level)),
@@ -31,7 +39,23 @@ Transaction add_and_trim(const std::string& key, size_t count, size_t bytes, int
   return calls(all);
 }
 
-TEST(LevelFour, TrimsInBatchesHaveTheirGoldenEffect) {
+// The record has another cluster, level and pace, which must not count.
+void log_set_options(Transcript& log, const Machine& machine) {
+  Parameters expected = machine.parameters();
+  expected.failover_after = std::chrono::milliseconds(700);
+  expected.voters_max = 3;
+  expected.leases = false;
+  expected.clock_drift_permille = 50;
+  expected.owner_timeout = std::chrono::seconds(9);
+  Parameters sent = expected;
+  sent.found_anew({5, 6});
+  sent.level = kLevelThree;
+  sent.keeps_long_pace = true;
+  log.apply("set options", encode_set_options(Transcript::kOrigin, sent));
+  EXPECT_EQ(machine.parameters(), expected);
+}
+
+TEST(LevelFour, TheLogAndTheSnapshotAfterItAreGolden) {
   Node node;
   Transcript log(node.machine());
   for (const Level level : {kLevelThree, kLevelFour}) {
@@ -42,7 +66,49 @@ TEST(LevelFour, TrimsInBatchesHaveTheirGoldenEffect) {
     log.run("a limit below a batch", {add_and_trim("c", 4, 5'000, 1, 2)});
     log.run("packed entries", {add_and_trim("d", 23, 200, 5), add_and_trim("d", 1, 200, 5)});
   }
+  log_set_options(log, node.machine());
   expect_golden(golden_path("level-4-log.txt"), log.lines);
+  expect_golden_snapshot("level-4-snapshot.txt", node.machine());
+
+  store::Store store(2);
+  EXPECT_EQ(load_golden("level-4-snapshot.txt", store)->digest(), node.machine().digest());
+}
+
+// If this fails for a new operation, that belongs to a new level, with its own golden log.
+TEST(LevelFour, HasNoOperationOfItsOwn) {
+  for (int number = 0; number <= UINT8_MAX; ++number) {
+    EXPECT_NE(value::row_of(static_cast<OperationKind>(number)).since, kLevelFour) << number;
+  }
+}
+
+TEST(LevelFour, RandomTransactionsAfterAnUpgradeHaveTheirGoldenEffect) {
+  store::Store store(2);
+  const std::unique_ptr<Machine> machine = load_golden("level-3-snapshot.txt", store);
+  Transcript log(*machine);
+  raise_to(log, kLevelFour);
+  log.run("", {Transaction()
+                   .operation(value::kImportOperation)
+                   .in(std::string(value::kImportsTable))
+                   .clear()});
+  log.begin_measuring();
+  log.end_round("the level rises, and import mode ends");
+  const std::vector<ReleasedOperation> all = operations_up_to_level_three();
+  Generator generator;
+  for (const uint64_t words : {uint64_t{40}, uint64_t{2'000}}) {
+    generator.words = words;
+    for (const char family : std::string_view("hsnzlxxbp")) {
+      log_random(log, generator, all, family, 80);
+      log.end_round(std::string("keys ") + family + ", " + std::to_string(words) + " words");
+    }
+  }
+  log_long_stream(log);
+  log.end_round("a long stream");
+  for (const size_t bytes : {size_t{20}, size_t{200}, size_t{5'000}}) {
+    log.run("", {add_and_trim("trimmed " + std::to_string(bytes), 9, bytes, 2)});
+  }
+  log.end_round("trims in batches");
+  store.check_invariants();
+  expect_golden(golden_path("level-4-random.txt"), log.rounds);
 }
 
 TEST(LevelFour, OnlyTheTablesOfClientsCountTowardsTheLimit) {
@@ -69,6 +135,10 @@ TEST(LevelFour, OnlyTheTablesOfClientsCountTowardsTheLimit) {
   EXPECT_TRUE(fits(value::kStagedTable));
   node.run(Transaction().in(std::string(kLoadTable)).clear());
   EXPECT_FALSE(fits("one more"));
+
+  const Tables& tables = node.machine().tables();
+  EXPECT_TRUE(tables.has_room(131'072 - tables.count(), 0, kLevelFour));
+  EXPECT_FALSE(tables.has_room(131'073 - tables.count(), 0, kLevelFour));
 
   store::Store store(2);
   StateLoader loader(store);

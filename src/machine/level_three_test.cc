@@ -1,6 +1,5 @@
 // Cluster level 3 is frozen, like level 2 (level_two_test.cc). Its golden log continues the golden
 // snapshot of level 2, as the log of an upgraded cluster does.
-#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -8,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "machine/testing/golden_checks.h"
+#include "machine/testing/level_three_operations.h"
 #include "machine/testing/level_two_log.h"
 #include "value/collections/field_ttl.h"
 #include "value/strings/bit_operations.h"
@@ -23,38 +23,6 @@ using namespace machine::testing;
 // Limits that decide what a record does, and that no golden record reaches.
 static_assert(value::kStreamTrimSkippedMax == 100'000 && value::kStreamTrimRunsMax == 10'000);
 static_assert(kShardsMax == 64 && kShardNameBytesMax == 64);
-
-// The new operations, and `stream set last id` with its new operand.
-constexpr ReleasedOperation kLevelThreeOperations[] = {
-    {38, 246, 4, 'h', "*ww", {}, {}, true},
-    {36, 0, 4, 'h', "*w", {0, 3}},
-    {37, 14, 4, 'h', "*w", {}, {0, 5}, true},
-    {39, 2, 4, 'h', "*wwd"},
-    {142, 14, 6, 'x', "g*i"},
-    {143, 6, 0, 'x', "i", {0, 9}, {1, 9}},
-    {144, 14, 8, 'x', "g*i", {}, {-2, 2}},
-    {131, 0, 0, 'x', "ii", {-9, 30}, {1, 1}},
-    {162, 0, 0, '?'},
-    {179, 0, 0, 'b', "", {0, 4}},
-    {180, 0, 0, 'b', "", {0, 40'000}},
-};
-
-// The family `n` has sets of numbers.
-constexpr ReleasedOperation kOnNumbers[] = {
-    {48, 0, 2, 'n', "*m", {}, {0, 3}},
-    {49, 0, 2, 'n', "*m"},
-    {50, 0, 0, 'n', "", {0, 9}, {-1'000'000, 1'000'000}},
-    {51, 2, 4, 'n', "m"},
-    {52, 0, 0, 'n'},
-    {194, 2, 2, 'n', "*m", {}, {0, 3}},
-};
-
-std::unique_ptr<Machine> load_golden(const std::string& name, store::Store& store) {
-  StateLoader loader(store);
-  for (const std::string& piece : golden_pieces(name)) EXPECT_EQ(loader.add(piece).message(), "");
-  RAM_CHECK(loader.complete());
-  return loader.take();
-}
 
 std::string id(int64_t ms) {
   return value::id_bytes({static_cast<uint64_t>(ms), 0});
@@ -339,10 +307,7 @@ TEST(LevelThree, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffec
   log.run("", {expire, importing().in(std::string(value::kImportsTable)).clear(), expire});
   log.begin_measuring();
   log.end_round("import mode ends");
-  std::vector<ReleasedOperation> all(std::begin(kLevelTwoOperations),
-                                     std::end(kLevelTwoOperations));
-  for (const ReleasedOperation& released : kLevelThreeOperations) all.push_back(released);
-  for (const ReleasedOperation& released : kOnNumbers) all.push_back(released);
+  const std::vector<ReleasedOperation> all = operations_up_to_level_three();
   Generator generator;
   for (const uint64_t words : {uint64_t{40}, uint64_t{2'000}}) {
     generator.words = words;

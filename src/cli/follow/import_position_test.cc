@@ -4,6 +4,7 @@
 
 #include <set>
 #include <string>
+#include <vector>
 
 namespace ram::cli {
 namespace {
@@ -28,6 +29,27 @@ TEST(ImportPosition, UnderstandsThePositionsOfVersion04) {
   EXPECT_EQ(decoded_position("final,10.0.0.9:6379,abc,700,0,0,0,10,0").state,
             MigrationState::kDone);
   EXPECT_FALSE(ImportPosition::decode("aborted"));
+}
+
+// Later versions must be able to finish a migration that this one began.
+TEST(ImportPosition, HasTheGoldenTextOfVersion05) {
+  const ImportPosition position{.state = MigrationState::kFencing,
+                                .source = "h:1",
+                                .id = "abc",
+                                .offset = 700,
+                                .database = "3",
+                                .writes = 2,
+                                .tables = {"0", "3"},
+                                .cuts_over = true,
+                                .fences = {{"h:2", "run", {"1", "20"}}},
+                                .replicas = std::vector<std::string>{"h:2", "a b:3"},
+                                .seen_replicas = {"h:4"}};
+  const std::string golden =
+      "fencing,h:1,abc,700,3,2,,,0,3,writes=0.5,loader=cut-over,fence=h:2/run/1/20,"
+      "replicas=h:2/a%20b:3/,seen=h:4";
+  EXPECT_EQ(position.encode(), golden);
+  EXPECT_EQ(decoded_position(golden).encode(), golden);
+  EXPECT_EQ(ImportPosition{.state = MigrationState::kDone}.encode(), "done,,,0,0,0,,");
 }
 
 TEST(ImportPosition, ResumesWithinACommandOnlyIfThisVersionHasSplitIt) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <memory>
 #include <set>
 #include <span>
 #include <string>
@@ -117,6 +118,13 @@ inline Strings golden_pieces(const std::string& name) {
   Strings pieces = golden_lines(golden_path(name));
   for (std::string& piece : pieces) piece = from_short_hex(piece);
   return pieces;
+}
+
+inline std::unique_ptr<Machine> load_golden(const std::string& name, store::Store& store) {
+  StateLoader loader(store);
+  for (const std::string& piece : golden_pieces(name)) EXPECT_EQ(loader.add(piece).message(), "");
+  RAM_CHECK(loader.complete());
+  return loader.take();
 }
 
 // Returns the items of the file.

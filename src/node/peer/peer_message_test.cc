@@ -364,6 +364,18 @@ TEST(PeerMessage, GoldenNumbersOfLevelThree) {
   EXPECT_EQ(kCrashTokenBytes, 32U);
 }
 
+TEST(PeerMessage, GoldenNumbersOfLevelFour) {
+  using Disk = DiskReport::State;
+  EXPECT_TRUE(count_from_zero(Disk::kOk, Disk::kFull, Disk::kDelayed, Disk::kSlow));
+  EXPECT_TRUE(count_from_zero(Health::kOk, Health::kDegraded, Health::kDown));
+  EXPECT_TRUE(count_from_zero(MemberState::kUp, MemberState::kSilent, MemberState::kCatchingUp,
+                              MemberState::kLeaving));
+  EXPECT_TRUE(count_from_zero(ChannelKind::kPlain, ChannelKind::kPattern, ChannelKind::kSharded));
+  const SharedBytes slow = flat(encode_frame({}, DiskReport{LogIndex(), Disk::kSlow}));
+  EXPECT_EQ(hex(slow.view().substr(33)), "340003");
+  EXPECT_TRUE(decode_frame(slow));
+}
+
 TEST(PeerMessage, TheHeadingOfAResumedNodeNamesIncarnations) {
   const Heading heading{{}, NodeId(1), NodeId(2), NodeId(7), 300, NodeId()};
   const SharedBytes bytes = flat(encode_frame(heading, CopiesRequest{LogIndex(9)}));

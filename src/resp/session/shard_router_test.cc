@@ -383,6 +383,27 @@ TEST(ShardMessages, WhatOlderToolsCannotReadComesOnlyIfAskedFor) {
   }
 }
 
+// The tools of later versions read these.
+TEST(ShardMessages, WhatVersion05AppendsHasItsGoldenBytes) {
+  using namespace std::string_literals;
+  const auto u64 = [](char low) { return low + std::string(7, '\0'); };
+  const ShardRow row{.name = "b", .first = 1, .split_id = {5, 6}, .end = 2, .epoch = 7};
+  const std::string row_bytes =
+      "\1b\1\0"s + u64(5) + u64(6) + std::string(40, '\0') + "\0\2\0"s + u64(7);
+  ShardReport report;
+  report.copies = {{"b", "b1", "", "h:1"}};
+  report.calls = {{{3, 4}, row, ShardState::kDoubt, "a", false}};
+  report.has_no_data = true;
+  EXPECT_EQ(encode_shard_report(report, /*with_calls=*/true),
+            encode_shard_report(report) + "\3h:1\1\1" + u64(3) + u64(4) + row_bytes + "\5\1a\0"s);
+
+  DumpPart part{{.name = "a", .range = kAllSlots}, {}};
+  const std::string plain = encode_dump_part(part);
+  part.settings = {{"name", "value"}};
+  part.rivals = {"x", "yz"};
+  EXPECT_EQ(encode_dump_part(part), plain + "\1\4name\5value\2\1x\2yz");
+}
+
 }  // namespace shard_routing
 }  // namespace
 }  // namespace ram::resp
