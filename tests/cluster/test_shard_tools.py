@@ -331,6 +331,27 @@ class Contacts(Case):
         self.ram("shard", "sync", "a", a)
         self.assertEqual(b.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lru")
 
+    def test_sync_with_the_last_release_stores_no_password_of_a_file(self):
+        self.deploy()
+        files = {name: self.deployment.directory / f"{name}.password" for name in "ab"}
+        files["a"].write_text("common\nonly-a")
+        files["b"].write_text("common")
+        login = ("--password-file", files["a"])
+        [a] = self.deployment.add_shard("a", None, login, released.binary(), "common")
+        [b] = self.deployment.add_shard("b", "a", ("--password-file", files["b"]),
+                                        password="common")
+        self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
+        a.ask("ACL", "SETUSER", "app")
+        before = definitions_at(b)
+        sync = ("shard", "sync", "a", a, *login)
+        self.assertIn("Make the password files equal", self.ram(*sync, code=1))
+        self.assertEqual(definitions_at(b), before)
+        files["b"].write_text(files["a"].read_text())
+        wanted = hashlib.sha256(b"only-a").hexdigest().encode()
+        nodes.wait_until(lambda: wanted in b.ask("ACL", "LIST")[0], "b has reread its file")
+        self.assertIn("b: set user app", self.ram(*sync))
+        self.assertNotIn(b"#", b.ask("RAM.SHARD", "DEFAULTRULES"))
+
     def test_shards_of_the_last_release(self):
         self.deploy()
         file = self.deployment.directory / "password"
@@ -343,7 +364,10 @@ class Contacts(Case):
         a.ask("ACL", "SETUSER", "default", ">stored", "-keys")
         a.ask("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1))
         self.assertRegex(self.ram("shard", "status", b, *login), r"(?s)0\.4\.0.*default \(changed")
-        self.ram("shard", "sync", "a", b, *login)
+        sync = ("shard", "sync", "a", b, *login)
+        self.assertIn("ACL SETUSER default '>PASSWORD'", self.ram(*sync, code=1))
+        self.ram("shard", "each", *login, a, "--", "ACL", "SETUSER", "default", ">stored")
+        self.ram(*sync)
         self.assertEqual(definitions_at(b), definitions_at(a))
         self.assertIn("settings of shard b", self.ram("dump", a, "-o", self.dump, *login))
         self.lose(b)

@@ -101,6 +101,13 @@ bool ShardDefinitions::has_other_password_file(const ShardDefinitions& other) co
          file_passwords(*this) != file_passwords(other);
 }
 
+bool ShardDefinitions::may_have_file_password_missing_in(const ShardDefinitions& other) const {
+  std::set<std::string> hashes = file_passwords(*this);
+  const access::Rules theirs = rules_of_user(other.listed, default_user());
+  for (const std::string& hash : theirs.passwords) hashes.erase(hash);
+  return !hashes.empty();
+}
+
 Status read_definitions(RespClient& node, DefinitionKind kind, ShardDefinitions& found) {
   Result<RespValue> list =
       kind == DefinitionKind::kUser ? node.call({"ACL", "LIST"})

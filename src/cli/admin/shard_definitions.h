@@ -25,6 +25,8 @@ struct ShardDefinitions {
   Definitions all(bool stored) const;
   // Whether both are known to have different password files.
   bool has_other_password_file(const ShardDefinitions& other) const;
+  // Whether `default` has a password that it lacks in `other`, and that may be from the file.
+  bool may_have_file_password_missing_in(const ShardDefinitions& other) const;
 };
 
 // Adds those of one kind to `found`.

@@ -95,6 +95,14 @@ Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
       continue;
     }
     const bool is_stored = source.knows_stored() && current->knows_stored();
+    if (!is_stored && source.may_have_file_password_missing_in(*current)) {
+      return Status::invalid(
+          "nothing was changed: user default has a password in shard " + name +
+          " that it lacks in shard " + shard.name +
+          ", and with a node of 0.4.0 the copy could store a password of --password-file, which "
+          "editing the file would not revoke. Make the password files equal, and add any other "
+          "password with ram shard each ADDRESS -- ACL SETUSER default '>PASSWORD'");
+    }
     copies.push_back({shard.report->own, *current, source.all(is_stored), is_stored});
     if (Status bad = copies.back().check_not_locked_out(client); !bad.ok()) return bad;
     if (current->has_other_password_file(source)) {
