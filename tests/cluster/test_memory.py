@@ -233,6 +233,22 @@ class Refusing(FullCluster):
         restored, = second.cluster(1, (*self.FLAGS, "--found-from", dump))
         self.assertEqual(restored.ask("DBSIZE"), full.ask("DBSIZE"))
 
+    def test_such_a_dump_restores_if_its_hashes_with_field_ttls_take_more_room_afterwards(self):
+        first, second = (self.enterContext(nodes.Nodes()) for _ in range(2))
+        full, = first.cluster(1, self.FLAGS)
+        for key in range(200):
+            commands = [("HSETEX", key, "EX", 10_000 + i, "FIELDS", 1, f"f{i}", "v" * 100)
+                        for i in range(300)]
+            if None in pipeline(full, commands):
+                break
+        else:
+            self.fail("the memory is not full")
+        dump = str(first.directory / "full.ram")
+        self.assertEqual(nodes.run("dump", f"127.0.0.1:{full.client_port}", "-o", dump)[0], 0)
+        restored, = second.cluster(1, (*self.FLAGS, "--found-from", dump))
+        lengths = [("HLEN", number) for number in range(key + 1)]
+        self.assertEqual(pipeline(restored, lengths), pipeline(full, lengths))
+
     def test_only_scripts_with_the_flag_may_exceed_the_limit(self):
         self.fill()
         plain = "return redis.call('SET', KEYS[1], ARGV[1])"

@@ -45,6 +45,13 @@ uint64_t count_keys(Node& node) {
   return keys;
 }
 
+// The dump of a full cluster must fit again. That cluster may have been a little over its limit,
+// and a collection's size depends on the order of its writes, which a dump does not keep.
+bool is_within_restore_margin(const NodeStatus& status) {
+  const uint64_t limit = status.memory_bytes_max;
+  return status.memory_bytes <= limit + limit / 16 + kLoadOverheadBytes;
+}
+
 }  // namespace
 
 // ---- what stands at the key ----
@@ -292,9 +299,8 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
 Result<BatchResult> DumpBootstrap::commit_until_known(const Batch& edits) {
   do {
     Batch batch = edits;
-    // A full cluster may have been a little over its limit. So the last batch may exceed it too.
     if (const Result<NodeStatus> status = node_.status();
-        status.ok() && status->memory_bytes <= status->memory_bytes_max + kLoadOverheadBytes) {
+        status.ok() && is_within_restore_margin(*status)) {
       batch.allow_oom();
     }
     Result<BatchResult> done = node_.commit(std::move(batch));
