@@ -14,7 +14,9 @@ PAGE = ROOT / "docs/reference/command-line.md"
 GENERATED = re.compile(r"(?<=Do not edit\. -->\n).*(?=<!-- End of the generated part)", re.S)
 # An option or a positional argument, with the lines that continue it.
 ENTRY = re.compile(r"^  \S.*\n(?: {4}.*\n)*", re.M)
-LEFT_OUT = ("serve", "version")
+# The parser's notes on an entry. Wrong usage prints them.
+CONSTRAINT = re.compile(r" REQUIRED| (Needs|Excludes):( --\S+)+|:U?INT in \[.*?\]")
+LEFT_OUT = ("serve", "bench", "version")
 
 
 def help_of(words):
@@ -39,6 +41,18 @@ def helps(words=()):
             yield from helps((*words, name))
 
 
+def shortened(entry, described):
+    """The entry without constraints, and without a description that is in `described`."""
+    head = re.match(r"  \S+( \S+)*(?=\n {30}\S)|.{30}", entry)[0]
+    description = entry[len(head):].strip()
+    head = CONSTRAINT.sub("", head).rstrip()
+    key = (head.split()[0], description)
+    if key in described:
+        return "" if key[0] == "address" else head + "\n"
+    described.add(key)
+    return (head.ljust(30) if len(head) < 30 else head + "\n" + " " * 30) + description + "\n"
+
+
 def block(text):
     return f"```plaintext\n{text.strip(chr(10))}\n```\n"
 
@@ -48,15 +62,15 @@ def generate():
     texts = dict(helps())
     options = [ENTRY.findall(section(text, "Options")) for text in texts.values()]
     shared = [entry for entry in options[0] if all(entry in each for each in options)]
-    parts = ["## Options of all subcommands\n", block("".join(shared))]
-    footers, explained = set(), {}
+    footers, described = set(), set()
+    parts = ["## Options of all subcommands\n",
+             block("".join(shortened(entry, described) for entry in shared))]
     for name, text in texts.items():
         for entry in shared:
             text = text.replace(entry, "")
-        for entry in ENTRY.findall(text):
-            if explained.setdefault(entry, name) != name and entry.startswith("  address "):
-                text = text.replace(entry, "")
         text = re.sub(r"^Examples:\n(?: .*\n)*|^(Options|Positionals):\n", "", text, flags=re.M)
+        text = text.replace(" [OPTIONS]", "")
+        text = ENTRY.sub(lambda entry: shortened(entry[0], described), text)
         # Nested subcommands repeat their parent's closing text.
         paragraphs = [each.strip("\n") for each in text.split("\n\n")]
         kept = [each for each in paragraphs if each and each not in footers]

@@ -12,7 +12,7 @@ BUDGETS = {
     "docs/programming/*.md": 7_150,
     "docs/embedding/*.md": 6_600,
     "docs/operating/*.md": 9_900,
-    "docs/reference/*.md": 11_500,  # without the command pages
+    "docs/reference/*.md": 8_250,  # without the command pages
     "bench/*.md": 2_200,
 }
 ALL_MARKDOWN = 110_000

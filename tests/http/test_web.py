@@ -75,8 +75,8 @@ class Metrics(unittest.TestCase):
     def test_the_reference_has_every_metric_with_its_labels(self):
         page = (MONITORING.parent / "docs/reference/metrics.md").read_text("utf-8")
         plain, labelled = page.split("## Only in /metrics")
-        listed = dict.fromkeys(re.findall(r"^\|[^|]*\|[^|]*\| `(\w+)` ", plain, re.M), "")
-        listed.update(re.findall(r"^\| `(\w+)` \| \w+ \| (?:`(.*?)` )?\|", labelled, re.M))
+        listed = dict.fromkeys(re.findall(r"^(?:\| )?`(ram_\w+)`(?: \||[,.]$)", plain, re.M), "")
+        listed.update(re.findall(r"^\| `(\w+)` \| (?:`(.*?)` )?\|", labelled, re.M))
         served = {family.name + ("_total" if family.type == "counter" else ""):
                   " ".join(family.samples[-1].labels)
                   for family in self.families_of_the_leader()}

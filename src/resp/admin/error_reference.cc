@@ -84,8 +84,8 @@ constexpr ProtocolError kProtocolErrors[] = {
 
 constexpr std::string_view kHead = R"(# Errors
 
-The first word of an error is its code, which is for programs. The rest is for people. The code says
-whether the write was **not applied** or **perhaps applied**.
+The first word of an error is its code. It says whether the write was **not applied** or
+**perhaps applied**.
 
 | Redis error | C++ `Code` | applied | cause | what to do |
 |---|---|---|---|---|
@@ -107,8 +107,7 @@ A command that fails with one of these has applied nothing.
 )";
 
 constexpr std::string_view kTail = R"(
-After `ERR Protocol error: ...` the server closes the connection, because it cannot parse what
-follows.
+After `ERR Protocol error: ...` the server closes the connection.
 
 ## `ERR` after a write was applied
 
@@ -121,27 +120,24 @@ In these cases only a reply is lost. Do not repeat the write.
 
 ## `INDOUBT`: perhaps applied
 
-Such a write may have taken effect, may take effect later, or may never do so. It takes effect at
-most once: inside the cluster a write is resent as often as needed, and duplicates are filtered out.
-A connection that breaks before the reply leaves the same doubt.
+Such a write takes effect at most once, perhaps later. A connection that breaks before the reply
+leaves the same doubt.
 
-A retry by the caller is a new write. Do not let a client retry automatically unless the write is
-idempotent. Use [`RAM.ONCE`](../programming/transactions.md#idempotent-retries-ramonce) or a
-compare-and-set to make it so.
+A retry is a new write, so retry only what is idempotent. Use
+[`RAM.ONCE`](../programming/transactions.md#idempotent-retries-ramonce) or a compare-and-set to make
+it so.
 
 ## Timeouts
 
 A Redis command times out when the cluster makes no progress for
-[`--request-timeout`](options.md#defaults). The default is long enough to wait out a usual failover.
-A C++ or Erlang call waits for at most its timeout. A write that times out is in doubt only if it
-had been sent. Scripts have [their own limit](limits.md#scripts), and
+[`--request-timeout`](options.md#defaults), which by default outlasts a usual failover. For a write,
+that time restarts whenever its node applies an earlier write, so a deep pipeline only takes longer.
+A C++ or Erlang call waits for at most its timeout. Scripts have
+[their own limit](limits.md#scripts), and
 [blocking commands](../programming/queues.md#blocking-pops) their own timeout.
 
-For a Redis write, that time restarts whenever its node applies an earlier write. So a deep
-pipeline only takes longer, as do the writes that are queued behind it on the same node.
-
-A node that has not heard from its leader for an election timeout stops sending writes to it. Those
-writes go to the next leader. They fail as not applied once the node knows that there is no quorum.
+A write that times out is in doubt only if it had been sent. Without a leader, writes wait for the
+next one, and fail as not applied once the node knows that there is no quorum.
 )";
 
 }  // namespace error_page

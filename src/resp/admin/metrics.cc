@@ -405,7 +405,7 @@ constexpr Metric kMetrics[] = {
            return uint64_t{source.front.options().certificate_trouble.empty() ? 0U : 1U};
          }},
     {.name = "certificate_trouble", .measure = Measure::kText,
-     .help = "What is wrong with that certificate, as one line; empty: nothing.",
+     .help = "What is wrong with `--tls-cert`, as one line; empty: nothing.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return source.front.options().certificate_trouble;
@@ -446,7 +446,7 @@ constexpr Metric kMetrics[] = {
      .help = "Tables in import mode. They refuse writes, and eviction is off while there are any.",
      .of_server = import_field<&ImportStatus::table_count>},
     {.name = "import_table_names", .measure = Measure::kText,
-     .help = "The names of up to 20 of those tables.",
+     .help = "The names of up to 20 tables in import mode.",
      .of_server = import_field<&ImportStatus::table_names>},
 
     // ---- persistence ----

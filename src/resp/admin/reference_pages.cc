@@ -318,44 +318,96 @@ Check the syntax there if you use options that are newer than Redis 7.0.
   return {"commands/unsupported.md", text};
 }
 
+// The page only lists these numbers, which are internal or explained by their names.
+constexpr std::string_view kListedMetrics =
+    " term commit stable applied members voters unreachable_voters shard_slots other_shards"
+    " lease_ms reads_local reads_waited reads_asked reads_refused uptime_ms leave_timeout_ms"
+    " scripts_loaded reservations reservations_expired reserved_ms disk_bytes"
+    " disk_syncs waiting_commands unread_bytes ";
+
+// The fields that only INFO has, and whose meaning is not that of Redis.
+constexpr std::string_view kDescribedInfoFields =
+    " mem_fragmentation_ratio mem_fragmentation_bytes active_defrag_longest_step_usec ";
+
+bool is_among(std::string_view names, std::string_view name) {
+  return names.find(" " + std::string(name) + " ") != std::string_view::npos;
+}
+
+std::string code_span(std::string_view name) {
+  return "`" + std::string(name) + "`";
+}
+
+// The meaning of a metric, and those of its names that do not follow the page's rule.
+std::string metric_row(std::string_view name, const Metric& metric) {
+  std::string row = "| " + code_span(name) + " | " + std::string(metric.help);
+  if (!metric.prometheus.empty() && metric.prometheus != metric.name) {
+    row += " `RAM.STATUS`: " + code_span(metric.name) + ".";
+  }
+  if (!metric.name.empty() && info_name(metric) != "ram_" + std::string(metric.name)) {
+    row += " `INFO`: " + code_span(metric.redis) + ".";
+  }
+  return row + " |\n";
+}
+
 ReferencePage metrics_page() {
+  std::string numbers;
+  std::string listed;
+  std::string of_redis;
+  std::string texts;
+  std::string info_rows;
+  std::string info_listed;
+  for (const Metric& metric : all_metrics()) {
+    const std::string exported = metric_name(metric);
+    if (exported.empty()) {
+      if (!metric.name.empty()) {
+        texts += metric_row(metric.name, metric);
+      } else if (is_among(kDescribedInfoFields, metric.redis)) {
+        info_rows += metric_row(metric.redis, metric);
+      } else {
+        info_listed += code_span(metric.redis) + ",\n";
+      }
+    } else if (metric.name.empty()) {
+      of_redis += "| " + code_span(exported) + " | " + code_span(metric.redis) + " |\n";
+    } else if (is_among(kListedMetrics, metric.name)) {
+      listed += (listed.empty() ? "" : ",\n") + code_span(exported);
+    } else {
+      numbers += metric_row(exported, metric);
+    }
+  }
+
   std::string text(kGenerated);
   text += R"(# Metrics
 
-A node reports each metric under up to three names: in `RAM.STATUS`, in `INFO`, and in `/metrics`
-(`--http-listen`) for Prometheus. Times in `/metrics` are in seconds. A counter only grows while the
-process runs. `INFO` also has the other fields that Redis clients look for.
 [Monitoring](../operating/monitor.md) says which metrics to watch.
 
-| RAM.STATUS | INFO | /metrics | meaning |
-|---|---|---|---|
+## Numbers
+
+These are the names in `/metrics` (`--http-listen`). Unless a row says otherwise, `RAM.STATUS` omits
+`ram_` and a counter's `_total`, and has `_ms` for `_seconds`. `INFO` puts `ram_` before that name:
+`ram_delayed_seconds_total` is `delayed_ms` and `ram_delayed_ms`.
+
+| name | meaning |
+|---|---|
 )";
-  const auto cell = [&text](std::string_view name) {
-    text += "|";
-    if (!name.empty()) text.append(" `").append(name).append("`");
-    text += " ";
-  };
-  for (const Metric& metric : all_metrics()) {
-    cell(metric.name);
-    cell(info_name(metric));
-    cell(metric_name(metric));
-    text.append(metric.measure == Measure::kCount ? "| Counter. " : "| ");
-    text.append(metric.help).append(" |\n");
-  }
+  text += numbers + "\nThe `HELP` lines of `/metrics` describe the rest:\n" + listed + ".\n";
+  text += "\nThese are not in `RAM.STATUS`, and have Redis' names in `INFO`:\n\n";
+  text += "| name | `INFO` |\n|---|---|\n" + of_redis;
+  text += "\n## Text\n\nThese are in `RAM.STATUS`, and with `ram_` before them in `INFO`.\n\n";
+  text += "| name | meaning |\n|---|---|\n" + texts;
+  text += "\n## Only in INFO\n\n| name | meaning |\n|---|---|\n" + info_rows;
+  text += "\n`INFO` also has\n" + info_listed + "and other fields that Redis clients look for.\n";
   text += R"(
 ## Only in /metrics
 
-In rules, select by `ram_cluster` and `ram_role`. They repeat `cluster` and `role`, which Prometheus
-renames if the scrape target has labels of the same names. On a node of a shard, every series also
-has the label `shard`.
+In rules, select by `ram_cluster` and `ram_role`: Prometheus may rename `cluster` and `role`. On a
+node of a shard, every series also has the label `shard`. Durations are histograms.
 
-| name | type | labels | meaning |
-|---|---|---|---|
+| name | labels | meaning |
+|---|---|---|
 )";
   for (const MetricFamily& family : metric_families::kAll) {
-    cell(family.name);
-    text.append("| ").append(family.type).append(" ");
-    cell(family.labels);
+    text += "| " + code_span(family.name) + " | ";
+    if (!family.labels.empty()) text += code_span(family.labels) + " ";
     text.append("| ").append(family.help).append(" |\n");
   }
   return {"metrics.md", text};
