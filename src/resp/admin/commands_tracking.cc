@@ -193,7 +193,7 @@ const Command kRows[] = {
         "has read changes, on any node. In RESP3 that is a push: `invalidate` and the keys, or "
         "null for all keys. In RESP2 it goes to another connection (REDIRECT) that subscribes to "
         "`__redis__:invalidate`. BCAST reports all keys, or those with the given prefixes. NOLOOP "
-        "omits the client's own writes, except those of its scripts.",
+        "omits the client's own writes.",
         "OK", tracking, "0.2.0"),
     row("client|trackinginfo", "", 2, kAboutUs, "O(1)", "The tracking settings of this connection.",
         "map: `flags`, `redirect`, `prefixes`", trackinginfo, "0.2.0"),
