@@ -100,7 +100,8 @@ ram_resp_entry(follow_interrupted_long follow_interrupted CASES Follow CutOver A
   TIMEOUT 1800)
 ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
-ram_resp_entry(follow_cluster_long follow_cluster CASES Failovers LABELS long)
+ram_resp_entry(follow_cluster_long follow_cluster
+  CASES Failovers RefusalsWithDefaults BesideValkeyWithDefaults LABELS long)
 foreach(part IN ITEMS load_files way_back import_status counters limits)
   ram_resp_entry(${part} ${part})
 endforeach()

@@ -40,6 +40,7 @@ def contents(port):
 
 class Case(test_follow.Case):
     size = 1
+    keeps_valkey_timing = False
 
     def setUp(self):
         super().setUp()
@@ -64,6 +65,11 @@ class Case(test_follow.Case):
     def ask(self, port, *words):
         with Raw(port) as raw:
             return raw.ask(*words)
+
+    def shorten(self, port, setting, value):
+        if not self.keeps_valkey_timing:
+            # tidy: peer: saves up to 20 s; the long form of the test keeps the defaults
+            self.assertEqual(self.ask(port, "CONFIG", "SET", setting, value), b"+OK\r\n")
 
     def pair(self, master, shard=None):
         """The next commands are about that master, and its shard or another."""
@@ -218,7 +224,7 @@ class Refusals(Case):
         loaders = []
         for master in (0, 1):
             self.pair(master)
-            self.ask(self.source, *delay, 0)
+            self.shorten(self.source, delay[-1], 0)
             self.ask(self.source, "SET", TAGS[master], "copied")
             loaders.append(self.start_loader())
             self.wait_for(lambda: self.call("GET", TAGS[master]) == b"copied", "it follows")
@@ -245,7 +251,7 @@ class Refusals(Case):
         for port in self.masters[1:]:
             self.servers[port].stop()
         for setting in (("cluster-node-timeout", 100), ("repl-diskless-sync-delay", 0)):
-            self.ask(self.source, "CONFIG", "SET", *setting)  # tidy: peer: saves 20 s
+            self.shorten(self.source, *setting)  # tidy: peer: saves 20 s
         nodes.wait_until(lambda: b"cluster_state:fail" in self.ask(self.source, "CLUSTER", "INFO"),
                          "the master is in a minority")
         self.assertIn("cannot reach a majority", self.load("--cut-over", code=1))
@@ -321,7 +327,7 @@ class BesideValkey(Case):
         backup.mkdir()
         for port in self.masters:
             self.ask(port, "FUNCTION", "LOAD", LIBRARY)
-            self.ask(port, "CONFIG", "SET", "repl-diskless-sync-delay", 0)  # tidy: peer: saves 15 s
+            self.shorten(port, "repl-diskless-sync-delay", 0)  # tidy: peer: saves 15 s
         support.run(self.cli, "--cluster", "backup", f"127.0.0.1:{self.source}", self.url)
         files = sorted(backup.glob("*.rdb"))
         (backup / "valkey-node-127.0.0.1-1-of-an-earlier-backup.rdb").write_text("stale")
@@ -360,6 +366,14 @@ class BesideValkey(Case):
         self.check_the_view_of_slots()
         self.check_bench_and_backup()
         self.check_ids_epochs_and_a_silent_shard()
+
+
+class RefusalsWithDefaults(Refusals):
+    keeps_valkey_timing = True
+
+
+class BesideValkeyWithDefaults(BesideValkey):
+    keeps_valkey_timing = True
 
 
 if __name__ == "__main__":
