@@ -267,10 +267,14 @@ void Operator::fill_with_data() {
   shrink_volumes();
   const size_t most = 16 * fleet_.swarm().disk.sizes.segment_bytes / kFillerBytes;
   size_t keys = 0;
-  for (int refusals = 0; refusals < 8 && keys < most && !world_.failed(); ++keys) {
-    if (submit(any_server(), filler(value::OperationKind::kPut, keys)).ok()) continue;
-    ++refusals;
-    fleet_.wait(milliseconds(300));
+  // A refused key is written again, so that the operator later deletes only keys that exist.
+  for (int refusals = 0; refusals < 8 && keys < most && !world_.failed();) {
+    if (submit(any_server(), filler(value::OperationKind::kPut, keys)).ok()) {
+      ++keys;
+    } else {
+      ++refusals;
+      fleet_.wait(milliseconds(300));
+    }
   }
   if (random_.one_in(3)) return;  // it is left to the advice
   if (random_.one_in(3)) cut_power();

@@ -163,6 +163,26 @@ TEST(SmallVolume, DeletesThatFreeNothingLeaveRoomForOneThatDoes) {
   expect_well(play, with_long_logs(1));
 }
 
+TEST(SmallVolume, DeletesAtANodeWithRoomLeaveRoomInTheLogsOfTheOthers) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& leader = s.leader();
+    for (size_t i = 0; i < 2; ++i) s.other(i, {&leader}).disk().set_volume_bytes(24 * kSegment);
+    s.pass(6s);
+    for (int i = 0; i < 1000 && put_big(s, leader, i).ok();) ++i;
+    Status refusal;
+    for (int i = 0; i < 2000 && refusal.ok(); ++i) {
+      refusal = edit(s, leader, OperationKind::kErase, "absent");
+    }
+    s.expect(reason_of(refusal) == Reason::kDisksFull, "a delete ends with: " + refusal.message());
+    s.expect(edit(s, leader, OperationKind::kClear, "").ok(), "the table cannot be cleared");
+    s.pass(3s);
+    s.expect(s.written(leader, "key", "value"), "writes do not come back");
+    return true;
+  };
+  expect_well(play, with_long_logs(3));
+}
+
 TEST(DeletedData, TheDirectoryShrinksByItself) {
   const Play play = [](Script& s) {
     if (!s.found()) return false;

@@ -236,6 +236,17 @@ TEST_F(Upkeep, AHalfUsedOnlySegmentGetsAShortSuccessorAfterASnapshot) {
   EXPECT_EQ(directory.load_all().strings, written);
 }
 
+TEST_F(Upkeep, AStartOnAFullDiskKeepsMostOfTheRoomOfTheLog) {
+  files_.set_capacity(files_.used_bytes() + 500);
+  add(9);  // which leaves five pages of the second segment
+  ASSERT_TRUE(directory_.has_room(1));
+  directory_.load_all();
+  const Ticket resumed = directory_.resume();
+  directory_.settle();
+  ASSERT_EQ(directory_.synced(), resumed);
+  EXPECT_GT(directory_.summary().room, kTestSizes.reserve_bytes);
+}
+
 TEST_F(Upkeep, AStartMakesDoWithAShortSegment) {
   files_.set_capacity(files_.used_bytes() + 7000);
   add(13);  // which leaves one page of the second segment

@@ -30,16 +30,16 @@ NodeId dead_incarnation(const LocalNode& node) {
   return described && described->client.empty() ? incarnation_of(*self) : NodeId();
 }
 
-// Writes that delete data pass, because they are how clients make a snapshot fit again. A node does
-// not know how much room is left in the logs of others.
-void refuse_for_full_disks(const LocalNode& node, OwnRecords& own, const Status& refusal) {
+// Writes that delete data pass, because they are how clients make a snapshot fit again.
+void refuse_for_full_disks(const LocalNode& node, OwnRecords& own, const DiskReports& reports) {
   const Persistence* const disk = node.persistence();
   size_t bytes = own.in_flight_bytes();
-  own.fail_waiting(refusal, [&](std::string_view transaction) {
+  own.fail_waiting(reports.write_refusal(), [&](std::string_view transaction) {
     std::optional<int64_t> wanted = 0;
     if (disk != nullptr && disk->is_full())
       wanted = disk->bytes_to_free(bytes + transaction.size());
     if (!wanted) return false;
+    if (reports.needs_large_deletes()) wanted = 1 + node.state_bytes() / 16;
     const Growth growth = growth_of(node.slot().current(), transaction);
     if (growth.stores) wanted = std::max(*wanted, std::ssize(transaction));
     // What removing elements frees is not estimated.
@@ -86,11 +86,10 @@ void NodeCore::send_own_records(Instant now) {
   }
   // Until the next heartbeat, fast writers could use up the room that deletes need, and a disk that
   // INFO shows as ok again would still refuse writes.
-  if (persistence_ && persistence_->have_full_disks_changed()) {
+  if (disk_reports_.have_full_disks_changed()) {
     disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   }
-  if (!disk_reports_.write_refusal().ok())
-    refuse_for_full_disks(node_, own_, disk_reports_.write_refusal());
+  if (!disk_reports_.write_refusal().ok()) refuse_for_full_disks(node_, own_, disk_reports_);
   if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be

@@ -424,7 +424,7 @@ void fields(auto io, Is<SyncQuery> auto& m) {
 
 void fields(auto io, Is<DiskReport> auto& m) {
   io(m.synced);
-  io.choice(m.state, DiskReport::State::kSlow);
+  io.choice(m.state, DiskReport::State::kNearlyBlocked);
 }
 
 void fields(auto io, Is<ShardHint> auto& m) {

@@ -498,8 +498,9 @@ struct SyncQuery {
 // is full, delayed or slow. From level 3 on.
 struct DiskReport {
   static constexpr uint8_t kKind = 52;
-  // The last two say that a write has waited for Timeouts::disk_delay or disk_slow. From level 4.
-  enum class State : uint8_t { kOk, kFull, kDelayed, kSlow };
+  // From level 4 on: a write has waited for Timeouts::disk_delay or disk_slow; the disk is full,
+  // and its log has room only for a few large deletes.
+  enum class State : uint8_t { kOk, kFull, kDelayed, kSlow, kNearlyBlocked };
   LogIndex synced;
   State state = State::kOk;
 };

@@ -366,7 +366,8 @@ TEST(PeerMessage, GoldenNumbersOfLevelThree) {
 
 TEST(PeerMessage, GoldenNumbersOfLevelFour) {
   using Disk = DiskReport::State;
-  EXPECT_TRUE(count_from_zero(Disk::kOk, Disk::kFull, Disk::kDelayed, Disk::kSlow));
+  EXPECT_TRUE(
+      count_from_zero(Disk::kOk, Disk::kFull, Disk::kDelayed, Disk::kSlow, Disk::kNearlyBlocked));
   EXPECT_TRUE(count_from_zero(Health::kOk, Health::kDegraded, Health::kDown));
   EXPECT_TRUE(count_from_zero(MemberState::kUp, MemberState::kSilent, MemberState::kCatchingUp,
                               MemberState::kLeaving));

@@ -18,6 +18,15 @@ bool is_own_disk_full(const LocalNode& node) {
   return node.persistence() != nullptr && node.persistence()->is_full();
 }
 
+bool is_own_log_nearly_blocked(const LocalNode& node) {
+  return node.persistence() != nullptr && node.persistence()->is_nearly_blocked();
+}
+
+bool is_full(const DiskReport& report) {
+  return report.state == DiskReport::State::kFull ||
+         report.state == DiskReport::State::kNearlyBlocked;
+}
+
 std::string slow_disk_text(const LocalNode& node) {
   const auto limit = std::chrono::floor<std::chrono::seconds>(node.timeouts().disk_slow);
   return " is slow: a write has waited for more than " + std::to_string(limit.count()) +
@@ -57,8 +66,10 @@ std::vector<std::string> slow_disk_reasons(const LocalNode& node, Instant now) {
 // ---- full and slow disks ----
 
 DiskReport::State DiskReports::own_state() const {
+  const bool has_level_four = node_.machine().level() >= kLevelFour;
+  if (has_level_four && is_own_log_nearly_blocked(node_)) return DiskReport::State::kNearlyBlocked;
   if (is_own_disk_full(node_)) return DiskReport::State::kFull;
-  if (node_.machine().level() < kLevelFour) return DiskReport::State::kOk;
+  if (!has_level_four) return DiskReport::State::kOk;
   if (waited_ >= node_.timeouts().disk_slow) return DiskReport::State::kSlow;
   if (waited_ >= node_.timeouts().disk_delay) return DiskReport::State::kDelayed;
   return DiskReport::State::kOk;
@@ -98,18 +109,36 @@ void DiskReports::beat(Instant now, IsReachable is_reachable) {
   std::erase_if(node_.full_until(), has_expired);
   std::erase_if(node_.slow_until(), has_expired);
   std::erase_if(delayed_until_, has_expired);
+  std::erase_if(nearly_blocked_until_, has_expired);
   for (auto& [id, member] : members_) member.is_asked = false;
 
   time_own_disk(now);
   const DiskReport report{{}, own_state()};
-  const bool is_full = report.state == DiskReport::State::kFull;
-  if (std::exchange(was_full_, is_full) || report.state != DiskReport::State::kOk) {
+  if (std::exchange(was_full_, is_full(report)) || report.state != DiskReport::State::kOk) {
     for (const consensus::Server& server : latest.servers) {
       if (server.id != node_.id()) node_.peers().post_to(server.id, report);
     }
   }
-  write_refusal_ =
-      is_full || !node_.full_until().empty() ? find_write_refusal(now, is_reachable) : Status();
+  const bool is_any_full = was_full_ || !node_.full_until().empty();
+  write_refusal_ = is_any_full ? find_write_refusal(now, is_reachable) : Status();
+  needs_large_deletes_ = is_any_full && needs_nearly_blocked_log(is_reachable);
+}
+
+bool DiskReports::have_full_disks_changed() {
+  size_t count = node_.full_until().size() + nearly_blocked_until_.size();
+  if (is_own_disk_full(node_)) count += is_own_log_nearly_blocked(node_) ? 2 : 1;
+  return count != std::exchange(full_disks_, count);
+}
+
+bool DiskReports::needs_nearly_blocked_log(IsReachable is_reachable) const {
+  if (is_own_log_nearly_blocked(node_)) return true;
+  const consensus::Configuration& latest = node_.replica().latest();
+  const auto has_room = [&](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter && is_reachable(server.id) &&
+           !nearly_blocked_until_.contains(server.id);
+  };
+  return !nearly_blocked_until_.empty() &&
+         std::cmp_less(std::ranges::count_if(latest.servers, has_room), latest.majority());
 }
 
 Status DiskReports::find_write_refusal(Instant now, IsReachable is_reachable) const {
@@ -142,7 +171,9 @@ void DiskReports::on_message(Instant now, const Peer& from, const Heading& headi
   if (!node_.accepts_from_member(from, heading)) return;
   // A delay counts for a while after the sync, so that a run of slow syncs is one condition.
   const Instant until = now + node_.timeouts().no_quorum;
-  if (report.state == DiskReport::State::kFull) {
+  nearly_blocked_until_.erase(from.id);
+  if (report.state == DiskReport::State::kNearlyBlocked) nearly_blocked_until_[from.id] = until;
+  if (is_full(report)) {
     node_.full_until()[from.id] = until;
   } else if (report.state != DiskReport::State::kOk) {
     (report.state == DiskReport::State::kSlow ? node_.slow_until() : delayed_until_)[from.id] =

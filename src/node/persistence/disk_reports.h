@@ -40,6 +40,10 @@ class DiskReports {
   void beat(Instant now, IsReachable is_reachable);
   // Not OK while a majority of the voters would need a full disk. Updated with each heartbeat.
   const Status& write_refusal() const { return write_refusal_; }
+  // Meanwhile: this node's log, or one that a majority needs, has room only for large deletes.
+  bool needs_large_deletes() const { return needs_large_deletes_; }
+  // Whether the number of full or nearly blocked disks has changed since the last call.
+  bool have_full_disks_changed();
   // Whether `member` would lead better than this node, whose disk is delayed or full.
   bool has_better_disk(NodeId member) const;
 
@@ -65,18 +69,22 @@ class DiskReports {
   LogIndex synced_here() const;
   size_t synced_elsewhere(LogIndex index) const;
   Status find_write_refusal(Instant now, IsReachable is_reachable) const;
+  bool needs_nearly_blocked_log(IsReachable is_reachable) const;
 
   LocalNode& node_;
   std::vector<Wait> waits_;              // by index
   std::map<NodeId, Synced> members_;     // their answers
   std::map<NodeId, SyncQuery> queries_;  // the oldest unanswered one of each member
   std::map<NodeId, Instant> delayed_until_;
+  std::map<NodeId, Instant> nearly_blocked_until_;
   // The disk's last progress at the previous heartbeat, and for how long this node has run since.
   Instant last_progress_{};
   Instant last_beat_{};
   Duration waited_{};
   bool was_full_ = false;
+  size_t full_disks_ = 0;  // nearly blocked ones count twice
   Status write_refusal_;
+  bool needs_large_deletes_ = false;
 };
 
 }  // namespace ram::node

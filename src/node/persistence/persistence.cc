@@ -17,6 +17,9 @@ constexpr consensus::Ticket kNeverSynced = std::numeric_limits<consensus::Ticket
 constexpr uint64_t kVolumeSnapshots = 5;
 constexpr uint64_t kVolumeExtraBytes = uint64_t{200} << 20U;
 
+// The last room of a log holds at least so many deletes, each of which takes a page or more.
+constexpr uint64_t kLargeDeletes = 16;
+
 std::string in_mebibytes(uint64_t bytes) {
   return std::to_string(bytes >> 20U) + " MiB";
 }
@@ -337,18 +340,21 @@ bool Persistence::is_full() const {
   return directory_.is_full() && usable_log_bytes() < wanted + wanted / 16;
 }
 
-bool Persistence::have_full_disks_changed() {
-  const size_t count = node_.full_until().size() + (is_full() ? 1 : 0);
-  return count != std::exchange(full_disks_, count);
+uint64_t Persistence::room_for_deletes() const {
+  const uint64_t room = snapshots_.schedule().log_bytes_left();
+  return directory_.is_full() ? std::min(room, usable_log_bytes()) : room;
 }
 
-// Deleting takes room in the log too. The last of it is kept for writes that delete much.
+bool Persistence::is_nearly_blocked() const {
+  const disk::Sizes& sizes = directory_.sizes();
+  return is_full() &&
+         room_for_deletes() < std::max(sizes.segment_bytes / 8, kLargeDeletes * sizes.page_bytes);
+}
+
+// Deleting takes room in the log too.
 std::optional<int64_t> Persistence::bytes_to_free(size_t write_bytes) const {
+  if (is_blocked() || write_bytes > room_for_deletes() / 2) return std::nullopt;
   const uint64_t segment = directory_.sizes().segment_bytes;
-  uint64_t room = snapshots_.schedule().log_bytes_left();
-  if (directory_.is_full()) room = std::min(room, usable_log_bytes());
-  if (is_blocked() || write_bytes > room / 2) return std::nullopt;
-  if (room < segment / 8) return 1 + node_.state_bytes() / 16;
   return directory_.summary().log_bytes > log_bytes_when_full_ + segment / 2 ? 1 : 0;
 }
 

@@ -95,8 +95,8 @@ class Persistence final : public consensus::Storage {
   Status failure() const;
   void on_wrong_shard(std::string why) { found_.wrong_shard = std::move(why); }
   bool is_full() const;
-  // Whether the number of full disks in the cluster has changed since the last call.
-  bool have_full_disks_changed();
+  // The disk is full, and the last room in its log is kept for writes that delete much.
+  bool is_nearly_blocked() const;
   // While this disk is full: how many bytes of data a write of this size must free to be admitted.
   // Nothing: it cannot be.
   std::optional<int64_t> bytes_to_free(size_t write_bytes) const;
@@ -129,6 +129,7 @@ class Persistence final : public consensus::Storage {
   void record_applied();
   void ask_for_dropped_entries();
   uint64_t usable_log_bytes() const;
+  uint64_t room_for_deletes() const;
   void log_space();
   void log_damage();
 
@@ -151,7 +152,6 @@ class Persistence final : public consensus::Storage {
   mutable size_t refused_entries_ = 0;
   mutable size_t refused_bytes_ = 0;
   bool was_full_ = false;
-  size_t full_disks_ = 0;
   uint64_t log_bytes_when_full_ = 0;
   bool was_low_ = false;
   bool has_judged_volume_ = false;
