@@ -157,9 +157,10 @@ uint64_t LogWriter::choose_segment_bytes() {
     if (usable >= missing + log_.snapshot_bytes) return missing - missing % sizes_.page_bytes;
   }
   if (room > 0) return 0;
-  // A restart has given up the rest of its last segment, and needs most of that back for deletes.
-  const uint64_t kept =
-      state_ == State::kListed ? std::min(sizes_.reserve_bytes, usable / 4) : sizes_.reserve_bytes;
+  // A log that has data comes first, up to twice the reserve, because deletes need its room.
+  const uint64_t beyond = usable - std::min(usable, sizes_.reserve_bytes);
+  const uint64_t share = state_ == State::kListed ? std::max(beyond, usable / 4) : UINT64_MAX;
+  const uint64_t kept = std::min(share, sizes_.reserve_bytes);
   const uint64_t bytes = std::min(free_bytes_ - std::min(free_bytes_, kept), sizes_.segment_bytes);
   const bool is_enough = bytes > sizes_.reserve_bytes + sizes_.reserve_bytes / 4;
   return is_enough ? bytes - bytes % sizes_.page_bytes : 0;

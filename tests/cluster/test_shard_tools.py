@@ -365,14 +365,16 @@ class Contacts(Case):
         a.ask("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1))
         self.assertRegex(self.ram("shard", "status", b, *login), r"(?s)0\.4\.0.*default \(changed")
         sync = ("shard", "sync", "a", b, *login)
-        self.assertIn("ACL SETUSER default '>PASSWORD'", self.ram(*sync, code=1))
-        self.ram("shard", "each", *login, a, "--", "ACL", "SETUSER", "default", ">stored")
+        self.assertIn("each -x ADDRESS -- ACL SETUSER default", self.ram(*sync, code=1))
+        self.ram("shard", "each", "-x", *login, a, "--", "ACL", "SETUSER", "default",
+                 text=">stored")
         self.ram(*sync)
         self.assertEqual(definitions_at(b), definitions_at(a))
         self.assertIn("settings of shard b", self.ram("dump", a, "-o", self.dump, *login))
         self.lose(b)
         self.assertIn("upgrade", self.ram("shard", "restore", self.dump, a, *login, code=1))
-        self.ram("shard", "repair", "--accept-loss", b, *login)
+        self.assertIn("editing a file does not revoke",
+                      self.ram("shard", "repair", "--accept-loss", b, *login))
         self.assertEqual(definitions_at(b), definitions_at(a))
         file.write_text("rotated")  # no copy has stored the old password
 

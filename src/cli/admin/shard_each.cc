@@ -101,7 +101,7 @@ Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
           " that it lacks in shard " + shard.name +
           ", and with a node of 0.4.0 the copy could store a password of --password-file, which "
           "editing the file would not revoke. Make the password files equal, and add any other "
-          "password with ram shard each ADDRESS -- ACL SETUSER default '>PASSWORD'");
+          "password with printf '>%s' PASSWORD | ram shard each -x ADDRESS -- ACL SETUSER default");
     }
     copies.push_back({shard.report->own, *current, source.all(is_stored), is_stored});
     if (Status bad = copies.back().check_not_locked_out(client); !bad.ok()) return bad;

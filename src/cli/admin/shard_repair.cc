@@ -37,6 +37,11 @@ Status want_common_definitions(const ShardClient& client, const node::RepairInpu
     copy.is_stored = copy.is_stored && read->knows_stored();
     found.push_back(std::move(*read));
   }
+  if (!copy.is_stored && found.front().may_have_file_password_missing_in(copy.current)) {
+    notes.add("with a node of 0.4.0, shard " + copy.shard.name +
+              " stores each password of user default that its own --password-file lacks; editing "
+              "a file does not revoke those");
+  }
   std::vector<Definitions> all(found.size());
   for (size_t i = 0; i < found.size(); ++i) all[i] = found[i].all(copy.is_stored);
   std::set<DefinitionName> differing;

@@ -375,6 +375,9 @@ TEST(PeerMessage, GoldenNumbersOfLevelFour) {
   const SharedBytes slow = flat(encode_frame({}, DiskReport{LogIndex(), Disk::kSlow}));
   EXPECT_EQ(hex(slow.view().substr(33)), "340003");
   EXPECT_TRUE(decode_frame(slow));
+  const SharedBytes last = flat(encode_frame({}, DiskReport{LogIndex(), Disk::kNearlyBlocked}));
+  EXPECT_EQ(hex(last.view().substr(33)), "340004");
+  EXPECT_TRUE(decode_frame(last));
 }
 
 TEST(PeerMessage, TheHeadingOfAResumedNodeNamesIncarnations) {
