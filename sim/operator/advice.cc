@@ -184,7 +184,8 @@ bool Advice::recover(Place& place) {
   for (const Purpose purpose : {Purpose::kServer, Purpose::kCopy}) {
     for (const Place* other : fleet_.all(purpose)) fleet_.at(*other).may_recover = true;
   }
-  return fleet_.recover(place);
+  const Status outcome = fleet_.recover(place);
+  return outcome.ok() || (mentions(outcome.message(), "only runs on a backup") && stop_copies());
 }
 
 // Those that no machine will bring back.

@@ -177,18 +177,19 @@ void Fleet::restart(Place& place) {
   start(place);
 }
 
-bool Fleet::recover(Place& place) {
-  if (!place.lives()) return false;
+Status Fleet::recover(Place& place) {
+  if (!place.lives()) return Status::unavailable("the node is down");
   world_.line("RECOVER at ", place.name());
-  const auto outcome = std::make_shared<std::optional<bool>>();
+  const auto outcome = std::make_shared<std::optional<Status>>();
   place.deliver([this, outcome](node::NodeCore& core, Instant now) {
     core.recovery().recover(now, /*others_are_dead=*/true,
                             [this, outcome](const Result<std::string>& report) {
                               world_.line("ram recover: ", report.status().message());
-                              *outcome = report.ok();
+                              *outcome = report.status();
                             });
   });
-  return wait_until([&] { return outcome->has_value(); }, seconds(30)) && *outcome == true;
+  wait_until([&] { return outcome->has_value(); }, seconds(30));
+  return outcome->value_or(Status::unavailable("the command has not ended"));
 }
 
 // ---- time ----

@@ -91,8 +91,8 @@ class Fleet {
   void stop(const Group& group);
   void kill(Place& place);
   void restart(Place& place);
-  // `ram recover --others-are-dead`. Returns whether it has succeeded.
-  bool recover(Place& place);
+  // `ram recover --others-are-dead`.
+  Status recover(Place& place);
 
   // ---- time ----
 

@@ -87,7 +87,7 @@ void Operator::recover_copy() {
   fleet_.start(copy);
   fleet_.expect([&] { return reports(copy, HealthCode::kNoQuorum); }, seconds(30),
                 "a copy without peers does not report no-quorum");
-  if (!fleet_.recover(copy)) return fleet_.fail("a copy without peers cannot be recovered");
+  if (!fleet_.recover(copy).ok()) return fleet_.fail("a copy without peers cannot be recovered");
   Fleet::Group stopped;
   if (random_.one_in(2) && make_whole()) stopped = fleet_.running_servers();
   fleet_.stop(stopped);

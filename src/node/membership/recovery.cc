@@ -107,7 +107,10 @@ std::string Recovery::has_more(NodeId id, const Self& self) const {
 std::optional<std::string> Recovery::why_not_lost(const Self& self) const {
   for (const auto& [id, survivor] : survivors_) {
     if (survivor.report.answer.recovered) {
-      return name_of(id, self) + " was recovered already; this node joins it by itself";
+      // It may be a copy at an address that this node does not trust (Meetings).
+      return name_of(id, self) + " was recovered already, at " + survivor.address +
+             ". If it only runs on a backup, stop it and recover again. Otherwise this node joins "
+             "it by itself, provided that --join lists that address";
     }
     if (survivor.report.answer.quorum) {
       return name_of(id, self) + " has a leader: the cluster is not lost";
