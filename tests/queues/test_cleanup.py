@@ -24,8 +24,7 @@ class Cleanup(unittest.TestCase):
                            check=True, timeout=1200)
             self.assertEqual(leader.status()["term"], term)
         with nodes.Nodes() as started:
-            # A removal that causes an election does so in every attempt.
-            nodes.without_election(started.cluster(3), clean_up, attempts=3)
+            nodes.without_election(started.cluster(3), clean_up, confirm=True)
 
 
 if __name__ == "__main__":
