@@ -117,8 +117,11 @@ class UnderWrites(Case):
     def let_writes_arrive(self, master, acknowledged):
         self.pair(master)
         wanted = len(acknowledged) + 20
-        nodes.wait_until(lambda: self.call("LLEN", f"{TAGS[master]}log") >= wanted,
-                         "new writes of the master are in its shard")
+        try:
+            nodes.wait_until(lambda: self.call("LLEN", f"{TAGS[master]}log") >= wanted,
+                             "new writes of the master are in its shard")
+        except AssertionError as error:
+            self.fail(f"{error}; the loaders say:\n{self.log.read_text()}")
 
     def disturb(self):
         """For a subclass, while all loaders run."""
@@ -147,6 +150,8 @@ class UnderWrites(Case):
         loaders[2].kill()
         loaders[2].wait()
         loaders[2] = self.start_loader(*flags)
+        # Until it has connected, the loader knows only the address that it was given.
+        self.let_writes_arrive(2, acknowledged[2])
         self.disturb()
         for master in range(3):
             self.let_writes_arrive(master, acknowledged[master])
