@@ -85,8 +85,15 @@ void Operator::recover_copy() {
   fleet_.set_firewall(&copy);
   fleet_.at(copy).may_recover = true;
   fleet_.start(copy);
-  fleet_.expect([&] { return reports(copy, HealthCode::kNoQuorum); }, seconds(30),
-                "a copy without peers does not report no-quorum");
+  // The backup may be from before its node was a member. It then gives that advice as a joiner.
+  const auto advises_recovery = [](const HealthReason& reason) {
+    return reason.code == HealthCode::kNoQuorum ||
+           (reason.code == HealthCode::kJoining &&
+            reason.text.find("run `ram recover`") != std::string::npos);
+  };
+  fleet_.expect(
+      [&] { return copy.lives() && std::ranges::any_of(copy.status().reasons, advises_recovery); },
+      seconds(30), "a copy without peers does not report no-quorum");
   if (!fleet_.recover(copy).ok()) return fleet_.fail("a copy without peers cannot be recovered");
   Fleet::Group stopped;
   if (random_.one_in(2) && make_whole()) stopped = fleet_.running_servers();
