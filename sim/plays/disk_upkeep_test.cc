@@ -278,6 +278,21 @@ TEST(LostFiles, RepairsBackOff) {
   expect_well(play, Script::durable(1));
 }
 
+TEST(CleanStop, RefusesCallsWhileItWaitsForTheDisk) {
+  expect_well_on_disks([](Script& s) {
+    if (!s.found() || !s.written(s.leader(), "key", "value") || !s.settle()) return false;
+    Place& follower = s.other(0, {&s.leader()});
+    follower.disk().set_hung(true);
+    follower.stop();
+    s.pass(1s);
+    const Status refusal = edit(s, follower, OperationKind::kErase, "key");
+    s.expect(refusal.message().starts_with("this node is stopping"),
+             "the call ends with: " + refusal.message());
+    follower.disk().set_hung(false);
+    return true;
+  });
+}
+
 TEST(LostFiles, ACleanStopSavesThemAgain) {
   const Play play = [](Script& s) {
     if (!s.found()) return false;

@@ -86,8 +86,11 @@ void NodeCore::start(Instant now) {
 // ---- calls ----
 
 Status NodeCore::refusal(Instant now) const {
-  if (membership_.spent())
-    return Status::joining("this node is about to rejoin as a new incarnation");
+  if (membership_.spent()) {
+    return Status::joining(membership_.departure().over()
+                               ? "this node is stopping; use another node"
+                               : "this node is about to rejoin as a new member");
+  }
   if (is_frozen()) {
     const Status failure = persistence_->failure();
     if (!failure.ok()) return Status::unavailable(failure.message());
