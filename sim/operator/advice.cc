@@ -65,6 +65,11 @@ std::string Advice::what_is_wrong() const {
     if (!described || described->name != place->name()) {
       return place->name() + " is no member under that name, and reports nothing";
     }
+    // A node learns of its removal within four election timeouts.
+    const Place* const leader = fleet_.leader();
+    if (leader != nullptr && leader->core().replica()->latest().find(place->member()) == nullptr) {
+      return place->name() + " has been removed, and reports nothing";
+    }
   }
   return {};
 }
