@@ -29,8 +29,8 @@ class Tls(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
         self.enterContext(contextlib.chdir(self.nodes.directory))
-        self.shell(commands_of_manual("/CN=ram-ca"))
-        self.shell(commands_of_manual("/CN=alice"))
+        for subject in ("/CN=ram-ca", "/CN=n$n", "/CN=alice"):
+            self.shell(commands_of_manual(subject))
 
     def shell(self, commands):
         done = subprocess.run(["sh", "-ec", commands], capture_output=True, text=True, check=False)

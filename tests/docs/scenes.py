@@ -210,7 +210,8 @@ class Scene:
     @step
     def certificates(self):
         """The CA and the certificates of deploy.md are in the current directory."""
-        self.terminal.run(marks.fenced(DEPLOY, "/CN=ram-ca"))
+        for subject in ("/CN=ram-ca", "/CN=n$n"):
+            self.terminal.run(marks.fenced(DEPLOY, subject))
 
     @step
     def services(self):
