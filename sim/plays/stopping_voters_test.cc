@@ -106,6 +106,21 @@ TEST(StoppingVoters, AStandbyThatStopsAMomentLaterCostsNoVote) {
   }
 }
 
+TEST(StoppingVoters, OneThatStopsWithItsSuccessorWaitsForALeaderThatDoesNotKnowYet) {
+  Script s(1, with_standbys(3, 1, 3));
+  ASSERT_TRUE(s.found(3));
+  s.at(3).start();
+  ASSERT_TRUE(s.settle());
+  s.pass(200ms);
+  Place& leader = s.leader();
+  s.cut_one_way(s.at(3), leader);
+  s.at(3).stop();
+  s.pass(20ms);
+  EXPECT_LT(stop(s, {s.other(0, {&leader, &s.at(3)}).number()}), 1s);
+  ASSERT_TRUE(s.written(leader, "key", "value")) << "the quorum is lost";
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(StoppingVoters, NobodyWaitsForAStandbyThatCannotVote) {
   for (const bool has_disk : {true, false}) {
     Swarm swarm = with_standbys(3, 1, 3);

@@ -473,7 +473,11 @@ bool Admission::can_pass_on_vote(Instant now, const Configuration& members, Node
     const auto leaver = leaving_.find(server.id);
     const bool stays = leaver == leaving_.end() ||
                        now - leaver->second.asked > rules_.timeouts.membership_request_lifetime;
-    return stays && !has_crashed(server.id) && is_up(server) && can_succeed(members, server, voter);
+    // The leader may promote a standby before it hears that it stops, and then needs this voter.
+    const bool has_just_stopped =
+        !stays && now - leaver->second.first <= rules_.timeouts.missed_heartbeats;
+    const bool is_there = stays && !has_crashed(server.id) && is_up(server);
+    return (is_there || has_just_stopped) && can_succeed(members, server, voter);
   };
   return can_spare_vote(members, voter) || std::ranges::any_of(members.servers, is_successor);
 }
