@@ -64,6 +64,7 @@ void Operator::start_copy() {
   Place& original = any_server();
   Place& copy = make_copy(original);
   if (!make_whole() || !original.lives()) return;
+  fleet_.at(copy).purpose = Purpose::kCopy;  // advice may have retired all copies meanwhile
   fleet_.start(copy);
   const uint64_t life = copy.life();
   fleet_.expect([&] { return copy.life() > life; }, seconds(20), "a copy keeps its member id");
