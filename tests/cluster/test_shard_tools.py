@@ -372,9 +372,10 @@ class Contacts(Case):
         self.assertEqual(definitions_at(b), definitions_at(a))
         self.assertIn("settings of shard b", self.ram("dump", a, "-o", self.dump, *login))
         self.lose(b)
-        self.assertIn("upgrade", self.ram("shard", "restore", self.dump, a, *login, code=1))
-        self.assertIn("editing a file does not revoke",
-                      self.ram("shard", "repair", "--accept-loss", b, *login))
+        # The restore copies the definitions, and fails at the keys.
+        refused = self.ram("shard", "restore", self.dump, a, *login, code=1)
+        self.assertRegex(refused, "(?s)editing a file does not revoke.*upgrade")
+        self.ram("shard", "repair", "--accept-loss", b, *login)
         self.assertEqual(definitions_at(b), definitions_at(a))
         file.write_text("rotated")  # no copy has stored the old password
 
