@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <variant>
 #include <vector>
 
 #include "sim/plays/test_play.h"
@@ -113,10 +114,20 @@ TEST(StoppingVoters, OneThatStopsWithItsSuccessorWaitsForALeaderThatDoesNotKnowY
   ASSERT_TRUE(s.settle());
   s.pass(200ms);
   Place& leader = s.leader();
-  s.cut_one_way(s.at(3), leader);
-  s.at(3).stop();
-  s.pass(20ms);
-  EXPECT_LT(stop(s, {s.other(0, {&leader, &s.at(3)}).number()}), 1s);
+  s.lose([&](size_t from, size_t to, const node::Frame& frame) {
+    return to == leader.number() &&
+           (from == 3 || std::holds_alternative<node::Relay>(frame.message));
+  });
+  // Their exits, which the leader would notice, wait for their disks until its next heartbeat.
+  Place& voter = s.other(0, {&leader, &s.at(3)});
+  for (Place* place : {&s.at(3), &voter}) {
+    place->disk().stall();
+    place->stop();
+    s.pass(5ms);
+  }
+  ASSERT_TRUE(s.pass_until([&] { return voters(leader) == 4; }, 100ms));
+  for (Place* place : {&s.at(3), &voter}) place->disk().unstall();
+  EXPECT_LT(stop(s, {voter.number()}), 1s);
   ASSERT_TRUE(s.written(leader, "key", "value")) << "the quorum is lost";
   EXPECT_EQ(s.failure(), "");
 }
