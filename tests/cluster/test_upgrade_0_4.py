@@ -53,6 +53,7 @@ class ManualSteps(UpgradeChecks):
         code, output = ram("raise", address_of(node))
         self.assertEqual(code, 1, output)
         self.assertIn(f"{holder.name} holds level {self.OLD_LEVEL}", output)
+        self.assertIn("with the new version and without --hold-level", output)
         self.assertEqual(node.status()["level"], self.OLD_LEVEL)
 
     def check_old_version_is_refused(self, node):

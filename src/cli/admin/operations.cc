@@ -43,6 +43,20 @@ std::unique_ptr<RespClient> connect(const std::string& verb, const OperationFlag
   return nullptr;
 }
 
+// The node's error, with what to do where the node does not say it.
+std::string explain(const Status& refusal) {
+  if (reason_of(refusal) == Reason::kUnknownCommand) {
+    return "the node that was asked is of an older version and cannot do this; ask one of a newer "
+           "version";
+  }
+  if (refusal.message().find("ERR nothing to raise: ") == std::string::npos) {
+    return refusal.message();
+  }
+  return refusal.message() +
+         "; restart each of these nodes with the new version and without --hold-level, or evict it "
+         "if it is gone for good";
+}
+
 // `done`: what to say then; empty: what the node says.
 int ask(const std::string& verb, const OperationFlags& flags,
         const std::vector<std::string_view>& words, const std::string& done) {
@@ -50,13 +64,7 @@ int ask(const std::string& verb, const OperationFlags& flags,
   const auto client = connect(verb, flags, kPatience, code);
   if (client == nullptr) return code;
   const Result<RespValue> reply = client->call(words);
-  if (!reply.ok()) {
-    const bool is_older = reason_of(reply.status()) == Reason::kUnknownCommand;
-    return fail(kFailed, verb,
-                is_older ? "the node that was asked is of an older version and cannot do this; ask "
-                           "one of a newer version"
-                         : reply.status().message());
-  }
+  if (!reply.ok()) return fail(kFailed, verb, explain(reply.status()));
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
 }
 
