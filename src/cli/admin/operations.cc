@@ -43,28 +43,24 @@ std::unique_ptr<RespClient> connect(const std::string& verb, const OperationFlag
   return nullptr;
 }
 
-// The node's error, with what to do where the node does not say it.
-std::string explain(const Status& refusal) {
-  if (reason_of(refusal) == Reason::kUnknownCommand) {
-    return "the node that was asked is of an older version and cannot do this; ask one of a newer "
-           "version";
-  }
-  if (refusal.message().find("ERR nothing to raise: ") == std::string::npos) {
-    return refusal.message();
-  }
-  return refusal.message() +
-         "; restart each of these nodes with the new version and without --hold-level, or evict it "
-         "if it is gone for good";
-}
-
-// `done`: what to say then; empty: what the node says.
+// `done`: what to say then; empty: what the node says. `advice` follows a plain error.
 int ask(const std::string& verb, const OperationFlags& flags,
-        const std::vector<std::string_view>& words, const std::string& done) {
+        const std::vector<std::string_view>& words, const std::string& done,
+        const std::string& advice = "") {
   int code = kDone;
   const auto client = connect(verb, flags, kPatience, code);
   if (client == nullptr) return code;
   const Result<RespValue> reply = client->call(words);
-  if (!reply.ok()) return fail(kFailed, verb, explain(reply.status()));
+  if (!reply.ok()) {
+    const Reason reason = reason_of(reply.status());
+    if (reason == Reason::kUnknownCommand) {
+      return fail(kFailed, verb,
+                  "the node that was asked is of an older version and cannot do this; ask one of a "
+                  "newer version");
+    }
+    return fail(kFailed, verb,
+                reply.status().message() + (reason == Reason::kOtherPlainError ? advice : ""));
+  }
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
 }
 
@@ -171,7 +167,11 @@ Verb add_raise(CLI::App& ram) {
       "After a rolling upgrade this happens automatically, once no older node has been a member\n"
       "for --evict-after. From then on no older version can join. If a node blocks the upgrade,\n"
       "the error names it. A dead node blocks it until it is removed (ram evict).");
-  return {app, [flags] { return ask("raise", *flags, {"RAM.RAISE"}, "the upgrade is finalized"); }};
+  return {app, [flags] {
+            return ask("raise", *flags, {"RAM.RAISE"}, "the upgrade is finalized",
+                       "; restart each of these nodes with the new version and without "
+                       "--hold-level, or evict it if it is gone for good");
+          }};
 }
 
 Verb add_recover(CLI::App& ram) {
