@@ -109,9 +109,16 @@ MISSES_LAST_ENTRY = Difference((VALKEY_9,), f"{STREAM} 0; XDEL k 2; XREAD STREAM
                                ".*1-0", r"\*-1")
 LACKS_AGGREGATE_COUNT = Difference((REDIS_7, VALKEY_9), "ZUNION 1 k AGGREGATE COUNT", "", r"\*0",
                                    "-ERR syntax error")
+# After any number that was out of range, Redis 7.0 sorts only integers.
+SORTS_WITH_STALE_ERRNO = Difference((REDIS_7,), "RPUSH k 0.5; ZADD z 1e999 a; SORT k", "", r"\*1",
+                                    "-ERR One or more scores")
+# The peers read a sparse HyperLogLog only up to the element's register.
+MISSES_DAMAGED_TAIL = Difference((REDIS_7, *NEWER), "PFADD k a; APPEND k x; PFADD k a", "",
+                                 "-INVALIDOBJ", ":0")
 
 ALL = (*CORRECTED, *KEPT, SHORTEST_SCORES, HAS_NEGATIVE_LAG, TAKES_ANY_ENTRIES_READ,
-       LAG_COUNTS_TRIMMED, MISSES_LAST_ENTRY, LACKS_AGGREGATE_COUNT, SHORTEST_COORDINATES)
+       LAG_COUNTS_TRIMMED, MISSES_LAST_ENTRY, LACKS_AGGREGATE_COUNT, SHORTEST_COORDINATES,
+       SORTS_WITH_STALE_ERRNO, MISSES_DAMAGED_TAIL)
 
 
 def find(peer, words, ours, theirs, among=CORRECTED + KEPT):

@@ -3,7 +3,7 @@
 from typing import Any, Callable
 
 from ..draw import Draw
-from ..replies import Words
+from ..replies import Command, Words
 from .keys import DAY
 
 PAGE = 4096
@@ -47,6 +47,12 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
         return one(("GET", *field()), ("SET", *field(), number), ("INCRBY", *field(), number),
                    ("OVERFLOW", one("WRAP", "SAT", "FAIL")))
 
+    def add_to_no_hyperloglog() -> list[Command]:
+        """Creates none for other commands to damage. See differences.MISSES_DAMAGED_TAIL."""
+        name = key()
+        return [Command(("APPEND", name, ""), may_damage=False),
+                Command(("PFADD", name, "a"), may_damage=False)]
+
     return [
         lambda: ("SETBIT", key(), bit(), draw.randrange(2)),
         lambda: ("SETBIT", key(), bit(), draw.randrange(2)),
@@ -62,6 +68,6 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
         lambda: one(("GET", key()), ("MGET", key(), key()), ("GETEX", key(), "EX", DAY)),
         lambda: one(("BITOP", one("AND", "OR", "XOR"), key(), key(), key()),
                     ("GETSET", key(), part()), ("GETDEL", key()), ("INCR", key()),
-                    ("INCRBYFLOAT", key(), 1), ("PFADD", key(), "a")),
+                    ("INCRBYFLOAT", key(), 1), add_to_no_hyperloglog()),
         lambda: one(("RENAME", key(), key()), ("COPY", key(), key(), "REPLACE")),
     ]

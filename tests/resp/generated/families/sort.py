@@ -3,9 +3,11 @@
 from typing import Any, Callable
 
 from ..draw import Draw
-from ..replies import Words
+from ..replies import Command, Words
 
 USES = ("lists", "sets", "sorted_sets", "hashes", "strings")
+# Changes no key, but clears `errno` in Redis 7.0. See differences.SORTS_WITH_STALE_ERRNO.
+CLEAR_ERRNO = Command(("ZADD", "missing", "XX", "0.5", "member"), may_damage=False)
 
 
 def commands(draw: Draw) -> list[Callable[[], Any]]:
@@ -19,10 +21,9 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
     def store() -> Words:
         return draw.maybe("STORE", draw.key("lists"))
 
-    def numbers() -> list[Words]:
+    def numbers() -> list[Words | Command]:
         """The elements 0 to 4 select keys of the other families."""
         key = source("lists")
-        # No fractions: Redis 7.0 refuses them after any earlier number that was out of range.
         elements = [draw.one(0, 1, 2, 3, 4, 10, -2) for _ in range(draw.randint(1, 9))]
         field = draw.one("weight", "missing")
         patterns = (("BY", "strings*"), ("BY", f"hashes*->{field}"), ("BY", "nosort"), ("GET", "#"),
@@ -30,12 +31,13 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
                     ("GET", "constant"))
         return [("DEL", key), ("RPUSH", key, *elements),
                 ("HSET", source("hashes"), "weight", draw.randint(-3, 3)),
-                ("SORT_RO", key, *options(*patterns)),
-                ("SORT", key, *options(*patterns), *store())]
+                CLEAR_ERRNO, ("SORT_RO", key, *options(*patterns)),
+                CLEAR_ERRNO, ("SORT", key, *options(*patterns), *store())]
 
     return [
         numbers,
-        lambda: ("SORT", source("lists", "sets", "sorted_sets", "hashes"), *options(), *store()),
+        lambda: [CLEAR_ERRNO,
+                 ("SORT", source("lists", "sets", "sorted_sets", "hashes"), *options(), *store())],
         # Without STORE, Redis compares only up to the first zero byte, and by its locale.
         lambda: ("SORT", source("lists", "sets", "sorted_sets"), "ALPHA", *options(), "STORE",
                  draw.key("lists")),
