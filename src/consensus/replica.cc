@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "consensus/configuration_codec.h"
+#include "consensus/install_notice.h"
 #include "consensus/message_codec.h"
 #include "consensus/saved_state.h"
 
@@ -241,7 +242,13 @@ void Replica::installed(Instant now) {
   installing_.reset();
   if (disk_) disk_->on_snapshot_saved(own_token_.index);
   configuration_moved_ = true;
-  take(engine_.installed(time_, own_token_), {});
+  EngineStep& step = engine_.installed(time_, own_token_);
+  for (EngineStep::Outgoing& outgoing : step.messages) {
+    if (auto* result = std::get_if<AppendEntriesResult>(&outgoing.message)) {
+      result->features |= kFeatureInstalled;
+    }
+  }
+  take(step, {});
   if (term == term_) verified_ = std::max(verified_, own_token_.index);
   finish();
 }

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "consensus/configuration_codec.h"
+#include "consensus/install_notice.h"
 #include "consensus/replica.h"
 
 namespace ram::consensus {
@@ -89,6 +90,7 @@ void Replica::answer_before_sync(NodeId to) {
 void Replica::pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict) {
   if (const auto flow = flows_.find(from); flow != flows_.end()) {
     (void)flow->second.was_asked_again();
+    if ((m.features & kFeatureInstalled) != 0) flow->second.lose(now_);
   }
   take(engine_.receive(time_, from, m, verdict.as_voter), {});
   const auto flow = flows_.find(from);

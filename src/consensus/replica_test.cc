@@ -465,6 +465,31 @@ TEST(Replica, InstallsOnlyOnceTheStateIsInHand) {
   EXPECT_EQ(c[1]->match(NodeId(3)), c[1]->last());
 }
 
+// No time passes after the install, so the leader cannot have waited for a slow link.
+void expect_catch_up_right_after_install(TestCluster& c, uint64_t leader) {
+  for (int i = 0; i < 4; ++i) c.submit(leader, std::string(1'000'000, 'x'));
+  c.beat(leader, {1, 2, 3}, 30);
+  ASSERT_TRUE(c[3]->installing());
+  c[3]->installed(c.now);
+  c.settle({1, 2, 3});
+  EXPECT_EQ(c[3]->last(), c[leader]->last());
+}
+
+TEST(Replica, EntriesIgnoredDuringAnInstallAreSentAgainAtOnce) {
+  TestCluster c;
+  fall_behind(c);
+  expect_catch_up_right_after_install(c, 1);
+}
+
+TEST(Replica, ANewLeaderAlsoResendsWhatAnInstallIgnored) {
+  TestCluster c;
+  fall_behind(c);
+  ASSERT_TRUE(c[1]->transfer(c.now, NodeId(2)));
+  c.settle({1, 2, 3});
+  ASSERT_TRUE(c[2]->is_leader());
+  expect_catch_up_right_after_install(c, 2);
+}
+
 TEST(Replica, NeitherVotesNorCampaignsWhileInstalling) {
   TestCluster c;
   fall_behind(c);
