@@ -169,8 +169,8 @@ Verb add_raise(CLI::App& ram) {
       "the error names it. A dead node blocks it until it is removed (ram evict).");
   return {app, [flags] {
             return ask("raise", *flags, {"RAM.RAISE"}, "the upgrade is finalized",
-                       "; restart each of these nodes with the new version and without "
-                       "--hold-level, or evict it if it is gone for good");
+                       "; restart each named node with the new version and without --hold-level, "
+                       "or evict a member that is gone for good");
           }};
 }
 

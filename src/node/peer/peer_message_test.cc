@@ -6,6 +6,7 @@
 
 #include "base/crash_notice.h"
 #include "base/random.h"
+#include "consensus/install_notice.h"
 #include "consensus/sync_queue.h"
 #include "node/peer/member_description.h"
 
@@ -358,6 +359,7 @@ TEST(PeerMessage, GoldenNumbersOfLevelThree) {
   EXPECT_EQ(hex(padding.view().substr(33)), "2d0000000000000000000302010000");
   EXPECT_TRUE(decode_frame(padding));
   EXPECT_EQ(consensus::kFeatureSyncing, 0x8000);
+  EXPECT_EQ(consensus::kFeatureInstalled, 0x4000);
   EXPECT_EQ(store::KeyUsage::id_of("a", 0x7'811c'9dc5), 0xe40c'292cU);
   EXPECT_EQ(store::KeyUsage::kQueuedMax, 12'000U);
   EXPECT_EQ(hex(kCrashNoticePrefix), "52414d4e00000000");

@@ -48,7 +48,8 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
                    ("OVERFLOW", one("WRAP", "SAT", "FAIL")))
 
     def add_to_no_hyperloglog() -> list[Command]:
-        """Creates none for other commands to damage. See differences.MISSES_DAMAGED_TAIL."""
+        """APPEND creates the key, so PFADD never creates a HyperLogLog that other commands could
+        damage. See differences.MISSES_DAMAGED_TAIL."""
         name = key()
         return [Command(("APPEND", name, ""), may_damage=False),
                 Command(("PFADD", name, "a"), may_damage=False)]
