@@ -23,6 +23,10 @@ namespace tampering_test {
 
 using namespace std::chrono_literals;
 
+// Damage can leave both ends of a handshake waiting. The proxy cuts such a connection after this
+// many idle turns, so the test needs no timeout that a slow machine's handshake could exceed.
+constexpr size_t kIdleTurnsMax = 1000;
+
 constexpr NodeId kAlice{0xa};
 constexpr NodeId kBob{0xb};
 
@@ -48,8 +52,9 @@ class Proxy {
       pair.number = recorded_.size() - 1;
     }
     std::erase_if(pairs_, [this](Pair& pair) {
-      const bool whole = carry(*pair.dialler, *pair.listener, &recorded_[pair.number]) &&
-                         carry(*pair.listener, *pair.dialler, nullptr);
+      if (!honest_ && pair.damaged && ++pair.idle_turns > kIdleTurnsMax) return true;
+      const bool whole = carry(pair, *pair.dialler, *pair.listener, &recorded_[pair.number]) &&
+                         carry(pair, *pair.listener, *pair.dialler, nullptr);
       return !whole;
     });
   }
@@ -58,16 +63,20 @@ class Proxy {
   struct Pair {
     std::unique_ptr<RawPeer> dialler, listener;
     size_t number = 0;
+    bool damaged = false;
+    size_t idle_turns = 0;
   };
 
   // False: the connection is over.
-  bool carry(RawPeer& from, RawPeer& to, std::string* record) {
+  bool carry(Pair& pair, RawPeer& from, RawPeer& to, std::string* record) {
     const bool open = from.receive();
     if (record != nullptr) *record += from.got;
     if (from.got.empty()) return open;
+    pair.idle_turns = 0;
     if (!honest_ && random_.one_in(3)) return open;  // later
     if (!honest_ && random_.one_in(20)) {
       ++faults_;
+      pair.damaged = true;
       if (!tamper(from.got)) return false;
     }
     from.got.erase(0, to.send(from.got));
@@ -130,15 +139,13 @@ TEST_P(Tampering, LetsNobodyInAndCrashesNobody) {
     EXPECT_EQ(from.source, kAlice);
     heard.push_back(std::stoull(std::string(body.view())));
   };
-  Inbound inbound(loop, log, {.self = kBob, .hello_timeout = 100ms, .security = bobs.get()},
-                  std::move(events));
+  Inbound inbound(loop, log, {.self = kBob, .security = bobs.get()}, std::move(events));
   ASSERT_TRUE(inbound.listen(*Address::parse("127.0.0.1:0"), "--cluster-listen").ok());
   const Endpoint bob = Endpoint::literal({"127.0.0.1", inbound.port()}).front();
   Proxy proxy(bob, random);
 
   LinkOptions options{.to = proxy.address(),
                       .self = {.source = kAlice, .address = "127.0.0.1:1", .name = "alice"},
-                      .connect_timeout = 200ms,
                       .retry_min = 1ms,
                       .retry_max = 5ms,
                       .refused_retry = 5ms};
@@ -172,15 +179,22 @@ TEST_P(Tampering, LetsNobodyInAndCrashesNobody) {
   // Who has recorded all of it, and says it again.
   const size_t links = inbound.links();
   const size_t told = heard.size();
+  std::list<RawPeer> strangers;
   for (const std::string& record : proxy.recorded()) {
-    RawPeer stranger(bob);
+    RawPeer& stranger = strangers.emplace_back(bob);
     size_t sent = 0;
     ASSERT_TRUE(run_until(loop, [&] {
       loop.wake();
       sent += stranger.send(std::string_view(record).substr(sent));
-      return !stranger.receive() || record.empty();
+      return !stranger.receive() || sent == record.size();
     }));
   }
+  // Those that stopped within the handshake share one wait for the hello timeout.
+  ASSERT_TRUE(run_until(loop, [&] {
+    loop.wake();
+    strangers.remove_if([](RawPeer& stranger) { return !stranger.receive(); });
+    return strangers.empty();
+  }));
   EXPECT_EQ(inbound.links(), links);
   EXPECT_EQ(heard.size(), told);
 }
