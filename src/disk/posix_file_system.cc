@@ -223,7 +223,7 @@ class PosixFileSystem final : public FileSystem {
   }
 
   std::error_code erase_range(const std::string& name, uint64_t from, uint64_t to) override {
-#ifdef FALLOC_FL_PUNCH_HOLE
+#if defined(FALLOC_FL_PUNCH_HOLE) && !defined(RAM_PORTABLE)
     const auto punch = [&](int file) {
       return ::fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, static_cast<off_t>(from),
                          static_cast<off_t>(to - from));
