@@ -69,8 +69,9 @@ class Proxy {
 
   // False: the connection is over.
   bool carry(Pair& pair, RawPeer& from, RawPeer& to, std::string* record) {
+    const size_t held_back = from.got.size();
     const bool open = from.receive();
-    if (record != nullptr) *record += from.got;
+    if (record != nullptr) record->append(from.got, held_back);
     if (from.got.empty()) return open;
     pair.idle_turns = 0;
     if (!honest_ && random_.one_in(3)) return open;  // later
