@@ -26,7 +26,7 @@ x-node: &node
     RAM_PASSWORD_FILE: /run/ram/password
     RAM_MAX_MEMORY: 512MiB
   volumes: ["keys:/run/ram:ro"]
-  mem_limit: 3g  # at least 1,861 MiB for this RAM_MAX_MEMORY: docs/operating/plan.md
+  mem_limit: 1g  # at least 781 MiB for this RAM_MAX_MEMORY: docs/operating/plan.md
   ulimits: {nofile: 16384}
   restart: unless-stopped
   # Longer than --leave-timeout (5 s), so that a node leaves the cluster before it is killed.

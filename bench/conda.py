@@ -29,3 +29,7 @@ def server(name: str, folder: pathlib.Path) -> Program | None:
     said = subprocess.run([path, "--version"], check=True, capture_output=True, text=True).stdout
     exact = re.findall(r"\d+\.\d+\.\d+", said)[0]
     return Program(f"{title} {exact}", str(path), dict(os.environ))
+
+
+def required(name: str, folder: pathlib.Path) -> Program:
+    return server(name, folder) or sys.exit(f"{SERVERS[name][0]} needs micromamba; install it")

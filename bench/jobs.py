@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import sys
+import time
 from typing import Any, Iterator, Sequence
 
 import servers
@@ -21,10 +22,18 @@ class Application:
     def processes(self) -> list[servers.Process]:
         return [each.process for each in self.fleet.producers + self.fleet.workers]
 
-    def run(self, count: int) -> None:
+    def run(self, count: int, rate: float = 0) -> None:
+        """Enqueues `rate` jobs a second, or all at once."""
         earlier = len(self.fleet.done)
         # These numbers are neither delayed nor retried.
-        self.fleet.enqueue(range(10 * earlier + 1, 10 * (earlier + count), 10))
+        numbers = range(10 * earlier + 1, 10 * (earlier + count), 10)
+        if rate:
+            start = time.monotonic()
+            for sent, number in enumerate(numbers):
+                time.sleep(max(0, start + sent / rate - time.monotonic()))
+                self.fleet.producers[sent % len(self.fleet.producers)].send([number])
+        else:
+            self.fleet.enqueue(numbers)
         self.fleet.wait_until(lambda: len(self.fleet.done) == earlier + count,
                               "all jobs are done", 600)
 

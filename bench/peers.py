@@ -28,6 +28,10 @@ class RedisProtocol(System):
     def can(self, load: Load) -> bool:
         return True
 
+    def all_ports(self) -> Sequence[int]:
+        """Also those of replicas that take no writes. The present leader's is the last."""
+        raise NotImplementedError
+
     def fill(self, records: int, value_bytes: int) -> None:
         servers.ask(self.ports, "get", "--records", str(records), "--value-bytes",
                     str(value_bytes), "--requests", "1")
@@ -35,6 +39,7 @@ class RedisProtocol(System):
     def ask(self, load: Load, seconds: float, records: int) -> Run:
         length = (("--requests", str(load.requests)) if load.requests else
                   ("--duration", f"{round(1000 * seconds)}ms"))
+        records = min(records, load.records_max or records)
         meter = Meter(self)
         found = servers.ask(self.ports[-1:] if load.at_leader else self.ports, *load.asks, *length,
                             "--no-fill", "--records", str(records), "--seed", str(load.seed),
@@ -69,6 +74,10 @@ class Ram(RedisProtocol):
         self.ports = [node.client_port for node in cluster]
         self.processes = servers.processes_of(cluster)
 
+    def all_ports(self) -> Sequence[int]:
+        self._find_leader()
+        return self.ports
+
     def ask(self, load: Load, seconds: float, records: int) -> Run:
         self._find_leader()  # a stall of the machine may have caused an election
         return super().ask(load, seconds, records)
@@ -84,10 +93,14 @@ class Redis(RedisProtocol):
         self._program, self._directory, self._replicas = program, directory, 0
         threads = ("--io-threads", str(io_threads)) if io_threads > 1 else ()
         self.ports = [self._start_server(*threads)]
+        self._replica_ports: list[int] = []
         # Valkey's I/O threads may go on spinning long after the last request.
         self._spinning = [self.processes[0].pid] if io_threads > 1 else []
         for _ in range(replicas):
             self.add_replica(self.ports[0])
+
+    def all_ports(self) -> Sequence[int]:
+        return [*self._replica_ports, *self.ports]
 
     def pause(self) -> None:
         for pid in self._spinning:
@@ -98,7 +111,8 @@ class Redis(RedisProtocol):
             os.kill(pid, signal.SIGCONT)
 
     def add_replica(self, primary_port: int) -> None:
-        self._start_server("--replicaof", "127.0.0.1", str(primary_port))
+        port = self._start_server("--replicaof", "127.0.0.1", str(primary_port))
+        self._replica_ports.append(port)
         self._replicas += 1
         self.write_options = ("--wait", str(self._replicas))
 

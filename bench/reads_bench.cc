@@ -1,6 +1,6 @@
 // What it costs that a read from a node's own memory is linearizable: three nodes in this process,
 // 1 M entries of 16 + 100 bytes, reads at a follower; beside a bare lookup in a store of the same
-// entries, and in a boost::unordered_flat_set of the same blocks.
+// entries.
 //
 //   build/release/bench/bench_reads --benchmark_repetitions=9
 //       --benchmark_enable_random_interleaving=true --benchmark_report_aggregates_only=true
@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <chrono>
 #include <cstdlib>
 #include <cstring>
@@ -129,33 +128,6 @@ Bare& bare() {
   return *made;
 }
 
-struct Hash {
-  using is_transparent = void;
-  using is_avalanching = void;
-  size_t operator()(std::string_view key) const { return ram::store::hash_of(key, kSeed); }
-  size_t operator()(const ram::store::Entry* entry) const { return (*this)(entry->key()); }
-};
-struct Equal {
-  using is_transparent = void;
-  static std::string_view of(std::string_view key) { return key; }
-  static std::string_view of(const ram::store::Entry* entry) { return entry->key(); }
-  bool operator()(const auto& a, const auto& b) const { return of(a) == of(b); }
-};
-using FlatSet = boost::unordered_flat_set<const ram::store::Entry*, Hash, Equal>;
-
-const FlatSet& flat_set() {
-  static const FlatSet* made = [] {
-    auto* set = new FlatSet;
-    ram::store::Store& store = bare().slot.current();
-    for (const uint32_t i : shuffled()) {
-      const Name name(i);
-      set->insert(store.find(*bare().table, store.key(name.view())));
-    }
-    return set;
-  }();
-  return *made;
-}
-
 // Each thread draws keys of its own; `look` copies the value of one to `out` and returns its size.
 // Chained: each key depends on the value before, as in a program that acts on what it reads; else
 // the processor begins with the next lookup while it waits for memory.
@@ -181,12 +153,6 @@ size_t copy(std::string_view value, char* out) {
   std::memcpy(out, value.data(), value.size());
   return value.size();
 }
-
-void bare_flat_set(benchmark::State& state) {
-  const FlatSet& set = flat_set();
-  run(state, [&](std::string_view key, char* out) { return copy((*set.find(key))->value(), out); });
-}
-BENCHMARK(bare_flat_set)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
 
 void bare_table(benchmark::State& state) {
   Bare& subject = bare();

@@ -17,9 +17,9 @@ class Server(System):
 
 
 @contextlib.contextmanager
-def ram(count: int) -> Iterator[Server]:
+def ram(count: int, binary: str = servers.RAM) -> Iterator[Server]:
     with nodes.Nodes() as all_nodes:
-        cluster = all_nodes.cluster(count)
+        cluster = all_nodes.cluster(count, program=binary)
         server = Server()
         server.ports = [node.client_port for node in servers.followers_first(cluster)]
         server.processes = servers.processes_of(cluster)

@@ -31,15 +31,22 @@ class Process(Protocol):
     def pid(self) -> int: ...
 
 
-def check_binary() -> None:
-    if not os.access(RAM, os.X_OK):
-        sys.exit(f"{RAM} is missing; type ./run build")
+def check_binary(binary: str = RAM) -> None:
+    if not os.access(binary, os.X_OK):
+        sys.exit(f"{binary} is missing; type ./run build")
 
 
 def ram_title(binary: str = RAM) -> str:
     said = subprocess.run([binary, "version"], capture_output=True, text=True, check=True).stdout
     version = re.search(r"\d+\.\d+\.\d+", said)
     return f"ram {version[0] if version else '?'}"
+
+
+def ram_titles(binaries: Sequence[str]) -> list[str]:
+    """They differ, even for the same binary."""
+    if len(binaries) == 1:
+        return [ram_title(binaries[0])]
+    return [f"{number}: {binary}" for number, binary in enumerate(binaries, start=1)]
 
 
 # ---- what servers take ----

@@ -23,6 +23,7 @@ class Load:
     only_reads: bool = False  # then Redis' client need not wait for the replicas
     seed: int = 1
     requests: int = 0  # if given, the run ends after this many, however long they take
+    records_max: int = 0  # if given, it picks among at most this many keys
 
 
 Figures = tuple[float, float]  # answers a second; microseconds of all servers for each

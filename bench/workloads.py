@@ -10,6 +10,7 @@ from servers import resp
 from system import READ, WRITE, Load
 
 ELEMENTS = 10  # in each collection
+LARGE_WRITE = ("--command", "SET {key}:4k {value}", "--value-bytes", "4096")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -60,6 +61,9 @@ def _row(command: str, asks: tuple[str, ...], pipeline: int, only_reads: bool,
 
 ROWS = [*(_row("GET", READ, pipeline, True) for pipeline in (1, 16, 64)),
         *(_row("SET", WRITE, pipeline, False) for pipeline in (1, 16, 64)),
+        *(Row(f"set4k{pipeline}", Load(f"SET of 4 KiB, pipeline {pipeline}", LARGE_WRITE,
+                                       pipeline=pipeline, at_leader=True, records_max=2_000))
+          for pipeline in (1, 16)),
         Row("lone", Load("SET, one client", WRITE, connections=1, at_leader=True),
             figure="p50_us"),
         *(_row(command.split()[0], ("--command", command), pipeline, only_reads, data)

@@ -26,11 +26,8 @@ macro(ram_dependency name)
   set(ram_module_of_${name} ${ram_arg_MODULE})
 endmacro()
 
-ram_dependency(boost DEBIAN "libboost1.81-dev, or libboost-dev of 1.81 or later"
-               TARGET Boost::headers FIND Boost 1.81 CONFIG)
 ram_dependency(libuv DEBIAN libuv1-dev MODULE libuv)
 ram_dependency(openssl DEBIAN libssl-dev MODULE openssl TARGET OpenSSL::SSL FIND OpenSSL 3)
-ram_dependency(spdlog DEBIAN libspdlog-dev MODULE spdlog TARGET spdlog::spdlog FIND spdlog)
 ram_dependency(xxhash DEBIAN libxxhash-dev MODULE libxxhash)
 if(RAM_SERVER)
   ram_dependency(liblzf DEBIAN liblzf-dev MODULE liblzf)
@@ -52,8 +49,8 @@ endif()
 if(ram_missing)
   list(JOIN ram_missing "\n  " ram_missing)
   message(FATAL_ERROR "ram needs libraries that are not installed:\n  ${ram_missing}\n"
-    "Remedy: on Debian, ${PROJECT_SOURCE_DIR}/scripts/install_packages build; for other "
-    "distributions docs/operating/install.md lists the packages.")
+    "Remedy: on Debian, install the packages above with apt-get; for other distributions "
+    "docs/operating/install.md lists the libraries.")
 endif()
 
 # xxHash is compiled inline. Unless GCC unrolls its inner loop, a long input takes twice the time.

@@ -2,7 +2,7 @@
 #
 #   cmake -D DESTINATION=DIR [-D RAM_DOWNLOAD_DIR=DIR] -P cmake/export_sources.cmake
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 if(NOT DESTINATION)
   message(FATAL_ERROR "usage: cmake -D DESTINATION=DIR -P cmake/export_sources.cmake")
 endif()

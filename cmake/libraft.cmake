@@ -7,10 +7,6 @@
 # third_party/libraft of the build directory.
 function(ram_compile_libraft)
   ram_source(libraft root)
-  # The default of libraft's own configure script, with which ram is tested.
-  set(enable_v0 yes)
-  configure_file("${root}/include/raft.h.in" "${root}/include/raft.h" @ONLY)
-
   set(sources
       byte client configuration convert election entry err heap legacy log membership message
       progress raft random recv recv_append_entries recv_append_entries_result
@@ -23,12 +19,26 @@ function(ram_compile_libraft)
   target_include_directories(ram_libraft SYSTEM INTERFACE "${root}/include")
   # An empty RAFT_API keeps its functions out of what a shared object exports.
   target_compile_definitions(ram_libraft PRIVATE _GNU_SOURCE PUBLIC "RAFT_API=")
+  ram_external_functions(names ${sources})
+  list(APPEND names NoopTracer StderrTracer)
+  list(TRANSFORM names REPLACE ".+" "\\0=ram_\\0" OUTPUT_VARIABLE renames)
+  target_compile_definitions(ram_libraft PRIVATE ${renames})
+
+  # The header has the new names too, so that it fits the archive in any build.
+  list(FILTER names INCLUDE REGEX "^raft_")
+  list(TRANSFORM names REPLACE ".+" "#define \\0 ram_\\0\n")
+  list(JOIN names "" renames)
+  set(enable_v0 yes)  # the default of libraft's own configure script, with which ram is tested
+  file(READ "${root}/include/raft.h.in" header)
+  string(CONFIGURE "${header}" header @ONLY)
+  file(CONFIGURE OUTPUT "${root}/include/raft.h" CONTENT "@renames@@header@" @ONLY)
+
   # Its assertions stay in every build type: it is better to stop than to lose a write.
   target_compile_options(ram_libraft PRIVATE -UNDEBUG -w)
   set(ram_libraft_objects $<TARGET_OBJECTS:ram_libraft> PARENT_SCOPE)
 endfunction()
 
-# Takes raft.h and libraft.a from under RAM_LIBRAFT_ROOT.
+# Takes raft.h and libraft.a from under RAM_LIBRAFT_ROOT. Its symbols keep their names.
 function(ram_import_libraft root)
   set(remedy "Remedy: remove the option (-DRAM_LIBRAFT_ROOT=), and ram compiles libraft itself.")
   file(GLOB headers "${root}/usr/include/raft.h" "${root}/include/raft.h")

@@ -102,7 +102,22 @@ foreach(file IN LISTS ram_lua_patched)
   file(CONFIGURE OUTPUT "${ram_lua_generated}/${file}" CONTENT "@text@" @ONLY)
 endforeach()
 
+# One translation unit, without the libraries that reach files, processes or the debugger.
+set(ram_lua_includes
+    lapi lcode ldebug ldo ldump lfunc lgc llex lmem lobject lopcodes lparser lstate lstring ltable
+    ltm lundump lvm lzio lauxlib lbaselib lmathlib lstrlib ltablib)
+
+# A program may have a Lua of its own, compiled as C or as C++.
+list(TRANSFORM ram_lua_includes REPLACE ".+" "${ram_lua_root}/src/\\0.c" OUTPUT_VARIABLE ram_lua_c)
+ram_external_functions(ram_lua_renames ${ram_lua_c})
+list(REMOVE_ITEM ram_lua_renames luaI_openlib luaL_getn luaL_setn)  # macros
+list(APPEND ram_lua_renames luaL_loadstring luaL_openlib luaL_register lua_isplainarray lua_protect
+     lua_longjmp luaO_nilobject_ luaP_opmodes luaP_opnames luaT_typenames luaX_tokens)
+list(TRANSFORM ram_lua_renames REPLACE ".+" "#define \\0 ram_\\0\n")
+list(JOIN ram_lua_renames "" ram_lua_renames)
+
 file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.hpp" CONTENT [[
+@ram_lua_renames@
 #include "lua.h"
 #include "lualib.h"
 #include "lauxlib.h"
@@ -111,14 +126,7 @@ bool lua_isplainarray(lua_State* lua, int index, int size);
 bool lua_protect(lua_State* lua, void (*function)(lua_State*, void*), void* data);
 ]])
 
-# One translation unit, without the libraries that reach files, processes or the debugger.
-set(ram_lua_includes
-    lapi lcode ldebug ldo ldump lfunc lgc llex lmem lobject lopcodes lparser lstate lstring ltable
-    ltm lundump lvm lzio lauxlib lbaselib lmathlib lstrlib ltablib)
 list(TRANSFORM ram_lua_includes REPLACE ".+" "#include \"\\0.c\"\n")
-# C++ does not mangle the names of variables. These would clash with a program's own static Lua.
-set(ram_lua_renames luaO_nilobject_ luaP_opmodes luaP_opnames luaT_typenames luaX_tokens)
-list(TRANSFORM ram_lua_renames REPLACE ".+" "#define \\0 ram_\\0\n")
 # <stdio.h> first: Lua has a macro named getline.
 string(JOIN "" ram_lua_includes "#include <stdio.h>\n#include <new>\n" ${ram_lua_renames}
        "#include \"script/lua_hooks.h\"\n" ${ram_lua_includes})

@@ -1,6 +1,6 @@
 # How a layer says what it is. Its CMakeLists.txt is a few lines:
 #
-#   ram_layer(NAME store SOURCES hash_index.cc table.cc DEPENDS base THIRD_PARTY boost)
+#   ram_layer(NAME store SOURCES hash_index.cc table.cc DEPENDS base THIRD_PARTY xxhash)
 #   ram_test(NAME store SOURCES hash_index_test.cc table_test.cc DEPENDS store)
 #   ram_bench(NAME bench_reads SOURCES reads_bench.cc DEPENDS api)
 #   ram_binary(NAME ram SOURCES main.cc DEPENDS cli)
@@ -75,7 +75,7 @@ endfunction()
 
 # ---- ram_layer ----
 #
-#   ram_layer(NAME store SOURCES a.cc b.cc [DEPENDS base] [THIRD_PARTY boost]
+#   ram_layer(NAME store SOURCES a.cc b.cc [DEPENDS base] [THIRD_PARTY xxhash]
 #             [PRIVATE_THIRD_PARTY x])
 #
 # The static library ram_<name>. THIRD_PARTY is passed on to those who include its headers;

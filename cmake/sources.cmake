@@ -29,7 +29,7 @@ function(ram_source_error name problem)
   endif()
   if(name STREQUAL "libraft" AND PROJECT_IS_TOP_LEVEL AND "${RAM_LUA_SOURCE}$ENV{RAM_LUA_SOURCE}"
      STREQUAL "")
-    string(APPEND remedy "Outside Debian, the server needs Lua's source, too:\n"
+    string(APPEND remedy "The server needs Lua's source, too:\n"
            "  export RAM_LUA_SOURCE=${ram_lua_url}\n")
   endif()
   message(FATAL_ERROR "ram needs the source of ${ram_${name}_title}, but ${problem}.\n"
@@ -51,7 +51,8 @@ function(ram_source_checksum name folder out)
   set(${out} ${sum} PARENT_SCOPE)
 endfunction()
 
-# Sets `out` to an archive, folder or URL: the user's, the source archive's, or Debian's.
+# Sets `out` to an archive, folder or URL: the user's, the source archive's, Debian's, or else the
+# pinned URL.
 function(ram_locate_source name out)
   cmake_path(GET CMAKE_CURRENT_FUNCTION_LIST_DIR PARENT_PATH root)
   string(TOUPPER "RAM_${name}_SOURCE" variable)
@@ -69,7 +70,8 @@ function(ram_locate_source name out)
       execute_process(COMMAND "${root}/scripts/fetch_source" ${ram_${name}_debian} "${source}"
                       RESULT_VARIABLE result ERROR_VARIABLE said ERROR_STRIP_TRAILING_WHITESPACE)
       if(NOT result EQUAL 0)
-        ram_source_error(${name} "could not take it from Debian's source packages:\n  ${said}")
+        message(STATUS "Debian's source package is not available: ${said}")
+        set(source "${ram_${name}_url}")
       endif()
     endif()
   endif()
@@ -134,4 +136,21 @@ function(ram_source name out)
     ram_copy_source(${name} "${folder}")
   endif()
   set(${out} "${folder}" PARENT_SCOPE)
+endfunction()
+
+# Sets `out` to the names of the external functions that the C files in ARGN define. The build gives
+# them the prefix `ram_`: hidden visibility does not keep a static library's symbols from clashing
+# with those of the program. tests/package/symbols checks that none is missed.
+function(ram_external_functions out)
+  set(names "")
+  foreach(file IN LISTS ARGN)
+    file(READ "${file}" text)
+    string(REGEX MATCHALL "\n[A-Za-z][A-Za-z0-9_ *]*[(]" heads "${text}")
+    list(FILTER heads EXCLUDE REGEX "^\n(static|typedef) ")
+    list(TRANSFORM heads REPLACE "^.*[\n *]([A-Za-z0-9_]+) *[(]$" "\\1")
+    list(REMOVE_ITEM heads __attribute__ int void)
+    list(APPEND names ${heads})
+  endforeach()
+  list(REMOVE_DUPLICATES names)
+  set(${out} ${names} PARENT_SCOPE)
 endfunction()

@@ -31,7 +31,7 @@ set(ram_sanitizer_environment
 # Sets `out` to the time limit of a test that asks for `seconds`, which may be empty.
 function(ram_test_timeout out seconds)
   if(NOT seconds)
-    set(seconds 60)
+    set(seconds 180)  # it only ends a hang: some suites compute for a minute on shared cores
   endif()
   if(RAM_SANITIZE OR CMAKE_CROSSCOMPILING_EMULATOR)
     math(EXPR seconds "${seconds} * 15")
@@ -71,14 +71,16 @@ endfunction()
 # ---- ram_test ----
 #
 #   ram_test(NAME store SOURCES hash_index_test.cc table_test.cc [DEPENDS store] [THIRD_PARTY x]
-#            [OPTIMISED readers_test.cc] [TIMEOUT seconds])
+#            [OPTIMISED readers_test.cc] [TIMEOUT seconds] [SLOW_IF_SANITIZED])
 #
 # The GoogleTest program of a folder, <NAME>_test. Each suite is a ctest entry, <NAME>.<Suite>, with
 # the label `quick`. It runs in the root of the tree (RAM_SOURCE_DIR), where it finds golden files.
 # OPTIMISED names more sources, compiled like the product: those whose threads race through inline
-# code, or that would run for long.
+# code, or that would run for long. With SLOW_IF_SANITIZED, a sanitized build leaves the program out
+# of the target unit_tests.
 function(ram_test)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME;TIMEOUT" "SOURCES;OPTIMISED;DEPENDS;THIRD_PARTY")
+  cmake_parse_arguments(PARSE_ARGV 0 arg "SLOW_IF_SANITIZED" "NAME;TIMEOUT"
+                        "SOURCES;OPTIMISED;DEPENDS;THIRD_PARTY")
   ram_no_leftovers(ram_test "${arg_UNPARSED_ARGUMENTS}")
   if(RAM_SANITIZE MATCHES "thread")
     ram_keep_tests_with_threads(arg_SOURCES "${arg_DEPENDS}")
@@ -105,7 +107,9 @@ function(ram_test)
   ram_link(${target} PRIVATE "${arg_DEPENDS}" "${arg_THIRD_PARTY}")
   target_link_libraries(${target} PRIVATE ram_test_flags GTest::gtest_main)
   target_link_options(${target} PRIVATE ${ram_test_link_options})
-  add_dependencies(unit_tests ${target})
+  if(NOT (RAM_SANITIZE AND arg_SLOW_IF_SANITIZED))
+    add_dependencies(unit_tests ${target})
+  endif()
 
   # ctest asks the program for its suites when it starts, so that none can be forgotten.
   ram_test_timeout(timeout "${arg_TIMEOUT}")

@@ -80,8 +80,8 @@ spec:
           # Change this together with --max-memory: see "Sizing" in docs/operating/plan.md.
           # Neither may be below the parent's.
           resources:
-            requests: {cpu: 500m, memory: 3Gi}
-            limits: {memory: 3Gi}
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -86,8 +86,8 @@ spec:
             preStop: {sleep: {seconds: 5}}
           # Change this together with --max-memory: see "Sizing" in docs/operating/plan.md.
           resources:
-            requests: {cpu: 500m, memory: 3Gi}
-            limits: {memory: 3Gi}
+            requests: {cpu: 500m, memory: 1Gi}
+            limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

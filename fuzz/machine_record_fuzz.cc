@@ -65,7 +65,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   try_record(bytes);
   // As the inside of a good record, so that mutations need not find the header.
   if (size > kTransactionBytesMax) return 0;
-  for (const Level level : {kLevelZero, kLevelOne, kLevelTwo, kLevelThree, kLevelFour}) {
+  for (const Level level :
+       {kLevelZero, kLevelOne, kLevelTwo, kLevelThree, kLevelFour, kLevelFive}) {
     RecordWriter writer(NodeId(1), Sequence(1), Sequence(), level);
     writer.add(std::string(bytes));
     SharedBytes record = writer.finish();

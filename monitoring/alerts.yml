@@ -9,6 +9,8 @@
 # If a target has a label that ram also exports, Prometheus renames ram's to exported_NAME. So the
 # rules select by ram_cluster and ram_role, and by both forms of other labels. Nodes before version
 # 0.4 have only cluster and role.
+#
+# The annotation `health_codes` says what `ram status` reports meanwhile.
 groups:
   - name: ram
     rules:
@@ -19,6 +21,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          health_codes: voter-unreachable,standby-unreachable
           summary: "{{ $labels.instance }} does not answer"
           description: "Restart it; it rejoins and catches up by itself."
 
@@ -63,10 +66,22 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: no-quorum
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has no quorum: reads and writes fail"
           description: >-
             Bring the network or the paused machines back. If nodes were killed, see
             docs/operating/recover.md before you start anything.
+
+      - alert: RamNoNodeServes
+        expr: >-
+          max by (job, shard) (ram_state{state=~"ok|no-quorum"}
+          or ram_state{exported_state=~"ok|no-quorum"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          health_codes: loading,joining
+          summary: "No node of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} serves: all are loading or joining"
+          description: "`ram status` says what each waits for."
 
       # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
@@ -80,6 +95,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
+          health_codes: voter-unreachable,few-voters,no-spare-voter
           summary: "If {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} loses one more voter, it loses its quorum"
           description: "Bring the unreachable voter back, or start a node in its place."
 
@@ -91,6 +107,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          health_codes: voter-unreachable
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: {{ $value }} of its voters are unreachable"
           description: "`ram status` at any node names them. Restart them, or repair the network."
 
@@ -101,6 +118,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          health_codes: member-impaired,disk-full,disk-slow,not-durable
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: a node, link or disk works only in part"
           description: "`ram status` names it. See also docs/concepts/failure-modes.md."
 
@@ -109,6 +127,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          health_codes: memory-full
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: memory is full, and writes are refused"
           description: "Delete keys, or raise the memory limit (docs/operating/plan.md)."
 
@@ -117,6 +136,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: disk-full
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Delete keys, or free some space. Writes fail if most disks are full."
 
@@ -126,6 +146,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: copy
           summary: "The data directory of {{ $labels.instance }} is a copy of a node that runs elsewhere"
           description: "Stop the copy. If it is the original, stop the other node and restart this one."
 
@@ -134,6 +155,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: wrong-cluster
           summary: "{{ $labels.instance }} does not serve: its --join leads to another cluster"
           description: "Correct --join, or empty the data directory of one side."
 
@@ -142,6 +164,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: shard-unserved
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is a shard in doubt, and serves no keys"
           description: "Run `ram shard repair` (docs/operating/shards.md)."
 
@@ -150,6 +173,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          health_codes: other-cluster
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has met another cluster: clients may see two stores"
           description: "`ram status` names it. See docs/operating/recover.md#two-clusters."
 
@@ -161,6 +185,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          health_codes: shard-silent
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} does not hear another shard: some slots may be unavailable"
           description: "`ram status` names that shard, and says what to do."
 
@@ -169,6 +194,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
+          health_codes: shard-rival
           summary: "Another deployment claims {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}: two shards may serve the same slots"
           description: "`ram shard status` names the caller. Stop the wrong side (docs/operating/shards.md)."
 
@@ -177,6 +203,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          health_codes: shard-differs
           summary: "The users, functions or settings of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} differ from another shard's"
           description: "`ram shard status` names them, and `ram shard sync` makes them equal."
 
@@ -185,6 +212,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          health_codes: shard-new
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is a shard without slots"
           description: "Run `ram shard init` if it is new, or else `ram shard repair`."
 
@@ -193,6 +221,7 @@ groups:
         for: 10s
         labels: {severity: warning}
         annotations:
+          health_codes: disk-slow
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: the disk of a voter hangs"
           description: "`ram status` names the voter. Check its disk."
 
@@ -201,6 +230,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          health_codes: few-voters
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has fewer than three voters"
           description: "Start the missing nodes, or correct --join and --expect."
 
@@ -209,6 +239,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          health_codes: disk-low
           summary: "The disk of {{ $labels.instance }} has no room for the next snapshot"
           description: "Free some space, or enlarge the file system."
 
@@ -217,6 +248,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          health_codes: no-join
           summary: "{{ $labels.instance }} is a member of a cluster, but has no --join"
           description: "Add the list that `ram status` gives, before the next restart."
 
@@ -225,6 +257,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          health_codes: same-name
           summary: "Two nodes of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} have the same name"
           description: "Give one of them another --name."
 
@@ -233,13 +266,51 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          health_codes: options-ignored
           summary: "{{ $labels.instance }} ignores some of its options"
           description: "`ram status` names them, and says how to apply them."
+
+      - alert: RamReloadFailed
+        expr: max by (job, shard, instance) (ram_health_code{code="reload-failed"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          health_codes: reload-failed
+          summary: "{{ $labels.instance }} could not reload a file, so its next start would fail"
+          description: "`ram status` names the file. Correct it."
+
+      - alert: RamLimitTooLow
+        expr: max by (job, shard, instance) (ram_health_code{code="limit-too-low"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          health_codes: limit-too-low
+          summary: "The --max-memory of {{ $labels.instance }} is below the size of the data"
+          description: "`ram status` says how to raise or apply it."
+
+      - alert: RamOptionsDiffer
+        expr: max by (job, shard) (ram_health_code{code="options-differ"}) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          health_codes: options-differ
+          summary: "The nodes of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} differ in an option that must be the same"
+          description: "`ram status` names it."
+
+      - alert: RamMigrationStalled
+        expr: max by (job, shard) (ram_health_code{code="migration-stalled"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          health_codes: migration-stalled
+          summary: "The live migration into {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has lost its loader or its source"
+          description: "The copy ages. Run `ram load --follow` again."
 
       - alert: RamFilesDamaged
         expr: increase(ram_disk_damaged_files_total[1h]) > 0
         labels: {severity: warning}
         annotations:
+          health_codes: files-damaged
           summary: "{{ $labels.instance }} found files of its data directory deleted or damaged"
           description: "It has saved its data again. Its log names the files; find the cause."
 
@@ -250,6 +321,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          health_codes: not-durable
           summary: "A node of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} has --data-dir, but the cluster is not durable"
           description: >-
             A power loss would lose data. `ram status` shows each member's disk
@@ -260,33 +332,43 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          health_codes: loading,joining,no-quorum,leaving
           summary: "{{ $labels.instance }} has not served for five minutes"
           description: "`ram status` says what it waits for."
 
+      # A cache is full as a rule. Nodes before version 0.6 do not say whether they are one.
       - alert: RamMemoryNearlyFull
-        expr: ram_memory_bytes / ram_memory_max_bytes > 0.9
+        expr: >-
+          (ram_memory_bytes / ram_memory_max_bytes
+          unless on (job, instance) (ram_health_code{code="memory-low"} == 0
+          and on (job, instance) ram_memory_full == 0)) > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
+          health_codes: memory-low,memory-full
           summary: "The data takes {{ $value | humanizePercentage }} of the memory limit"
           description: >-
-            At 100 % writes are refused (OOM), or keys are evicted, as --when-full
-            says. The lowest --max-memory of all nodes counts.
+            At 100 % writes are refused (OOM). Delete keys, or raise the limit; the lowest
+            --max-memory of all nodes counts.
 
       - alert: RamWritesWait
         expr: rate(ram_member_delayed_seconds_total[5m]) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
+          health_codes: writes-delayed
           summary: "Writes wait for {{ or $labels.exported_member $labels.member }}, {{ $value | humanizePercentage }} of the time"
           description: "Its machine or its network is slower than the others'."
 
+      # A restart transfers the leadership, which does not count; before version 0.6 it does.
+      # increase() extrapolates, so three elections can appear as a little more.
       - alert: RamManyElections
-        expr: changes(ram_term[15m]) > 3
+        expr: (increase(ram_unplanned_elections_total[15m]) or changes(ram_term[15m])) > 3.5
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} saw {{ $value }} elections in a quarter of an hour"
-          description: "The network between nodes may be slower than --failover-after allows for."
+          health_codes: many-elections
+          summary: "{{ $labels.instance }} saw {{ $value | printf \"%.0f\" }} unplanned elections in a quarter of an hour"
+          description: "Leaders crash or stall, or the network is slower than --failover-after allows for."
 
       # Nodes of version 0.2.0 lack the first metric; for them the limit is two weeks.
       - alert: RamCertificateEnds
@@ -295,6 +377,7 @@ groups:
           or ((ram_certificate_until_timestamp_seconds > 0) - time() < bool 14 * 86400)) == 1
         labels: {severity: warning}
         annotations:
+          health_codes: certificate-expiring,certificate-expired
           summary: "The certificate of {{ $labels.instance }} expires soon, or has expired"
           description: "Replace the file; the node reloads it without a restart."
 
@@ -302,5 +385,8 @@ groups:
         expr: increase(ram_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
         annotations:
+          health_codes: clients-refused
           summary: "{{ $labels.instance }} has refused clients: it is at its connection limit"
-          description: "Raise its hard limit of open files, or spread clients over all nodes."
+          description: >-
+            From its own machine, close some with CLIENT KILL, or raise the limit with
+            CONFIG SET maxclients.

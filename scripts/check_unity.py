@@ -8,18 +8,24 @@
 In a unity build a source sees the anonymous namespaces of the sources before it. A name in there
 can hide one from a header, or be the better overload, and the compiler says nothing. So this parses
 all sources of each target as one unit, and reports each use of another source's private name, and
-each name that two sources define.
+each name that two sources define. A target that was clean is remembered in ~/.cache/ram-lint, by
+its checksum after preprocessing.
 """
 
 import argparse
 import concurrent.futures
+import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
 
+import user_cache
 from compile_commands import PLAIN, PROCESSORS, ROOT, Target, read_targets
+
+CLEAN = str(user_cache.FOLDER / "ram-lint")
 
 REMEDY = "rename it, or give its file a namespace of its own"
 
@@ -72,6 +78,31 @@ def check(target: Target, root: str) -> list[str]:
     return sorted(set(findings))
 
 
+def checksum(target: Target, root: str) -> str | None:
+    """Of all that the findings depend on; None if the sources cannot be preprocessed."""
+    unit = "".join(f'#include "{os.path.join(root, each)}"\n' for each in target.sources)
+    seen = subprocess.run([target.compiler, *target.flags, "-E", "-x", "c++", "-"], cwd=root,
+                          input=unit.encode(), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+                          check=False)
+    # The program's real path names its version.
+    program = os.path.realpath(shutil.which("clang-query") or "")
+    key = repr([program, target.flags, query(target.sources)]).encode() + seen.stdout
+    return None if seen.returncode else hashlib.sha256(key.replace(root.encode(), b"")).hexdigest()
+
+
+def check_once(target: Target, root: str, clean: str) -> list[str]:
+    """As check(), but skips a target that the folder `clean` remembers."""
+    name = checksum(target, root)
+    if name is not None and os.path.exists(os.path.join(clean, name)):
+        return []
+    findings = check(target, root)
+    if name is not None and not findings:
+        os.makedirs(clean, exist_ok=True)
+        with open(os.path.join(clean, name), "w", encoding="utf-8") as file:
+            file.write(target.name + "\n")
+    return findings
+
+
 def self_test() -> int:
     """The number of cases that do not come out as they should."""
     header = "#pragma once\nconstexpr int kMax = 1;\nstruct Row {};\n"
@@ -88,18 +119,20 @@ def self_test() -> int:
         ("a name defined twice", "int x = 1;", "namespace { int x = 2; }", "redefinition"),
     ]
     failures = 0
-    for what, first, second, wanted in cases:
-        with tempfile.TemporaryDirectory() as root:
+    # One folder for all cases: a clean one must not hide the finding of a later one.
+    with tempfile.TemporaryDirectory() as root:
+        for what, first, second, wanted in cases:
             files = {"h.h": header,
                      "a.cc": f'#include "h.h"\nnamespace n {{ namespace {{ {first} }} }}',
                      "b.cc": f'#include "h.h"\nnamespace n {{\n{second}\n}}'}
             for name, text in files.items():
                 with open(os.path.join(root, name), "w", encoding="utf-8") as file:
                     file.write(text + "\n")
-            said = "\n".join(check(Target("x", "c++", ["-std=c++20"], ["a.cc", "b.cc"]), root))
-        if (said == "") != (wanted == "") or wanted not in said:
-            failures += 1
-            print(f"self test: {what}: expected {wanted!r}, got {said!r}")
+            target = Target("x", "c++", ["-std=c++20"], ["a.cc", "b.cc"])
+            said = "\n".join(check_once(target, root, os.path.join(root, "clean")))
+            if (said == "") != (wanted == "") or wanted not in said:
+                failures += 1
+                print(f"self test: {what}: expected {wanted!r}, got {said!r}")
     print(f"{len(cases) - failures} of {len(cases)} self tests passed")
     return failures
 
@@ -122,7 +155,7 @@ def main() -> int:
         targets = [each for each in targets if "_test" not in each.name]
     targets.sort(key=lambda each: len(each.sources), reverse=True)
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
-        findings = [line for lines in pool.map(lambda each: check(each, ROOT), targets)
+        findings = [line for lines in pool.map(lambda each: check_once(each, ROOT, CLEAN), targets)
                     for line in lines]
     print(*findings, f"{len(targets)} targets, {len(findings)} findings", sep="\n")
     return 1 if findings or not targets else 0

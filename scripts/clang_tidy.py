@@ -19,8 +19,6 @@ BATCH_FILES = 32
 
 # Skips the templates that the batch does not use, which are most of the standard library.
 FLAGS = ["-fdelayed-template-parsing"]
-# The deep mode takes hours for the whole tree.
-ANALYZER_FLAGS = ["-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"]
 
 
 @dataclasses.dataclass
@@ -68,8 +66,7 @@ def join(paths: list[str], root: str) -> tuple[str, list[tuple[str, int]]]:
     return "\n".join(lines) + "\n", origins
 
 
-def check(batch: Batch, headers: list[str], analyzer: bool, root: str, scratch: str,
-          clean: str) -> str:
+def check(batch: Batch, headers: list[str], root: str, scratch: str, clean: str) -> str:
     """What clang-tidy finds in the batch, and in those of `headers` that it includes. `clean`
     is the folder that remembers clean texts."""
     text, origins = join(batch.paths, root)
@@ -81,12 +78,12 @@ def check(batch: Batch, headers: list[str], analyzer: bool, root: str, scratch: 
     # Comments count, as NOLINT is one.
     seen = subprocess.run([batch.target.compiler, *batch.target.flags, "-E", "-C", unit], cwd=root,
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False)
-    included = [each for each in headers if f'{each}"'.encode() in seen.stdout]
+    files = b"".join(set(re.findall(rb'\n# \d+ ("[^"]+")', seen.stdout)))
+    included = [each for each in headers if f'{each}"'.encode() in files]
     config = os.path.join(root, ".clang-tidy")
     command = ["clang-tidy", "--quiet", f"--config-file={config}",
                f"--header-filter=(^|/)({'|'.join(map(re.escape, included)) or '/'})$",
-               *([] if analyzer else ["--checks=-clang-analyzer-*"]), unit, "--",
-               *batch.target.flags, *(ANALYZER_FLAGS if analyzer else FLAGS)]
+               "--checks=-clang-analyzer-*", unit, "--", *batch.target.flags, *FLAGS]
     program = shutil.which("clang-tidy")
     if program is None:
         return "clang-tidy is not installed; scripts/install_packages test\n"

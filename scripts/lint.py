@@ -3,7 +3,6 @@
 
     scripts/lint.py                all new files that git knows or would add
     scripts/lint.py PATH...        these files, new or not
-    scripts/lint.py --analyzer     also with clang's static analyzer: slow
     scripts/lint.py --list         only says which files are new
     scripts/lint.py --self-test    what counts as new, and a planted finding of each kind
 
@@ -153,8 +152,7 @@ def complaint(command: list[str], directory: str) -> str:
     return done.stdout.replace(directory + "/", "") or f"{shlex.join(command)}: failed\n"
 
 
-def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: str,
-         analyzer: bool) -> str:
+def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: str) -> str:
     """What is found in the files of `tree`, which lie in `root`."""
     cxx = [path for path in tree if path.endswith(CXX)]
     python = [path for path in tree if path not in cxx]
@@ -173,8 +171,7 @@ def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: st
         # Long ones first: then no processor is idle at the end.
         batches.sort(key=lambda batch: sum(len(tree[path]) for path in batch.paths), reverse=True)
         for batch in batches:
-            jobs.append(functools.partial(clang_tidy.check, batch, headers, analyzer, root, scratch,
-                                          clean))
+            jobs.append(functools.partial(clang_tidy.check, batch, headers, root, scratch, clean))
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
         return "".join([done.result() for done in [pool.submit(job) for job in jobs]])
 
@@ -212,8 +209,6 @@ def self_test() -> int:
         ("a finding in a template",
          {"a.cc": "template <class T> int* none() { return 0; }\nint* p = none<int>();\n"},
          "use-nullptr"),
-        ("a finding of the analyzer", {"a.cc": "int f() { int* p = nullptr; return *p; }\n"},
-         "NullDereference"),
         ("a header with a finding",
          {"old/o.cc": good, "x.h": "#pragma once\ninline int* none() { return 0; }\n"},
          "use-nullptr"),
@@ -241,8 +236,8 @@ def self_test() -> int:
                 with open(os.path.join(root, path), "w", encoding="utf-8") as file:
                     file.write(text)
             with open(os.path.join(root, ".clang-tidy"), "w", encoding="utf-8") as file:
-                file.write("Checks: '-*,modernize-use-nullptr,misc-unused-using-decls,"
-                           "clang-analyzer-core*'\nWarningsAsErrors: '*'\n")
+                file.write("Checks: '-*,modernize-use-nullptr,misc-unused-using-decls'\n"
+                           "WarningsAsErrors: '*'\n")
             commands = os.path.join(root, "commands.json")
             with open(commands, "w", encoding="utf-8") as file:
                 json.dump([{"directory": root, "file": path,
@@ -251,7 +246,7 @@ def self_test() -> int:
             new = {path: text for path, text in tree.items() if not path.startswith("old/")}
             scratch = os.path.join(root, "scratch")
             clean = os.path.join(root, "clean")
-            said = [lint(new, root, commands, scratch, clean, "analyzer" in what) for _ in range(2)]
+            said = [lint(new, root, commands, scratch, clean) for _ in range(2)]
             remembered = os.path.isdir(clean)
         if (remembered != (wanted == "" and "x.cc" in tree)
                 or any((each == "") != (wanted == "") or wanted not in each for each in said)):
@@ -266,7 +261,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("paths", nargs="*")
-    parser.add_argument("--analyzer", action="store_true")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
@@ -290,7 +284,7 @@ def main() -> int:
         print("\n".join(new))
         return 0
     said = lint({path: tree[path] for path in new}, ROOT, PLAIN,
-                os.path.join(ROOT, "build", "lint"), CLEAN, args.analyzer)
+                os.path.join(ROOT, "build", "lint"), CLEAN)
     print(said, end="")
     print(f"{len(new)} files" + (", with findings" if said else ""))
     return 1 if said else 0

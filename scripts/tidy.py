@@ -68,6 +68,7 @@ LAYERS = {
 SHARED_HEADERS = {
     # A pure function over types of `base`, which the simulator runs too.
     ("cli", "node/shards/repair_plan.h"),
+    ("resp", "changes/change_page.h"),
     # The fake node has the real verdict.
     ("resp_fake", "node/report/verdict.h"),
     # All that the server needs of a node beyond include/ram.
@@ -96,14 +97,13 @@ FOLDERS = {
     "cli/serve": {"load", "client", "common"},
     "cli/admin": {"load", "client", "common"},
     "cli/bench": {"client", "common"},
+    "cli/watch": {"client", "common"},
 }
 # The verb `ram load` also starts --follow, which is built from the parts of the loader.
 FOLDER_EXCEPTIONS = {("src/cli/load/load.cc", "src/cli/follow/follow.h")}
 
 # Headers of others: which layers may include them, and whether only their .cc files may.
 THIRD_PARTY = [
-    (r"(spdlog|fmt)/", {"base"}, False),
-    (r"boost/", {"store", "machine", "resp"}, False),
     (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "disk", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
@@ -431,11 +431,11 @@ def check_built(files):
 
 def check_pages(path, text, files):
     """Pages that are cited and not in the tree. From the root, or from where the citing page is."""
-    page = path.endswith(".md")
+    cited = (r"[\w./-]+\.md\b" if path.endswith(".md")
+             else r"\b(?:tests/)?docs/[\w./-]*\w|\b(?:bench/)?[A-Z-]+\.md\b")
     folder = path.rsplit("/", 1)[0] + "/" if "/" in path else ""
     for number, line in enumerate(text.split("\n"), 1):
-        for name in re.findall(r"[\w./-]+\.md\b" if page
-                               else r"\bdocs/[\w./-]*\w|\b[A-Z-]+\.md\b", line):
+        for name in re.findall(cited, line):
             # docs/decisions/0007 is enough of a name.
             if not any(each.startswith((name, os.path.normpath(folder + name))) for each in files):
                 yield Finding(path, number, f"{name} is not in the tree", "cite what a reader has")
@@ -530,7 +530,7 @@ CASES = [
     ("src/resp/protocol/p.h", HEADER + '#include "resp/data/d.h"\n', "protocol must not include"),
     ("src/store/testing/t.h", HEADER + "#include <gtest/gtest.h>\n", None),
     ("src/store/a.cc", '#include "store/testing/t.h"\n', "is for tests"),
-    ("include/ram/r.h", HEADER + "#include <boost/x.hpp>\n", "must not include <boost/"),
+    ("include/ram/r.h", HEADER + "#include <xxhash.h>\n", "must not include <xxhash.h"),
     ("src/store/a_test.cc", "#include <gtest/gtest.h>\n", None),
     ("src/store/test_help.h", HEADER + "#include <gtest/gtest.h>\n", None),
     ("src/machine/m.cc", "Random random(seed);\n", None),

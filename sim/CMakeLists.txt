@@ -7,13 +7,13 @@ ram_layer(NAME sim
           checkers/agreement.cc checkers/claims.cc checkers/collection_history.cc
           checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
           checkers/linearizable.cc checkers/model.cc
-          checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
+          checkers/revision_order.cc checkers/rooms.cc checkers/serializable.cc checkers/votes.cc
           workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
           workloads/imports.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
-          workloads/patches.cc
+          workloads/change_pages.cc workloads/patches.cc
           workloads/ranges.cc workloads/series.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
           shards/cluster_clients.cc shards/deployment.cc shards/shard_disasters.cc
@@ -43,5 +43,5 @@ ram_test(NAME sim
           plays/life_cycle_test.cc plays/fixed_options_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc plays/restarted_users_test.cc
-          plays/subscriber_counts_test.cc
-  DEPENDS sim)
+          plays/subscriber_counts_test.cc plays/small_rooms_test.cc
+  DEPENDS sim SLOW_IF_SANITIZED)

@@ -33,6 +33,7 @@ class Describe {
   void operator()(std::monostate) {}
   void operator()(const LeaderNews& m) {
     out_ << " (sent " << time(m.sent) << " round " << m.round.value << " stable " << m.stable.value;
+    if (m.floor) out_ << " floor " << m.floor.value;
     if (m.grant) {
       out_ << " grant from " << time(m.grant->member_time) << " for " << m.grant->length.count()
            << " epoch " << m.grant->epoch.value;
@@ -45,6 +46,7 @@ class Describe {
          << m.lease.epoch.value << (m.lease.wants_lease ? " wants a lease" : "") << ")";
   }
   void operator()(const VoteNews& m) { out_ << " (quiet " << m.quiet.count() << ")"; }
+  void operator()(const DataDropped& m) { out_ << "data dropped, term " << m.term.value; }
   void operator()(const RecordForward& m) {
     out_ << "record ";
     record(m.record.view());
@@ -131,8 +133,10 @@ class Describe {
     out_ << "member? known " << m.known.value << (m.leaving == Leaving::kNo ? "" : ", to leave");
   }
   void operator()(const Removed& m) { out_ << "removed! index " << m.index.value; }
+  void operator()(const MayGo& m) { out_ << (m.as_member ? "may stop" : "may leave"); }
   void operator()(const AdminRequest& m) {
-    out_ << (m.kind == AdminKind::kEvict ? "evict? " : "transfer? ") << m.target.value;
+    constexpr const char* kKinds[] = {"evict? ", "transfer? ", "raise? ", "leave? "};
+    out_ << kKinds[static_cast<size_t>(m.kind)] << m.target.value;
   }
   void operator()(const AdminRefusal& m) { out_ << "operation refused " << m.reason; }
   void operator()(const Relay& m) {

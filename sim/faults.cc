@@ -129,6 +129,7 @@ bool Faults::is_quiet() const {
     if (!a->lives() || a->paused() || !a->disk().is_healthy()) return false;
     for (const auto& b : places_) {
       if (network_.is_cut(a->number(), b->number())) return false;
+      if (network_.is_narrow(a->number(), b->number())) return false;
     }
   }
   return true;

@@ -28,12 +28,23 @@ size_t voters_among(const std::vector<Place*>& places, const Configuration& memb
   return voters;
 }
 
-bool has_data(const Place& place) {
+bool has_replica(const Place& place) {
   return place.lives() && place.core().replica() != nullptr;
 }
 
+bool has_data(const Place& place) {
+  return has_replica(place) && place.slot().has_data();
+}
+
+// It has dropped its data, or may yet, and no directory has that.
+bool may_lose_data(const Place& place) {
+  const node::LocalNode& node = place.core().node();
+  return receives(place) && node.shares().is_tight() && !node.has_disk();
+}
+
 bool is_admitted(const Place& place) {
-  return has_data(place) && place.core().replica()->committed().find(place.member()) != nullptr &&
+  return has_replica(place) &&
+         place.core().replica()->committed().find(place.member()) != nullptr &&
          place.core().replica()->latest().find(place.member()) != nullptr;
 }
 
@@ -222,7 +233,7 @@ std::vector<Place*> Loss::draw_survivors(const std::vector<Place*>& chosen) {
   for (const auto& place : places_) {
     if (faults_.goes(*place)) return {};
     // It may be about to load data that the survivors lack.
-    if (place->disk().cluster() && !has_data(*place)) return {};
+    if (place->disk().cluster() && !has_replica(*place)) return {};
     if (!place->lives() || place->core().replica() == nullptr) continue;
     survivors.push_back(place.get());
     if (place->core().cluster() != survivors.front()->core().cluster()) return {};
@@ -272,7 +283,8 @@ bool Loss::is_lost_with(const std::vector<Place*>& survivors) const {
 }
 
 bool Loss::may_go_on_for_all(const Place& place) const {
-  return (swarm_.founders == 1 || place.number() < swarm_.founders) && is_admitted(place);
+  return (swarm_.founders == 1 || place.number() < swarm_.founders) && is_admitted(place) &&
+         !may_lose_data(place);
 }
 
 void Loss::ask() {

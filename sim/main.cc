@@ -18,12 +18,12 @@ namespace {
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--single-tries] [--operator] [--no-trace | --frames]
+               [--single-tries] [--operator] [--small-rooms] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
-               [--stop-at-first]
+               [--small-rooms] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -40,6 +40,8 @@ constexpr const char* kHelp =
                   network is healed as soon as that is done
   --operator      an operator makes one to three mistakes, most of which need
                   --disks, and then does only what the health codes advise
+  --small-rooms   gives nodes unequal rooms, in which most must drop their data to
+                  receive a snapshot; not with --operator
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -121,6 +123,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.has_operator = true;
       continue;
     }
+    if (flag == "--small-rooms") {
+      options.small_rooms = true;
+      continue;
+    }
     if (flag == "--twice") {
       arguments.job.twice = true;
       continue;
@@ -165,6 +171,7 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
+  if (options.has_operator && options.small_rooms) return "--operator excludes --small-rooms";
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
     return "--operator excludes --shards, --collections, --single-tries and --delay-stable";
   }

@@ -127,6 +127,9 @@ void Place::live() {
   // A cluster that 0.1 has bootstrapped has an owner timeout that no flag has set.
   options.given.owner_timeout = std::ranges::count(swarm_.levels, kLevelZero) == 0;
   options.keep_voters = swarm_.keep_voters;
+  if (!swarm_.rooms.empty() && level_ >= kLevelFive) {
+    options.share_memory = [shares = swarm_.rooms[number()]](size_t) { return shares; };
+  }
   if (configure_) configure_(options);
   world_.line(name(), " starts as ", process_->id.value, ", of level ",
               static_cast<unsigned>(level_));
@@ -174,6 +177,7 @@ NodeId Place::member() const {
 
 // Takes the node at its word: from here on it must be able to resume.
 void Place::note_saved_id() {
+  if (core().membership().is_loading_again()) return;
   if (core().membership().needs_successor()) return disk_.forget_member();
   if (core().membership().has_left() && disk_.files().empty()) return disk_.note_member({}, {});
   const consensus::Replica* const replica = core().replica();

@@ -23,6 +23,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
   if (options.has_operator) line += " --operator";
+  if (options.small_rooms) line += " --small-rooms";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -57,7 +58,8 @@ std::string describe(const RunCounters& c) {
        << c.joiners_best_targeted << " targeted)\n"
        << "frames " << c.frames << " (" << c.lost << " lost, " << c.repeated << " repeated, "
        << c.replayed << " came back late, " << c.cut_off << " cut off, streams broken " << c.broken
-       << "), states: joined " << c.states_joined << ", installed " << c.states_installed
+       << "), states: joined " << c.states_joined << ", installed " << c.states_installed << " ("
+       << c.drops << " after a drop)"
        << ", pieces " << c.bulk_frames << ", compactions " << c.compactions << "\n"
        << "keys searched " << c.keys_searched << " (" << c.keys_undecided << " undecided, "
        << c.states_searched << " states), well after healing within "

@@ -5,11 +5,13 @@
 #include <string>
 #include <utility>
 
+#include "base/users_table.h"
 #include "sim/ambush.h"
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/held_records.h"
+#include "sim/checkers/rooms.h"
 #include "sim/checkers/stored_data.h"
 #include "sim/checkers/votes.h"
 #include "sim/disk_faults.h"
@@ -45,6 +47,7 @@ Swarm swarm_for(World& world, const RunOptions& options) {
     for (node::CoreLimits& limits : swarm.limits) limits.stable_delay_scale = 100;
   }
   if (options.disks) draw_disks(world, swarm);
+  if (options.small_rooms) draw_rooms(world, swarm);
   return swarm;
 }
 
@@ -108,6 +111,7 @@ class Run {
     finale_.last_ends();
     finale_.last_looks();
     finale_.last_verdict();
+    check_rooms_at_rest();
     RunResult result;
     finale_.check_histories(result.counters);
     collect(result.counters);
@@ -142,6 +146,7 @@ class Run {
     dedicated_.push_back(make_field_ttls(scene_));
     dedicated_.push_back(make_imports(scene_));
     dedicated_.push_back(make_series(scene_));
+    dedicated_.push_back(make_change_pages(scene_));
   }
 
   Duration draw(Duration low, Duration high) {
@@ -179,6 +184,34 @@ class Run {
     ambush_.start();
     loss_.start();
     levels_.start();
+    if (!swarm_.rooms.empty()) administer();
+  }
+
+  // An operator adds users, and asks nodes that have dropped their data to save it.
+  void administer() {
+    if (clients_stopped_) return;
+    Place& some = *places_[random_.below(places_.size())];
+    if (some.lives() && random_.one_in(8)) {
+      const KeyName user{std::string(kUsersTable), std::to_string(calls_.unique_value())};
+      calls_.write(some, {{.edits = {{value::OperationKind::kPut, user, "on"}}}}, {},
+                   [](const StoreOperation&) {});
+    }
+    for (const auto& place : places_) {
+      if (!place->lives() || !place->has_disk() || place->slot().has_data()) continue;
+      place->deliver([](node::NodeCore& core, Instant) { core.save([](const Status&) {}); });
+    }
+    world_.after(draw(milliseconds(1), milliseconds(200)), [this] { administer(); });
+  }
+
+  void check_rooms_at_rest() {
+    if (swarm_.rooms.empty()) return;
+    // Claims of the last transfers have to end first.
+    const WorldTime due = world_.now() + swarm_.patience();
+    while (!world_.failed() && !rooms_.look_at_rest().empty() && world_.now() < due) {
+      advance(milliseconds(50));
+    }
+    if (world_.failed()) return;
+    if (std::string wrong = rooms_.look_at_rest(); !wrong.empty()) world_.fail(std::move(wrong));
   }
 
   void advance(Duration span) {
@@ -238,6 +271,9 @@ class Run {
     if (std::string wrong = held_records_.look(place); !wrong.empty())
       world_.fail(std::move(wrong));
     if (std::string wrong = durability_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
+    if (!swarm_.rooms.empty()) {
+      if (std::string wrong = rooms_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
+    }
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
@@ -265,6 +301,7 @@ class Run {
     counters.compactions = agreed.compactions;
     counters.states_joined = agreed.states_joined;
     counters.states_installed = agreed.states_installed;
+    counters.drops = rooms_.drops();
     counters.ambushes = ambush_.plans();
     counters.upgrades = levels_.upgrades();
     counters.sources_died = ambush_.orphans();
@@ -296,6 +333,7 @@ class Run {
   Faults faults_;
   DiskFaults disk_faults_{world_, swarm_, faults_, places_};
   Durability durability_{swarm_, places_};
+  Rooms rooms_{places_};
   Levels levels_;
   Ambush ambush_;
   Loss loss_;

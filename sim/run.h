@@ -28,6 +28,7 @@ struct RunOptions {
   bool trace_frames = false;
   bool shards = false;        // one cluster splits into three; `nodes` is the size of each
   bool has_operator = false;  // who makes mistakes, and then follows ram's advice
+  bool small_rooms = false;   // most nodes must drop their data to receive a snapshot
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -38,7 +39,7 @@ struct RunCounters {
   uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
   uint64_t conditions_failed = 0, groups = 0, groups_split = 0;
   uint64_t elections = 0, entries = 0, compactions = 0, moved_blocks = 0;
-  uint64_t states_joined = 0, states_installed = 0, bulk_frames = 0;
+  uint64_t states_joined = 0, states_installed = 0, drops = 0, bulk_frames = 0;
   uint64_t crashes = 0, leader_crashes = 0, founding_crashes = 0, reliefs = 0;
   uint64_t partitions = 0, one_way_cuts = 0, storms = 0, pauses = 0, drifts = 0;
   uint64_t keys_searched = 0, keys_undecided = 0, states_searched = 0;

@@ -71,6 +71,7 @@ class SimDisk final : private disk::Jobs {
   void set_hung(bool is_hung);
   bool is_hung() const { return is_hung_; }
   void set_volume_bytes(uint64_t bytes);
+  void enable_holes() { image_.files.enable_holes(); }
   bool is_small() const { return volume_bytes_ != disk::SimulatedFileSystem::kUnlimited; }
   // Others take all free space, and whatever the node frees.
   void fill();

@@ -79,6 +79,9 @@ class SimNetwork {
   void mend(size_t from, size_t to);
   void mend_all();
   bool is_cut(size_t from, size_t to) const { return pairs_[from * places_ + to].cut; }
+  bool is_narrow(size_t from, size_t to) const {
+    return pairs_[from * places_ + to].frame_bytes_max != SIZE_MAX;
+  }
   // Whether a machine without a process refuses connections. Otherwise it is silent.
   void set_refuses(bool refuses) { refuses_ = refuses; }
   bool is_refused(size_t from, const std::string& address) const;

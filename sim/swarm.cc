@@ -270,6 +270,27 @@ void draw_disks(const World& world, Swarm& swarm) {
   if (is_mixed || disk.damage || !swarm.levels.empty()) swarm.evict_after = Swarm().evict_after;
 }
 
+void draw_rooms(const World& world, Swarm& swarm) {
+  Random random = world.stream("rooms");
+  swarm.rooms.resize(swarm.places());
+  const bool is_mixed = random.one_in(2);
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    node::CoreLimits& limits = swarm.limits[i];
+    limits.short_log_entries = random.between(2, 30);
+    limits.short_log_bytes = random.between(500, 20'000);
+    if (is_mixed && random.one_in(2)) {
+      limits.log_entries = kLogEntriesMax;
+      limits.log_bytes = kLogBytesMax;
+      continue;
+    }
+    // A simulated store holds a few slabs of each size, which makes some megabytes.
+    const size_t data = random.one_in(4) ? random.below(size_t{8} << 20U) : 0;
+    swarm.rooms[i] = MemoryShares::divide(data, random.between(150'000, 1'000'000));
+  }
+  if (!random.one_in(2)) return;
+  for (Level& level : swarm.levels) level = std::max(level, kLevelFour);
+}
+
 std::string describe(const Swarm& swarm) {
   const auto ms = [](Duration duration) {
     return std::to_string(static_cast<double>(duration.count() / 1'000) / 1'000) + " ms";
@@ -317,6 +338,11 @@ std::string describe(const Swarm& swarm) {
          << ", window " << limits.replication_bytes << ", for transfers "
          << limits.transfer_log_entries << "/" << limits.transfer_log_bytes << ", kept "
          << limits.kept_bytes;
+  }
+  for (const MemoryShares& room : swarm.rooms) {
+    text << "\n  room for ";
+    room.is_tight() ? text << room.store_while_loading() << " while loading, log " << room.log
+                    : text << "all";
   }
   return text.str();
 }

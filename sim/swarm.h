@@ -97,6 +97,8 @@ struct Swarm {
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;
   std::vector<node::CoreLimits> limits;  // by place
+  // By place, for processes of this version. Empty: all have room for their usual bounds.
+  std::vector<MemoryShares> rooms;
   Duration pass_max{};    // how long inputs gather for one pass; 0: each input is a pass
   Duration timer_late{};  // how late timers are, at most
 
@@ -128,6 +130,9 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length);
 
 // Gives a disk to all places or to some.
 void draw_disks(const World& world, Swarm& swarm);
+
+// Gives most places a small room of their own, and shortens the log that no member lacks.
+void draw_rooms(const World& world, Swarm& swarm);
 
 std::string describe(const Swarm& swarm);
 

@@ -1,4 +1,4 @@
-"""The parts of ./test that decide what counts as a pass: skips, and injected bugs."""
+"""The parts of ./test that decide what counts as a pass: skips, injected bugs, earlier passes."""
 
 import pathlib
 import subprocess
@@ -11,6 +11,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(ROOT / "scripts" / "test"), str(ROOT / "sim")]
 
 import injected_bugs  # noqa: E402
+import passes  # noqa: E402
 import skips  # noqa: E402
 
 SKIPPING_SUITE = """
@@ -81,6 +82,61 @@ class InjectedBugs(unittest.TestCase):
             with mock.patch.object(injected_bugs, "trace_hash", lambda sim, _: hashes[sim]), \
                     mock.patch("builtins.print"):
                 self.assertEqual(injected_bugs.compare("mutated", "ordinary", 1), code, hashes)
+
+
+class Passes(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.git("init", "-q")
+        self.commit(passes.RECORD, "model/a.cc", "src/node/b.cc")
+        for step in ("models", "clusters"):
+            self.assertRegex(passes.record(self.root, step, "HEAD"), "^recorded")
+
+    def git(self, *arguments):
+        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.org",
+                        "-c", "commit.gpgsign=false", *arguments], cwd=self.root, check=True)
+
+    def change(self, path):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        with open(self.root / path, "a", encoding="utf-8") as file:
+            file.write("# more\n")
+
+    def commit(self, *paths):
+        for path in paths:
+            self.change(path)
+        self.git("add", ".")
+        self.git("commit", "-qm", "a change")
+
+    def skipped(self):
+        return [step for step in ("models", "clusters", "arm64")
+                if passes.unchanged(self.root, step)]
+
+    def test_a_step_is_skipped_until_one_of_its_inputs_changes(self):
+        self.commit("CHANGELOG.md")
+        self.assertEqual(self.skipped(), ["models", "clusters"])
+        self.commit("src/node/b.cc")
+        self.assertEqual(self.skipped(), ["models"])
+        self.commit("model/a.cc")
+        self.assertEqual(self.skipped(), [])
+
+    def test_changes_that_are_not_committed_count_and_get_no_record(self):
+        for path in ("model/a.cc", "model/new.cc"):
+            self.git("checkout", "-q", "model")
+            self.change(path)
+            self.assertEqual(self.skipped(), [], path)
+            self.assertRegex(passes.record(self.root, "models", "HEAD"), "^not recorded")
+
+    def test_a_commit_during_a_step_does_not_count_as_tested(self):
+        self.commit("model/a.cc")
+        self.assertRegex(passes.record(self.root, "models", "HEAD~"), "^not recorded")
+
+    def test_a_commit_that_this_clone_lacks_is_no_pass(self):
+        (self.root / passes.RECORD).write_text("models 0123456789ab\n")
+        self.assertEqual(self.skipped(), [])
+
+    def test_each_input_exists(self):
+        for pattern in {each for inputs in passes.INPUTS.values() for each in inputs}:
+            self.assertTrue(list(ROOT.glob(pattern)), pattern)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ read_times(Key, Value, Milliseconds) ->
     Ets = ets:new(bench, [{read_concurrency, true}, public]),
     true = ets:insert(Ets, {Key, Value}),
     ok = ram:put(Key, Value),
-    true = ram_ets:insert(ram_ets:new(bench, []), {Key, Value}),
+    true = ram_ets:insert(ram_ets:new(bench, [named_table]), {Key, Value}),
     ok = mnesia:dirty_write({bench, Key, Value}),
     Path = [term_to_binary(Key)],
     ok = khepri:put(Path, Value),

@@ -83,7 +83,7 @@ put_get_take(Key, Value, Reads) ->
     {ok, _} = ram:take(Key, ?PATIENT).
 
 insert_select_delete(Type, Objects) ->
-    true = ram_ets:insert(ram_ets:new(table, [Type]), Objects),
+    true = ram_ets:insert(ram_ets:new(table, [Type, named_table]), Objects),
     _ = ram_ets:tab2list(table),
     _ = ram_ets:select(table, [{'$1', [], [{{{element, 2, '$1'}, '$$'}}]}]),
     _ = ram_ets:next(table, ram_ets:first(table)),

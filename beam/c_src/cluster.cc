@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "api/server_port.h"
 #include "base/memory_room.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
@@ -128,6 +129,7 @@ Term make_status(ErlNifEnv* env, NodeStatus node, const std::string& address) {
             {"leader", make_binary(env, node.leader)},
             {"waiting_for", make_binary(env, node.waiting_for)},
             {"version", make_binary(env, node.version)},
+            {"level", number(node.level)},
             {"lease", make_boolean(env, node.lease)},
             {"revision", number(node.revision)},
             {"memory", number(node.memory_bytes)},
@@ -239,6 +241,12 @@ Term evict(ErlNifEnv* env, const Term* arguments) {
   const std::string_view name = get_bytes(env, arguments[2]);
   return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
     node.evict(name, options, [reply](const Status& evicted) { reply.send(evicted); });
+  });
+}
+
+Term may_leave(ErlNifEnv* env, const Term* arguments) {
+  return ask_node(env, arguments[0], [](Node& node, const Reply& reply) {
+    ask_to_leave(node, [reply](const Status& permitted) { reply.send(permitted); });
   });
 }
 

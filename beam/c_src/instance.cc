@@ -78,7 +78,7 @@ Status stop_node(bool leaves) {
   const std::unique_ptr<Node> node(current_node.load());
   if (node == nullptr) return {};
   // First, because the node answers reads while it leaves.
-  Status left = leaves ? node->leave() : node->stop();
+  Status left = leaves ? leave_unasked(*node) : node->stop();
   current_node.store(nullptr);
   wait_until_unpinned();
   return left;

@@ -29,9 +29,9 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .if_epoch = make_atom(env, "if_epoch"),
            .in_reservation = make_atom(env, "in_reservation"),
            .default_table = make_atom(env, "default_table"),
-           .forward = make_atom(env, "forward")};
-  const bool has_types = nif::open_watch_type(env) && nif::open_reservation_type(env) &&
-                         nif::open_shared_bytes_type(env);
+           .forward = make_atom(env, "forward"),
+           .append = make_atom(env, "append")};
+  const bool has_types = nif::open_watch_type(env) && nif::open_reservation_type(env);
   return has_types ? 0 : 1;
 }
 
@@ -61,6 +61,8 @@ ErlNifFunc functions[] = {
     {"ttl", 2, enter<nif::time_to_live>, 0},
     {"scan", 2, enter<nif::scan>, 0},
     {"range", 4, enter<nif::range>, 0},
+    {"walk", 4, enter<nif::walk>, 0},
+    {"position", 1, enter<nif::position>, 0},
     {"await_key", 4, enter<nif::await_key>, 0},
     {"fence", 2, enter<nif::fence>, 0},
     {"table_size", 3, enter<nif::table_size>, 0},
@@ -79,6 +81,7 @@ ErlNifFunc functions[] = {
     {"status", 1, enter<nif::status>, 0},
     {"members", 1, enter<nif::members>, 0},
     {"evict", 3, enter<nif::evict>, 0},
+    {"may_leave", 1, enter<nif::may_leave>, 0},
     {"recover", 2, enter<nif::recover>, 0},
 };
 

@@ -21,12 +21,11 @@ Term read(ErlNifEnv* env, const Term* arguments);
 Term time_to_live(ErlNifEnv* env, const Term* arguments);
 Term scan(ErlNifEnv* env, const Term* arguments);
 Term range(ErlNifEnv* env, const Term* arguments);
+Term walk(ErlNifEnv* env, const Term* arguments);
+Term position(ErlNifEnv* env, const Term* arguments);
 Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);
-
-// stored_binary.cc
-bool open_shared_bytes_type(ErlNifEnv* env);
 
 // writes.cc
 Term commit(ErlNifEnv* env, const Term* arguments);
@@ -51,6 +50,7 @@ Term set_join(ErlNifEnv* env, const Term* arguments);
 Term status(ErlNifEnv* env, const Term* arguments);
 Term members(ErlNifEnv* env, const Term* arguments);
 Term evict(ErlNifEnv* env, const Term* arguments);
+Term may_leave(ErlNifEnv* env, const Term* arguments);
 Term recover(ErlNifEnv* env, const Term* arguments);
 
 }  // namespace ram::beam::nif

@@ -1,17 +1,19 @@
 // Reads. Under a read lease they are answered on the caller's scheduler. A Moment is bound to its
 // thread, and processes migrate, so none outlives a call.
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <optional>
 #include <unordered_set>
+#include <utility>
+#include <vector>
 
 #include "api/server_port.h"
 #include "beam/c_src/external.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
 #include "beam/c_src/nifs.h"
-#include "beam/c_src/stored_binary.h"
 #include "ram/view.h"
 
 namespace ram::beam::nif {
@@ -34,8 +36,16 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return number;
 }
 
-// The quick cases of ram_value:decode/1. Another value is {stored, Bytes}, or nullopt if it is
-// cheaper to share than to copy.
+// Always a copy. Neither the VM nor the memory limit would count bytes that a binary shares with
+// the store, so old versions would pile up. Returns nullopt if this needs a dirty scheduler.
+std::optional<Term> copy_string(ErlNifEnv* env, const View& string) {
+  if (string.bytes() > kInlineCopyBytesMax && on_normal_scheduler()) return std::nullopt;
+  charge(env, string.bytes() / kCopyBytesPerPercent);
+  return make_binary(env, string.string());
+}
+
+// The quick cases of ram_value:decode/1. Another value is {stored, Bytes}, or nullopt if it is too
+// large for a normal scheduler.
 std::optional<Term> decode_value(ErlNifEnv* env, std::string_view value) {
   const bool is_term = value.starts_with(kExternalMark) || value.starts_with(kObjectMark);
   if (is_term) {
@@ -43,7 +53,7 @@ std::optional<Term> decode_value(ErlNifEnv* env, std::string_view value) {
   } else if (const std::optional<int64_t> number = parse_integer(value)) {
     return make_tuple(env, atoms.ok, enif_make_int64(env, *number));
   }
-  if (value.size() >= kSharedStringBytesMin) return std::nullopt;
+  if (value.size() > kInlineCopyBytesMax) return std::nullopt;
   charge(env, value.size() / kCopyBytesPerPercent);
   return make_tuple(env, is_term ? atoms.stored : atoms.ok, make_binary(env, value));
 }
@@ -61,14 +71,11 @@ Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key,
   const View found = moment.find(table, key);
   if (!found.exists()) return atoms.error;
   if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
-  if (found.bytes() < kSharedStringBytesMin) {
-    return decode_value(env, found.string()).value_or(atoms.wait);
-  }
-  const std::optional<Term> stored = make_stored_binary(env, moment, table, key, found);
-  return stored ? make_tuple(env, atoms.stored, *stored) : atoms.wait;
+  if (found.bytes() > kInlineCopyBytesMax) return atoms.wait;
+  return decode_value(env, found.string()).value_or(atoms.wait);
 }
 
-// The rows of one call of scan() or range().
+// The rows of one call of scan(), range() or walk().
 class Chunk {
  public:
   // The arguments outlive this object.
@@ -80,7 +87,7 @@ class Chunk {
     ++keys_;
     if (value.kind() != Kind::kString) return;
     bytes_ += key.size() + value.bytes();
-    const std::optional<Term> stored = make_stored_binary(env_, moment_, table_, key, value);
+    const std::optional<Term> stored = copy_string(env_, value);
     if (stored) rows_.push_back(make_tuple(env_, make_binary(env_, key), *stored));
     needs_dirty_scheduler_ |= !stored;
   }
@@ -104,6 +111,35 @@ class Chunk {
   size_t bytes_ = 0;
   bool needs_dirty_scheduler_ = false;
 };
+
+// The order of walk(). Unlike that of scan(), it depends on nothing but the keys.
+using WalkPlace = std::pair<uint64_t, std::string_view>;
+
+// Adds the rows that follow `after`. Returns the key at which the chunk became full, if it did.
+std::optional<std::string_view> fill_in_walk_order(const Moment& moment, std::string_view table,
+                                                   std::optional<std::string_view> after,
+                                                   size_t limit, Chunk& chunk) {
+  using Row = std::pair<WalkPlace, View>;
+  std::optional<WalkPlace> reached;
+  if (after) reached = {scan_position(moment, *after), *after};
+  std::vector<Row> rows;
+  const auto gather = [&](std::string_view key, const View& value) {
+    rows.emplace_back(WalkPlace(scan_position(moment, key), key), value);
+  };
+  uint64_t cursor = after ? scan_cursor_at(moment, *after) : 0;
+  for (bool more = true; more; more = cursor != 0) {
+    rows.clear();
+    cursor = moment.scan_all(table, cursor, std::min(limit, kScanStep), gather);
+    std::ranges::sort(rows, {}, &Row::first);
+    for (const auto& [place, value] : rows) {
+      if (reached && place <= *reached) continue;  // also a key that the scan has repeated
+      reached = place;
+      chunk.add(place.second, value);
+      if (chunk.is_full(limit)) return place.second;
+    }
+  }
+  return std::nullopt;
+}
 
 // An atom is never freed, and is the same term in every environment.
 struct EncodedAtom {
@@ -160,8 +196,7 @@ Term read(ErlNifEnv* env, const Term* arguments) {
                         Status::invalid("the key holds a " + std::string(kind_name(found.kind())) +
                                         ", which only a Redis client can read"));
   }
-  const std::optional<Term> value =
-      found.exists() ? make_stored_binary(env, moment, table, key, found) : atoms.none;
+  const std::optional<Term> value = found.exists() ? copy_string(env, found) : atoms.none;
   if (!value) return restart_dirty<read>(env, "read", 3, arguments);
   charge(env, key.size() / kCopyBytesPerPercent);
   return make_tuple(env, *value, enif_make_uint64(env, moment.last_change(table, key)));
@@ -228,6 +263,29 @@ Term range(ErlNifEnv* env, const Term* arguments) {
   }
   if (chunk.needs_dirty_scheduler()) return restart_dirty<range>(env, "range", 4, arguments);
   return chunk.finish(last);
+}
+
+Term walk(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  std::optional<std::string_view> after;
+  if (arguments[1] != atoms.none) after = get_bytes(env, arguments[1]);
+  const size_t limit = std::clamp<uint64_t>(get_unsigned(env, arguments[2]), 1, kScanRows);
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
+  const Moment moment = node->moment();
+  Chunk chunk(env, moment, table);
+  const auto last = fill_in_walk_order(moment, table, after, limit, chunk);
+  if (chunk.needs_dirty_scheduler()) return restart_dirty<walk>(env, "walk", 4, arguments);
+  return chunk.finish(last ? make_binary(env, *last) : atoms.none);
+}
+
+Term position(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view key = get_bytes(env, arguments[0]);
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  charge(env, key.size() / kCopyBytesPerPercent);
+  return enif_make_uint64(env, scan_position(node->moment(), key));
 }
 
 Term await_key(ErlNifEnv* env, const Term* arguments) {

@@ -84,7 +84,7 @@ inline Term make_list(ErlNifEnv* env, const std::vector<Term>& elements) {
 // The atoms of the hot paths, made once when the library is loaded.
 struct Atoms {
   Term ok, error, none, wait, stored, stopped, lease, bad_key, if_epoch, in_reservation,
-      default_table, forward;
+      default_table, forward, append;
 };
 inline Atoms atoms;
 

@@ -62,6 +62,8 @@ bool add_operation(ErlNifEnv* env, std::span<const Term> operation, Batch& batch
     batch.put(table, bytes(2), bytes(3), ttl(4));
   } else if (is("put_keeping_ttl", 4)) {
     batch.put_keeping_end(table, bytes(2), bytes(3));
+  } else if (is("append", 4)) {
+    batch.append(table, bytes(2), bytes(3));
   } else if (is("set_ttl_if_none", 4)) {
     batch.expire(table, bytes(2), ttl(3), EndRule::kIfNone);
   } else if (is("set_ttl", 4)) {
@@ -125,8 +127,21 @@ BatchSize size_of(ErlNifEnv* env, Term operations) {
   return size;
 }
 
+// The first edit's value or number; with `all_numbers`, a list of each edit's number.
+Term make_answer(ErlNifEnv* env, const std::vector<Answer>& answers, bool all_numbers) {
+  if (all_numbers) {
+    std::vector<Term> numbers;
+    numbers.reserve(answers.size());
+    for (const Answer& answer : answers) numbers.push_back(enif_make_int64(env, answer.number));
+    return make_list(env, numbers);
+  }
+  if (answers.empty()) return enif_make_int64(env, 0);
+  const Answer& first = answers.front();
+  return first.value ? make_binary(env, *first.value) : enif_make_int64(env, first.number);
+}
+
 // Runs on the node's thread, which decodes no terms.
-Term make_outcome(ErlNifEnv* env, const BatchResult& result) {
+Term make_outcome(ErlNifEnv* env, const BatchResult& result, bool all_numbers) {
   if (result.outcome == Outcome::kConditionFailed) return make_atom(env, "conflict");
   if (result.outcome == Outcome::kWrongKind) {
     return make_failure(
@@ -138,12 +153,8 @@ Term make_outcome(ErlNifEnv* env, const BatchResult& result) {
                              "set and delete that, or use another name"));
   }
   if (result.outcome != Outcome::kApplied) return make_atom(env, "bad_number");
-  const Answer no_edit;
-  const Answer& first = result.answers.empty() ? no_edit : result.answers.front();
-  return make_tuple(
-      env, atoms.ok,
-      first.value ? make_binary(env, *first.value) : enif_make_int64(env, first.number),
-      enif_make_uint64(env, result.revision));
+  return make_tuple(env, atoms.ok, make_answer(env, result.answers, all_numbers),
+                    enif_make_uint64(env, result.revision));
 }
 
 }  // namespace
@@ -160,6 +171,7 @@ Term commit(ErlNifEnv* env, const Term* arguments) {
   const WriteOptions options{.timeout = get_timeout(env, arguments[1])};
   Batch batch;
   bool owner_holds = true;
+  bool appends = false;
   std::optional<uint64_t> epoch;
   HeldReservation* reservation = nullptr;
   Term rest = arguments[2];
@@ -171,15 +183,20 @@ Term commit(ErlNifEnv* env, const Term* arguments) {
       reservation = &get_reservation(env, fields[1]);
     } else {
       owner_holds &= add_operation(env, fields, batch);
+      appends |= fields[0] == atoms.append;
     }
   }
   if (enif_is_empty_list(env, rest) == 0) throw BadArgument();
   return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
     if (epoch && *epoch != epoch_of(node)) return reply.send(make_atom(env, "conflict"));
     if (!owner_holds) return reply.send(Status::invalid("the owner has lost its keys"));
-    reservation == nullptr
-        ? node.commit(std::move(batch), options, reply.with(make_outcome))
-        : commit_reserved(*reservation, node, std::move(batch), options, reply.with(make_outcome));
+    const auto done = [&reply, appends] {
+      return reply.with([appends](ErlNifEnv* to, const BatchResult& result) {
+        return make_outcome(to, result, appends);
+      });
+    };
+    reservation == nullptr ? node.commit(std::move(batch), options, done())
+                           : commit_reserved(*reservation, node, std::move(batch), options, done());
   });
 }
 

@@ -156,9 +156,11 @@ defmodule Ram do
 
   @doc """
   Returns the value of `key`. If there is none, one caller in the cluster runs its `fun`, in its own
-  process, and stores the result with `:ttl`. The others wait for the value until `:timeout`. If
-  `fun` raises or its process dies, the next caller runs its own. The result is returned but not
-  stored if the key is deleted in the meantime, or if ram has no room or no quorum.
+  process, and stores the result with `:ttl`. The others wait for the value until `:timeout`, by
+  default for 60 s. If `fun` raises, they run their own side by side. If its process dies, the next
+  caller runs its own. The result is returned but not stored if the key is deleted in the meantime,
+  without a quorum, and above seven eighths of `:max_memory` unless the key can be evicted. Those
+  who have waited get a result that finds no room all the same.
   """
   @spec get_or_store(key(), (() -> value()), options()) :: value()
   def get_or_store(key, fun, options \\ []), do: :ram.get_or_store(key, fun, to_map(options))

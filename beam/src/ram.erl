@@ -92,7 +92,7 @@
                     disk => off | pending | ok | full,
                     disk_start => none | loading | empty | resumed | damaged | stale,
                     revision | memory | max_memory | reads_local | reads_waited | reads_asked
-                        | reads_refused | writes | expired_keys | evicted_keys | disk_bytes
+                        | reads_refused | writes | expired_keys | evicted_keys | disk_bytes | level
                         => non_neg_integer()}.
 %% The optional fields are missing while the state is `stopped'. docs/operating/monitor.md lists
 %% the health codes; here they have underscores, as in `no_quorum'.
@@ -137,6 +137,7 @@ add_node(Node) ->
     ram_admin:add_node(Node).
 
 %% @doc Takes `Node' out of its cluster, as {@link stop_cluster/1} does, or evicts it if it is down.
+%% Returns `ok' also if it is no member. It is refused if the others would lose their quorum.
 -spec remove_node(node()) -> ok | {error, term()}.
 remove_node(Node) ->
     ram_admin:remove_node(Node).
@@ -316,10 +317,12 @@ get_or_store(Key, Fun) ->
 %% @doc Returns the value of `Key'. If there is none, one caller in the cluster runs its `Fun', in
 %% its own process, and stores the result with the option `ttl'.
 %%
-%% The other callers wait for the value until their `timeout', and then raise
-%% `{not_applied, conflict}'. If `Fun' raises an exception or its process dies, the next caller runs
-%% its own. A value that is written in the meantime stays, and is returned. If the key is deleted in
-%% the meantime, the result is returned but not stored. So it is if ram has no room or no quorum.
+%% The other callers wait for the value until their `timeout', by default for 60 s, and then raise
+%% `{not_applied, conflict}'. If `Fun' raises an exception, they run their own funs side by side. If
+%% its process dies, the next caller runs its own. A value that is written in the meantime stays,
+%% and is returned. If the key is deleted in the meantime, the result is returned but not stored. So
+%% it is without a quorum, and above seven eighths of `max_memory' unless the key can be evicted.
+%% The callers that have waited get a result that finds no room all the same.
 %%
 %% In a transaction the call is a plain read and write, and waits for nobody.
 -spec get_or_store(key(), fun(() -> value()), options()) -> value().
@@ -355,7 +358,7 @@ scan(Cursor, Options) ->
 %% @doc Returns the number of keys in the option `table'.
 -spec size(options()) -> non_neg_integer().
 size(Options) ->
-    ?REPORTED(Options, ram_data:size(ram_options:parse(Options))).
+    ?REPORTED(Options, ram_keys:size(ram_options:parse(Options))).
 
 %% @doc Deletes all keys of the option `table' at once.
 -spec clear(options()) -> ok.
@@ -391,7 +394,8 @@ watch(Key) ->
 %%
 %% The watch lasts until {@link unwatch/1}, the caller's exit, or the {@link event()} `ended'. It
 %% ends with `overloaded' when the caller's mailbox holds `max_queue' messages (default 10,000), and
-%% with `unavailable' when this node stops or has missed changes. Then watch and read again.
+%% with `unavailable' when this node stops or has missed changes, or the table has become a bag.
+%% Then watch and read again.
 -spec watch(key(), options()) -> {ok, reference()}.
 watch(Key, Options) ->
     ?REPORTED(Options, ram_keys:watch(Key, ram_options:parse(Options))).
@@ -405,7 +409,7 @@ watch_table(Table) ->
 -spec watch_table(table(), options()) -> {ok, reference()}.
 watch_table(Table, Options) when is_map(Options) ->
     Named = Options#{table => Table},
-    ?REPORTED(Named, ram_watch:start(all, ram_options:parse(Named)));
+    ?REPORTED(Named, ram_keys:watch_table(ram_options:parse(Named)));
 watch_table(_, Options) ->
     ram_error:badarg("the options must be a map", Options).
 

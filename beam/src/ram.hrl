@@ -1,6 +1,9 @@
 -define(DEFAULT_TABLE, <<"0">>).
 -define(DEFAULT_TIMEOUT_MS, 5000).
 -define(TABLE_BYTES_MAX, 255).
+-define(VALUE_BYTES_MAX, (16 bsl 20)).
+%% Of one read of a range.
+-define(CHUNK_ROWS_MAX, 512).
 
 %% The options of one call, checked by ram_options.
 -record(options, {
@@ -9,7 +12,11 @@
     raw = false :: boolean(),
     %% Keys have the encoding of an `ordered_set'.
     ordered = false :: boolean(),
+    %% All objects of a key are one row.
+    bag = false :: false | bag | duplicate_bag,
     keypos = 1 :: pos_integer(),
+    %% Outside a transaction: the conditions under which the table still has that definition.
+    guard = [] :: [ram_nif:operation()],
     timeout = ?DEFAULT_TIMEOUT_MS :: non_neg_integer(),
     ttl = none :: none | infinity | pos_integer(),
     %% `lease' is a linearizable read; `now' takes what this node has applied.
@@ -19,6 +26,9 @@
 
 %% The key of a running transaction in the process dictionary.
 -define(TRANSACTION, '$ram_transaction').
+
+%% Thrown to ram_catalog:retry/1 by a write whose guard has failed.
+-define(START_AGAIN, '$ram_table_redefined').
 
 %% Whether the setting `test_isolation' is on.
 -define(IS_ISOLATING, persistent_term:get(ram_sandbox, false)).

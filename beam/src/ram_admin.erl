@@ -5,7 +5,7 @@
 -export([start_cluster/1, stop_cluster/1, add_node/1, remove_node/1, restart_server/0]).
 -export([nodes/0, status/0, waiting_for/0, recover/1]).
 %% Called by other nodes.
--export([enter/0, await/1]).
+-export([enter/0, await/1, may_leave/0]).
 
 -compile({no_auto_import, [nodes/0]}).
 
@@ -77,14 +77,29 @@ admit(Node, Cluster, Addresses) ->
         _ -> on_all([Node], ?MODULE, await, [?JOIN_TIMEOUT_MS])
     end.
 
-%% A node that does not leave by itself, because it is down or has restarted, is evicted.
+%% A node that is down, or of an older version, cannot be asked.
 -spec remove_node(node()) -> result().
 remove_node(Node) ->
+    case on_all([Node], ?MODULE, may_leave, []) of
+        {error, {_, {refused, _} = Refusal}} -> {error, Refusal};
+        _ -> leave_or_evict(Node)
+    end.
+
+-spec may_leave() -> result().
+may_leave() ->
+    result(ram_node:ask(fun ram_nif:may_leave/1)).
+
+%% A node that does not leave by itself, because it is down or has restarted, is evicted.
+leave_or_evict(Node) ->
     Left = on_all([Node], ram_cluster, leave, []),
     Name = atom_to_binary(Node),
-    try ram_node:members() =/= stopped andalso lists:member(Node, nodes()) of
-        true -> result(ram_node:ask(fun(Ref) -> ram_nif:evict(Ref, ?CALL_TIMEOUT_MS, Name) end));
-        false -> Left
+    try ram_node:members() =/= stopped andalso {member, lists:member(Node, nodes())} of
+        false ->
+            Left;
+        {member, false} ->
+            ok;
+        {member, true} ->
+            result(ram_node:ask(fun(Ref) -> ram_nif:evict(Ref, ?CALL_TIMEOUT_MS, Name) end))
     catch
         error:_ when Left =:= ok -> ok;
         error:Reason -> {error, Reason}

@@ -1,12 +1,16 @@
 %% @private
 %% @doc The definitions of the tables of `ram_ets', and how the calls of `ram' respect them.
+%%
+%% A write depends on the definition that it was encoded for, or on there being none. So its options
+%% carry a `guard', which {@link ram_data} commits with it. If that fails, the write starts again.
 -module(ram_catalog).
 
--export([find/1, names/0, define/3, undefine/1, describe/2, locate/3]).
+-export([find/1, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
+-export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1]).
 
 -include("ram.hrl").
 
-%% Maps the name of each table to its key position, or to `{ordered_set, KeyPosition}'.
+%% Maps the name of each table to its definition: docs/formats/beam-key.md.
 -define(CATALOG, <<"ram.tables">>).
 
 -spec find(binary()) -> ram_options:t() | undefined.
@@ -16,11 +20,60 @@ find(Name) ->
         Found -> defined_as(Found, #options{table = Name})
     end.
 
+%% @doc Requires {@link retry/1} around it and the write.
+-spec find_for_write(binary()) -> ram_options:t() | undefined.
+find_for_write(Name) ->
+    case ram_transaction:is_running() orelse read_guarded(read, #options{table = Name}) of
+        true -> find(Name);
+        {none, _} -> undefined;
+        {Stored, Options} -> defined_as({stored, Stored}, Options)
+    end.
+
+%% @doc Raises `badarg' unless the table still has this definition.
+-spec confirm(ram_options:t()) -> ok.
+confirm(#options{table = Name} = Options) ->
+    Definition = definition(Options),
+    case find(Name) of
+        #options{} = Now ->
+            definition(Now) =:= Definition orelse
+                ram_error:badarg("the table was deleted, and another has its name", Name),
+            ok;
+        undefined ->
+            ram_error:badarg("the table was deleted", Name)
+    end.
+
+%% @doc Tells a table from a later one with the same name and definition.
+-spec created(ram_options:t()) -> ram_nif:revision().
+created(#options{table = Name}) ->
+    element(2, ram_node:read_now(?CATALOG, ram_key:encode(Name))).
+
 defined_as(error, Options) -> Options;
 defined_as({stored, none}, Options) -> Options;
 defined_as({stored, Bytes}, Options) -> defined_as({ok, ram_value:decode(Bytes)}, Options);
-defined_as({ok, {ordered_set, At}}, Options) -> Options#options{ordered = true, keypos = At};
-defined_as({ok, At}, Options) -> Options#options{keypos = At}.
+defined_as({ok, At}, Options) when is_integer(At) -> Options#options{keypos = At};
+defined_as({ok, {ordered_set, At}}, Options) -> of_type(ordered_set, At, Options);
+defined_as({ok, <<"bag ", At/binary>>}, Options) -> of_type(bag, binary_to_integer(At), Options);
+defined_as({ok, <<"duplicate_bag ", At/binary>>}, Options) ->
+    of_type(duplicate_bag, binary_to_integer(At), Options);
+defined_as(_, #options{table = Name}) ->
+    ram_error:badarg("the table has a type that this version of ram does not know; upgrade this "
+                     "node", Name).
+
+%% A bag's is text, so that the node can tell that a dump has one.
+definition(#options{bag = false, ordered = false, keypos = At}) -> At;
+definition(#options{bag = false, keypos = At}) -> {ordered_set, At};
+definition(#options{bag = Type, keypos = At}) ->
+    <<(atom_to_binary(Type))/binary, " ", (integer_to_binary(At))/binary>>.
+
+-spec of_type(ram_ets:type(), pos_integer(), ram_options:t()) -> ram_options:t().
+of_type(set, At, Options) -> Options#options{keypos = At};
+of_type(ordered_set, At, Options) -> Options#options{ordered = true, keypos = At};
+of_type(Bag, At, Options) -> Options#options{bag = Bag, keypos = At}.
+
+-spec type(ram_options:t()) -> ram_ets:type().
+type(#options{ordered = true}) -> ordered_set;
+type(#options{bag = false}) -> set;
+type(#options{bag = Type}) -> Type.
 
 -spec names() -> [binary()].
 names() ->
@@ -28,11 +81,10 @@ names() ->
     ram_data:fold(Add, [], #options{table = ?CATALOG}).
 
 %% @doc The operations that create a table. They conflict if it exists.
--spec define(binary(), boolean(), pos_integer()) -> [ram_nif:operation()].
-define(Name, Ordered, KeyPosition) ->
+-spec define(ram_options:t()) -> [ram_nif:operation()].
+define(#options{table = Name, ordered = Ordered} = Options) ->
     Key = ram_key:encode(Name),
-    Definition = case Ordered of true -> {ordered_set, KeyPosition}; false -> KeyPosition end,
-    [{if_absent, ?CATALOG, Key}, {put, ?CATALOG, Key, ram_value:encode(Definition)}
+    [{if_absent, ?CATALOG, Key}, {put, ?CATALOG, Key, ram_value:encode(definition(Options))}
      | [{create_ordered, Name} || Ordered]].
 
 %% @doc The operations that delete a table.
@@ -41,30 +93,56 @@ undefine(#options{table = Name, ordered = Ordered}) ->
     [case Ordered of true -> {drop, Name}; false -> {clear, Name} end,
      {erase, ?CATALOG, ram_key:encode(Name)}].
 
-%% @doc Adds the table's type and key position to the options of a read or a write. Any wait for
-%% the cluster is deducted from their timeout.
+%% @doc Adds the table's type and key position to the options of a read, and for a write also the
+%% guard. Any wait for the cluster is deducted from their timeout.
 -spec describe(read | write, ram_options:t()) -> ram_options:t().
 describe(_, #options{table = Table, raw = Raw} = Options) when Raw; Table =:= ?DEFAULT_TABLE ->
     Options;
-describe(Kind, #options{table = Table} = Options) ->
+describe(read, #options{table = Table} = Options) ->
     case not ram_transaction:is_running() andalso ram_nif:fetch(?CATALOG, Table, lease) of
         Slow when Slow =:= false; Slow =:= wait ->
-            {Stored, Rest} = peek(Kind, ?CATALOG, ram_key:encode(Table), Options),
+            {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
             defined_as({stored, Stored}, Rest);
         Found ->
             defined_as(Found, Options)
+    end;
+describe(write, Options) ->
+    describe_guarded(write, Options).
+
+describe_guarded(_, #options{table = Table, raw = Raw} = Options)
+  when Raw; Table =:= ?DEFAULT_TABLE ->
+    Options;
+describe_guarded(Kind, Options) ->
+    {Stored, Guarded} = read_guarded(Kind, Options),
+    defined_as({stored, Stored}, Guarded).
+
+read_guarded(Kind, #options{table = Table, timeout = Timeout} = Options) ->
+    Key = ram_key:encode(Table),
+    case ram_transaction:is_running() of
+        true ->
+            {ram_transaction:rely_on(?CATALOG, Key), Options};
+        false ->
+            Deadline = ram_deadline:in(Timeout),
+            {Stored, Guard} = ram_node:read_for_update(Kind, ?CATALOG, Key, Deadline),
+            {Stored, Options#options{guard = Guard, timeout = ram_deadline:left(Deadline)}}
     end.
 
-%% @doc Returns the key's bytes, and the described options. Version 0.3 wrote to an `ordered_set'
-%% with the key encoding of a `set'. Such a row is used until it is deleted.
--spec locate(read | write, ram:key(), ram_options:t()) -> {binary(), ram_options:t()}.
-locate(Kind, Key, #options{table = Table} = Options) ->
+%% @doc Returns the key's bytes, and the described options. An `update' is guarded like a write, and
+%% fails like a read. Version 0.3 wrote to an `ordered_set' with the key encoding of a `set'. Such a
+%% row is used until it is deleted.
+-spec locate(read | write | update, ram:key(), ram_options:t()) -> {binary(), ram_options:t()}.
+locate(update, Key, Options) ->
     Plain = ram_options:encode_key(Key, Options),
-    Described = describe(Kind, Options),
-    case Described#options.ordered andalso peek(Kind, Table, Plain, Described) of
+    locate(read, Key, Plain, describe_guarded(read, Options));
+locate(Kind, Key, Options) ->
+    Plain = ram_options:encode_key(Key, Options),
+    locate(Kind, Key, Plain, describe(Kind, Options)).
+
+locate(Kind, Key, Plain, #options{table = Table, ordered = Ordered} = Described) ->
+    case Ordered andalso peek(Kind, Table, Plain, Described) of
         false -> {Plain, Described};
         {none, Rest} -> {ram_key:encode_ordered(Key), Rest};
-        {_, #options{timeout = Left}} -> {Plain, Options#options{timeout = Left}}
+        {_, Rest} -> {Plain, Rest#options{ordered = false, keypos = 1}}
     end.
 
 %% A read that fails as the call would, and adds no conflict to a transaction.
@@ -77,3 +155,20 @@ peek(Kind, Table, Key, #options{reads = Mode, timeout = Timeout} = Options) ->
             false -> element(1, ram_node:read(Kind, Table, Key, Deadline))
         end,
     {Stored, Options#options{timeout = ram_deadline:left(Deadline)}}.
+
+%% @doc For the calls of `ram', whose keys have one value each.
+-spec refuse_bag(ram_options:t()) -> ram_options:t().
+refuse_bag(#options{bag = false} = Described) ->
+    Described;
+refuse_bag(#options{table = Name}) ->
+    ram_error:badarg("the table is a bag, so use ram_ets; of ram's calls only ttl and expire work "
+                     "on it", Name).
+
+%% @doc Runs a write, from its look at the definition on, until its guard holds.
+-spec retry(fun(() -> Result)) -> Result.
+retry(Write) ->
+    try
+        Write()
+    catch
+        throw:?START_AGAIN -> retry(Write)
+    end.

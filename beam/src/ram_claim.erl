@@ -12,6 +12,7 @@
 -module(ram_claim).
 
 -export([create_table/0, acquire/5, acquire_for_fill/3, release/1, key/1, lookup/2, revoke/3]).
+-export([report_waiting/2, waiting_nodes/1]).
 %% Where a keeper wakes up.
 -export([hold/2]).
 
@@ -32,7 +33,9 @@
     deadline :: ram_deadline:t(),
     %% Set by the keeper: its monitor of the holder, and the key's value.
     monitor :: reference() | undefined,
-    value = <<>> :: binary()
+    value = <<>> :: binary(),
+    %% The nodes that have called `report_waiting/2'.
+    waiting = [] :: ordsets:ordset(node())
 }).
 
 -define(LOCAL_CLAIMS, ram_claims).
@@ -101,11 +104,26 @@ start_keeper(Claim) ->
 %% @doc After this the holder gets no exit signal. The key is erased in the background.
 -spec release(Keeper :: pid()) -> ok.
 release(Keeper) ->
+    _ = ask(Keeper, release, released),
+    ok.
+
+%% @doc Tells the claim's keeper that this node waits for it, if that is possible at once.
+-spec report_waiting(binary(), term()) -> ok.
+report_waiting(Table, Name) ->
+    _ = [erlang:send(Keeper, {waiting, node()}, [noconnect, nosuspend])
+         || {_, Keeper} <- [decode(element(1, ram_node:read_now(Table, key(Name))))]],
+    ok.
+
+-spec waiting_nodes(Keeper :: pid()) -> [node()].
+waiting_nodes(Keeper) ->
+    ask(Keeper, waiting_nodes, []).
+
+ask(Keeper, Request, IfGone) ->
     Ref = monitor(process, Keeper, [{alias, reply_demonitor}]),
-    Keeper ! {release, Ref},
+    Keeper ! {Request, Ref},
     receive
-        {Ref, released} -> ok;
-        {'DOWN', Ref, _, _, _} -> ok
+        {Ref, Reply} -> Reply;
+        {'DOWN', Ref, _, _, _} -> IfGone
     end.
 
 %% @doc Returns the holder. Without a quorum it fails only at its timeout, because a supervisor
@@ -279,8 +297,14 @@ hold(Claim, OwnerMonitor) ->
     _ = await_end(Claim, OwnerMonitor),
     forget(Claim).
 
-await_end(#claim{value = Value, monitor = HolderMonitor} = Claim, OwnerMonitor) ->
+await_end(#claim{value = Value, monitor = HolderMonitor, waiting = Nodes} = Claim, OwnerMonitor) ->
     receive
+        {waiting, Node} ->
+            Noted = Claim#claim{waiting = ordsets:add_element(Node, Nodes)},
+            erlang:hibernate(?MODULE, hold, [Noted, OwnerMonitor]);
+        {waiting_nodes, Ref} ->
+            Ref ! {Ref, Nodes},
+            await_end(Claim, OwnerMonitor);
         {'DOWN', OwnerMonitor, _, _, _} ->
             tell_loss(Claim);
         {'DOWN', HolderMonitor, _, _, _} ->

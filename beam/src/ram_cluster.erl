@@ -8,6 +8,7 @@
 
 -export([create_table/0, start_link/0]).
 -export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0, other_clusters/0]).
+-export([is_overdue/0, when_full/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {
@@ -25,7 +26,8 @@
     timer = none :: none | reference()
 }).
 
-%% Has `{out}' or `{out, Failure}' while the node is to stay out, and `{other_clusters, Nodes}'.
+%% Has `{out}' or `{out, Failure}' while the node is to stay out, `{other_clusters, Nodes}',
+%% `{when_full, Policy}', and `{overdue}' from a wait in vain until the node serves.
 -define(TABLE, ?MODULE).
 
 -define(WAITERS_TICK_MS, 10).
@@ -51,9 +53,27 @@ await(Deadline) ->
             try
                 gen_server:call(?MODULE, {await, Deadline}, ram_deadline:left(Deadline))
             catch
-                exit:{timeout, _} -> timeout;
+                exit:{timeout, _} -> note_overdue();
                 exit:_ -> out
             end
+    end.
+
+note_overdue() ->
+    try ets:insert(?TABLE, {overdue}) of
+        true -> timeout
+    catch
+        error:badarg -> out
+    end.
+
+%% @doc Whether a call has waited in vain for the node to serve, and it still does not.
+-spec is_overdue() -> boolean().
+is_overdue() ->
+    try ets:member(?TABLE, overdue) andalso ram_node:status() of
+        false -> false;
+        #{state := ok} -> false;
+        _ -> true
+    catch
+        error:badarg -> false
     end.
 
 %% @doc Starts the node unless it runs, also if it was told to stay out.
@@ -86,6 +106,15 @@ failure() ->
         ets:lookup_element(?TABLE, out, 2)
     catch
         error:badarg -> none
+    end.
+
+%% @doc The eviction policy that the node was started with.
+-spec when_full() -> atom().
+when_full() ->
+    try
+        ets:lookup_element(?TABLE, when_full, 2)
+    catch
+        error:badarg -> refuse
     end.
 
 -spec other_clusters() -> [node()].
@@ -173,6 +202,7 @@ start_node(State) ->
         false ->
             {ok, State};
         {ok, Options} ->
+            true = ets:insert(?TABLE, {when_full, maps:get(when_full, Options, refuse)}),
             started(ram_nif:start(Options), State);
         {error, Text} ->
             {error, {cannot_start, Text}}
@@ -264,7 +294,7 @@ stay_out_if_failed(Status) ->
 answer_waiters(Status, #state{waiters = Waiters} = State) ->
     case {is_out(), Status} of
         {true, _} -> reply_to_all(out, State);
-        {_, #{state := ok}} -> reply_to_all(ok, State);
+        {_, #{state := ok}} -> ets:delete(?TABLE, overdue), reply_to_all(ok, State);
         _ -> State#state{waiters = [Waiter || {_, Deadline} = Waiter <- Waiters,
                                               not ram_deadline:passed(Deadline)]}
     end.

@@ -3,9 +3,9 @@
 %% one, and to the node otherwise.
 -module(ram_data).
 
--export([fetch/2, read/2, commit/2, modify/3, scan/2, range/3, size/1]).
--export([ttl/2, fold/3]).
--export_type([cursor/0]).
+-export([fetch/2, fetch_quickly/2, read/2, commit/2, modify/3, scan/2, range/3, range/4, size/1]).
+-export([ttl/2, version/2, fold/3]).
+-export_type([cursor/0, version/0]).
 
 -compile({no_auto_import, [size/1]}).
 
@@ -14,16 +14,24 @@
 %% A transaction's own writes come with the first chunk, and the later chunks skip those keys.
 -type cursor() :: start | {Position :: non_neg_integer(), Skipped :: #{binary() => term()}}.
 
+-type version() :: {ram_nif:epoch(), ram_nif:revision()} | absent | {written, ram_node:stored()}.
+
 %% @doc Looks up a term. The value may still be encoded.
 -spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
-fetch(Key, #options{raw = Raw, ordered = Ordered} = Options) when Raw; Ordered ->
-    fetch_slowly(Key, Options);
-fetch(Key, #options{table = Table, reads = Mode} = Options) ->
-    case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) andalso
-        ram_nif:fetch(Table, Key, Mode)
-    of
-        Slow when Slow =:= false; Slow =:= wait -> fetch_slowly(Key, Options);
+fetch(Key, Options) ->
+    case fetch_quickly(Key, Options) of
+        wait -> fetch_slowly(Key, Options);
         Found -> Found
+    end.
+
+%% @doc As {@link fetch/2}, in the usual case. After `wait', encode the key and use {@link read/2}.
+-spec fetch_quickly(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error | wait.
+fetch_quickly(_, #options{raw = Raw, ordered = Ordered}) when Raw; Ordered ->
+    wait;
+fetch_quickly(Key, #options{table = Table, reads = Mode}) ->
+    case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) of
+        true -> ram_nif:fetch(Table, Key, Mode);
+        false -> wait
     end.
 
 fetch_slowly(Key, Options) ->
@@ -48,24 +56,49 @@ ttl(Key, #options{table = Table} = Options) ->
         {_, false} -> element(1, ram_node:ttl_now(Table, Key))
     end.
 
-%% @doc Conditions must come first. Only the first edit's answer is returned, and only it may fail.
+%% @doc A linearizable read that does not copy the value. Equal versions of a key have equal values.
+-spec version(binary(), ram_options:t()) -> version().
+version(Key, #options{table = Table} = Options) ->
+    case ram_transaction:is_running() of
+        true ->
+            ram_transaction:version(Table, Key);
+        false ->
+            _ = ram_node:fence(deadline(Options)),
+            element(1, ram_node:version_now(Table, Key))
+    end.
+
+%% @doc Conditions must come first. Only the first edit's answer is returned, and only it may fail;
+%% or else all edits are appends. If the guard fails, it returns to {@link ram_catalog:retry/1}.
 -spec commit([ram_nif:operation()], ram_options:t()) -> ram_nif:outcome().
 commit(Operations, Options) ->
     case ram_transaction:is_running() of
         true -> ram_transaction:write(Operations);
-        false -> ram_node:commit(ram_fill_mark:cancel_fills(Operations), deadline(Options))
+        false -> commit(Operations, Options#options.guard, deadline(Options))
     end.
+
+commit(Operations, Guard, Deadline) ->
+    case ram_node:commit(Guard ++ ram_fill_mark:cancel_fills(Operations), Deadline) of
+        conflict ->
+            has_condition(Operations) andalso ram_node:still_hold(Guard, Deadline) orelse
+                throw(?START_AGAIN),
+            conflict;
+        Outcome ->
+            Outcome
+    end.
+
+has_condition([First | _]) ->
+    lists:member(element(1, First), [if_absent, if_present, if_epoch]).
 
 %% @doc An atomic read-modify-write of one key. Returns the step's result.
 -spec modify(binary(), ram_update:step(), ram_options:t()) -> term().
-modify(Key, Step, #options{table = Table, ttl = Ttl} = Options) ->
+modify(Key, Step, #options{table = Table, ttl = Ttl, guard = Guard} = Options) ->
     case ram_transaction:is_running() of
         true ->
             {Result, New} = Step(ram_transaction:read(Table, Key)),
             _ = ram_transaction:write([ram_update:edit(Table, Key, New, Ttl) || New =/= keep]),
             Result;
         false ->
-            ram_update:modify(Table, Key, ram_sandbox:bind(Step), Ttl, deadline(Options))
+            ram_update:modify(Table, Key, ram_sandbox:bind(Step), Ttl, Guard, deadline(Options))
     end.
 
 %% @doc Returns the next rows of a table, perhaps none.
@@ -94,11 +127,17 @@ scan({Position, Skipped}, #options{table = Table} = Options) ->
 %% @doc Returns about `Limit' rows from the start of a range, perhaps none, and the rest of it.
 -spec range(ram_range:t(), pos_integer(), ram_options:t()) ->
     {[{binary(), binary()}], ram_range:t() | done}.
-range(Range, Limit, #options{table = Table} = Options) ->
+range(Range, Limit, Options) ->
+    range(Range, Limit, all, Options).
+
+%% @doc `Added' says which of the keys that the caller's transaction has added are among the rows.
+-spec range(ram_range:t(), pos_integer(), ram_transaction:added(), ram_options:t()) ->
+    {[{binary(), binary()}], ram_range:t() | done}.
+range(Range, Limit, Added, #options{table = Table} = Options) ->
     {Rows, Last} =
         case ram_transaction:is_running() of
             true ->
-                ram_transaction:range(Table, Range, Limit);
+                ram_transaction:range(Table, Range, Limit, Added);
             false ->
                 erlang:delete_element(3, ram_node:range(Table, Range, Limit, deadline(Options)))
         end,

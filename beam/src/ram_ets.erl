@@ -1,7 +1,7 @@
 %% @doc Replicated tables with the interface of `ets'.
 %%
-%% Each function behaves like its namesake in `ets' on a named, public `set' or `ordered_set'. The
-%% differences:
+%% Each function behaves like its namesake in `ets' on a named, public table.
+%% docs/embedding/beam.md lists all differences. The main ones:
 %% <ul>
 %% <li>A table has no owner. It exists on all nodes until {@link delete/1}.</li>
 %% <li>Each call on one key, and each insert of a list, is atomic and linearizable. A traversal goes
@@ -10,18 +10,22 @@
 %% <li>Keys and objects have the limits of {@link ram:key()} and {@link ram:value()}, and calls can
 %% raise a {@link ram:error()}.</li>
 %% </ul>
-%% With `keypos' 1, the object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})'
-%% writes.
+%% In a `set' or `ordered_set' with `keypos' 1, the object `{Key, Value}' is what
+%% `ram:put(Key, Value, #{table => Table})' writes.
 -module(ram_ets).
 
 -export([new/2, delete/1, delete_all_objects/1, info/1, info/2, all/0, whereis/1, safe_fixtable/2]).
 -export([insert/2, insert_new/2, lookup/2, lookup_element/3, lookup_element/4, member/2, delete/2,
-         delete_object/2, take/2, update_counter/3, update_counter/4, update_element/3]).
--export([first/1, next/2, last/1, prev/2, foldl/3, foldr/3, tab2list/1]).
+         delete_object/2, take/2, update_counter/3, update_counter/4, update_element/3,
+         update_element/4]).
+-export([first/1, next/2, last/1, prev/2, foldl/3, foldr/3, tab2list/1, table/1]).
+-export([first_lookup/1, next_lookup/2, last_lookup/1, prev_lookup/2]).
 -export([select/1, select/2, select/3, select_count/2, select_delete/2, match/2, match_object/2,
          match_delete/2, select_reverse/1, select_reverse/2, select_reverse/3]).
 -export([select_replace/2, match/1, match/3, match_object/1, match_object/3]).
--export_type([table/0, option/0, counter_operation/0, continuation/0]).
+-export([tab2file/2, tab2file/3, file2tab/1, file2tab/2, init_table/2, from_dets/2, to_dets/2]).
+-export([take/3]).
+-export_type([table/0, type/0, option/0, counter_operation/0, continuation/0, input_fun/0]).
 
 -compile({no_auto_import, [whereis/1]}).
 
@@ -29,10 +33,13 @@
 
 -type table() :: atom().
 
--type option() :: set | ordered_set | {keypos, pos_integer()} | named_table | public
+-type type() :: set | ordered_set | bag | duplicate_bag.
+
+-type option() :: type() | {keypos, pos_integer()} | named_table | public | protected
                 | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}
                 | compressed | {decentralized_counters, boolean()} | {heir, none}.
-%% Only the type and `keypos' have an effect.
+%% Only the type and `keypos' have an effect. Without `named_table' the table is named all the same,
+%% and a warning is logged.
 
 -type counter_operation() ::
     {Position :: pos_integer(), Increment :: integer()}
@@ -42,58 +49,27 @@
 -type continuation() :: ram_ets_select:continuation() | '$end_of_table'.
 %% For {@link select/1}, on the same node.
 
+-type input_fun() :: fun((read | close) -> end_of_input | {[tuple()], input_fun()} | term()).
+
+-type update() :: {Position :: pos_integer(), Value :: term()}.
+
+-define(QLC_PAGE, 100).
+
 -define(ON(Table, Call), ?REPORTED(#{table => Table}, Call)).
 
 %% Tables
 
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
-%% It raises `badarg' if the table exists with another type or `keypos'.
+%% It raises `badarg' if the table exists with another type or `keypos', and for a bag while a
+%% member may be older than version 0.6.0.
 -spec new(table(), [option()]) -> table().
 new(Table, Options) ->
-    ?ON(Table, create(Table, Options)).
-
-create(Table, Options) when is_atom(Table), length(Options) >= 0 ->
-    {Ordered, KeyPosition} = lists:foldl(fun option/2, {false, 1}, Options),
-    case find(Table) of
-        {#options{ordered = Ordered}, KeyPosition} ->
-            Table;
-        undefined ->
-            case define(Table, Ordered, KeyPosition) of
-                true -> Table;
-                false -> create(Table, Options)
-            end;
-        Other ->
-            ram_error:badarg("the table exists with another type or keypos",
-                             [{Item, item(Item, Table, Other)} || Item <- [type, keypos]])
-    end;
-create(Table, Options) ->
-    ram_error:badarg("expected an atom and a list of options", {Table, Options}).
-
-option({keypos, Position}, {Ordered, _}) when is_integer(Position), Position > 0 ->
-    {Ordered, Position};
-option(Type, {_, Position}) when Type =:= set; Type =:= ordered_set ->
-    {Type =:= ordered_set, Position};
-option(Option, Chosen) when Option =:= named_table; Option =:= public; Option =:= compressed;
-                            Option =:= {heir, none} ->
-    Chosen;
-option({Hint, _}, Chosen) when Hint =:= read_concurrency; Hint =:= write_concurrency;
-                               Hint =:= decentralized_counters ->
-    Chosen;
-option(Option, _) ->
-    ram_error:badarg("unsupported option; ram_ets has only public tables of type set and "
-                     "ordered_set", Option).
-
-%% Returns `false' if another process was first.
-define(Table, Ordered, KeyPosition) ->
-    write(ram_catalog:define(ram_options:table_name(Table), Ordered, KeyPosition), #options{}).
+    ?ON(Table, ram_ets_table:new(Table, Options)).
 
 %% @doc Deletes the table and its objects.
 -spec delete(table()) -> true.
 delete(Table) ->
-    ?ON(Table, begin
-        {Options, _} = open(Table),
-        write(ram_catalog:undefine(Options), Options)
-    end).
+    ?ON(Table, write(Table, fun ram_catalog:undefine/1)).
 
 %% @doc Returns the names of all tables.
 -spec all() -> [table()].
@@ -105,7 +81,8 @@ all() ->
 whereis(Table) ->
     info(Table, name).
 
-%% @doc Has no effect: every traversal sees each object once that exists throughout.
+%% @doc Has no effect, because every table is safe to traverse: each object that exists throughout
+%% is seen once, and {@link next/2} continues from a deleted key.
 -spec safe_fixtable(table(), boolean()) -> true.
 safe_fixtable(Table, Fix) ->
     ?ON(Table, begin
@@ -116,140 +93,134 @@ safe_fixtable(Table, Fix) ->
 %% @doc Deletes all objects at once, at a cost that does not depend on their number.
 -spec delete_all_objects(table()) -> true.
 delete_all_objects(Table) ->
-    ?ON(Table, begin
-        {#options{table = Name} = Options, _} = open(Table),
-        write([{clear, Name}], Options)
-    end).
+    ?ON(Table, write(Table, fun(#options{table = Name}) -> [{clear, Name}] end)).
 
-%% @doc Returns `name', `type', `keypos', `size', `named_table' and `protection', or `undefined' if
-%% there is no such table.
+%% @doc Returns the items of `ets:info/1' but `owner' and `memory', or `undefined' if there is no
+%% such table. For its `size', a bag is read in full.
 -spec info(table()) -> [{atom(), term()}] | undefined.
 info(Table) ->
-    ?ON(Table, case find(Table) of
+    ?ON(Table, case ram_ets_table:find(Table) of
         undefined -> undefined;
-        Found -> [{Item, item(Item, Table, Found)}
-                  || Item <- [name, type, keypos, size, named_table, protection]]
+        Found -> ram_ets_table:info(Table, Found)
     end).
 
 %% @doc Returns one item of {@link info/1}, or `memory': the size of the encoded keys and objects in
-%% words, for which it reads the whole table.
+%% words, for which it reads the whole table. `fixed' and `safe_fixed' are `false'.
 -spec info(table(), atom()) -> term().
 info(Table, Item) ->
-    ?ON(Table, case find(Table) of
+    ?ON(Table, case ram_ets_table:find(Table) of
         undefined -> undefined;
-        Found -> item(Item, Table, Found)
+        Found -> ram_ets_table:item(Item, Table, Found)
     end).
-
-item(name, Table, _) -> Table;
-item(type, _, {#options{ordered = true}, _}) -> ordered_set;
-item(type, _, _) -> set;
-item(keypos, _, {_, KeyPosition}) -> KeyPosition;
-item(size, _, {Options, _}) -> ram_data:size(Options);
-item(memory, _, {Options, _}) ->
-    Add = fun({Key, Value}, Bytes) -> Bytes + byte_size(Key) + byte_size(Value) end,
-    ceil(ram_data:fold(Add, 0, Options) / erlang:system_info(wordsize));
-item(named_table, _, _) -> true;
-item(protection, _, _) -> public;
-item(Other, _, _) -> ram_error:badarg("unsupported item", Other).
-
-find(Table) when is_atom(Table) ->
-    case ram_catalog:find(ram_options:table_name(Table)) of
-        undefined -> undefined;
-        Options -> {Options, Options#options.keypos}
-    end;
-find(Other) ->
-    ram_error:badarg("a table is named by an atom", Other).
 
 open(Table) ->
-    case find(Table) of
-        undefined -> ram_error:badarg("no such table; create it with ram_ets:new/2", Table);
-        Found -> Found
-    end.
+    ram_ets_table:open(Table).
 
-write(Operations, Options) ->
+%% Commits what `Plan' makes of the open table. Returns whether its conditions held.
+write(Table, Plan) ->
+    ram_ets_table:write(Table, fun(Options) -> commit(Plan(Options), Options) end).
+
+commit(Operations, Options) ->
     Operations =:= [] orelse ram_data:commit(Operations, Options) =/= conflict.
 
-%% Single objects
+%% Single keys
 
-%% @doc Inserts one object, or a list of them atomically, replacing those with the same keys.
+%% @doc Inserts one object, or a list of them atomically. In a `set' or `ordered_set' they replace
+%% those with the same keys. In a bag they are added, at a cost that does not depend on how many
+%% objects the key has.
 -spec insert(table(), tuple() | [tuple()]) -> true.
 insert(Table, Objects) ->
-    ?ON(Table, begin
-        {Options, KeyPosition} = open(Table),
-        write(puts(Objects, KeyPosition, Options), Options)
-    end).
+    Insert =
+        fun(#options{bag = false} = Options) -> commit(puts(listed(Objects), Options), Options);
+           (Options) -> ram_ets_bag:insert(listed(Objects), Options)
+        end,
+    ?ON(Table, ram_ets_table:write(Table, Insert)).
 
 %% @doc As {@link insert/2}, but inserts nothing and returns `false' if any of the keys exists.
 -spec insert_new(table(), tuple() | [tuple()]) -> boolean().
 insert_new(Table, Objects) ->
-    ?ON(Table, begin
-        {Options, KeyPosition} = open(Table),
-        Puts = puts(Objects, KeyPosition, Options),
-        write([{if_absent, Name, Key} || {put, Name, Key, _} <- Puts] ++ Puts, Options)
-    end).
+    ?ON(Table, write(Table, fun(Options) ->
+        Puts = puts(listed(Objects), Options),
+        [{if_absent, Name, Key} || {put, Name, Key, _} <- Puts] ++ Puts
+    end)).
 
-puts(Objects, KeyPosition, Options) when length(Objects) >= 0 ->
+listed(Objects) when length(Objects) >= 0 ->
     ram_value:check_size(Objects),
-    [put_operation(Object, KeyPosition, Options) || Object <- Objects];
-puts(Object, KeyPosition, Options) ->
-    [put_operation(Object, KeyPosition, Options)].
+    Objects;
+listed(Object) ->
+    [Object].
 
-put_operation(Object, KeyPosition, Options) when tuple_size(Object) >= KeyPosition ->
-    Encoded = ram_options:encode_key(element(KeyPosition, Object), Options),
-    {put, Options#options.table, Encoded, encode_object(Object, Encoded, KeyPosition, Options)};
-put_operation(Other, _, _) ->
-    ram_error:badarg("an object is a tuple that has the key position", Other).
+puts(Objects, #options{table = Name, bag = false} = Options) ->
+    [{put, Name, Key, ram_ets_row:encode(Key, [Object], Options)}
+     || Object <- Objects, Key <- [ram_ets_row:key(Object, Options)]];
+puts(Objects, #options{table = Name} = Options) ->
+    [{put, Name, Key, Row} || {Key, Row} <- ram_ets_bag:rows(Objects, Options)].
 
-%% A pair is stored without its key. In an `ordered_set' the bytes of 1.0 decode to 1, so there
-%% they may not be enough.
-encode_object({Key, _} = Pair, Encoded, 1, #options{ordered = true}) ->
-    case ram_key:decode(Encoded) of
-        Key -> ram_value:encode_object(Pair, 1);
-        _ -> ram_value:encode_with_key(Pair)
-    end;
-encode_object(Object, _, KeyPosition, _) ->
-    ram_value:encode_object(Object, KeyPosition).
-
-%% `Key' is the one that the caller asked for.
-decode_object(_, Encoded, Stored, #options{ordered = true}) ->
-    ram_value:decode_object(ram_key:decode(Encoded), Stored);
-decode_object(Key, _, Stored, _) ->
-    ram_value:decode_object(Key, Stored).
-
-%% @doc Returns the object with `Key' in a list, or `[]'.
+%% @doc Returns the objects with `Key'; those of a bag in the order of their insertion.
 -spec lookup(table(), ram:key()) -> [tuple()].
 lookup(Table, Key) ->
-    ?ON(Table, begin
-        {Options, _} = open(Table),
-        find_object(Key, Options)
-    end).
+    ?ON(Table, objects(Key, fetch(Table, Key))).
 
-find_object(Key, #options{ordered = true} = Options) ->
-    Encoded = ram_key:encode_ordered(Key),
-    [decode_object(Key, Encoded, Stored, Options)
-     || Stored <- [ram_data:read(Encoded, Options)], Stored =/= none];
-find_object(Key, Options) ->
-    case ram_data:fetch(Key, Options) of
-        {ok, Value} -> [{Key, Value}];
-        {stored, Bytes} -> [ram_value:decode_object(Key, Bytes)];
+objects(Key, {Found, #options{bag = Bag} = Options}) ->
+    case Found of
+        {ok, Value} when Bag =:= false -> [{Key, Value}];
+        {ok, _} -> ram_value:not_a_bag();
+        {stored, Row} when Bag =:= false -> [ram_value:decode_object(Key, Row)];
+        {stored, Row} -> ram_ets_row:distinct(ram_value:decode_bag(Row), Options);
+        {row, Encoded, Row} -> ram_ets_row:decode(Encoded, Row, Options);
         error -> []
     end.
 
-%% @doc Returns one element of the object with `Key'. Raises `badarg' if there is none.
+%% After a miss, or a row of another type, the table may have been replaced since it was opened.
+fetch(Table, Key) ->
+    #options{bag = Bag} = Options = open(Table),
+    Found =
+        case ram_data:fetch_quickly(Key, Options) of
+            wait -> read(ram_ets_row:try_key(Key, Options), Options);
+            Quickly -> Quickly
+        end,
+    case (Found =/= error andalso is_bag(Found) =:= (Bag =/= false)) orelse
+         open(Table) =:= Options of
+        true -> {Found, Options};
+        false -> fetch(Table, Key)
+    end.
+
+is_bag({ok, _}) -> false;
+is_bag({stored, Row}) -> ram_value:is_bag(Row);
+is_bag({row, _, Row}) -> ram_value:is_bag(Row).
+
+read(bad_key, _) ->
+    error;
+read(Encoded, Options) ->
+    case ram_data:read(Encoded, Options) of
+        none -> error;
+        Row -> {row, Encoded, Row}
+    end.
+
+%% @doc Returns one element of the object with `Key', or in a bag a list with that of each object.
+%% Raises `badarg' if there is no such key.
 -spec lookup_element(table(), ram:key(), pos_integer()) -> term().
 lookup_element(Table, Key, Position) ->
-    ?ON(Table, case lookup(Table, Key) of
-        [Object] -> element_of(Object, Position);
-        [] -> ram_error:badarg("no such key", Key)
+    ?ON(Table, case find_elements(Table, Key, Position) of
+        {ok, Found} -> Found;
+        error -> ram_error:badarg("no such key", Key)
     end).
 
 %% @doc As {@link lookup_element/3}, but returns `Default' if there is no such key.
 -spec lookup_element(table(), ram:key(), pos_integer(), term()) -> term().
 lookup_element(Table, Key, Position, Default) ->
-    ?ON(Table, case lookup(Table, Key) of
-        [Object] -> element_of(Object, Position);
-        [] -> Default
+    ?ON(Table, case find_elements(Table, Key, Position) of
+        {ok, Found} -> Found;
+        error -> Default
     end).
+
+find_elements(Table, Key, Position) ->
+    {_, #options{bag = Bag}} = Fetched = fetch(Table, Key),
+    case objects(Key, Fetched) of
+        [] -> error;
+        [Object] when Bag =:= false -> {ok, element_of(Object, Position)};
+        Objects -> {ok, [element_of(Object, Position) || Object <- Objects]}
+    end.
 
 element_of(Object, Position) when is_integer(Position), Position > 0,
                                   Position =< tuple_size(Object) ->
@@ -260,41 +231,58 @@ element_of(_, Position) ->
 %% @doc Returns whether there is an object with `Key'.
 -spec member(table(), ram:key()) -> boolean().
 member(Table, Key) ->
-    ?ON(Table, begin
-        {Options, _} = open(Table),
-        ram_data:fetch(Key, Options) =/= error
-    end).
+    ?ON(Table, element(1, fetch(Table, Key)) =/= error).
 
-%% @doc Deletes the object with `Key', if there is one.
+%% @doc Deletes the objects with `Key', if there are any.
 -spec delete(table(), ram:key()) -> true.
 delete(Table, Key) ->
-    ?ON(Table, begin
-        {#options{table = Name} = Options, _} = open(Table),
-        write([{erase, Name, ram_options:encode_key(Key, Options)}], Options)
-    end).
+    ?ON(Table, write(Table, fun(#options{table = Name} = Options) ->
+        [{erase, Name, Encoded} || Encoded <- [ram_ets_row:try_key(Key, Options)],
+                                   Encoded =/= bad_key]
+    end)).
 
-%% @doc Deletes exactly this object, if it is there.
+%% @doc Deletes exactly this object, and in a `duplicate_bag' all its copies.
 -spec delete_object(table(), tuple()) -> true.
 delete_object(Table, Object) ->
-    Delete = fun() ->
-        {Options, KeyPosition} = open(Table),
-        Key = element_of(Object, KeyPosition),
-        find_object(Key, Options) =/= [Object] orelse delete(Table, Key)
-    end,
-    ?ON(Table, ram_transaction:run(Delete, ram_deadline:in(?DEFAULT_TIMEOUT_MS))).
+    ?ON(Table, ram_ets_table:write(Table, fun(#options{keypos = At, bag = Bag} = Options) ->
+        case ram_ets_row:try_key(element_of(Object, At), Options) of
+            bad_key -> true;
+            Encoded when Bag =:= false -> delete_only(Encoded, Object, Options);
+            Encoded -> ram_ets_bag:delete_object(Encoded, Object, Options)
+        end
+    end)).
 
-%% @doc Deletes the object with `Key', and returns it as {@link lookup/2} would.
+%% Unlike an update, a transaction cancels the fills of the keys that it deletes.
+delete_only(Encoded, Object, #options{table = Name} = Options) ->
+    Delete = fun() ->
+        ok = ram_catalog:confirm(Options),
+        ram_ets_row:decode(Encoded, ram_data:read(Encoded, Options), Options) =/= [Object] orelse
+            commit([{erase, Name, Encoded}], Options)
+    end,
+    ram_transaction:run(Delete, ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
+
+%% @doc Deletes the objects with `Key', and returns them as {@link lookup/2} would.
 -spec take(table(), ram:key()) -> [tuple()].
 take(Table, Key) ->
-    ?ON(Table, begin
-        {#options{table = Name} = Options, _} = open(Table),
-        Encoded = ram_options:encode_key(Key, Options),
-        {ok, Taken, _} = ram_data:commit([{take, Name, Encoded}], Options),
-        [decode_object(Key, Encoded, Taken, Options) || is_binary(Taken)]
-    end).
+    take(Table, Key, all).
+
+%% @private
+%% @doc `one' is for `Ram.Table.take/2'. The type is checked here, where the commit depends on it.
+-spec take(table(), ram:key(), one | all) -> [tuple()].
+take(Table, Key, Wanted) ->
+    ?ON(Table, ram_ets_table:write(Table, fun(#options{table = Name, bag = Bag} = Options) ->
+        Wanted =:= all orelse Bag =:= false orelse
+            ram_error:badarg("take/2 returns one object, but a key of a bag can have many; use "
+                             "Ram.Table.take_all/2 for this table", Table),
+        Encoded = ram_ets_row:try_key(Key, Options),
+        case Encoded =/= bad_key andalso ram_data:commit([{take, Name, Encoded}], Options) of
+            {ok, Row, _} when is_binary(Row) -> ram_ets_row:decode(Encoded, Row, Options);
+            _ -> []
+        end
+    end)).
 
 %% @doc Atomically adds to one or more integers of the object with `Key', and returns the sums. A
-%% bare increment is for the element after the key.
+%% bare increment is for the element after the key. Bags have no counters.
 -spec update_counter(table(), ram:key(), integer() | counter_operation()) -> integer();
                     (table(), ram:key(), [counter_operation()]) -> [integer()].
 update_counter(Table, Key, Operations) ->
@@ -309,49 +297,59 @@ update_counter(Table, Key, Operations) ->
 %% @doc As {@link update_counter/3}, but starts from the object `Default' if the key is absent.
 -spec update_counter(table(), ram:key(), integer() | counter_operation(), tuple()) -> integer();
                     (table(), ram:key(), [counter_operation()], tuple()) -> [integer()].
-update_counter(Table, Key, Operations, Default) when is_tuple(Default) ->
-    Absent =
-        fun(KeyPosition) ->
-            _ = element_of(Default, KeyPosition),
-            setelement(KeyPosition, Default, Key)
-        end,
-    ?ON(Table, modify(Table, Key, Absent, counter(Operations)));
-update_counter(Table, _, _, Default) ->
-    ?ON(Table, ram_error:badarg("the default object is no tuple", Default)).
+update_counter(Table, Key, Operations, Default) ->
+    ?ON(Table, modify(Table, Key, default(Key, Default), counter(Operations))).
 
 %% @doc Atomically sets one or more elements of the object with `Key'. Returns `false' if there is
-%% no such object. The key cannot be changed.
--spec update_element(table(), ram:key(), {pos_integer(), term()} | [{pos_integer(), term()}]) ->
-    boolean().
-update_element(Table, Key, Updates) when length(Updates) >= 0 ->
-    Set =
-        fun(Object, KeyPosition) ->
-            {true, lists:foldl(fun(Each, In) -> set(Each, In, KeyPosition) end, Object, Updates)}
-        end,
-    ?ON(Table, modify(Table, Key, fun(_) -> false end, Set));
-update_element(Table, Key, {_, _} = Update) ->
-    update_element(Table, Key, [Update]);
-update_element(Table, _, Other) ->
-    ?ON(Table, ram_error:badarg("expected {Position, Value}, or a list of them", Other)).
+%% no such object. The key cannot be changed, and neither can the objects of a bag.
+-spec update_element(table(), ram:key(), update() | [update()]) -> boolean().
+update_element(Table, Key, Updates) ->
+    ?ON(Table, modify(Table, Key, fun(_) -> false end, setter(Updates))).
+
+%% @doc As {@link update_element/3}, but starts from the object `Default' if the key is absent.
+-spec update_element(table(), ram:key(), update() | [update()], tuple()) -> true.
+update_element(Table, Key, Updates, Default) ->
+    ?ON(Table, modify(Table, Key, default(Key, Default), setter(Updates))).
+
+default(Key, Default) when is_tuple(Default) ->
+    fun(KeyPosition) ->
+        _ = element_of(Default, KeyPosition),
+        setelement(KeyPosition, Default, Key)
+    end;
+default(_, Other) ->
+    ram_error:badarg("the default object is no tuple", Other).
+
+setter(Updates) when length(Updates) >= 0 ->
+    fun(Object, KeyPosition) ->
+        {true, lists:foldl(fun(Each, In) -> set(Each, In, KeyPosition) end, Object, Updates)}
+    end;
+setter({_, _} = Update) ->
+    setter([Update]);
+setter(Other) ->
+    ram_error:badarg("expected {Position, Value}, or a list of them", Other).
 
 %% `Absent' returns the object to start from, or else the call's result.
 modify(Table, Key, Absent, Change) ->
-    {Options, KeyPosition} = open(Table),
-    Encoded = ram_options:encode_key(Key, Options),
-    Apply =
-        fun(Object) ->
-            {Result, Changed} = Change(Object, KeyPosition),
-            {Result, encode_object(Changed, Encoded, KeyPosition, Options)}
+    ram_ets_table:write(Table, fun(#options{keypos = At} = Options) ->
+        Options#options.bag =:= false orelse
+            ram_error:badarg("only the objects of a set or an ordered_set can be updated", Table),
+        Encoded = ram_ets_row:try_key(Key, Options),
+        Apply = fun(Object) ->
+            {Result, Changed} = Change(Object, At),
+            {Result, ram_ets_row:encode(ram_ets_row:key(Changed, Options), [Changed], Options)}
         end,
-    Step =
-        fun(Stored) ->
-            case Stored =:= none andalso {absent, Absent(KeyPosition)} of
-                false -> Apply(decode_object(Key, Encoded, Stored, Options));
+        Step = fun(Stored) ->
+            case Stored =:= none andalso {absent, Absent(At)} of
+                false -> Apply(hd(ram_ets_row:decode(Encoded, Stored, Options)));
                 {absent, Default} when is_tuple(Default) -> Apply(Default);
                 {absent, Result} -> {Result, keep}
             end
         end,
-    ram_data:modify(Encoded, Step, Options).
+        case Encoded of
+            bad_key -> element(1, Step(none));  % raises if it would write
+            _ -> ram_data:modify(Encoded, Step, Options)
+        end
+    end).
 
 set({Position, Value}, Object, KeyPosition) when Position =/= KeyPosition ->
     _ = element_of(Object, Position),
@@ -388,42 +386,48 @@ sum(Operation, Old) ->
 
 %% Traversals
 
-%% @doc Returns the lowest key of an `ordered_set', any key of a `set', or `'$end_of_table''.
+%% @doc Returns the lowest key of an `ordered_set', any key of another table, or `'$end_of_table''.
 -spec first(table()) -> ram:key() | '$end_of_table'.
 first(Table) ->
-    ?ON(Table, walk(open(Table), forward)).
+    ?ON(Table, ram_ets_walk:first(Table, forward, key)).
 
-%% @doc Returns the key after `Key'. In an `ordered_set', `Key' need not exist.
-%%
-%% For a `set', the caller's process dictionary remembers its position, so a walk is cheap, and may
-%% delete the current key. From any other key the table is searched for it, and `badarg' is raised
-%% if it does not exist.
+%% @doc Returns the key after `Key', which need not exist.
 -spec next(table(), ram:key()) -> ram:key() | '$end_of_table'.
 next(Table, Key) ->
-    ?ON(Table, walk(open(Table), Key, forward)).
+    ?ON(Table, ram_ets_walk:next(Table, Key, forward, key)).
 
-%% @doc Returns the highest key of an `ordered_set'. For a `set' it is the same as {@link first/1}.
+%% @doc Returns the highest key of an `ordered_set'. Otherwise it is the same as {@link first/1}.
 -spec last(table()) -> ram:key() | '$end_of_table'.
 last(Table) ->
-    ?ON(Table, walk(open(Table), backward)).
+    ?ON(Table, ram_ets_walk:first(Table, backward, key)).
 
-%% @doc Returns the key before `Key'. For a `set' it is the same as {@link next/2}.
+%% @doc Returns the key before `Key' in an `ordered_set'. Otherwise it is {@link next/2}.
 -spec prev(table(), ram:key()) -> ram:key() | '$end_of_table'.
 prev(Table, Key) ->
-    ?ON(Table, walk(open(Table), Key, backward)).
+    ?ON(Table, ram_ets_walk:next(Table, Key, backward, key)).
 
-walk({#options{ordered = true} = Options, KeyPosition}, Direction) ->
-    ram_ets_walk:first_in(ram_range:all(Direction), KeyPosition, Options);
-walk({Options, _}, _) ->
-    ram_ets_walk:first(Options).
+%% @doc As {@link first/1}, but also returns the key's objects, from the same read.
+-spec first_lookup(table()) -> {ram:key(), [tuple()]} | '$end_of_table'.
+first_lookup(Table) ->
+    ?ON(Table, ram_ets_walk:first(Table, forward, with_objects)).
 
-walk({#options{ordered = true} = Options, KeyPosition}, Key, Direction) ->
-    Range = ram_range:beyond(ram_key:encode_ordered(Key), ram_range:all(Direction)),
-    ram_ets_walk:first_in(Range, KeyPosition, Options);
-walk({Options, _}, Key, _) ->
-    ram_ets_walk:next(ram_key:encode(Key), Options).
+%% @doc As {@link next/2}, but also returns the key's objects, from the same read.
+-spec next_lookup(table(), ram:key()) -> {ram:key(), [tuple()]} | '$end_of_table'.
+next_lookup(Table, Key) ->
+    ?ON(Table, ram_ets_walk:next(Table, Key, forward, with_objects)).
 
-%% @doc Folds `Fun' over all objects; in an `ordered_set' from the lowest key on.
+%% @doc As {@link last/1}, but also returns the key's objects, from the same read.
+-spec last_lookup(table()) -> {ram:key(), [tuple()]} | '$end_of_table'.
+last_lookup(Table) ->
+    ?ON(Table, ram_ets_walk:first(Table, backward, with_objects)).
+
+%% @doc As {@link prev/2}, but also returns the key's objects, from the same read.
+-spec prev_lookup(table(), ram:key()) -> {ram:key(), [tuple()]} | '$end_of_table'.
+prev_lookup(Table, Key) ->
+    ?ON(Table, ram_ets_walk:next(Table, Key, backward, with_objects)).
+
+%% @doc Folds `Fun' over all objects; in an `ordered_set' from the lowest key on. Up to 512
+%% keys are read ahead, so `Fun' may get an object that it has itself changed or deleted.
 -spec foldl(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
 foldl(Fun, Acc, Table) ->
     ?ON(Table, ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], forward))).
@@ -437,6 +441,21 @@ foldr(Fun, Acc, Table) ->
 -spec tab2list(table()) -> [tuple()].
 tab2list(Table) ->
     match_object(Table, '_').
+
+%% @doc Returns a handle for `qlc'. A query that binds the key reads only that key.
+-spec table(table()) -> qlc:query_handle().
+table(Table) ->
+    #options{keypos = At, ordered = Ordered, bag = Bag} = ?ON(Table, open(Table)),
+    Info = #{keypos => At, is_sorted_key => Ordered, is_unique_objects => Bag =/= duplicate_bag},
+    Lookup = fun(_, Keys) -> lists:flatmap(fun(Key) -> lookup(Table, Key) end, Keys) end,
+    qlc:table(fun(Spec) -> lazy_pages(select(Table, Spec, ?QLC_PAGE)) end,
+              [{info_fun, fun(Item) -> maps:get(Item, Info, undefined) end}, {lookup_fun, Lookup},
+               {key_equality, case Ordered of true -> '=='; false -> '=:=' end}]).
+
+%% `qlc' takes a list whose tail is a fun.
+-dialyzer({no_improper_lists, lazy_pages/1}).
+lazy_pages('$end_of_table') -> [];
+lazy_pages({Page, Continuation}) -> Page ++ fun() -> lazy_pages(select(Continuation)) end.
 
 %% @doc Returns the results of a match specification. If every clause binds the key, only those
 %% keys are read. In an `ordered_set', a key such as `{user, '_'}' reads only the range that its
@@ -475,7 +494,7 @@ first_page(Query, Limit) when is_integer(Limit), Limit > 0 ->
 first_page(_, Limit) ->
     ram_error:badarg("the limit is no positive integer", Limit).
 
-%% @doc Continues a {@link select/3}.
+%% @doc Continues a {@link select/3}. It reads the table anew, so it returns no deleted object.
 -spec select(continuation()) -> {[term()], continuation()} | '$end_of_table'.
 select('$end_of_table') ->
     '$end_of_table';
@@ -494,23 +513,19 @@ select_count(Table, Spec) ->
 %% number. An object is deleted only if it still matches at that moment.
 -spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
 select_delete(Table, Spec) ->
-    ?ON(Table, begin
-        {#options{table = Name} = Options, KeyPosition} = open(Table),
-        Erase = fun(Key, Result) -> [{erase, Name, Key} || Result =:= true] end,
-        ram_ets_select:edit(Erase, ram_ets_select:new(Spec, KeyPosition, forward, Options))
-    end).
+    Delete = fun(true) -> delete; (_) -> keep end,
+    ?ON(Table, ram_ets_select:edit(Delete, query(Table, Spec, forward))).
 
 %% @doc Replaces each object that matches with the result of the match specification, which must
-%% keep the key, and returns their number. It is atomic for each object.
+%% keep the key, and returns their number. It is atomic for each key. A `bag' raises `badarg'.
 -spec select_replace(table(), ets:match_spec()) -> non_neg_integer().
 select_replace(Table, Spec) ->
     ?ON(Table, begin
-        {#options{table = Name} = Options, KeyPosition} = open(Table),
-        check_keeps_key(Spec, KeyPosition),
-        Replace = fun(Key, Object) ->
-            [{put_keeping_ttl, Name, Key, encode_object(Object, Key, KeyPosition, Options)}]
-        end,
-        ram_ets_select:edit(Replace, ram_ets_select:new(Spec, KeyPosition, forward, Options))
+        #options{keypos = At, bag = Bag} = Options = open(Table),
+        Bag =/= bag orelse ram_error:badarg("select_replace does not work on a bag", Table),
+        check_keeps_key(Spec, At),
+        Replace = fun(Object) -> {replace, Object} end,
+        ram_ets_select:edit(Replace, ram_ets_select:new(Spec, forward, Options))
     end).
 
 %% `ets' checks that before it looks at any object.
@@ -563,5 +578,44 @@ match_delete(Table, Pattern) ->
     true.
 
 query(Table, Spec, Direction) ->
-    {Options, KeyPosition} = open(Table),
-    ram_ets_select:new(Spec, KeyPosition, Direction, Options).
+    ram_ets_select:new(Spec, Direction, open(Table)).
+
+%% Files and DETS
+
+%% @equiv tab2file(Table, File, [])
+-spec tab2file(table(), file:name()) -> ok | {error, term()}.
+tab2file(Table, File) ->
+    tab2file(Table, File, []).
+
+%% @doc Writes the objects, without their TTLs, to a file that `ets' reads as an unnamed table. The
+%% options are those of `ets:tab2file/3'. It needs memory for one copy of the table.
+-spec tab2file(table(), file:name(), [{extended_info, [md5sum | object_count]} | {sync, boolean()}])
+    -> ok | {error, term()}.
+tab2file(Table, File, Options) ->
+    ?ON(Table, ram_ets_copy:tab2file(Table, File, Options)).
+
+%% @equiv file2tab(File, [])
+-spec file2tab(file:name()) -> {ok, table()} | {error, term()}.
+file2tab(File) ->
+    file2tab(File, []).
+
+%% @doc Creates the table that `ets' or {@link tab2file/2} has written to a file. It first reads the
+%% whole file, and then inserts in chunks. If the table exists, the error is `cannot_create_table'.
+-spec file2tab(file:name(), [{verify, boolean()}]) -> {ok, table()} | {error, term()}.
+file2tab(File, Options) ->
+    ?REPORTED(none, ram_ets_copy:file2tab(File, Options)).
+
+%% @doc Replaces the objects with those that `Input' yields, in chunks.
+-spec init_table(table(), input_fun()) -> true.
+init_table(Table, Input) ->
+    ?ON(Table, ram_ets_copy:init_table(Table, Input)).
+
+%% @doc Inserts all objects of an open DETS table, in chunks.
+-spec from_dets(table(), dets:tab_name()) -> true.
+from_dets(Table, Dets) ->
+    ?ON(Table, ram_ets_copy:from_dets(Table, Dets)).
+
+%% @doc Replaces the objects of an open DETS table with those of `Table'.
+-spec to_dets(table(), dets:tab_name()) -> dets:tab_name().
+to_dets(Table, Dets) ->
+    ?ON(Table, ram_ets_copy:to_dets(Table, Dets)).

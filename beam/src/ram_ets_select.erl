@@ -1,8 +1,10 @@
 %% @private
 %% @doc Runs a match specification over a table, one chunk of rows at a time.
+%%
+%% A continuation keeps only its place, so each page is read when it is asked for.
 -module(ram_ets_select).
 
--export([new/4, fold/3, page/2, next_page/1, edit/2]).
+-export([new/3, fold/3, page/2, next_page/1, edit/2]).
 -export_type([query/0, continuation/0]).
 
 -include("ram.hrl").
@@ -10,118 +12,229 @@
 %% The VM may copy an object of this size, as the result of a match, in one step.
 -define(COPY_BYTES_MAX, 8192).
 
-%% The chunks of a range grow from the first size to the second, so that a small page reads little.
--define(FIRST_CHUNK_ROWS, 16).
--define(CHUNK_ROWS_MAX, 512).
-
 -record(query, {
     spec :: ets:match_spec(),
     compiled :: ets:comp_match_spec() | undefined,
     options :: ram_options:t(),
-    %% What is left to read: the keys that the specification binds, a range of an `ordered_set', or
-    %% a `set' from a cursor on.
-    source :: {keys, [binary()]} | ram_range:t() | ram_data:cursor() | done,
-    chunk_rows = ?FIRST_CHUNK_ROWS :: pos_integer()
+    %% What is left to read: the keys that the specification binds, or a range.
+    source :: {keys, [binary(), ...]} | ram_range:t() | done,
+    added = all :: ram_transaction:added(),
+    %% Of the table that a continuation belongs to. Unknown in a transaction, which may create it.
+    created = unknown :: ram_nif:revision() | unknown
 }).
 
--opaque query() :: #query{}.
--opaque continuation() :: {#query{}, Pending :: [term()], Limit :: pos_integer()}.
+%% The row of a bag within which a page has ended, and its objects that are still to come. The row
+%% may be large, so it is read again only if its version has changed.
+-type begun() :: {Key :: binary(), ram_data:version() | unknown, Row :: binary(), [tuple(), ...]}
+               | none.
+-type page() :: {[term()], continuation() | '$end_of_table'} | '$end_of_table'.
 
-%% @doc A `set' ignores the direction.
--spec new(ets:match_spec(), pos_integer(), ram_range:direction(), ram_options:t()) -> query().
-new([], _, _, Options) ->
+-opaque query() :: #query{}.
+-opaque continuation() :: {#query{}, begun(), Limit :: pos_integer()}.
+
+%% @doc Only an `ordered_set' has a direction.
+-spec new(ets:match_spec(), ram_range:direction(), ram_options:t()) -> query().
+new([], _, Options) ->
     #query{spec = [], options = Options, source = done};
-new(Spec, KeyPosition, Direction, Options) ->
+new(Spec, Direction, #options{keypos = At} = Options) ->
     try ets:match_spec_compile(Spec) of
         Compiled ->
-            #query{spec = Spec, compiled = Compiled, options = Options,
-                   source = source([key_of(Head, KeyPosition) || {Head, _, _} <- Spec], Direction,
-                                   Options)}
+            #query{spec = Spec, compiled = Compiled, options = Options, added = added(Options),
+                   source = source([key_of(Head, At) || {Head, _, _} <- Spec], Direction, Options)}
     catch
         error:badarg -> ram_error:badarg("not a match specification", Spec)
+    end.
+
+%% Unless the table is ordered, the caller cannot tell whether a key that it adds lies ahead. So in
+%% a transaction the traversal meets none of them.
+added(#options{table = Table, ordered = Ordered}) ->
+    case not Ordered andalso ram_transaction:is_running() of
+        true -> ram_transaction:own_writes(Table);
+        false -> all
     end.
 
 key_of(Head, KeyPosition) when tuple_size(Head) >= KeyPosition -> element(KeyPosition, Head);
 key_of(_, _) -> '_'.
 
-source(Patterns, Direction, #options{ordered = Ordered}) ->
+source(Patterns, Direction, #options{ordered = Ordered} = Options) ->
     case {lists:all(fun ram_key:is_bound/1, Patterns), Ordered, Direction} of
-        {true, false, _} -> {keys, encoded(fun ram_key:try_encode/1, Patterns)};
-        {true, true, forward} -> {keys, encoded(fun ram_key:try_encode_ordered/1, Patterns)};
-        {true, true, backward} ->
-            {keys, lists:reverse(encoded(fun ram_key:try_encode_ordered/1, Patterns))};
+        {true, true, backward} -> keys(lists:reverse(encoded(Patterns, Options)));
+        {true, _, _} -> keys(encoded(Patterns, Options));
         {false, true, _} -> ram_range:of_patterns(Patterns, Direction);
-        {false, false, _} -> start
+        {false, false, _} -> ram_range:hashed()
     end.
 
-encoded(Encode, Keys) ->
-    lists:usort(lists:map(Encode, Keys)) -- [bad_key].
+encoded(Keys, Options) ->
+    lists:usort([ram_ets_row:try_key(Key, Options) || Key <- Keys]) -- [bad_key].
+
+keys([]) -> done;
+keys(Keys) -> {keys, Keys}.
 
 -spec fold(fun((term(), Acc) -> Acc), Acc, query()) -> Acc.
 fold(_, Acc, #query{source = done}) ->
     Acc;
 fold(Fun, Acc, Query) ->
-    {Rows, Rest} = next_rows(Query),
-    fold(Fun, lists:foldl(Fun, Acc, matches(Rows, Query)), Rest).
+    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, Query),
+    %% Object by object, so that the process yields: decoding counts as work, and matching hardly.
+    Matches = [Match || {_, Stored} = Row <- Rows, Object <- objects(Row, Query),
+                        Match <- match(Object, Stored, Query)],
+    fold(Fun, case Matches of [] -> Acc; _ -> lists:foldl(Fun, Acc, Matches) end, Rest).
 
--spec page(query(), pos_integer()) -> {[term()], continuation()} | '$end_of_table'.
-page(Query, Limit) ->
-    next_page({Query, [], Limit}).
+%% Pages
 
--spec next_page(continuation()) -> {[term()], continuation()} | '$end_of_table'.
-next_page({#query{source = done}, [], _}) ->
-    '$end_of_table';
-next_page({#query{source = Source} = Query, Pending, Limit})
-  when Source =:= done; length(Pending) >= Limit ->
-    {Page, Rest} = lists:split(min(Limit, length(Pending)), Pending),
-    {Page, {Query, Rest, Limit}};
-next_page({#query{} = Query, Pending, Limit}) ->
-    {Rows, Rest} = next_rows(Query),
-    next_page({Rest, Pending ++ matches(Rows, Query), Limit});
+-spec page(query(), pos_integer()) -> page().
+page(#query{options = Options} = Query, Limit) ->
+    Created =
+        case ram_transaction:is_running() of
+            true -> unknown;
+            false -> ram_catalog:created(Options)
+        end,
+    next_page({Query#query{created = Created}, none, Limit}).
+
+-spec next_page(continuation()) -> page().
+next_page({#query{} = Query, none, Limit}) ->
+    read_page(Query, Limit, {[], Limit, Limit});
+next_page({#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, Limit}) ->
+    Version = ram_data:version(Key, Options),
+    New =
+        case Version of
+            absent -> none;  % a read could find a new row, and this version can recur
+            OldVersion -> Old;
+            _ -> ram_data:read(Key, Options)
+        end,
+    confirm(Query),
+    Left =
+        case New of
+            _ when Version =:= OldVersion -> Objects;
+            <<Old:(byte_size(Old))/binary, _/binary>> -> Objects;
+            _ -> Objects -- (Objects -- ram_ets_row:decode(Key, New, Options))
+        end,
+    case take(Left, New, Query, {[], Limit, Limit}) of
+        {full, Page, Later} -> end_page(Page, Query, begun(Key, Version, New, Later));
+        Page -> read_page(Query, Limit, Page)
+    end;
 next_page(Other) ->
     ram_error:badarg("not a continuation", Other).
 
-%% @doc `Edit' returns at most one operation for the key and the result of a match. Each chunk's
-%% matches are read again and edited in a transaction of their own. Returns the number of edits.
--spec edit(fun((binary(), term()) -> [ram_nif:operation()]), query()) -> non_neg_integer().
+%% A page is `{MatchesReversed, Missing, Limit}'. Chunks grow while too few rows match.
+read_page(#query{source = done} = Query, _, Page) ->
+    end_page(Page, Query, none);
+read_page(Query, ChunkRows, Page) ->
+    {Rows, Rest} = next_rows(min(ChunkRows, ?CHUNK_ROWS_MAX), Query),
+    case take_rows(Rows, Query, Page) of
+        {ended, Result} -> Result;
+        Longer -> read_page(Rest, min(4 * ChunkRows, ?CHUNK_ROWS_MAX), Longer)
+    end.
+
+take_rows([], _, Page) ->
+    Page;
+take_rows([{Key, Stored} = Row | Rows], #query{source = Source} = Query, Page) ->
+    case take(objects(Row, Query), Stored, Query, Page) of
+        {full, Full, Later} ->
+            Rest = Query#query{source = beyond(Key, Source)},
+            {ended, end_page(Full, Rest, begun(Key, unknown, Stored, Later))};
+        Longer ->
+            take_rows(Rows, Query, Longer)
+    end.
+
+take(Objects, _, _, {_, 0, _} = Page) ->
+    {full, Page, Objects};
+take([], _, _, Page) ->
+    Page;
+take([Object | Objects], Stored, Query, {Matches, Missing, Limit}) ->
+    New = match(Object, Stored, Query),
+    take(Objects, Stored, Query, {New ++ Matches, Missing - length(New), Limit}).
+
+begun(_, _, _, []) -> none;
+begun(Key, Version, Stored, Objects) -> {Key, Version, Stored, Objects}.
+
+beyond(Key, {keys, Keys}) -> keys(tl(lists:dropwhile(fun(Each) -> Each =/= Key end, Keys)));
+beyond(Key, Range) -> ram_range:beyond(Key, Range).
+
+end_page({[], _, _}, _, _) -> '$end_of_table';
+end_page({Matches, _, _}, #query{source = done}, none) -> {lists:reverse(Matches), '$end_of_table'};
+end_page({Matches, _, Limit}, Query, Begun) -> {lists:reverse(Matches), {Query, Begun, Limit}}.
+
+%% Edits
+
+%% @doc `Edit' says what the result of a match does to its object. The rows of each chunk that would
+%% change are read again and edited in a transaction of their own. Returns the number of objects.
+-spec edit(fun((term()) -> keep | delete | {replace, tuple()}), query()) -> non_neg_integer().
 edit(Edit, Query) ->
     edit(Edit, Query, 0).
 
 edit(_, #query{source = done}, Count) ->
     Count;
 edit(Edit, #query{options = Options} = Query, Count) ->
-    {Rows, Rest} = next_rows(Query),
-    Keys = [element(3, Operation) || Operation <- edits(Edit, Rows, Query)],
+    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, Query),
+    Keys = [Key || {Key, _, _} <- edit_rows(Edit, Rows, Query)],
     Commit = fun() ->
-        Operations = edits(Edit, read_rows(Keys, Options), Query),
+        ok = ram_catalog:confirm(Options),
+        Edited = edit_rows(Edit, read_rows(Keys, Options), Query),
+        Operations = [store(Key, New, Options) || {Key, _, New} <- Edited],
         {ok, _, _} = ram_data:commit(Operations, Options),
-        length(Operations)
+        lists:sum([Changed || {_, Changed, _} <- Edited])
     end,
-    edit(Edit, Rest, Count + ram_transaction:run(Commit, ram_deadline:in(?DEFAULT_TIMEOUT_MS))).
+    case Keys of
+        [] -> edit(Edit, Rest, Count);
+        _ -> edit(Edit, Rest,
+                  Count + ram_transaction:run(Commit, ram_deadline:in(?DEFAULT_TIMEOUT_MS)))
+    end.
 
-edits(Edit, Rows, Query) ->
-    [Operation || {Key, _} = Row <- Rows, Result <- match(Row, Query),
-                  Operation <- Edit(Key, Result)].
+%% For each row that changes: its key, the number of objects that were edited, and its new objects.
+edit_rows(Edit, Rows, Query) ->
+    [{Key, Changed, New} || {Key, _} = Row <- Rows, {Changed, New} <- [edit_row(Edit, Row, Query)],
+                            Changed > 0].
 
-next_rows(#query{source = {keys, Keys}, options = Options} = Query) ->
-    {read_rows(Keys, Options), Query#query{source = done}};
-next_rows(#query{source = {range, _, _, _} = Range, chunk_rows = Limit} = Query) ->
-    {Rows, Rest} = ram_data:range(Range, Limit, Query#query.options),
-    {Rows, Query#query{source = Rest, chunk_rows = min(4 * Limit, ?CHUNK_ROWS_MAX)}};
-next_rows(#query{source = Cursor, options = Options} = Query) ->
-    {Rows, Next} = ram_data:scan(Cursor, Options),
-    {Rows, Query#query{source = Next}}.
+edit_row(Edit, {_, Stored} = Row, Query) ->
+    Step = fun(Object, {Changed, New}) ->
+        case lists:map(Edit, match(Object, Stored, Query)) of
+            [delete] -> {Changed + 1, New};
+            [{replace, Other}] -> {Changed + 1, [Other | New]};
+            _ -> {Changed, [Object | New]}
+        end
+    end,
+    lists:foldr(Step, {0, []}, objects(Row, Query)).
+
+store(Key, [], #options{table = Table}) ->
+    {erase, Table, Key};
+store(Key, Objects, #options{table = Table} = Options) ->
+    {put_keeping_ttl, Table, Key, ram_ets_row:encode(Key, Objects, Options)}.
+
+%% Rows
+
+next_rows(Limit, #query{source = Source, added = Added, options = Options} = Query) ->
+    {Rows, Rest} =
+        case Source of
+            {keys, Keys} ->
+                Now = lists:sublist(Keys, Limit),
+                {read_rows(Now, Options), keys(lists:nthtail(length(Now), Keys))};
+            Range ->
+                ram_data:range(Range, Limit, Added, Options)
+        end,
+    confirm(Query),
+    {Rows, Query#query{source = Rest}}.
+
+%% A table that was deleted would pass for an empty one.
+confirm(#query{options = Options, created = Created}) ->
+    ok = ram_catalog:confirm(Options),
+    Created =:= unknown orelse Created =:= ram_catalog:created(Options) orelse
+        ram_error:badarg("the table was deleted and created again", Options#options.table).
 
 read_rows(Keys, Options) ->
     [{Key, Value} || Key <- Keys, Value <- [ram_data:read(Key, Options)], Value =/= none].
 
-%% Row by row, so that the process yields: decoding counts as work, and matching hardly does.
-matches(Rows, Query) ->
-    [Match || Row <- Rows, Match <- match(Row, Query)].
+objects({Key, Stored}, #query{options = Options}) ->
+    ram_ets_row:decode(Key, Stored, Options).
 
-match({Key, Value}, #query{spec = Spec, compiled = Compiled}) ->
-    Object = ram_value:decode_object(ram_key:decode(Key), Value),
-    case byte_size(Key) + byte_size(Value) =< ?COPY_BYTES_MAX of
+%% A pair is stored without its key, and the large row of a bag may consist of small objects.
+match(Object, Stored, #query{spec = Spec, compiled = Compiled, options = Options}) ->
+    IsSmall =
+        case byte_size(Stored) =< ?COPY_BYTES_MAX of
+            true -> tuple_size(Object) =/= 2 orelse ram_cost:is_small_key(element(1, Object));
+            false -> Options#options.bag =/= false andalso ram_cost:is_small(Object)
+        end,
+    case IsSmall of
         true -> ets:match_spec_run([Object], Compiled);
         false -> ram_ets_match:run(Object, Spec)
     end.

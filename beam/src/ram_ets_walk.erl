@@ -1,62 +1,53 @@
 %% @private
-%% @doc `first' and `next' of `ram_ets'. A `set' can only be scanned from a cursor, so the caller's
-%% process dictionary keeps the rest of the current chunk, until the walk reaches the end.
+%% @doc `first' and `next' of `ram_ets'. A key's place in a walk follows from the key alone, so a
+%% walk keeps no state, and can continue from a key that was deleted.
+%%
+%% Only a transaction remembers something: like its other traversals of a table that is not ordered,
+%% a walk skips the keys that the transaction has added since `first'.
 -module(ram_ets_walk).
 
--export([first/1, next/2, first_in/3]).
+-export([first/3, next/4]).
 
 -include("ram.hrl").
 
--define(POSITION(Table), {?MODULE, Table}).
+%% The key alone, or `{Key, Objects}'.
+-type form() :: key | with_objects.
 
-%% @doc For an `ordered_set'.
--spec first_in(ram_range:t() | done, pos_integer(), ram_options:t()) ->
-    ram:key() | '$end_of_table'.
-first_in(done, _, _) ->
+-spec first(ram_ets:table(), ram_range:direction(), form()) -> term().
+first(Table, Direction, Form) ->
+    Options = ram_ets_table:open(Table),
+    _ = skips_added(Options) andalso ram_transaction:begin_walk(Options#options.table),
+    first_in(all(Direction, Options), 1, Form, Options).
+
+-spec next(ram_ets:table(), ram:key(), ram_range:direction(), form()) -> term().
+next(Table, Key, Direction, Form) ->
+    Options = ram_ets_table:open(Table),
+    Rest = ram_range:beyond(ram_options:encode_key(Key, Options), all(Direction, Options)),
+    first_in(Rest, 1, Form, Options).
+
+all(Direction, #options{ordered = true}) -> ram_range:all(Direction);
+all(_, _) -> ram_range:hashed().
+
+skips_added(#options{ordered = Ordered}) ->
+    not Ordered andalso ram_transaction:is_running().
+
+added(#options{table = Name} = Options) ->
+    case skips_added(Options) of
+        true -> ram_transaction:added_before_walk(Name);
+        false -> all
+    end.
+
+%% Chunks grow while they are empty, as they are where a transaction has deleted the keys.
+first_in(done, _, _, _) ->
     '$end_of_table';
-first_in(Range, KeyPosition, Options) ->
-    case ram_data:range(Range, 1, Options) of
-        {[], Rest} ->
-            first_in(Rest, KeyPosition, Options);
-        {[{Encoded, Stored} | _], _} ->
-            ram_value:key_of_object(ram_key:decode(Encoded), KeyPosition, Stored)
+first_in(Range, Limit, Form, Options) ->
+    Chunk = ram_data:range(Range, Limit, added(Options), Options),
+    ok = ram_catalog:confirm(Options),
+    case {Chunk, Form} of
+        {{[], Rest}, _} ->
+            first_in(Rest, min(8 * Limit, ?CHUNK_ROWS_MAX), Form, Options);
+        {{[{Key, Row} | _], _}, key} ->
+            ram_ets_row:decode_key(Key, Row, Options);
+        {{[{Key, Row} | _], _}, with_objects} ->
+            {ram_ets_row:decode_key(Key, Row, Options), ram_ets_row:decode(Key, Row, Options)}
     end.
-
--spec first(ram_options:t()) -> ram:key() | '$end_of_table'.
-first(Options) ->
-    advance([], start, Options).
-
--spec next(binary(), ram_options:t()) -> ram:key() | '$end_of_table'.
-next(Key, #options{table = Table} = Options) ->
-    case get(?POSITION(Table)) of
-        {Key, Keys, Cursor} -> advance(Keys, Cursor, Options);
-        _ -> seek(Key, start, Options)
-    end.
-
-seek(Key, done, _) ->
-    ram_error:badarg("no such key", ram_key:decode(Key));
-seek(Key, Cursor, Options) ->
-    {Keys, Next} = scan(Cursor, Options),
-    case lists:dropwhile(fun(Each) -> Each =/= Key end, Keys) of
-        [_ | Rest] -> advance(Rest, Next, Options);
-        [] -> seek(Key, Next, Options)
-    end.
-
-advance([], done, #options{table = Table}) ->
-    erase(?POSITION(Table)),
-    '$end_of_table';
-advance([], Cursor, Options) ->
-    {Keys, Next} = scan(Cursor, Options),
-    advance(Keys, Next, Options);
-advance([Key | Rest], Cursor, #options{table = Table} = Options) ->
-    case ram_data:read(Key, Options) of
-        none ->
-            advance(Rest, Cursor, Options);
-        _ ->
-            put(?POSITION(Table), {Key, Rest, Cursor}),
-            ram_key:decode(Key)
-    end.
-
-scan(Cursor, Options) ->
-    {Rows, Next} = ram_data:scan(Cursor, Options),
-    {[Key || {Key, _} <- Rows], Next}.

@@ -3,6 +3,13 @@
 %%
 %% That caller holds a claim. On each node, the first of the other callers watches both the key and
 %% the claim, and the rest queue behind it. See also {@link ram_fill_mark}.
+%%
+%% A fill that raises leaves a *notice* of that for a few seconds. The callers that waited for it
+%% would probably end alike, so they do not wait again.
+%%
+%% A value that finds no room goes to the waiters' queues instead, as an offer of
+%% {@link ram_turns}. It carries a revision up to which no deletion had cancelled the fill. Only
+%% callers that began by that revision take it, so none misses a deletion that preceded its call.
 -module(ram_fill).
 
 -export([get_or_store/3]).
@@ -10,9 +17,14 @@
 -include("ram.hrl").
 
 -define(FILLS, <<"ram.fills">>).
+%% For another caller's fill, without the option `timeout'.
+-define(WAIT_MS, 60000).
+-define(NOTICE_TTL_MS, 5000).
 
 -record(fill, {
     keeper :: pid(),
+    %% Of its claim, its notice and its queues.
+    name :: binary(),
     %% The store's conditions. `cancelled': the key was deleted before the fill began.
     conditions :: [ram_nif:operation()] | cancelled
 }).
@@ -21,16 +33,21 @@
 get_or_store(Key, Fun, Given) ->
     Options = ram_options:parse(Given),
     ram_error:check_fun(Fun, 0),
-    case unless_unavailable(fun() -> find_or_claim(Key, Options) end, Given) of
+    Wait = case Given of #{timeout := _} -> Options#options.timeout; _ -> ?WAIT_MS end,
+    case unless_unavailable(fun() -> find_or_claim(Key, Wait, Options) end, Given) of
         {ok, Value} ->
             Value;
         unavailable ->
             compute(Fun, Given);
         in_transaction ->
             store(Key, compute(Fun, Given), [], Options);
-        #fill{keeper = Keeper, conditions = Conditions} ->
-            try
-                try_store(Key, compute(Fun, Given), Conditions, Options, Given)
+        #fill{keeper = Keeper} = Fill ->
+            try compute(Fun, Given) of
+                Value -> try_store(Key, Value, Fill, Options, Given)
+            catch
+                Class:Reason:Stack ->
+                    _ = unless_unavailable(fun() -> leave_notice(Fill, Options) end, Given),
+                    erlang:raise(Class, Reason, Stack)
             after
                 ram_claim:release(Keeper)
             end
@@ -53,47 +70,100 @@ is_unavailable({timeout, _}) -> true;
 is_unavailable(noproc) -> whereis(ram_sup) =/= undefined;
 is_unavailable(_) -> false.
 
-find_or_claim(Key, Options) ->
-    case ram_keys:fetch(Key, Options) of
+find_or_claim(Key, Wait, #options{reads = Mode} = Options) ->
+    IsOverdue = ram_cluster:is_overdue(),
+    case IsOverdue andalso Mode =:= lease orelse ram_keys:fetch(Key, Options) of
+        {ok, _} = Found ->
+            Found;
+        _ when IsOverdue ->
+            ram_node:no_cluster();
         error ->
             case ram_transaction:is_running() of
                 true -> in_transaction;
-                false -> claim(ram_catalog:locate(write, Key, Options))
-            end;
-        Found ->
-            Found
+                false -> claim(ram_catalog:locate(write, Key, Options), Wait)
+            end
     end.
 
-claim({Key, #options{table = Table, timeout = Timeout} = Options}) ->
+claim({Key, #options{table = Table} = Options}, Wait) ->
     Name = crypto:hash(sha256, [byte_size(Table), Table, Key]),
-    Deadline = ram_deadline:in(Timeout),
-    case ram_turns:with({?FILLS, Name}, Deadline, fun() -> await(Table, Key, Name, Deadline) end) of
+    Began = ram_node:fence(deadline()),
+    OldNotice = element(1, ram_node:read_now(?FILLS, notice(Name))),
+    Try = fun() ->
+        case {read(Table, Key), offered(Name, Began)} of
+            {none, none} -> try_claim(Name, ram_fill_mark:of_key(Table, Key), Began, OldNotice);
+            {none, Offered} -> {stored, Offered};
+            {Stored, _} -> {stored, Stored}
+        end
+    end,
+    Watched = [{Table, Key}, {?FILLS, ram_claim:key(Name)}],
+    Deadline = ram_deadline:in(Wait),
+    case ram_turns:with({?FILLS, Name}, Deadline, fun() -> await(Try, Watched, Deadline) end) of
         {ok, Keeper, _} ->
-            begin_fill(Key, Keeper, Options);
+            begin_fill(Key, #fill{keeper = Keeper, name = Name, conditions = []}, Options);
         {stored, Stored} ->
             {ok, ram_options:decode_value(Stored, Options)};
+        unavailable ->
+            unavailable;
         taken ->
             ram_error:raise({not_applied, conflict},
                             "another caller was computing the value until the timeout")
     end.
 
-await(Table, Key, Name, Deadline) ->
-    Try = fun() ->
-        case read(Table, Key) of
-            none -> ram_claim:acquire_for_fill(?FILLS, Name, ram_fill_mark:of_key(Table, Key));
-            Stored -> {stored, Stored}
-        end
-    end,
-    ram_watch:retry(Try, [{Table, Key}, {?FILLS, ram_claim:key(Name)}], none, Deadline).
+offered(Name, Began) ->
+    case ram_turns:offered({?FILLS, Name}) of
+        {Revision, Stored} when Began =< Revision -> Stored;
+        _ -> none
+    end.
+
+%% The claim's last holder may have made an offer just now. After a new notice, one caller gets the
+%% claim and may store. The others only compute.
+try_claim(Name, Mark, Began, OldNotice) ->
+    case ram_claim:acquire_for_fill(?FILLS, Name, Mark) of
+        {ok, Keeper, _} = Claimed ->
+            case offered(Name, Began) of
+                none -> Claimed;
+                Offered -> ram_claim:release(Keeper), {stored, Offered}
+            end;
+        taken ->
+            case read(?FILLS, notice(Name)) of
+                New when is_binary(New), New =/= OldNotice -> unavailable;
+                _ -> ok = ram_claim:report_waiting(?FILLS, Name), taken
+            end
+    end.
+
+%% No watch reports the loss of the quorum, but the next try does.
+await(Try, Watched, Deadline) ->
+    Result = ram_watch:retry(Try, Watched, none, min(Deadline, deadline())),
+    case Result =:= taken andalso not ram_deadline:passed(Deadline) of
+        true -> await(Try, Watched, Deadline);
+        false -> Result
+    end.
+
+notice(Name) ->
+    <<"notice ", Name/binary>>.
+
+%% Notices that nobody waits for must not take the room that is kept for other data.
+leave_notice(#fill{keeper = Keeper, name = Name}, Options) ->
+    Put = {put, ?FILLS, notice(Name), crypto:strong_rand_bytes(8), ?NOTICE_TTL_MS},
+    (ram_claim:waiting_nodes(Keeper) =/= [] orelse ram_fill_room:has_room(Options)) andalso
+        ram_node:commit([Put], deadline()).
+
+%% This node's first waiter may not have reported yet.
+offer(Key, Value, #fill{keeper = Keeper, name = Name, conditions = Conditions}, Options) ->
+    Revision = ram_node:fence(deadline()),
+    Stored = ram_options:encode_value(Key, Value, none, ram_catalog:describe(read, Options)),
+    ram_node:still_hold(Conditions, deadline()) andalso
+        ram_turns:offer(lists:usort([node() | ram_claim:waiting_nodes(Keeper)]), {?FILLS, Name},
+                        {Revision, Stored}).
 
 %% The claim's last holder may have finished since the key was read.
-begin_fill(Key, Keeper, #options{table = Table} = Options) ->
+begin_fill(Key, #fill{keeper = Keeper} = Fill, #options{table = Table} = Options) ->
     {Marks, Mark} = ram_fill_mark:of_key(Table, Key),
     try {read(Table, Key), ram_node:read_for_update(Marks, Mark, deadline())} of
         {none, {none, _}} ->
-            #fill{keeper = Keeper, conditions = cancelled};
+            Fill#fill{conditions = cancelled};
         {none, {_, Conditions}} ->
-            #fill{keeper = Keeper, conditions = Conditions};
+            Fill#fill{conditions = Conditions};
         {Stored, _} ->
             ram_claim:release(Keeper),
             {ok, ram_options:decode_value(Stored, Options)}
@@ -111,21 +181,39 @@ compute(Fun, Given) ->
                        #{table => ram_telemetry:table(Given)}),
     Value.
 
-try_store(_, Value, cancelled, _, _) ->
+try_store(_, Value, #fill{conditions = cancelled}, _, _) ->
     Value;
-try_store(Key, Value, Conditions, Options, Given) ->
-    case unless_unavailable(fun() -> {ok, store(Key, Value, Conditions, Options)} end, Given) of
+try_store(Key, Value, #fill{conditions = Conditions} = Fill, Options, Given) ->
+    Store = fun() ->
+        try
+            {ok, store(Key, Value, Conditions, Options)}
+        catch
+            error:{not_applied, Why} = Reason when Why =:= out_of_memory; Why =:= overloaded ->
+                ram_telemetry:report(get_or_store, Given, Reason),
+                case ram_keys:fetch(Key, patient(Options)) of
+                    error -> offer(Key, Value, Fill, patient(Options));
+                    Newer -> Newer
+                end
+        end
+    end,
+    case unless_unavailable(Store, Given) of
         {ok, Stored} -> Stored;
-        unavailable -> Value
+        _ -> Value
     end.
 
 %% A value that was written in the meantime may be newer, so it stays.
 store(Key, Value, Conditions, Options) ->
-    Patient = Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS},
-    case ram_keys:put_new(Key, Value, Conditions, Patient) orelse ram_keys:fetch(Key, Patient) of
+    Patient = patient(Options),
+    Admit = fun(Bytes, Commit) ->
+        ram_fill_room:with(Bytes, fun() -> Commit(Conditions) end, Options)
+    end,
+    case ram_keys:put_new(Key, Value, Admit, Patient) orelse ram_keys:fetch(Key, Patient) of
         {ok, Newer} -> Newer;
         _ -> Value
     end.
+
+patient(Options) ->
+    Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS}.
 
 read(Table, Key) ->
     element(1, ram_node:read(Table, Key, deadline())).

@@ -3,18 +3,21 @@
 -module(ram_keys).
 
 -export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
--export([get_and_update/4, expire/3, ttl/2, scan/2, clear/1, watch/2]).
+-export([get_and_update/4, expire/3, ttl/2, scan/2, size/1, clear/1, watch/2, watch_table/1]).
+
+-compile({no_auto_import, [size/1]}).
 
 -include("ram.hrl").
 
-%% Only a miss needs the catalog.
+%% Only a miss needs the catalog, or what looks like the row of a bag.
 -spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 fetch(Key, #options{ordered = Ordered} = Options) ->
     case ram_data:fetch(Key, Options) of
         {stored, Bytes} ->
+            _ = ram_value:is_bag(Bytes) andalso describe(read, Options),
             {ok, ram_options:decode_value(Bytes, Options)};
         error when not Ordered ->
-            case ram_catalog:describe(read, Options) of
+            case describe(read, Options) of
                 #options{ordered = true} = Described -> fetch(Key, Described);
                 _ -> error
             end;
@@ -22,55 +25,72 @@ fetch(Key, #options{ordered = Ordered} = Options) ->
             Found
     end.
 
+describe(Kind, Options) ->
+    ram_catalog:refuse_bag(ram_catalog:describe(Kind, Options)).
+
+%% Calls `Write' with the key's bytes and the described options, until its commit finds the table
+%% as described.
+write(Kind, Key, Options, Write) ->
+    ram_catalog:retry(fun() ->
+        {Bytes, Described} = ram_catalog:locate(Kind, Key, Options),
+        Write(Bytes, ram_catalog:refuse_bag(Described))
+    end).
+
 -spec put(ram:key(), ram:value(), ram_options:t()) -> ok.
 put(Key, Value, Options) ->
-    {Put, Described} = put_operation(Key, Value, Options),
-    {ok, _, _} = ram_data:commit([Put], Described),
-    ok.
+    write(write, Key, Options, fun(Bytes, Described) ->
+        {ok, _, _} = ram_data:commit([put_operation(Key, Bytes, Value, Described)], Described),
+        ok
+    end).
 
 -spec put_new(ram:key(), ram:value(), ram_options:t()) -> boolean().
 put_new(Key, Value, Options) ->
-    put_new(Key, Value, [], Options).
+    put_new(Key, Value, fun(_, Commit) -> Commit([]) end, Options).
 
-%% @doc Writes only if `Conditions' hold too.
--spec put_new(ram:key(), ram:value(), [ram_nif:operation()], ram_options:t()) -> boolean().
-put_new(Key, Value, Conditions, #options{table = Table} = Options) ->
-    {Put, Described} = put_operation(Key, Value, Options),
-    Operations = Conditions ++ [{if_absent, Table, element(3, Put)}, Put],
-    ram_data:commit(Operations, Described) =/= conflict.
+%% @doc `Admit' gets the size of the key and the value. It returns `false', or the result of its
+%% second argument, which commits with further conditions.
+-spec put_new(ram:key(), ram:value(), Admit, ram_options:t()) -> boolean()
+    when Admit :: fun((non_neg_integer(), fun(([ram_nif:operation()]) -> boolean())) -> boolean()).
+put_new(Key, Value, Admit, #options{table = Table} = Options) ->
+    write(write, Key, Options, fun(Bytes, Described) ->
+        Put = put_operation(Key, Bytes, Value, Described),
+        Admit(byte_size(Bytes) + byte_size(element(4, Put)), fun(Conditions) ->
+            ram_data:commit(Conditions ++ [{if_absent, Table, Bytes}, Put], Described) =/= conflict
+        end)
+    end).
 
-put_operation(Key, Value, #options{table = Table, ttl = Ttl} = Options) ->
-    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+put_operation(Key, Bytes, Value, #options{table = Table, ttl = Ttl} = Described) ->
     Encoded = ram_options:encode_value(Key, Value, none, Described),
     case is_integer(Ttl) of
-        true -> {{put, Table, Bytes, Encoded, Ttl}, Described};
-        false -> {{put, Table, Bytes, Encoded}, Described}
+        true -> {put, Table, Bytes, Encoded, Ttl};
+        false -> {put, Table, Bytes, Encoded}
     end.
 
 -spec delete(ram:key(), ram_options:t()) -> ok.
 delete(Key, #options{table = Table} = Options) ->
-    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Described),
-    ok.
+    write(write, Key, Options, fun(Bytes, Described) ->
+        {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Described),
+        ok
+    end).
 
 -spec take(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 take(Key, #options{table = Table} = Options) ->
-    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-    case ram_data:commit([{take, Table, Bytes}], Described) of
-        {ok, Value, _} when is_binary(Value) -> {ok, ram_options:decode_value(Value, Described)};
-        {ok, _, _} -> error
-    end.
+    write(write, Key, Options, fun(Bytes, Described) ->
+        {ok, Taken, _} = ram_data:commit([{take, Table, Bytes}], Described),
+        decode(case is_binary(Taken) of true -> Taken; false -> none end, Described)
+    end).
 
 -spec incr(ram:key(), integer(), ram_options:t()) -> integer().
 incr(Key, By, #options{table = Table, ttl = Ttl} = Options) when ?IS_INT64(By) ->
-    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-    Described#options.keypos =:= 1 orelse
-        ram_error:badarg("the table's keypos is not 1; use ram_ets:update_counter/3"),
-    Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || is_integer(Ttl)],
-    case ram_data:commit([{add, Table, Bytes, By} | Expire], Described) of
-        {ok, Sum, _} when is_integer(Sum) -> Sum;
-        bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
-    end;
+    write(write, Key, Options, fun(Bytes, Described) ->
+        Described#options.keypos =:= 1 orelse
+            ram_error:badarg("the table's keypos is not 1; use ram_ets:update_counter/3"),
+        Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || is_integer(Ttl)],
+        case ram_data:commit([{add, Table, Bytes, By} | Expire], Described) of
+            {ok, Sum, _} when is_integer(Sum) -> Sum;
+            bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
+        end
+    end);
 incr(_, By, _) ->
     ram_error:badarg("the increment is no 64-bit integer", By).
 
@@ -86,27 +106,30 @@ get_and_update(Key, Default, Fun, Options) ->
     modify(Key, fun({ok, Old}) -> Fun(Old); (error) -> Fun(Default) end, Options).
 
 modify(Key, Change, Options) ->
-    {Bytes, Described} = ram_catalog:locate(read, Key, Options#options{reads = lease}),
-    Step = fun(Old) ->
-        case Change(decode(Old, Described)) of
-            {Reply, New} -> {Reply, ram_options:encode_value(Key, New, Old, Described)};
-            Other -> ram_error:badarg("the fun must return {Reply, NewValue}", Other)
-        end
-    end,
-    ram_data:modify(Bytes, Step, Described).
+    write(update, Key, Options#options{reads = lease}, fun(Bytes, Described) ->
+        Step = fun(Old) ->
+            case Change(decode(Old, Described)) of
+                {Reply, New} -> {Reply, ram_options:encode_value(Key, New, Old, Described)};
+                Other -> ram_error:badarg("the fun must return {Reply, NewValue}", Other)
+            end
+        end,
+        ram_data:modify(Bytes, Step, Described)
+    end).
 
 decode(none, _) -> error;
 decode(Bytes, Options) -> {ok, ram_options:decode_value(Bytes, Options)}.
 
 -spec expire(ram:key(), ram:ttl(), ram_options:t()) -> boolean().
 expire(Key, Ttl, #options{table = Table} = Options) ->
-    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-    Edit =
-        case ram_options:ttl(Ttl) of
-            infinity -> {remove_ttl, Table, Bytes};
-            _ -> {set_ttl, Table, Bytes, Ttl}
-        end,
-    ram_data:commit([{if_present, Table, Bytes}, Edit], Described) =/= conflict.
+    ram_catalog:retry(fun() ->
+        {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+        Edit =
+            case ram_options:ttl(Ttl) of
+                infinity -> {remove_ttl, Table, Bytes};
+                _ -> {set_ttl, Table, Bytes, Ttl}
+            end,
+        ram_data:commit([{if_present, Table, Bytes}, Edit], Described) =/= conflict
+    end).
 
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
@@ -119,7 +142,7 @@ ttl(Key, Options) ->
 -spec scan(ram_data:cursor(), ram_options:t()) ->
     {[{ram:key(), ram:value()}], ram_data:cursor() | done}.
 scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(element(2, Cursor)) ->
-    Described = ram_catalog:describe(read, Options),
+    Described = describe(read, Options),
     {Rows, Next} = ram_data:scan(Cursor, Options),
     {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
       || {Key, Value} <- Rows],
@@ -127,12 +150,23 @@ scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(el
 scan(Other, _) ->
     ram_error:badarg("not a cursor", Other).
 
+-spec size(ram_options:t()) -> non_neg_integer().
+size(Options) ->
+    ram_data:size(describe(read, Options#options{reads = lease})).
+
 -spec clear(ram_options:t()) -> ok.
 clear(#options{table = Table} = Options) ->
-    {ok, _, _} = ram_data:commit([{clear, Table}], Options),
-    ok.
+    ram_catalog:retry(fun() ->
+        {ok, _, _} = ram_data:commit([{clear, Table}], describe(write, Options)),
+        ok
+    end).
 
 -spec watch(ram:key(), ram_options:t()) -> {ok, reference()}.
 watch(Key, Options) ->
-    Described = ram_catalog:describe(read, Options#options{reads = lease}),
+    Described = describe(read, Options#options{reads = lease}),
     ram_watch:start(ram_options:encode_key(Key, Described), Described).
+
+-spec watch_table(ram_options:t()) -> {ok, reference()}.
+watch_table(Options) ->
+    #options{timeout = Left} = describe(read, Options#options{reads = lease}),
+    ram_watch:start(all, Options#options{timeout = Left}).

@@ -3,7 +3,7 @@
 -module(ram_log).
 -behaviour(gen_server).
 
--export([start_link/0, log/2, warn_once/1]).
+-export([start_link/0, log/2, warn_once/1, warn_once/2]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 %% The last text of `warn_once/1'.
@@ -23,6 +23,11 @@ log(Level, Text) ->
 warn_once(Text) ->
     gen_server:cast(?MODULE, {warn, Text}).
 
+%% @doc Logs a warning, unless this VM has logged one on that topic.
+-spec warn_once(Topic :: term(), unicode:chardata()) -> ok.
+warn_once(Topic, Text) ->
+    gen_server:cast(?MODULE, {warn, Topic, Text}).
+
 %% It traps exits so that it logs the node's last lines before it stops.
 -spec init([]) -> {ok, state()}.
 init([]) ->
@@ -33,7 +38,12 @@ init([]) ->
 handle_call(_, _From, Last) ->
     {reply, ignored, Last}.
 
--spec handle_cast({warn, unicode:chardata()}, state()) -> {noreply, state()}.
+-spec handle_cast({warn, unicode:chardata()} | {warn, term(), unicode:chardata()}, state()) ->
+    {noreply, state()}.
+handle_cast({warn, Topic, Text}, Last) ->
+    _ = persistent_term:get({?MODULE, Topic}, false) orelse log(warning, Text),
+    persistent_term:put({?MODULE, Topic}, true),
+    {noreply, Last};
 handle_cast({warn, Text}, Last) ->
     _ = Text =:= Last orelse log(warning, Text),
     {noreply, Text}.

@@ -10,10 +10,11 @@
 
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
 -export([encode_term_dirty/1, decode_term/1, decode_terms/3, decode_pairs/2, send_dirty/2]).
--export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, await_key/4, fence/2, table_size/3]).
+-export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, walk/4, position/1]).
+-export([await_key/4, fence/2, table_size/3]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
--export([set_join/1, status/1, members/1, evict/3, recover/2]).
+-export([set_join/1, status/1, members/1, evict/3, may_leave/1, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
 
 -on_load(load/0).
@@ -25,7 +26,7 @@
 
 %% The conditions and edits of ram::Batch. The second element is the table, the third the key.
 -type operation() ::
-    {put | put_keeping_ttl, binary(), binary(), Value :: binary()}
+    {put | put_keeping_ttl | append, binary(), binary(), Value :: binary()}
     | {put, binary(), binary(), Value :: binary(), Ttl :: milliseconds()}
     | {set_ttl | set_ttl_if_none, binary(), binary(), Ttl :: milliseconds()}
     | {erase | take | remove_ttl | if_absent | if_present, binary(), binary()}
@@ -37,8 +38,10 @@
     | {in_reservation, reference()}
     | {own, binary(), binary(), Owner :: pos_integer()}.
 
-%% The answer is that of the first edit: a value, or else a number.
--type outcome() :: {ok, Answer :: binary() | integer(), revision()} | conflict | bad_number.
+%% The answer is that of the first edit: a value, or else a number. Appends get the new length of
+%% each value. `bad_number' is also for a value that would grow too long.
+-type outcome() ::
+    {ok, Answer :: binary() | integer() | [integer()], revision()} | conflict | bad_number.
 
 -type failure() ::
     {error, invalid | unavailable | joining | overloaded | out_of_memory | unknown_outcome,
@@ -126,6 +129,15 @@ scan(_Table, _Cursor) -> ?NIF.
     {[{binary(), binary()}], binary() | none, revision()} | wait | stopped | failure().
 range(_Table, _Range, _Limit, _Mode) -> ?NIF.
 
+%% @doc As {@link range/4}, for the rows of any table that follow a key, which need not exist. Their
+%% order is that of `{position(Key), Key}'.
+-spec walk(binary(), binary() | none, pos_integer(), read_mode()) ->
+    {[{binary(), binary()}], binary() | none, revision()} | wait | stopped.
+walk(_Table, _After, _Limit, _Mode) -> ?NIF.
+
+-spec position(binary()) -> non_neg_integer() | stopped.
+position(_Key) -> ?NIF.
+
 %% @doc Answers `ok' when this node has every acknowledged write of the key.
 -spec await_key(reference(), milliseconds(), binary(), binary()) -> ok.
 await_key(_Ref, _Timeout, _Table, _Key) -> ?NIF.
@@ -188,6 +200,9 @@ members(_Ref) -> ?NIF.
 
 -spec evict(reference(), milliseconds(), binary()) -> ok.
 evict(_Ref, _Timeout, _Name) -> ?NIF.
+
+-spec may_leave(reference()) -> ok.
+may_leave(_Ref) -> ?NIF.
 
 -spec recover(reference(), boolean()) -> ok.
 recover(_Ref, _OthersAreDead) -> ?NIF.

@@ -3,9 +3,10 @@
 %% still joining, and raise its failures as errors. They know nothing of transactions.
 -module(ram_node).
 
--export([read/3, read/4, read_for_update/3, read_now/2, scan/2, range/4, range_now/3, fence/1]).
--export([ttl_now/2, table_size/2, commit/2, watch/3]).
--export([status/0, members/0, ask/1, no_cluster/0]).
+-export([read/3, read/4, read_for_update/3, read_for_update/4, still_hold/2, condition/4]).
+-export([read_now/2, scan/2, range/4, range_now/3, position/1, fence/1]).
+-export([ttl_now/2, version_now/2, table_size/2, commit/2, watch/3]).
+-export([status/0, figures/0, members/0, ask/1, no_cluster/0]).
 -export_type([stored/0]).
 
 -type stored() :: binary() | none.
@@ -31,15 +32,29 @@ read(Kind, Table, Key, Deadline) ->
 %% @doc A linearizable read. Also returns the conditions for a commit that depends on it.
 -spec read_for_update(binary(), binary(), ram_deadline:t()) -> {stored(), [ram_nif:operation()]}.
 read_for_update(Table, Key, Deadline) ->
+    read_for_update(read, Table, Key, Deadline).
+
+-spec read_for_update(read | write, binary(), binary(), ram_deadline:t()) ->
+    {stored(), [ram_nif:operation()]}.
+read_for_update(Kind, Table, Key, Deadline) ->
     Epoch = ram_nif:epoch(),
-    {Stored, Change} = read(Table, Key, Deadline),
+    {Stored, Change} = read(Kind, Table, Key, Deadline),
     case ram_nif:epoch() of
         Epoch -> {Stored, [{if_epoch, Epoch}, condition(Table, Key, Stored, Change)]};
-        _ -> read_for_update(Table, Key, Deadline)
+        _ -> read_for_update(Kind, Table, Key, Deadline)
     end.
 
-%% An absent key shares its last change with other keys and whole tables, by a hash. If one of
+%% @doc For no conditions, or those of one {@link read_for_update/3}.
+-spec still_hold([ram_nif:operation()], ram_deadline:t()) -> boolean().
+still_hold([], _) ->
+    true;
+still_hold([_, Condition] = Conditions, Deadline) ->
+    {_, Now} = read_for_update(write, element(2, Condition), element(3, Condition), Deadline),
+    Now =:= Conditions.
+
+%% @doc An absent key shares its last change with other keys and whole tables, by a hash. If one of
 %% those is busy, `if_unchanged' never holds.
+-spec condition(binary(), binary(), stored(), ram_nif:revision()) -> ram_nif:operation().
 condition(Table, Key, none, _) -> {if_absent, Table, Key};
 condition(Table, Key, _, Change) -> {if_unchanged, Table, Key, Change}.
 
@@ -55,6 +70,14 @@ read_now(Table, Key) ->
 ttl_now(Table, Key) ->
     running(ram_nif:ttl(Table, Key)).
 
+-spec version_now(binary(), binary()) -> {ram_data:version(), ram_nif:revision()}.
+version_now(Table, Key) ->
+    Epoch = ram_nif:epoch(),
+    case ttl_now(Table, Key) of
+        {none, Change} -> {absent, Change};
+        {_, Change} -> {{Epoch, Change}, Change}
+    end.
+
 -spec scan(binary(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
 scan(Table, Cursor) ->
@@ -63,7 +86,7 @@ scan(Table, Cursor) ->
 %% @doc A linearizable read of the start of a range. See {@link ram_nif:range/4}.
 -spec range(binary(), ram_range:t(), pos_integer(), ram_deadline:t()) -> rows().
 range(Table, Range, Limit, Deadline) ->
-    case ram_nif:range(Table, Range, Limit, lease) of
+    case read_range(Table, Range, Limit, lease) of
         {Rows, _, _} = Found when is_list(Rows) ->
             Found;
         _ ->
@@ -73,10 +96,17 @@ range(Table, Range, Limit, Deadline) ->
 
 -spec range_now(binary(), ram_range:t(), pos_integer()) -> rows().
 range_now(Table, Range, Limit) ->
-    case running(ram_nif:range(Table, Range, Limit, now)) of
+    case running(read_range(Table, Range, Limit, now)) of
         {error, Code, Text} -> fail(read, Code, Text);
         Found -> Found
     end.
+
+read_range(Table, {hashed, After, _}, Limit, Mode) -> ram_nif:walk(Table, After, Limit, Mode);
+read_range(Table, Range, Limit, Mode) -> ram_nif:range(Table, Range, Limit, Mode).
+
+-spec position(binary()) -> non_neg_integer().
+position(Key) ->
+    running(ram_nif:position(Key)).
 
 %% @doc Waits until this node has every acknowledged write, and returns its revision.
 -spec fence(ram_deadline:t()) -> ram_nif:revision().
@@ -109,6 +139,14 @@ watch(Table, Key, Deadline) ->
 -spec status() -> #{atom() => term()} | stopped | ram_nif:failure().
 status() ->
     ask(fun ram_nif:status/1).
+
+%% @doc As {@link status/0}, but fails as a write does.
+-spec figures() -> #{atom() => term()}.
+figures() ->
+    case running(status()) of
+        {error, Code, Text} -> fail(write, Code, Text);
+        Status -> Status
+    end.
 
 -spec members() ->
     [#{name := binary(), address := binary(), voter := boolean()}] | stopped | ram_nif:failure().

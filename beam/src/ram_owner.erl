@@ -68,7 +68,8 @@ handle_info(_, Owner) ->
 terminate(_Reason, Owner) ->
     tell_holders(Owner).
 
-%% The keepers of ram_claim monitor the owner, and exit when they have told their holder.
+%% The keepers of ram_claim monitor the owner, and exit when they have told their holder. Then the
+%% node's owner ends here, because a node that stops with one warns of that loss.
 tell_holders(none) ->
     ok;
 tell_holders({_, Pid}) ->
@@ -76,7 +77,7 @@ tell_holders({_, Pid}) ->
     Pid ! owner_lost,
     Deadline = ram_deadline:in(?TELL_TIMEOUT_MS),
     _ = [await_exit(Keeper, Deadline) || Keeper <- Keepers, is_pid(Keeper)],
-    ok.
+    ram_nif:drop_owner().
 
 await_exit(Pid, Deadline) ->
     Monitor = monitor(process, Pid),

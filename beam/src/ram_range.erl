@@ -1,13 +1,16 @@
 %% @private
-%% @doc Ranges of the encoded keys of an `ordered_set': docs/formats/beam-key.md.
+%% @doc Ranges of encoded keys (docs/formats/beam-key.md). Those of an `ordered_set' are in byte
+%% order, and those of any other table in the order of {@link ram_nif:walk/4}.
 -module(ram_range).
 
--export([all/1, beyond/2, of_patterns/2, up_to/2, merge/3]).
+-export([all/1, hashed/0, beyond/2, of_patterns/2, up_to/2, merge/3]).
 -export_type([t/0, direction/0]).
 
 -type direction() :: forward | backward.
-%% The keys with `Lower =< Key < Upper', and the order in which they are read.
--type t() :: {range, direction(), Lower :: binary(), Upper :: binary()}.
+%% The keys with `Lower =< Key < Upper', and the order in which they are read; or those that follow
+%% `After', up to and including `Last'.
+-type t() :: {range, direction(), Lower :: binary(), Upper :: binary()}
+           | {hashed, After :: binary() | none, Last :: binary() | none}.
 -type row() :: {binary(), binary()}.
 
 %% @doc Leaves out the keys that other clients have written in another encoding.
@@ -15,13 +18,20 @@
 all(Direction) ->
     of_patterns(['_'], Direction).
 
+%% @doc All keys of a table that is not ordered.
+-spec hashed() -> t().
+hashed() ->
+    {hashed, none, none}.
+
 %% @doc The part of the range that is read after `Key'.
 -spec beyond(binary(), t()) -> t().
+beyond(Key, {hashed, _, Last}) -> {hashed, Key, Last};
 beyond(Key, {range, forward, _, Upper}) -> {range, forward, <<Key/binary, 0>>, Upper};
 beyond(Key, {range, backward, Lower, _}) -> {range, backward, Lower, Key}.
 
 %% @doc The rest: the part up to and including `Key'.
 -spec up_to(binary(), t()) -> t().
+up_to(Key, {hashed, After, _}) -> {hashed, After, Key};
 up_to(Key, {range, forward, Lower, _}) -> {range, forward, Lower, <<Key/binary, 0>>};
 up_to(Key, {range, backward, _, Upper}) -> {range, backward, Key, Upper}.
 
@@ -41,6 +51,17 @@ successor(Prefix) ->
 
 %% @doc Applies a transaction's writes to the stored rows of a range, and keeps their order.
 -spec merge([row()], #{binary() => ram_node:stored()}, t()) -> [row()].
+merge(Rows, Written, _) when map_size(Written) =:= 0 ->
+    Rows;
+merge(Rows, Written, {hashed, After, Last}) ->
+    Place = fun(none) -> none; (Key) -> {ram_node:position(Key), Key} end,
+    {From, To} = {Place(After), Place(Last)},
+    Kept = [Row || {Key, _} = Row <- Rows, not is_map_key(Key, Written)],
+    Placed = [{Place(Key), Row} || {Key, Value} = Row <- Kept ++ maps:to_list(Written),
+                                   Value =/= none],
+    [Row || {_, Row} <- lists:sort([Each || {At, _} = Each <- Placed,
+                                            From =:= none orelse At > From,
+                                            To =:= none orelse At =< To])];
 merge(Rows, Written, {range, Direction, Lower, Upper}) ->
     Add = fun(Key, Value, In) when Value =/= none, Key >= Lower, Key < Upper -> [{Key, Value} | In];
              (_, _, In) -> In

@@ -35,8 +35,8 @@ isolate() ->
                        #options{} = Found <- [ram_catalog:find(Name)]],
     Sandbox = <<?PREFIX, (binary:encode_hex(crypto:strong_rand_bytes(6)))/binary, ".">>,
     true = ets:insert(?TABLE, [{self(), Sandbox}, {{Sandbox, test}, self()}]),
-    _ = [ram_data:commit(ram_catalog:define(table(Name), Ordered, KeyPosition), #options{})
-         || #options{table = Name, ordered = Ordered, keypos = KeyPosition} <- Shared],
+    _ = [ram_data:commit(ram_catalog:define(Options#options{table = table(Name)}), #options{})
+         || #options{table = Name} = Options <- Shared],
     Sandbox.
 
 %% @doc Puts a local process into the caller's sandbox. Raises `badarg' if it is in another.
@@ -62,7 +62,7 @@ clear(Sandbox) ->
     true = ets:match_delete(?TABLE, {'_', Sandbox}),
     _ = [ram_data:commit(ram_catalog:undefine(Options), Options)
          || [Table] <- ets:match(?TABLE, {{Sandbox, '$1'}}),
-            Options <- [ram_catalog:describe(write, #options{table = Table})]],
+            Options <- [ram_catalog:describe(read, #options{table = Table})]],
     true = ets:match_delete(?TABLE, {{Sandbox, '_'}}),
     ok.
 

@@ -7,19 +7,28 @@
 %% a few conflicts it runs in a reservation.
 -module(ram_transaction).
 
--export([run/2, is_running/0, read/2, peek/2, ttl/2, scan/2, range/3, own_writes/1, write/1]).
+-export([run/2, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
+-export([version/2, own_writes/1, begin_walk/1, added_before_walk/1, write/1]).
+-export_type([added/0]).
 
 -include("ram.hrl").
+
+%% Of the keys that a transaction has added to a table: all, or those of an earlier `own_writes/1'.
+-type added() :: all | #{binary() => ram_node:stored()}.
 
 -record(run, {
     epoch :: ram_nif:epoch(),
     revision :: ram_nif:revision(),
     %% The last change of each key and each whole table that was read.
     guards = #{} :: #{{binary(), binary()} | binary() => ram_nif:revision()},
+    %% Further conditions of the commit, which end no run early.
+    relied_on = #{} :: #{{binary(), binary()} => ram_nif:operation()},
     %% Newest first.
     edits = [] :: [ram_nif:operation()],
     %% What the edits make of each table: whether it was cleared, and the keys written since.
     written = #{} :: #{binary() => {Cleared :: boolean(), #{binary() => ram_node:stored()}}},
+    %% The keys that were written to each table when its latest walk began.
+    walks = #{} :: #{binary() => added()},
     %% Set with the throw that ends a run, because the fun may catch that.
     outdated = false :: boolean()
 }).
@@ -36,12 +45,13 @@ run(Fun, Deadline) ->
     end.
 
 %% An exception undoes the writes of the inner fun. Its reads still count.
-nested(Fun, #run{edits = Edits, written = Written}) ->
+nested(Fun, #run{edits = Edits, written = Written, walks = Walks}) ->
     try
         Fun()
     catch
         Class:Reason:Stack ->
-            put(?TRANSACTION, (get(?TRANSACTION))#run{edits = Edits, written = Written}),
+            Run = get(?TRANSACTION),
+            put(?TRANSACTION, Run#run{edits = Edits, written = Written, walks = Walks}),
             erlang:raise(Class, Reason, Stack)
     end.
 
@@ -85,13 +95,13 @@ finish({raised, Class, Reason, Stack}, _, _, _) ->
     erlang:raise(Class, Reason, Stack);
 finish({returned, Result}, #run{edits = []}, _, _) ->
     {done, Result};
-finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits}, Reservation,
+finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits} = Run, Reservation,
        Deadline) ->
     ram_deadline:passed(Deadline) andalso
         ram_error:raise({not_applied, unavailable}, "the transaction ran past its timeout"),
     Add = fun(Read, Change, Operations) -> [condition(Read, Change) | Operations] end,
     Writes = ram_fill_mark:cancel_fills(lists:reverse(Edits)),
-    Commit = [{if_epoch, Epoch} | maps:fold(Add, Writes, Guards)],
+    Commit = [{if_epoch, Epoch} | maps:values(Run#run.relied_on)] ++ maps:fold(Add, Writes, Guards),
     case ram_reservation:commit(Reservation, Commit, Deadline) of
         {ok, _, _} -> {done, Result};
         conflict -> {conflict, finished}
@@ -111,6 +121,21 @@ read(Table, Key) ->
 peek(Table, Key) ->
     read(Table, Key, fun(_, _) -> ok end).
 
+%% @doc A read on which only the commit depends. Unlike {@link read/2} of an absent key, it causes
+%% no conflict with the writes of other keys.
+-spec rely_on(binary(), binary()) -> ram_node:stored().
+rely_on(Table, Key) ->
+    case written(Table) of
+        {false, Keys} when not is_map_key(Key, Keys) ->
+            {Stored, Change} = ram_node:read_now(Table, Key),
+            First = #{{Table, Key} => ram_node:condition(Table, Key, Stored, Change)},
+            #run{relied_on = Earlier} = Run = get(?TRANSACTION),
+            put(?TRANSACTION, Run#run{relied_on = maps:merge(First, Earlier)}),
+            Stored;
+        _ ->
+            peek(Table, Key)
+    end.
+
 read(Table, Key, Guard) ->
     case written(Table) of
         {_, #{Key := Stored}} ->
@@ -121,6 +146,17 @@ read(Table, Key, Guard) ->
             {Stored, Change} = ram_node:read_now(Table, Key),
             Guard({Table, Key}, Change),
             Stored
+    end.
+
+-spec version(binary(), binary()) -> ram_data:version().
+version(Table, Key) ->
+    case written(Table) of
+        {false, Keys} when not is_map_key(Key, Keys) ->
+            {Version, Change} = ram_node:version_now(Table, Key),
+            guard({Table, Key}, Change),
+            Version;
+        _ ->
+            {written, peek(Table, Key)}
     end.
 
 %% @doc Requires that the key exists. A TTL that this transaction has set starts at its commit.
@@ -160,17 +196,25 @@ scan(Table, Cursor) ->
     end.
 
 %% @doc As {@link ram_node:range_now/3}, with this transaction's writes, which may add rows.
--spec range(binary(), ram_range:t(), pos_integer()) -> {[{binary(), binary()}], binary() | none}.
-range(Table, Range, Limit) ->
+-spec range(binary(), ram_range:t(), pos_integer(), added()) ->
+    {[{binary(), binary()}], binary() | none}.
+range(Table, Range, Limit, Added) ->
     case written(Table) of
         {true, Keys} ->
-            {ram_range:merge([], Keys, Range), none};
+            {ram_range:merge([], visible(Keys, [], Added), Range), none};
         {false, Keys} ->
             {Rows, Last, Change} = stored_range(Table, Range, Limit),
             guard(Table, Change),
             Read = case Last of none -> Range; _ -> ram_range:up_to(Last, Range) end,
-            {ram_range:merge(Rows, Keys, Read), Last}
+            {ram_range:merge(Rows, visible(Keys, Rows, Added), Read), Last}
     end.
+
+%% The writes to the stored rows, and to the keys of `Added'. One that it has deleted stays hidden.
+visible(Written, _, all) ->
+    Written;
+visible(Written, Rows, Added) ->
+    Keys = maps:keys(Added) ++ [Key || {Key, _} <- Rows],
+    maps:merge(maps:with(Keys, Written), maps:filter(fun(_, Value) -> Value =:= none end, Added)).
 
 %% If the table was dropped since the run began, the run starts again.
 stored_range(Table, Range, Limit) ->
@@ -185,6 +229,17 @@ stored_range(Table, Range, Limit) ->
 -spec own_writes(binary()) -> #{binary() => ram_node:stored()}.
 own_writes(Table) ->
     element(2, written(Table)).
+
+-spec begin_walk(binary()) -> ok.
+begin_walk(Table) ->
+    #run{walks = Walks} = Run = get(?TRANSACTION),
+    put(?TRANSACTION, Run#run{walks = Walks#{Table => own_writes(Table)}}),
+    ok.
+
+%% @doc `all' if no walk of the table has begun in this transaction.
+-spec added_before_walk(binary()) -> added().
+added_before_walk(Table) ->
+    maps:get(Table, (get(?TRANSACTION))#run.walks, all).
 
 guard(Read, Change) ->
     #run{guards = Guards, revision = Revision} = Run = get(?TRANSACTION),
@@ -231,6 +286,13 @@ write([{add, Table, Key, Delta} | Rest]) ->
         _ ->
             bad_number
     end;
+write([{append, _, _, _} | _] = Appends) ->
+    Lengths = [case read(Table, Key) of none -> 0; Old -> byte_size(Old) end + byte_size(Suffix)
+               || {append, Table, Key, Suffix} <- Appends],
+    case lists:max(Lengths) =< ?VALUE_BYTES_MAX of
+        true -> answer(Lengths, Appends);
+        false -> bad_number
+    end;
 write(Edits) ->
     answer(0, Edits).
 
@@ -249,9 +311,9 @@ answer(Answer, Edits) ->
     {ok, Answer, 0}.
 
 buffer(Edit) ->
-    #run{edits = Edits, written = Written} = Run = get(?TRANSACTION),
     Table = element(2, Edit),
     Changed = apply_edit(Edit, written(Table)),
+    #run{edits = Edits, written = Written} = Run = get(?TRANSACTION),
     put(?TRANSACTION, Run#run{edits = [Edit | Edits], written = Written#{Table => Changed}}).
 
 %% Only an empty table becomes ordered.
@@ -260,4 +322,7 @@ apply_edit({Kind, _}, _) when Kind =:= clear; Kind =:= drop; Kind =:= create_ord
 apply_edit({Kind, _, _, _}, Table) when Kind =:= set_ttl; Kind =:= set_ttl_if_none -> Table;
 apply_edit({remove_ttl, _, _}, Table) -> Table;
 apply_edit({erase, _, Key}, {Cleared, Keys}) -> {Cleared, Keys#{Key => none}};
+apply_edit({append, Table, Key, Suffix}, {Cleared, Keys}) ->
+    New = case read(Table, Key) of none -> Suffix; Old -> <<Old/binary, Suffix/binary>> end,
+    {Cleared, Keys#{Key => New}};
 apply_edit(Put, {Cleared, Keys}) -> {Cleared, Keys#{element(3, Put) => element(4, Put)}}.

@@ -6,18 +6,21 @@
 %% conflicts in a reservation. The combiner exits when it is idle.
 -module(ram_update).
 
--export([create_table/0, modify/5, edit/4]).
+-export([create_table/0, modify/6, edit/4]).
 %% A busy combiner moves to new code here.
 -export([await_request/1]).
 -export_type([step/0]).
 
-%% Gets the stored value, and returns the caller's result and the new value.
--type step() :: fun((ram_node:stored()) -> {term(), binary() | keep}).
+-include("ram.hrl").
+
+%% Gets the stored value, and returns the caller's result and the new value. `none' erases the key.
+-type step() :: fun((ram_node:stored()) -> {term(), ram_node:stored() | keep}).
 -type ttl() :: none | infinity | pos_integer().
 
 -record(request, {
     step :: step(),
     ttl :: ttl(),
+    guard :: [ram_nif:operation()],
     deadline :: ram_deadline:t(),
     reply_to :: reference() | undefined
 }).
@@ -31,17 +34,19 @@ create_table() ->
     ?COMBINERS = ets:new(?COMBINERS, [named_table, public, {read_concurrency, true}]),
     ok.
 
--spec modify(binary(), binary(), step(), ttl(), ram_deadline:t()) -> term().
-modify(Table, Key, Step, Ttl, Deadline) ->
+%% @doc If the conditions of `Guard' fail, it returns to {@link ram_catalog:retry/1}.
+-spec modify(binary(), binary(), step(), ttl(), [ram_nif:operation()], ram_deadline:t()) -> term().
+modify(Table, Key, Step, Ttl, Guard, Deadline) ->
     Id = {Table, Key},
-    Request = #request{step = Step, ttl = Ttl, deadline = Deadline},
+    Request = #request{step = Step, ttl = Ttl, guard = Guard, deadline = Deadline},
     case combiner(Id) =:= none andalso (prepare(Id, [Request], Deadline))(none) of
         {done, [Ending]} -> ram_reservation:unwrap(Ending);
         _ -> queue(Id, Request)
     end.
 
 %% @doc The operation that stores a step's value. Without a TTL the key keeps the one it has.
--spec edit(binary(), binary(), binary(), ttl()) -> ram_nif:operation().
+-spec edit(binary(), binary(), ram_node:stored(), ttl()) -> ram_nif:operation().
+edit(Table, Key, none, _) -> {erase, Table, Key};
 edit(Table, Key, Value, none) -> {put_keeping_ttl, Table, Key, Value};
 edit(Table, Key, Value, infinity) -> {put, Table, Key, Value};
 edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
@@ -51,9 +56,21 @@ prepare(_, [], _) ->
     fun(_) -> {done, []} end;
 prepare({Table, Key} = Id, Requests, Deadline) ->
     Read = ram_node:read_for_update(Table, Key, Deadline),
-    fun(Reservation) -> run(Id, Requests, Read, Reservation, Deadline) end.
+    {Holding, Failed} =
+        lists:partition(fun(Guard) -> ram_node:still_hold(Guard, Deadline) end,
+                        lists:usort([Request#request.guard || Request <- Requests])),
+    Checked = [case lists:member(Guard, Failed) of
+                   true -> Request#request{step = fun start_again/1};
+                   false -> Request
+               end || #request{guard = Guard} = Request <- Requests],
+    fun(Reservation) -> run(Id, Checked, lists:append(Holding), Read, Reservation, Deadline) end.
 
-run({Table, Key}, Requests, Read, Reservation, Deadline) ->
+-spec start_again(ram_node:stored()) -> no_return().
+start_again(_) ->
+    throw(?START_AGAIN).
+
+%% Of several `if_epoch' the last counts, so the conditions of the oldest read come last.
+run({Table, Key}, Requests, Guards, Read, Reservation, Deadline) ->
     {Stored, Conditions} = newest(Table, Key, Read, Reservation),
     Began = erlang:monotonic_time(millisecond),
     case lists:mapfoldl(fun run_step/2, {Stored, unchanged}, Requests) of
@@ -61,7 +78,7 @@ run({Table, Key}, Requests, Read, Reservation, Deadline) ->
             {done, Endings};
         {Endings, {Value, Ttl}} ->
             RunMs = erlang:monotonic_time(millisecond) - Began,
-            Commit = Conditions ++ [edit(Table, Key, Value, Ttl)],
+            Commit = Guards ++ Conditions ++ [edit(Table, Key, Value, Ttl)],
             case ram_reservation:commit(Reservation, Commit, Deadline) of
                 {ok, _, _} -> {done, Endings};
                 conflict -> {conflict, finished, RunMs}

@@ -5,13 +5,15 @@
 
 -export([encode/1, raw/1, decode/1, encode_object/2, encode_with_key/1, decode_object/2,
          has_key/1, key_of_object/3, check_size/1]).
+-export([encode_bag/1, decode_bag/1, is_bag/1, not_a_bag/0, bag_is_full/0]).
 
 -include("ram.hrl").
 
--define(VALUE_BYTES_MAX, (16 bsl 20)).
 -define(SERIALIZED_BYTES_MAX, (64 bsl 20)).
 -define(OBJECT, 130).
 -define(EXTERNAL, 131).
+%% Begins each object of a bag. No other value that this module writes begins so.
+-define(IN_BAG, ?OBJECT, 0).
 
 -spec encode(term()) -> binary().
 encode(Integer) when ?IS_INT64(Integer) ->
@@ -108,6 +110,41 @@ key_of_object(Key, KeyPosition, <<?OBJECT, _/binary>> = Bytes) ->
     end;
 key_of_object(Key, _, _) ->
     Key.
+
+%% @doc The objects of one key of a bag. Two such rows can be concatenated.
+-spec encode_bag([tuple(), ...]) -> binary().
+encode_bag(Objects) ->
+    Records = [[<<?IN_BAG, (byte_size(Bytes)):32>>, Bytes]
+               || Object <- Objects, Bytes <- [serialize(Object)]],
+    iolist_size(Records) =< ?VALUE_BYTES_MAX orelse bag_is_full(),
+    list_to_binary(Records).
+
+-spec decode_bag(binary()) -> [tuple(), ...].
+decode_bag(Row) ->
+    decode_bag(Row, []).
+
+decode_bag(<<>>, [_ | _] = Objects) ->
+    lists:reverse(Objects);
+decode_bag(<<?IN_BAG, Size:32, Bytes:Size/binary, Rest/binary>>, Objects) ->
+    case ram_external:decode(Bytes) of
+        {ok, Object} when is_tuple(Object) -> decode_bag(Rest, [Object | Objects]);
+        _ -> not_a_bag()
+    end;
+decode_bag(_, _) ->
+    not_a_bag().
+
+-spec not_a_bag() -> no_return().
+not_a_bag() ->
+    ram_error:badarg("a key of this bag has a value that ram_ets did not write; delete that key").
+
+-spec is_bag(binary()) -> boolean().
+is_bag(<<?IN_BAG, _/binary>>) -> true;
+is_bag(_) -> false.
+
+-spec bag_is_full() -> no_return().
+bag_is_full() ->
+    ram_error:badarg("the objects of one key of a bag have at most 16 MiB when encoded; for larger "
+                     "groups, use an ordered_set with the keys {Key, Member}").
 
 external(External, Otherwise) ->
     case ram_external:decode(External) of

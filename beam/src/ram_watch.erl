@@ -147,10 +147,12 @@ guard(Subscriber, Ref) ->
 relay(Relay) ->
     receive
         {change, Cause, Key, Value} ->
-            case is_overloaded(Relay) of
-                true ->
+            case {is_overloaded(Relay), Cause =:= put andalso is_bag_row(Value, Relay)} of
+                {true, _} ->
                     send({ended, overloaded}, Relay);
-                false ->
+                {_, true} ->
+                    send({ended, unavailable}, Relay);
+                _ ->
                     send(event(Cause, Key, Value, Relay), Relay),
                     ?MODULE:relay(Relay)
             end;
@@ -163,6 +165,12 @@ relay(Relay) ->
     after 0 ->
         erlang:hibernate(?MODULE, relay, [Relay])
     end.
+
+%% The table has become a bag since the watch began. By now it may be another table again, so the
+%% catalog cannot tell.
+is_bag_row(Value, #relay{options = #options{raw = Raw}}) ->
+    not Raw andalso ram_value:is_bag(Value) andalso
+        try ram_value:decode_bag(Value) of _ -> true catch error:badarg -> false end.
 
 is_overloaded(#relay{subscriber = Subscriber, options = #options{max_queue = Max}}) ->
     queue_length(Subscriber) + queue_length(self()) >= Max.

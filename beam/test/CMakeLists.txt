@@ -18,7 +18,7 @@ set_tests_properties(beam_build PROPERTIES FIXTURES_SETUP beam COST 1000)
 
 file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_SUITE.erl)
 list(TRANSFORM suites REPLACE "[.]erl$" "")
-foreach(part IN ITEMS dialyzer elixir ${suites})
+foreach(part IN ITEMS dialyzer elixir tutorial ${suites})
   ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600)
   set_tests_properties(beam_${part} PROPERTIES FIXTURES_REQUIRED beam)
 endforeach()

@@ -26,8 +26,8 @@ all() ->
      huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
      a_name_is_freed_after_a_reload, a_watch_survives_a_reload, a_killed_watch_says_so,
-     large_work_goes_to_dirty_schedulers, reads_need_no_dirty_scheduler,
-     a_large_value_outlives_its_key_and_its_node, each_policy_evicts_its_own_choice,
+     large_work_goes_to_dirty_schedulers, only_large_reads_need_a_dirty_scheduler,
+     old_versions_of_a_large_value_are_freed, each_policy_evicts_its_own_choice,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
      the_node_still_says_what_is_translated, a_nif_of_another_version_is_refused,
@@ -85,7 +85,7 @@ calls_on_keys(_) ->
     ok = ram:delete(key),
     ?assertEqual(-1, ram:incr(key, -1)).
 
-%% The NIF and ram_value each decode some values, and large ones are shared with the store.
+%% The NIF and ram_value each decode some values, and large ones are copied on a dirty scheduler.
 values_come_back_unchanged(Config) ->
     Edges = [<<>>, <<"0">>, <<"-0">>, <<"+1">>, <<"01">>, <<"-">>, <<"1 ">>, <<130>>, <<131>>, 0,
              <<"9223372036854775807">>, <<"9223372036854775808">>, -(1 bsl 63), 1 bsl 63,
@@ -284,7 +284,7 @@ concurrent_transfers_keep_the_total(_) ->
 %% Watches
 
 watches_send_changes_in_order(_) ->
-    table = ram_ets:new(table, []),
+    table = ram_ets:new(table, [named_table]),
     In = #{table => table},
     ok = ram:put({k, 1}, earlier, In),
     {ok, OfKey} = ram:watch({k, 1}, In),
@@ -406,7 +406,8 @@ bad_arguments_are_badarg(_) ->
              {put, [<<"lock">>, <<>>, #{table => {raw, <<"ram.locks">>}}]},
              {put, [key, Terabyte]}, {put, [Terabyte, 1]},
              {transaction, [fun() -> [ram:put(key, Value) || Value <- Terabyte] end]}],
-    ?assertError(badarg, ram_ets:insert(ram_ets:new(t, []), [{1, 2, Big} || Big <- Terabyte])),
+    t = ram_ets:new(t, [named_table]),
+    ?assertError(badarg, ram_ets:insert(t, [{1, 2, Big} || Big <- Terabyte])),
     [?assertError(badarg, apply(ram, Function, Arguments)) || {Function, Arguments} <- Calls].
 
 %% Each of these calls would run for hours, or exhaust the memory, if it visited the whole term.
@@ -416,7 +417,7 @@ huge_terms_are_refused_without_being_expanded(_) ->
     end,
     Terms = [Double(fun(Half) -> {Half, Half} end), Double(fun(Half) -> [Half | Half] end),
              Double(fun(Half) -> #{left => Half, right => Half} end)],
-    table = ram_ets:new(table, []),
+    table = ram_ets:new(table, [named_table]),
     lists:foreach(
       fun(Huge) ->
           ?assertError(badarg, ram:get({Huge})),
@@ -473,7 +474,7 @@ each_policy_evicts_its_own_choice(_) ->
     Ttl = #{ttl => 3600000},
     Survivors = fun(Policy) ->
         ok = restart_with([{max_memory, 1 bsl 20}, {when_full, Policy}]),
-        unused = ram_ets:new(unused, [ordered_set]),
+        unused = ram_ets:new(unused, [ordered_set, named_table]),
         Holder = idle_process(),
         yes = ram:register_name(name, Holder),
         ok = ram:put(without_ttl, 1),
@@ -555,30 +556,59 @@ large_work_goes_to_dirty_schedulers(_) ->
              {[send_dirty], fun() -> ram_cost:send(self(), Tuple) end}],
     ?assertEqual([Expected || {Expected, _} <- Cases], [dirty_nifs(Fun) || {_, Fun} <- Cases]).
 
-reads_need_no_dirty_scheduler(_) ->
+only_large_reads_need_a_dirty_scheduler(_) ->
     Values = [[#{id => N, name => <<"Ada">>, role => admin} || N <- lists:seq(1, Count)]
-              || Count <- [300, 3000]]
-        ++ [binary:copy(<<"x">>, 4 bsl 20), {ok, binary:copy(<<"x">>, 100000)}],
+              || Count <- [300, 2000]]
+        ++ [binary:copy(<<"x">>, 100000), {ok, binary:copy(<<"x">>, 100000)}],
     Objects = lists:enumerate(Values ++ lists:seq(1, 1000)),
     lists:foreach(
-      fun(Type) ->
-          true = ram_ets:insert(ram_ets:new(Type, [Type]), Objects),
+      fun({Type, Traversal}) ->
+          true = ram_ets:insert(ram_ets:new(Type, [Type, named_table]), Objects),
           Get = fun() -> [ram:get(N, none, #{table => Type}) || N <- [1, 2, 3, 4]] end,
           ?assertEqual([], dirty_nifs(fun() ->
                                           Values = Get(),
                                           Values = ram:transaction(Get),
                                           Objects = lists:sort(ram_ets:tab2list(Type))
-                                      end))
-      end, [set, ordered_set]).
+                                      end)),
+          true = ram_ets:insert(Type, {1, binary:copy(<<"x">>, 4 bsl 20)}),
+          ?assertEqual(lists:sort([read, Traversal]),
+                       dirty_nifs(fun() -> Get(), ram_ets:tab2list(Type) end))
+      end, [{set, walk}, {ordered_set, range}]).
 
-a_large_value_outlives_its_key_and_its_node(_) ->
-    ok = ram:put(key, binary:copy(<<"a">>, 100000)),
-    Value = ram:get(key),
-    ok = ram:put(key, binary:copy(<<"b">>, 100000)),
+%% The VM collects a process sooner the more bytes its binaries have. From OTP 27 on, this reader
+%% would keep hundreds of versions that the VM does not count.
+old_versions_of_a_large_value_are_freed(_) ->
+    Size = 1 bsl 20,
     ok = ram:stop(),
+    ok = application:set_env(ram, max_memory, 128 * Size),
     ok = ram:start(),
-    ok = ram:put(key, binary:copy(<<"c">>, 100000)),
-    ?assert(Value =:= binary:copy(<<"a">>, 100000)).
+    ok = ram:await(infinity),
+    ok = application:unset_env(ram, max_memory),
+    Ballast = lists:seq(1, 30000),
+    Reads = [fun() -> ram:get(key, none, #{table => large}) end,
+             fun() -> element(2, hd(ram_ets:tab2list(large))) end,
+             fun() -> ram:transaction(fun() -> ram_ets:lookup_element(large, key, 2) end) end],
+    large = ram_ets:new(large, [named_table]),
+    Step = fun(N, {Previous, Peak}) ->
+        Write = fun() -> ram_ets:insert(large, {key, binary:copy(<<"v", N:24>>, Size div 4)}) end,
+        parallel([Write]),
+        Value = (lists:nth(1 + N rem 3, Reads))(),
+        ?assert(Value =/= Previous andalso binary:referenced_byte_size(Value) >= Size),
+        _ = lists:reverse(Ballast),
+        {Value, max(Peak, resident_bytes())}
+    end,
+    %% Until then the log and the history of changes grow.
+    {_, Warm} = lists:foldl(Step, {none, 0}, lists:seq(1, 200)),
+    {_, Peak} = lists:foldl(Step, {none, 0}, lists:seq(1, 300)),
+    io:format("~b MiB, then ~b MiB", [Warm bsr 20, Peak bsr 20]),
+    ?assert(Peak - Warm < 100 * Size, {Warm, Peak}).
+
+resident_bytes() ->
+    {ok, File} = file:open("/proc/self/status", [read, raw, binary]),
+    {ok, Status} = file:read(File, 8192),
+    ok = file:close(File),
+    {match, [KiB]} = re:run(Status, "VmRSS:\\s*(\\d+)", [{capture, [1], binary}]),
+    1024 * binary_to_integer(KiB).
 
 %% The NIFs that `Fun' runs on dirty schedulers, whose id in a trace is 0.
 dirty_nifs(Fun) ->

@@ -16,6 +16,10 @@ all() ->
      ttls_are_read_and_renewed, get_and_update_replies_to_each_caller,
      the_next_caller_fills_after_a_failure, waiters_take_a_value_that_is_put,
      a_deletion_cancels_a_fill, other_deletions_cancel_no_fill, a_cache_that_fails_is_bypassed,
+     waiters_outlast_a_slow_source, waiters_for_a_fill_that_raised_run_side_by_side,
+     a_cache_leaves_room_for_other_data, a_cache_that_can_be_evicted_uses_all_room,
+     waiters_get_a_value_that_finds_no_room, a_full_cache_returns_a_value_that_is_put,
+     a_value_that_finds_no_room_is_freed, only_one_call_waits_in_vain_for_a_cluster,
      a_fill_is_part_of_a_transaction, telemetry_gets_each_event, the_shell_has_documentation,
      a_prebuilt_nif_needs_its_checksum].
 
@@ -29,7 +33,7 @@ end_per_testcase(_, _) ->
     ram:stop().
 
 queued() ->
-    lists:sum([gb_trees:size(Queue) || Queue <- maps:values(sys:get_state(ram_turns))]).
+    lists:sum([gb_trees:size(Queue) || {Queue, _} <- maps:values(sys:get_state(ram_turns))]).
 
 %% Returns when the call is the `Place'th that waits. Its result comes as a message.
 start_waiter(Place, Call) ->
@@ -223,7 +227,7 @@ fill_around(Meanwhile, Options) ->
 a_deletion_cancels_a_fill(_) ->
     lists:foreach(
       fun(Type) ->
-          Options = #{table => ram_ets:new(Type, [Type])},
+          Options = #{table => ram_ets:new(Type, [Type, named_table])},
           Many = fun() -> [ram:delete(Key, Options) || Key <- [key | lists:seq(1, 1000)]] end,
           Calls = [fun() -> ram:delete(key, Options) end,
                    fun() -> ram:take(key, Options) end,
@@ -231,7 +235,7 @@ a_deletion_cancels_a_fill(_) ->
                    fun() -> ram:put(key, newer, Options), ram:delete(key, Options) end,
                    fun() -> ram_ets:delete(Type, key) end,
                    fun() -> ram_ets:delete_all_objects(Type) end,
-                   fun() -> ram_ets:delete(Type), ram_ets:new(Type, [Type]) end],
+                   fun() -> ram_ets:delete(Type), ram_ets:new(Type, [Type, named_table]) end],
           InTransactions = [fun() -> ram:transaction(Call) end || Call <- [Many | Calls]],
           [?assertEqual(error, fill_around(Call, Options)) || Call <- Calls ++ InTransactions]
       end, [set, ordered_set]),
@@ -277,6 +281,126 @@ a_cache_that_fails_is_bypassed(_) ->
     ?assertEqual(computed, next_message()),
     ?assertEqual(computed, ram:get_or_store(key, fun() -> computed end)).
 
+waiters_outlast_a_slow_source(_) ->
+    Filler = start_filler(key),
+    [start_waiter(N, fun() -> catch ram:get_or_store(key, fun() -> N end) end) || N <- [1, 2]],
+    ?assertError({not_applied, conflict},
+                 ram:get_or_store(key, fun() -> late end, #{timeout => ?DEFAULT_TIMEOUT_MS + 100})),
+    Filler ! fun() -> slow end,
+    ?assertEqual([slow, slow, slow], [next_message() || _ <- [1, 2, 3]]).
+
+waiters_for_a_fill_that_raised_run_side_by_side(_) ->
+    Test = self(),
+    Source = fun() -> Test ! {running, self()}, throw(next_message()) end,
+    Filler = start_filler(key),
+    [start_waiter(N, fun() -> catch ram:get_or_store(key, Source) end) || N <- lists:seq(1, 5)],
+    Filler ! fun() -> exit(normal) end,
+    Running = [element(2, {running, _} = next_message()) || _ <- lists:seq(1, 5)],
+    [Pid ! down || Pid <- Running],
+    ?assertEqual(lists:duplicate(5, down), [next_message() || _ <- Running]),
+    %% Later callers wait for one fill again.
+    Next = start_filler(key),
+    start_waiter(1, fun() -> ram:get_or_store(key, fun() -> own end) end),
+    Next ! fun() -> shared end,
+    ?assertEqual([shared, shared], [next_message(), next_message()]).
+
+restart_with(Settings) ->
+    ok = ram:stop(),
+    ok = application:set_env([{ram, Settings}]),
+    ok = ram:start(),
+    ok = ram:await(infinity),
+    [ok = application:unset_env(ram, Name) || {Name, _} <- Settings].
+
+%% Many callers at once offer the cache twice the memory. Returns the share of it that is used then.
+crawl(Bytes, Options) ->
+    #{max_memory := Limit} = ram:status(),
+    Page = binary:copy(<<"x">>, Bytes),
+    Crawler = fun() ->
+        [Page = ram:get_or_store(make_ref(), fun() -> Page end, Options#{table => pages})
+         || _ <- lists:seq(1, 2 * Limit div (50 * Bytes))]
+    end,
+    parallel(lists:duplicate(50, Crawler)),
+    map_get(memory, ram:status()) / Limit.
+
+a_cache_leaves_room_for_other_data(_) ->
+    [begin
+         restart_with([{max_memory, 8 bsl 20}]),
+         ?assertMatch(Share when Share > 0.7 andalso Share < 0.9, crawl(Bytes, #{ttl => 3600000})),
+         [ok = ram:put({session, N}, <<0:8000>>) || N <- lists:seq(1, 300)],
+         ?assertEqual({1, yes}, {ram:incr(hits, 1), ram:register_name(name, idle_process())}),
+         ?assertEqual(locked, ram:with_lock(lock, fun(_) -> locked end))
+     end || Bytes <- [10000, 150000]].
+
+waiters_get_a_value_that_finds_no_room(_) ->
+    restart_with([{max_memory, 8 bsl 20}]),
+    ram_test:use_room_of_caches(),
+    Wait = fun(Place) -> start_waiter(Place, fun() -> ram:get_or_store(key, fun self/0) end) end,
+    Filler = start_filler(key),
+    lists:foreach(Wait, lists:seq(1, 5)),
+    Filler ! fun() -> shared end,
+    ?assertEqual(lists:duplicate(6, shared), [next_message() || _ <- lists:seq(1, 6)]),
+    ?assertEqual({error, later}, {ram:fetch(key), ram:get_or_store(key, fun() -> later end)}),
+    %% No caller gets a value from before a deletion that preceded its call: neither one during the
+    %% fill, nor one after it, while an earlier waiter keeps the offer alive.
+    Cancelled = start_filler(key),
+    ok = ram:delete(key),
+    Fresh = Wait(1),
+    Cancelled ! fun() -> stale end,
+    ?assertEqual([stale, Fresh], lists:sort([next_message(), next_message()])),
+    Finished = start_filler(key),
+    Early = Wait(1),
+    true = erlang:suspend_process(Early),
+    Finished ! fun() -> old end,
+    ?assertEqual(old, next_message()),
+    ok = ram:delete(key),
+    Late = Wait(2),
+    true = erlang:resume_process(Early),
+    ?assertEqual([old, Late], lists:sort([next_message(), next_message()])),
+    %% A source that fails leaves nothing in the room of other data.
+    [catch ram:get_or_store(N, fun() -> throw(down) end) || N <- lists:seq(1, 20)],
+    ?assert(ram_data:size(#options{table = <<"ram.fills">>}) < 10).
+
+a_full_cache_returns_a_value_that_is_put(_) ->
+    restart_with([{max_memory, 8 bsl 20}]),
+    ram_test:use_room_of_caches(),
+    ?assertEqual(newer, ram:get_or_store(key, fun() -> ok = ram:put(key, newer), older end)).
+
+a_value_that_finds_no_room_is_freed(_) ->
+    restart_with([{max_memory, 8 bsl 20}]),
+    Large = <<0:(9 bsl 20)/unit:8>>,
+    Filler = start_filler(key),
+    start_waiter(1, fun() -> ram:get_or_store(key, fun() -> own end) end),
+    Filler ! fun() -> Large end,
+    ?assert([next_message(), next_message()] =:= [Large, Large]),
+    eventually(fun() -> process_info(whereis(ram_turns), binary) =:= {binary, []} end).
+
+a_cache_that_can_be_evicted_uses_all_room(_) ->
+    [begin
+         restart_with([{max_memory, 8 bsl 20}, {when_full, Policy}]),
+         crawl(50000, Options),
+         ?assertEqual(Evicts, map_get(evicted_keys, ram:status()) > 0),
+         ok = ram:put(session, <<0:8000>>)
+     end || {Policy, Options, Evicts} <- [{allkeys_lru, #{}, true},
+                                          {volatile_lru, #{ttl => 3600000}, true},
+                                          {volatile_lru, #{}, false}]].
+
+only_one_call_waits_in_vain_for_a_cluster(_) ->
+    ok = ram:stop(),
+    ok = application:set_env(ram, expect, 2),
+    ok = ram:start(),
+    Get = fun(Timeout) -> ram:get_or_store(key, fun() -> Timeout end, #{timeout => Timeout}) end,
+    Deadline = ram_deadline:in(60000),
+    try
+        ?assertEqual([50, 60000], [Get(50), Get(60000)]),
+        ?assertEqual(stale, ram:get_or_store(key, fun() -> stale end,
+                                             #{reads => stale, timeout => 60000})),
+        ?assertNot(ram_deadline:passed(Deadline))
+    after
+        application:unset_env(ram, expect)
+    end,
+    ok = ram:start_cluster([node()]),
+    ?assertEqual([1000, 1000], [Get(1000), Get(2000)]).
+
 a_fill_is_part_of_a_transaction(_) ->
     Fills = fun() -> throw([ram:get_or_store(key, fun() -> N end) || N <- [1, 2]]) end,
     ?assertThrow([1, 1], ram:transaction(Fills)),
@@ -306,7 +430,8 @@ telemetry_gets_each_event(Config) ->
           Before = Events([call, exception]),
           ?assertError(badarg, apply(ram_ets, Call, lists:duplicate(Arity, "bad"))),
           ?assertMatch([{_, #{reason := badarg}}], Events([call, exception]) -- Before, Call)
-      end, ram_ets:module_info(exports) -- [{all, 0}, {module_info, 0}, {module_info, 1}]),
+      end, [Export || {Name, _} = Export <- ram_ets:module_info(exports),
+                      not lists:member(Name, [all, file2tab, module_info])]),
     ?assertError(badarg, ram_ets:insert(absent, {key})),
     ?assertMatch({_, #{call := insert, table := absent}}, lists:last(Events([call, exception]))),
     Lock = fun(_) -> ram:with_lock(lock, fun(_) -> ok end, #{timeout => 0}) end,

@@ -14,7 +14,8 @@ all() ->
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
      no_cluster_is_started_beside_a_paused_member, fewer_voters_than_expected_are_noted,
      a_survivor_recovers, nothing_read_before_a_recovery_is_used_after_it,
-     a_bootstrap_logs_no_warning, distribution_may_start_after_the_application,
+     only_an_unannounced_stop_is_warned_of, distribution_may_start_after_the_application,
+     one_fill_serves_all_nodes_of_a_full_cache, a_paused_waiter_does_not_block_a_fill,
      names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
@@ -67,6 +68,7 @@ the_calls_of_ram_0_5_manage_a_cluster(_) ->
     kill(Again),
     eventually(fun() -> ok = call(A, ram, remove_node, [name(C)]) end),
     await_members([A, B]),
+    ok = call(A, ram, remove_node, [name(C)]),  % it is no member
 
     ok = call(A, ram, stop_cluster, [name([A, B])]),
     ?assertError(noproc, call(B, ram, get, ["key"])),
@@ -335,8 +337,8 @@ a_survivor_recovers(_) ->
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other, #{table => named}])),
     ?assertEqual(value, call(A, ram, get, [key, none, #{reads => stale}])),
     ?assertMatch(#{health := down, health_codes := [no_quorum | _]}, status(A)),
-    ?assertEqual(computed,
-                 call(A, ram, get_or_store, [key, fun() -> computed end, #{timeout => 100}])),
+    Endless = #{timeout => infinity},  % it does not wait for a quorum
+    ?assertEqual(computed, call(A, ram, get_or_store, [key, fun() -> computed end, Endless])),
     ?assertError({timeout, _}, call(A, ram, with_lock, [lock, fun(_) -> ok end])),
     eventually(fun() -> call(A, ets, tab2list, [ram_claims]) =:= [] end),  % no keeper remains
     {error, {refused, Advice}} = call(A, fun ram:recover/0),
@@ -382,21 +384,107 @@ nothing_read_before_a_recovery_is_used_after_it(_) ->
     ?assertEqual(conflict, call(C, fun() -> ram_node:commit(Write, ram_deadline:in(30000)) end)),
     ram_test_proxy:stop(Proxy).
 
-a_bootstrap_logs_no_warning(_) ->
-    Vms = start_all([a, b, c], #{expect => 3}),
+only_an_unannounced_stop_is_warned_of(Config) ->
+    check_warnings(fun(_) -> #{} end),
+    check_warnings(fun(Name) -> #{data_dir => data_dir(lists:concat([warned, Name]), Config)} end).
+
+check_warnings(Settings) ->
     Collect = fun(#{meta := #{application := ram}, msg := {_, [Text]}}, _) ->
-                      persistent_term:put(warnings, [Text | persistent_term:get(warnings, [])]),
+                      Line = unicode:characters_to_binary(Text),
+                      persistent_term:put(warnings, [Line | persistent_term:get(warnings, [])]),
                       stop;
                  (_, _) -> ignore
               end,
+    Vms = ram_test:parallel([fun() -> start(Name, (Settings(Name))#{expect => 3}) end
+                             || Name <- [a, b, c]]),
     on_all(Vms, fun() -> ok = logger:add_primary_filter(test, {Collect, []}) end),
     connect(Vms),
     on_all(Vms, fun ram:start/0),
     await_members(Vms),
-    Warnings = lists:append(on_all(Vms, fun() -> persistent_term:get(warnings, []) end)),
-    %% A busy machine can cause others, and a VM that stalls for a second does not answer in time.
-    ?assertEqual([], [Text || Text <- Warnings, string:find(Text, "link to") =/= nomatch,
-                              string:find(Text, "it does not answer") =:= nomatch]).
+    [restart_quietly(Place, Vms, 10) || Place <- [1, 2]],
+    [Killed | Others] = lists:reverse(ram_test_vm:leader_first(Vms)),
+    Before = eventually(fun() ->
+        Earlier = lists:map(fun warnings/1, Others),
+        not lists:any(fun misses_a_member/1, Others) andalso Earlier
+    end),
+    kill(Killed),
+    Expected = ["^", atom_to_list(name(Killed)), " at .* is unreachable"],
+    [eventually(fun() -> [_] = matching(Expected, warnings(Vm) -- Earlier) end)
+     || {Vm, Earlier} <- lists:zip(Others, Before)],
+    lists:foreach(fun ram_test_vm:kill/1, Others).
+
+%% Restarts the leader (`Place' 1) or a follower. A node that stalls on a busy machine is rightly
+%% warned of. So the restart is repeated if a node has logged a stall, but one must be quiet.
+restart_quietly(Place, Vms, Tries) ->
+    Vm = lists:nth(Place, ram_test_vm:leader_first(Vms)),
+    Before = lists:flatmap(fun warnings/1, Vms),
+    ok = call(Vm, ram, with_lock, [lock, fun(_) -> ok end]),
+    ok = call(Vm, fun ram:stop/0),
+    eventually(fun() -> lists:all(fun misses_a_member/1, Vms -- [Vm]) end),
+    ok = call(Vm, fun ram:start/0),
+    await_members(Vms),
+    After = lists:flatmap(fun warnings/1, Vms),
+    case {After -- Before, matching("did not run for|the disk of|its disk is", After)} of
+        {[_ | _], [_ | _]} when Tries > 1 -> restart_quietly(Place, Vms, Tries - 1);
+        {New, _} -> ?assertEqual([], New)
+    end.
+
+warnings(Vm) ->
+    call(Vm, persistent_term, get, [warnings, []]).
+
+matching(Pattern, Lines) ->
+    [Line || Line <- Lines, re:run(Line, Pattern) =/= nomatch].
+
+misses_a_member(Vm) ->
+    #{members := Members, health_codes := Codes} = status(Vm),
+    length(Members) =:= 2 orelse lists:member(voter_unreachable, Codes).
+
+one_fill_serves_all_nodes_of_a_full_cache(_) ->
+    [A | Others] = Vms = start_all([a, b, c], #{expect => 3, max_memory => 8 bsl 20}),
+    connect(Vms),
+    on_all(Vms, fun ram:start/0),
+    await_members(Vms),
+    true = call(A, fun ram_test:use_room_of_caches/0),
+    Nodes = name(Others),
+    Results = call(A, fun() ->
+        Source = fun() ->
+            Waiters = [erpc:send_request(Node, ram, get_or_store, [key, fun erlang:node/0])
+                       || Node <- Nodes ++ Nodes],
+            put(waiters, Waiters),
+            [[Keeper]] = ets:match(ram_claims, {'_', {self(), '$1'}}),
+            eventually(fun() -> ram_claim:waiting_nodes(Keeper) =:= Nodes end),
+            [eventually(fun() ->
+                 [{Queue, _}] = maps:values(sys:get_state({ram_turns, Node})),
+                 gb_trees:size(Queue) =:= 2
+             end) || Node <- Nodes],
+            shared
+        end,
+        shared = ram:get_or_store(key, Source),
+        {ram:fetch(key), lists:map(fun erpc:receive_response/1, get(waiters))}
+    end),
+    ?assertEqual({error, [shared, shared, shared, shared]}, Results).
+
+%% The value is larger than the buffers of a connection. A send of it to a paused node blocks until
+%% Erlang distribution gives that node up.
+a_paused_waiter_does_not_block_a_fill(_) ->
+    Vms = start_all([a, b, c], #{expect => 3, max_memory => 8 bsl 20}),
+    connect(Vms),
+    on_all(Vms, fun ram:start/0),
+    await_members(Vms),
+    [A, Paused, _] = ram_test_vm:leader_first(Vms),
+    Node = name(Paused),
+    Source = fun() ->
+        erpc:cast(Node, ram, get_or_store, [key, fun erlang:node/0]),
+        [[Keeper]] = ets:match(ram_claims, {'_', {self(), '$1'}}),
+        eventually(fun() -> ram_claim:waiting_nodes(Keeper) =:= [Node] end),
+        ram_test_vm:signal("STOP", Paused),
+        <<0:(15 bsl 20)/unit:8>>
+    end,
+    Fill = fun() ->
+        Size = byte_size(ram:get_or_store(key, Source)),
+        {Size, lists:member(Node, nodes()), ram_test:messages()}
+    end,
+    try ?assertEqual({15 bsl 20, true, []}, call(A, Fill)) after kill(Paused) end.
 
 distribution_may_start_after_the_application(_) ->
     A = start(a, #{expect => 2}),

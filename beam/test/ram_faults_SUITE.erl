@@ -136,7 +136,8 @@ a_lock_can_be_tried(_) ->
 a_stampede_causes_one_run(_) ->
     Nodes = name(vms()),
     Queued = fun(Node) ->
-        lists:sum([gb_trees:size(Queue) || Queue <- maps:values(sys:get_state({ram_turns, Node}))])
+        Queues = maps:values(sys:get_state({ram_turns, Node})),
+        lists:sum([gb_trees:size(Queue) || {Queue, _} <- Queues])
     end,
     Load = fun() ->
         eventually(fun() -> lists:sum(lists:map(Queued, Nodes)) =:= 1001 end),

@@ -2,7 +2,7 @@
 -module(ram_test).
 
 -export([seed/0, eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
--export([pick/1, term/1]).
+-export([use_room_of_caches/0, pick/1, term/1]).
 
 -define(PATIENCE_MS, 30000).
 
@@ -36,6 +36,14 @@ messages() ->
 
 idle_process() ->
     spawn(fun() -> receive stop -> ok end end).
+
+%% Writes until `get_or_store' has no room, and other data still has some.
+use_room_of_caches() ->
+    #{max_memory := Limit, memory := Used} = ram:status(),
+    Used > Limit * 0.9 orelse begin
+        ok = ram:put(make_ref(), <<0:(Limit div 50)/unit:8>>),
+        use_room_of_caches()
+    end.
 
 pick(Choices) ->
     lists:nth(rand:uniform(length(Choices)), Choices).

@@ -21,6 +21,7 @@ Logger.configure(level: :warning)
 Application.put_env(:ram, :test_isolation, true)
 :ok = :ram.start()
 Ram.Table.insert(Ram.Table.new(:at_boot, type: :ordered_set), {:shared})
+Ram.Table.insert(Ram.Table.new(:bag_at_boot, type: :bag), {:key, :shared})
 {:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :name})
 {:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :only_at_boot})
 
@@ -36,7 +37,8 @@ defmodule Isolated do
 
   def check(n) do
     assert Ram.put_new(:key, n) and Ram.Table.insert(:at_boot, {n})
-    assert :ram_ets.all() == [:at_boot]
+    assert Ram.Table.insert(:bag_at_boot, [{:key, n}, {:key, :own}, {:key, n}])
+    assert Enum.sort(:ram_ets.all()) == [:at_boot, :bag_at_boot]
     assert Agent.get({:via, Ram, :only_at_boot}, & &1) == :application
     assert eventually(fn -> Ram.Singleton.whereis(:only_at_boot) end)
     assert Ram.unregister_name(:only_at_boot) == :ok
@@ -50,6 +52,7 @@ defmodule Isolated do
     assert {token, ^n} = Agent.get(eventually(fn -> Ram.Singleton.whereis(:one) end), & &1)
     assert is_integer(token)
     assert Task.await(Task.async(fn -> Ram.Table.to_list(:at_boot) end)) == [{n}]
+    assert Ram.Table.lookup(:bag_at_boot, :key) == [key: n, key: :own]
     assert outside(fn -> Ram.get(:key) end) == nil
     assert outside(fn -> Ram.get(:key) end, &Ram.Test.allow/1) == n
 
@@ -106,7 +109,7 @@ defmodule RamTest do
   use ExUnit.Case
 
   setup_all do
-    assert :ram_catalog.names() == ["at_boot"]
+    assert Enum.sort(:ram_catalog.names()) == ["at_boot", "bag_at_boot"]
     assert Enum.reject(:ets.tab2list(:ram_sandbox), &match?({_, :ended}, &1)) == []
     assert Agent.get({:via, Ram, :name}, & &1) == :application
     Supervisor.stop(:singletons_at_boot)
@@ -267,12 +270,70 @@ defmodule RamTest do
     assert Ram.Table.update_counter(table, 3, 5, default: {:user, 3, 0}) == 5
     assert Ram.Table.update_counter(table, 3, {3, 1}) == 6
     assert Ram.Table.update_element(table, 2, {3, 7})
+    assert Ram.Table.update_element(table, 4, {3, 1}, default: {:user, 0, 0})
+    assert Ram.Table.take(table, 4) == {:user, 4, 1}
     assert Ram.Table.select(table, [{{:_, :"$1", 7}, [], [:"$1"]}]) == [2]
     assert {Ram.Table.get(table, 1), Ram.Table.get(table, 9)} == {{:user, 1, 0}, nil}
     assert {Ram.Table.take(table, 1), Ram.Table.member?(table, 1)} == {{:user, 1, 0}, false}
     assert Ram.Table.size(table) == 2
     assert Ram.Table.drop(table)
     assert Ram.Table.size(table) == nil
+  end
+
+  test "bags and files" do
+    table = Ram.Table.new(:tags, type: :duplicate_bag)
+    Ram.Table.insert(table, a: 1, a: 2, a: 1, a: 3)
+    assert Ram.Table.delete_object(table, {:a, 1})
+    assert Ram.Table.first_lookup(table) == {:ok, {:a, [a: 2, a: 3]}}
+    assert Ram.Table.next_lookup(table, :a) == :error
+    path = Path.join(System.tmp_dir!(), "ram-tags-#{System.pid()}")
+    on_exit(fn -> File.rm(path) end)
+    assert Ram.Table.to_file(table, path) == :ok
+    assert Ram.Table.drop(table) and Ram.Table.from_file(path, verify: true) == {:ok, table}
+    assert {Ram.Table.take_all(table, :a), Ram.Table.size(table)} == {[a: 2, a: 3], 0}
+  end
+
+  test "take refuses a bag, and deletes nothing" do
+    for type <- [:bag, :duplicate_bag] do
+      table = Ram.Table.new(:"take_#{type}", type: type)
+      Ram.Table.insert(table, k: 1, k: 2, k: 3, single: 1)
+
+      for key <- [:k, :single, :absent] do
+        take = fn -> Ram.Table.take(table, key) end
+        assert_raise ArgumentError, ~r/use Ram.Table.take_all/, take
+        assert_raise ArgumentError, ~r/use Ram.Table.take_all/, fn -> Ram.transaction(take) end
+      end
+
+      assert Ram.Table.get(table, :k) == {:k, 1}
+      assert Ram.Table.take_all(table, :k) == [k: 1, k: 2, k: 3]
+      assert Ram.Table.to_list(table) == [single: 1]
+    end
+  end
+
+  test "new takes the options of ETS" do
+    assert Ram.Table.new(:plain, [:set, :named_table]) == :plain
+    table = Ram.Table.new(:tuned, [:bag, :public, keypos: 2, read_concurrency: true])
+    assert {:ram_ets.info(table, :type), :ram_ets.info(table, :keypos)} == {:bag, 2}
+    assert_raise ArgumentError, ~r/use public/, fn -> Ram.Table.new(:refused, [:private]) end
+    assert_raise ArgumentError, ~r/not an option/, fn -> Ram.Table.new(:refused, typ: :bag) end
+    assert Ram.Table.size(:refused) == nil
+  end
+
+  test "an insert removes the TTL in a set, and keeps it in a bag" do
+    for {type, kept?} <- [set: false, ordered_set: false, bag: true, duplicate_bag: true] do
+      table = Ram.Table.new(:"ttl_#{type}", type: type)
+      Ram.Table.insert(table, {:k, 1})
+      assert :ram.expire(:k, 3_600_000, %{table: table})
+      Ram.Table.insert(table, {:k, 2})
+      assert {:ok, ttl} = :ram.ttl(:k, %{table: table})
+      assert is_integer(ttl) == kept?
+    end
+  end
+
+  test "the guide's example of Ram.Table" do
+    page = File.read!(Path.join(__DIR__, "../../docs/embedding/beam.md"))
+    [_, code] = Regex.run(~r/```elixir\n(Ram\.Table\..*?)```/s, page)
+    Code.eval_string(code)
   end
 
   test "ordered sets" do

@@ -165,6 +165,24 @@ enum class HealthCode : uint8_t {
   kShardSilent,
   kShardDiffers,
   kShardRival,
+  // Since 0.6. The first is degraded, and the others are notes.
+  kCertificateExpired,
+  kCertificateExpiring,
+  kReloadFailed,
+  kClientsRefused,
+  kMemoryLow,
+  kLimitTooLow,
+  kOptionsDiffer,
+  kDataDropped,
+  kFilesDamaged,
+  kNoSpareVoter,
+  kStandbyUnreachable,
+  kManyElections,
+  kSlowNetwork,
+  kWritesDelayed,
+  kUpgradePending,
+  kImportMode,
+  kMigrationStalled,
 };
 // "loading", "no-quorum", "voter-unreachable" and so on.
 RAM_EXPORT std::string_view health_code_name(HealthCode code);
@@ -290,6 +308,13 @@ struct NodeStatus {
   // How many more voters may fail: the reachable ones minus a majority. 0 without a quorum.
   uint64_t failures_survived = 0;
   std::vector<OtherShard> other_shards;  // by slot; empty unless the cluster is a shard
+  // The memory that this node really holds: for its data, with holes, old versions and a snapshot
+  // that is arriving; for its Raft log; and for the history of watches.
+  uint64_t memory_data_bytes = 0;
+  uint64_t memory_log_bytes = 0;
+  uint64_t memory_history_bytes = 0;
+  // Elections that this node has seen as a voter, apart from leadership transfers.
+  uint64_t unplanned_elections = 0;
 };
 
 // Adds a reason to `status`, and lowers its health to match. For a server around a node, which has
@@ -376,7 +401,8 @@ class RAM_EXPORT Node {
   Status stop();
   // Like stop(), but a node with a data directory also leaves the cluster, and then deletes its
   // files. The last voter keeps them. kUnavailable if stop() came first and the node stayed a
-  // member.
+  // member. It asks the leader first. kInvalid: the others would lose their quorum, because a
+  // voter is unreachable, and this node keeps running.
   Status leave();
 
   // Blocks until the state is kOk. Errors: kUnavailable after `timeout`, saying what it waits for.

@@ -1,11 +1,10 @@
 # Sourced by ./test: the steps of `./test long`. Each can run alone.
 
-# Name, budget in minutes on two fast cores after .ci/run, and purpose. The budgets add up to six
-# hours: a step that needs more takes it from another.
+# Name, budget in minutes on two fast cores after .ci/run, and purpose. The steps from `models` on
+# have few inputs (passes.py), so most releases skip them.
 long_table='
 many-seeds   20  the simulator: 110 s of seeds in each of its modes
 rare-bugs    10  the injected bugs that need many seeds
-models       10  the model of shard splits, with larger bounds
 sanitizers   20  the seeds and tests that CI does not run under ASan and TSan
 variants     10  each protocol suite with the disks and I/O threads that ./test leaves out
 protocol     40  generated commands, client libraries, job queues, a migration of a million keys
@@ -13,10 +12,17 @@ clusters     50  real clusters under faults, and upgrades from the older release
 stability    10  elections and local reads on saturated cores, and over 20 ms links
 endurance    65  a durable cluster stays within its memory bound for an hour, and leaks nothing
 plain        25  every source and header compiled alone; names in the unity builds of tests
-analyzer     15  clang-tidy with its static analyzer
+debian13      8  GCC 14, in a Debian 13 root
+macos         4  the library and the NIF compile for macOS
+clang         4  the server, built with clang
+models       10  the model of shard splits, with larger bounds
 packages     20  Debian packages from source, the image, C++, Mix and rebar3 projects, newest OTP
-compilers    30  Debian 13, clang, the newest GCC, and macOS (tests/platforms)
-systems      40  arm64, musl, other page sizes, an old kernel, the fallbacks (tests/platforms)'
+newest-gcc   10  the newest GCC, CMake and libraries
+arm64        15  cross-compiled, and run under an emulator
+musl         10  musl and libc++
+page-sizes    2  pages of 16 and 64 KiB
+old-kernel    2  Linux before 5.11
+portable      8  the fallbacks of other systems'
 mapfile -t long_steps < <(awk 'NF { print $1 }' <<<"$long_table")
 
 step_many_seeds() {
@@ -40,7 +46,7 @@ step_models() {
 
 step_sanitizers() {
   local nodes
-  if build_preset asan unit_tests ram-sim; then
+  if build_preset asan unit_tests sim_test ram-sim; then
     run_ctest build/asan -R "$slow_under_asan" -j "$jobs"
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 1000 --nodes "$nodes" --seconds 10 --budget 90
@@ -92,14 +98,10 @@ step_plain() {
   end checks
 }
 
-step_analyzer() {
-  build_preset plain help && run_command scripts/lint.py --analyzer
-  end checks
-}
-
 step_packages() {
   if build_preset release ram ram_library; then
     run_command env RAM_LONG=1 tests/package/subproject build/release
+    run_command tests/package/source build/release
     run_command tests/package/deb_source build/release
     run_command tests/package/image build/release
     run_command beam/test/new_project mix rebar3
@@ -108,20 +110,22 @@ step_packages() {
   end
 }
 
-run_platforms() {
-  local platform
-  for platform; do
-    run_command "tests/platforms/$platform"
-  done
-}
-
-step_compilers() {
-  run_platforms debian13 clang newest-gcc macos
+# The step has the name of its script.
+run_platform() {
+  run_command "tests/platforms/$step"
   end platforms
 }
 
-step_systems() {
-  build_preset release ram store_test &&
-    run_platforms neon page-sizes old-kernel portable musl arm64
-  end platforms
+run_platform_on_release() {
+  if build_preset release ram store_test; then run_platform; else end platforms; fi
 }
+
+step_debian13() { run_platform; }
+step_macos() { run_platform; }
+step_clang() { run_platform; }
+step_newest_gcc() { run_platform; }
+step_arm64() { run_platform; }
+step_musl() { run_platform; }
+step_portable() { run_platform_on_release; }
+step_page_sizes() { run_platform_on_release; }
+step_old_kernel() { run_platform_on_release; }

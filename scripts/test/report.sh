@@ -9,6 +9,7 @@ begin() {
   : >"$log"
   : >"$why"
   step_start=$SECONDS
+  step_commit=$(git rev-parse HEAD 2>/dev/null || true)
   tests_passed=0 tests_failed=0 seeds_passed=0 seeds_failed=0
   again=()   # for each failure, the command that repeats it
   skipped=() # for each test that could not run here, its name and the reason
@@ -29,6 +30,10 @@ read_cpu_time() {
   rm "$file"
 }
 
+is_long_step() {
+  [[ " ${long_steps[*]:-} " == *" $1 "* ]]
+}
+
 # Prints the step's line, what was skipped, and what failed. $1: what the tests are, if not tests.
 end() {
   local unlisted
@@ -44,8 +49,11 @@ end() {
   ((failures == 0)) || mark='FAILED:'
   read_cpu_time
   printf '%-9s %s %s, %d s, CPU %d s\n' "$step" "$mark" "$said" $((SECONDS - step_start)) "$cpu"
-  awk -v step="$step" -v commit="$(git describe --always --dirty 2>/dev/null)" '
-    $1 == step { print "          budget " 60 * $2 " s; commit " commit }' <<<"${long_table:-}"
+  awk -v step="$step" '$1 == step { print "          budget " 60 * $2 " s" }' <<<"${long_table:-}"
+  # A user who is not root skips many tests.
+  if is_long_step "$step" && ((failures == 0 && tests + all_seeds > 0 && EUID == 0)); then
+    printf '          %s\n' "$(scripts/test/passes.py record "$step" --at "$step_commit")"
+  fi
   ((${#skipped[@]} == 0)) || printf '          skipped: %s\n' "${skipped[@]}"
   if ((failures)); then
     printf '          reason (all of it: %s):\n' "$log"

@@ -16,7 +16,7 @@ std::string Durability::look(const Place& place) {
   if (wrong.empty() && place.has_disk()) wrong = check_size(place, seen);
   // Plays also roll directories back, and clone them.
   if (swarm_.disk.is_unattended && place.core().membership().needs_successor() &&
-      must_keep_id(place.disk())) {
+      !place.core().membership().is_loading_again() && must_keep_id(place.disk())) {
     wrong = " gives up its id, although it is a member with an intact directory";
   }
   return wrong.empty() ? wrong : place.name() + wrong;

@@ -23,6 +23,8 @@ bool is_false_alarm(const Place& place, const NodeStatus& status, HealthCode cod
     case HealthCode::kDiskLow:
     case HealthCode::kSameName:
     case HealthCode::kOptionsIgnored:
+    case HealthCode::kOptionsDiffer:
+    case HealthCode::kLimitTooLow:
     case HealthCode::kShardSilent:
     case HealthCode::kShardDiffers:
     case HealthCode::kShardRival:

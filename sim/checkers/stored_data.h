@@ -22,7 +22,7 @@ class StoredData {
  public:
   // Between two passes of the node. Returns what is wrong, or nothing. O(data).
   std::string look(const Place& place) {
-    if (place.core().replica() == nullptr) return {};
+    if (place.core().replica() == nullptr || !place.slot().has_data()) return {};
     const store::Store& store = place.slot().current();
     store.check_invariants();
     const Digest digest = place.core().reporter().digest();

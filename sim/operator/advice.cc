@@ -127,6 +127,9 @@ bool Advice::act(Place& place, const HealthReason& reason) {
       return correct_list(place);
     case HealthCode::kOptionsIgnored:
       return correct_options(place);
+    case HealthCode::kLimitTooLow:
+    case HealthCode::kOptionsDiffer:
+      return correct_memory_options();
     case HealthCode::kDiskFull:
     case HealthCode::kDiskLow:
       return enlarge_disks();
@@ -146,6 +149,7 @@ bool Advice::act(Place& place, const HealthReason& reason) {
 bool Advice::help_to_join(Place& place, const std::string& text) {
   if (mentions(text, "in use")) return stop_copies() || empty_other_clusters();
   if (mentions(text, "--no-bootstrap") && mount_volume(place)) return true;
+  if (mentions(text, "--max-memory")) return correct_memory_options();
   if (mentions(text, "room in")) return enlarge_disks();
   if (mentions(text, "a write to")) return repair_disks();
   return start_missing() || correct_list(place);
@@ -260,6 +264,20 @@ bool Advice::correct_any_list() {
 bool Advice::correct_options(Place& place) {
   fleet_.at(place).options.reset();
   return restart(place);
+}
+
+bool Advice::correct_memory_options() {
+  for (Place* place : fleet_.running_servers()) {
+    const node::CoreOptions& options = place->core().node().options();
+    if (options.memory_bytes_max == fleet_.swarm().memory_bytes_max &&
+        options.when_full == fleet_.swarm().when_full) {
+      continue;
+    }
+    fleet_.at(*place).memory_limit.reset();
+    fleet_.at(*place).when_full.reset();
+    return restart(*place);
+  }
+  return false;
 }
 
 // A member without a disk is restarted only while others have the data.

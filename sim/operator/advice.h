@@ -38,6 +38,7 @@ class Advice {
   bool correct_list(Place& place);
   bool correct_any_list();
   bool correct_options(Place& place);
+  bool correct_memory_options();
   bool restart(Place& place);
   bool enlarge_disks();
   bool repair_disks();

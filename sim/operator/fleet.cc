@@ -43,6 +43,8 @@ Fleet::Fleet(World& world, const Swarm& swarm, Stage& stage, Faults& faults)
 void Fleet::configure(const Place& place, node::CoreOptions& options) const {
   const Machine& machine = at(place);
   options.parameters = machine.options.value_or(options_);
+  options.memory_bytes_max = machine.memory_limit.value_or(options.memory_bytes_max);
+  options.when_full = machine.when_full.value_or(options.when_full);
   options.adopt_options = machine.adopts_options;
   options.no_bootstrap = no_bootstrap_ && machine.purpose == Purpose::kServer;
 }

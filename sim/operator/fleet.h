@@ -27,6 +27,8 @@ struct Machine {
   Purpose purpose = Purpose::kNone;
   std::optional<machine::Parameters> options = {};  // nothing: those of the real cluster
   bool adopts_options = false;
+  std::optional<size_t> memory_limit = {};  // nothing: the swarm's
+  std::optional<WhenFull> when_full = {};
   bool may_recover = false;                   // `ram recover` may have changed its cluster
   std::optional<DiskImage> left_volume = {};  // that was not mounted
 };

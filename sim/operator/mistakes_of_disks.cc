@@ -8,6 +8,7 @@
 #include "base/reason.h"
 #include "disk/manifest.h"
 #include "sim/operator/operator.h"
+#include "store/reading.h"
 
 namespace ram::sim {
 
@@ -20,6 +21,12 @@ namespace {
 constexpr Duration kFileRepairMax = seconds(25);
 constexpr size_t kFillerBytes = 2'000;
 
+uint64_t snapshot_number(Place& place) {
+  DiskImage image = place.disk().copy();
+  const Result<disk::Manifest> manifest = disk::read_manifest(image.files);
+  return manifest.ok() ? manifest->snapshot : 0;
+}
+
 Edit filler(value::OperationKind kind, size_t number) {
   const bool has_value = kind == value::OperationKind::kPut;
   return {.kind = kind,
@@ -28,15 +35,57 @@ Edit filler(value::OperationKind kind, size_t number) {
 }
 
 // Submits the edits as one transaction, and waits for the outcome.
-Status submit_together(Fleet& fleet, Place& place, std::vector<Edit> edits) {
-  const auto outcome = std::make_shared<std::optional<Status>>();
+Result<std::vector<Answer>> answers_to(Fleet& fleet, Place& place, std::vector<Edit> edits) {
+  const auto outcome = std::make_shared<std::optional<Result<std::vector<Answer>>>>();
   const std::string bytes = encode({.conditions = {}, .edits = std::move(edits)});
   place.deliver([bytes, outcome](node::NodeCore& core, Instant now) {
     core.submit(now, bytes, now + seconds(5),
-                [outcome](const Status& status, const value::Reply*) { *outcome = status; });
+                [outcome](const Status& status, const value::Reply* reply) {
+                  if (status.ok()) {
+                    outcome->emplace(answers_of(*reply));
+                  } else {
+                    outcome->emplace(status);
+                  }
+                });
   });
   fleet.wait_until([&] { return outcome->has_value(); }, seconds(10));
   return outcome->value_or(Status::unavailable("no answer"));
+}
+
+Status submit_together(Fleet& fleet, Place& place, std::vector<Edit> edits) {
+  return answers_to(fleet, place, std::move(edits)).status();
+}
+
+KeyName session_key(size_t number) {
+  return {"sessions", std::to_string(number)};
+}
+
+// Whether `place` has the key, and knows that its deadline has passed by more than `margin`.
+bool has_expired_key(const Place& place, const KeyName& name, milliseconds margin) {
+  if (!place.lives()) return false;
+  const store::Reading reading(place.slot());
+  const store::Table* const table = reading.table(name.table);
+  const store::Entry* const entry =
+      table == nullptr ? nullptr : reading.find(*table, reading.store().key(name.key));
+  const std::optional<End> end = entry == nullptr ? std::nullopt : entry->end();
+  return end &&
+         static_cast<int64_t>(end->at) + margin.count() < static_cast<int64_t>(place.slot().time());
+}
+
+// A node that keeps an expired key must show it to no write, and must warn its readers.
+// `with`: edits that make the write large enough for a full disk.
+void expect_no_expired_key(Fleet& fleet, Place& place, const KeyName& name,
+                           std::vector<Edit> with) {
+  if (!has_expired_key(place, name, seconds(1))) return;
+  const bool were_readers_warned = place.slot().is_expiry_stalled();
+  with.insert(with.begin(), {.kind = value::OperationKind::kGet, .key = name, .value = {}});
+  const Result<std::vector<Answer>> answers = answers_to(fleet, place, std::move(with));
+  if (answers.ok() && !answers->empty() && answers->front().value) {
+    fleet.fail("on a full disk, a write at " + place.name() + " sees an expired key");
+  } else if (reason_of(answers.status()) == Reason::kDisksFull && !were_readers_warned &&
+             !place.slot().is_expiry_stalled()) {
+    fleet.fail("on a full disk, a read at " + place.name() + " sees an expired key");
+  }
 }
 
 }  // namespace
@@ -127,9 +176,11 @@ void Operator::trade_volumes() {
   fleet_.start(other);
 }
 
-// Without --no-bootstrap, a start of all nodes without their volumes looks like a first start.
+// Without --no-bootstrap, a start of all nodes without their volumes looks like a first start. With
+// an unrelated cluster in their --join lists, it looks like new nodes of that cluster.
 void Operator::omit_volumes() {
-  const size_t most = fleet_.running_servers().size() - (fleet_.has_no_bootstrap() ? 0 : 1);
+  const bool is_noticed = fleet_.has_no_bootstrap() && fleet_.all(Purpose::kStranger).empty();
+  const size_t most = fleet_.running_servers().size() - (is_noticed ? 0 : 1);
   if (most == 0) return;
   const Fleet::Group group = some_servers(most);
   for (Place* place : group) {
@@ -146,7 +197,9 @@ void Operator::omit_volumes() {
 // The nodes must repair their directories from memory, in time or before a clean stop.
 void Operator::harm_files() {
   const Fleet::Group group = random_.one_in(2) ? fleet_.running_servers() : some_servers(SIZE_MAX);
+  std::map<size_t, uint64_t> snapshots;  // by place
   for (Place* place : group) {
+    snapshots[place->number()] = snapshot_number(*place);
     if (random_.one_in(3)) continue;
     place->deliver([](node::NodeCore& core, Instant) { core.save([](const Status&) {}); });
   }
@@ -158,7 +211,11 @@ void Operator::harm_files() {
     members[place->number()] = place->member();
     place->disk().begin_repair();
   }
-  for (Place* place : group) harm_file(*place, /*may_flip=*/!stops);
+  for (Place* place : group) {
+    // Only a new snapshot starts a scrub soon. The next one is an hour away.
+    const bool scrubs_soon = !stops && snapshot_number(*place) > snapshots[place->number()];
+    harm_file(*place, /*may_flip=*/scrubs_soon);
+  }
   if (stops) {
     fleet_.stop(group);
   } else {
@@ -304,6 +361,68 @@ void Operator::fill_with_data() {
     fleet_.expect(is_erased, seconds(30), "data has filled the disks, and cannot be deleted");
   }
   expect_writes("the data that filled the disks is deleted, and writes do not resume");
+}
+
+// Keys expire one by one for a long time, on disks that the data or another program has filled.
+// The operator comes late, and must still be able to cure them by deleting the data.
+void Operator::expire_on_full_disks() {
+  using value::OperationKind;
+  constexpr size_t kSessions = 400;
+  constexpr size_t kSessionsPerWrite = 20;
+  const auto submit_until_ok = [this](const std::vector<Edit>& edits, const char* otherwise) {
+    fleet_.expect([&] { return submit_together(fleet_, any_server(), edits).ok(); }, seconds(30),
+                  otherwise);
+  };
+  for (Place* place : fleet_.servers()) {
+    place->disk().set_volume_bytes(disk::SimulatedFileSystem::kUnlimited);
+    place->disk().enable_holes();
+  }
+  // More data than the log could make room for.
+  const size_t fillers = 2 * fleet_.swarm().disk.sizes.segment_bytes / kFillerBytes;
+  for (size_t key = 0; key < fillers; ++key) {
+    submit_until_ok({filler(OperationKind::kPut, key)}, "a write fails on disks with room");
+  }
+  const auto gap = static_cast<int64_t>(random_.between(20, 60));
+  for (size_t first = 0; first < kSessions; first += kSessionsPerWrite) {
+    std::vector<Edit> edits;
+    for (size_t key = first; key < first + kSessionsPerWrite; ++key) {
+      edits.push_back({.kind = OperationKind::kPutUntil,
+                       .key = session_key(key),
+                       .value = "user",
+                       .delta = 5'000 + gap * static_cast<int64_t>(key)});
+    }
+    submit_until_ok(edits, "a write fails on disks with room");
+  }
+  if (!fleet_.wait_until([this] { return fleet_.is_whole(); }, seconds(5))) return;
+
+  const uint64_t free_bytes = random_.one_in(2) ? 0 : random_.below(fillers * kFillerBytes);
+  for (Place* place : fleet_.servers()) {
+    place->disk().set_volume_bytes(place->disk().used_bytes() + free_bytes);
+  }
+  for (size_t key = fillers; key < 8 * fillers && !world_.failed(); ++key) {
+    const Status status = submit(any_server(), filler(OperationKind::kPut, key));
+    if (reason_of(status) == Reason::kDisksFull) break;
+  }
+
+  // Each probe deletes a quarter of the first fillers, if it finds an expired key.
+  const milliseconds pause(gap * static_cast<int64_t>(kSessions) / 2);
+  for (size_t probe = 0; probe < 3 && !world_.failed(); ++probe) {
+    fleet_.wait(pause);
+    std::vector<Edit> erases;
+    for (size_t key = probe; key < fillers; key += 4) {
+      erases.push_back(filler(OperationKind::kErase, key));
+    }
+    const KeyName name = session_key(probe * (kSessions - 1) / 2);
+    expect_no_expired_key(fleet_, any_server(), name, {});
+    expect_no_expired_key(fleet_, any_server(), name, std::move(erases));
+  }
+
+  std::vector<Edit> clears;
+  for (const char* table : {"filler", "padding", "sessions"}) {
+    clears.push_back({.kind = OperationKind::kClear, .key = {table, ""}, .value = {}});
+  }
+  submit_until_ok(clears, "keys have expired on full disks, and the data cannot be deleted");
+  expect_writes("keys have expired on full disks, and deleting the data does not cure those");
 }
 
 }  // namespace ram::sim

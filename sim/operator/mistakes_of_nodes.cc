@@ -1,12 +1,37 @@
 // The operator's mistakes with names, addresses, flags and stops.
 #include <algorithm>
+#include <memory>
+#include <optional>
 
+#include "node/memory/growth.h"
 #include "sim/operator/operator.h"
 
 namespace ram::sim {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+namespace {
+
+// The running servers that have `role` in the leader's configuration.
+Fleet::Group servers_with(consensus::Role role, const Fleet& fleet) {
+  const Place* const leader = fleet.leader();
+  Fleet::Group group = fleet.running_servers();
+  std::erase_if(group, [&](const Place* place) {
+    const consensus::Server* const server =
+        leader != nullptr ? leader->core().replica()->committed().find(place->member()) : nullptr;
+    return server == nullptr || server->role != role;
+  });
+  return group;
+}
+
+Place& take_any(Fleet::Group& group, Random& random) {
+  Place* const taken = group[random.below(group.size())];
+  std::erase(group, taken);
+  return *taken;
+}
+
+}  // namespace
 
 // They get new names, or each gets that of the next.
 void Operator::rename_nodes() {
@@ -121,6 +146,120 @@ void Operator::replace_all() {
   }
   for (const Place* place : blue) fleet_.at(*place).purpose = Purpose::kNone;
   expect_writes("all nodes were replaced by clean stops, and the quorum is lost");
+}
+
+// One node restarts with a limit below the data, or with another eviction policy. The cluster must
+// keep its limit, and all nodes must report the mistake.
+void Operator::change_memory_options() {
+  Place& wrong = any_server();
+  if (!fleet_.is_durable() && !fleet_.may_lose({&wrong})) return;
+  const size_t low = node::data_bytes(wrong.slot().current()) / 4 + 1;
+  // The core works with hundredths of its limit. A real node refuses any limit below 1 MiB.
+  const bool lowers = !random_.one_in(3) && low >= 100;
+  if (lowers) fleet_.at(wrong).memory_limit = low;
+  if (!lowers || random_.one_in(2)) {
+    const bool refuses = fleet_.swarm().when_full == WhenFull::kRefuse;
+    fleet_.at(wrong).when_full = refuses ? WhenFull::kAllKeysLru : WhenFull::kRefuse;
+  }
+  wrong.set_join(fleet_.server_list());
+  random_.one_in(2) ? fleet_.kill(wrong) : fleet_.stop({&wrong});
+  fleet_.start(wrong);
+  const auto is_shrunk = [&](const Place* place) {
+    return serves(*place) && place->core().memory().limit().bytes <= low;
+  };
+  const auto expect_limit_for = [&](Duration span) {
+    if (fleet_.wait_until([&] { return std::ranges::any_of(fleet_.servers(), is_shrunk); }, span)) {
+      fleet_.fail("one restarted node has put the memory limit below the data");
+    }
+  };
+  expect_limit_for(seconds(3));
+  const auto is_told = [&](const Place* place) {
+    if (!lowers) return reports(*place, HealthCode::kOptionsDiffer);
+    return reports(*place, HealthCode::kLimitTooLow);
+  };
+  const auto is_reported = [&] {
+    // A node that has lost its member id is kept out.
+    return wrong.status().waiting_for.find("--max-memory") != std::string::npos ||
+           std::ranges::all_of(fleet_.running_servers(), is_told);
+  };
+  fleet_.expect([&] { return wrong.lives() && is_reported(); }, seconds(30),
+                "a node has other memory options, and nobody reports it");
+  if (fleet_.is_durable() && random_.one_in(2)) cut_power();
+  fleet_.resume_faults();
+  expect_limit_for(duration_up_to(random_, seconds(3)));
+  advice_.follow();
+}
+
+// As many voters die as the cluster survives, and another node is told to leave. It must be
+// refused, or else the others must keep their quorum.
+void Operator::leave_beside_dead_voters() {
+  // A copy would join under the name of a node that has left.
+  if (!fleet_.all(Purpose::kCopy).empty()) return;
+  const Fleet::Group servers = fleet_.running_servers();
+  Fleet::Group voters = servers_with(consensus::Role::kVoter, fleet_);
+  Fleet::Group dead;
+  while (dead.size() + 3 <= voters.size()) dead.push_back(&take_any(voters, random_));
+  if (!fleet_.is_durable() && !fleet_.may_lose(Faults::Victims(dead.begin(), dead.end()))) return;
+  for (Place* place : dead) fleet_.kill(*place);
+  wait_up_to(random_.one_in(2) ? milliseconds(100) : seconds(2));
+
+  Place& leaver = take_any(voters, random_);
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  const auto had_quorum = std::make_shared<bool>(true);
+  if (leaver.lives()) {
+    leaver.deliver([&leaver, outcome, had_quorum](node::NodeCore& core, Instant now) {
+      core.operate(now, node::AdminKind::kLeave, {}, kNever,
+                   [&leaver, &core, outcome, had_quorum](const Status& status) {
+                     *outcome = status;
+                     if (status.ok()) *had_quorum = !core.node().no_quorum(leaver.clock().now());
+                   });
+    });
+    fleet_.expect([&] { return outcome->has_value(); }, seconds(30), "`ram leave` gets no answer");
+  }
+  world_.line("ram leave at ", leaver.name(), ": ", outcome->value_or(Status()).message());
+  if (outcome->has_value() && (*outcome)->ok() && *had_quorum && leaver.lives()) {
+    leaver.set_enabled(false);
+    leaver.deliver([](node::NodeCore& core, Instant) { core.membership().leave(); });
+    fleet_.wait_until([&] { return !leaver.lives(); }, seconds(20));
+    fleet_.kill(leaver);  // as --leave-timeout does
+  }
+  expect_writes("a node was told to leave beside a dead voter, and the quorum is lost");
+  for (Place* place : servers) {
+    place->set_join(fleet_.server_list());
+    fleet_.start(*place);
+  }
+}
+
+// The voter's followers may not know that the standby is back, and the leader not that it has died
+// again. A hand-over must not leave the cluster worse off than none.
+void Operator::stop_after_standby_restart() {
+  const size_t wanted = size_t{fleet_.options().voters_max} + 1;
+  for (size_t added = 0; added < kSparesForStandby && fleet_.running_servers().size() < wanted;
+       ++added) {
+    Place& spare = fleet_.take_spare(Purpose::kServer);
+    spare.set_join(fleet_.server_list());
+    fleet_.start(spare);
+  }
+  if (!make_whole()) return;
+  fleet_.wait(2 * fleet_.election());
+  Fleet::Group standbys = servers_with(consensus::Role::kStandby, fleet_);
+  if (standbys.empty() || !fleet_.is_whole()) return;
+  Place& standby = take_any(standbys, random_);
+  fleet_.restart(standby);
+  if (!fleet_.wait_until([&] { return fleet_.is_whole(); }, seconds(10))) return;
+  wait_up_to(fleet_.election());
+  Fleet::Group voters = servers_with(consensus::Role::kVoter, fleet_);
+  if (voters.size() < 3 || !fleet_.is_whole()) return;
+  Place& voter = take_any(voters, random_);
+  if (!random_.one_in(4)) {
+    standby.set_enabled(false);
+    standby.lose_power();
+  }
+  wait_up_to(milliseconds(30));
+  fleet_.stop({&voter});
+  expect_writes("a voter has stopped right after a standby's restart, and the quorum is lost");
+  fleet_.start(standby);
+  fleet_.start(voter);
 }
 
 void Operator::change_options() {

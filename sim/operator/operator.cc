@@ -37,11 +37,18 @@ Operator::Plan Operator::draw_plan(Random& random, const Swarm& swarm) {
       {"stop too many", &Operator::stop_too_many, 0, /*needs_disks=*/false, /*needs_peers=*/true},
       {"replace all nodes", &Operator::replace_all, successors},
       {"change fixed options", &Operator::change_options},
+      {"change memory options", &Operator::change_memory_options, 0, /*needs_disks=*/false,
+       /*needs_peers=*/true},
+      {"leave beside dead voters", &Operator::leave_beside_dead_voters, 0, /*needs_disks=*/false,
+       /*needs_peers=*/true},
+      {"stop after a standby's restart", &Operator::stop_after_standby_restart, kSparesForStandby,
+       /*needs_disks=*/true, /*needs_peers=*/true},
       {"harm files", &Operator::harm_files, 0, /*needs_disks=*/true},
       {"wipe a running node", &Operator::wipe_running_node, 0, /*needs_disks=*/true,
        /*needs_peers=*/true},
       {"throttle the disks", &Operator::throttle_disks, 0, /*needs_disks=*/true},
       {"ignore a hung disk", &Operator::hang_disk, 0, /*needs_disks=*/true},
+      {"leave TTLs on full disks", &Operator::expire_on_full_disks, 0, /*needs_disks=*/true},
       {"fill small disks", fill, 0, /*needs_disks=*/true}};
   std::erase_if(plan, [&](const Mistake& mistake) {
     return (mistake.needs_disks && swarm.disks.empty()) ||

@@ -63,6 +63,10 @@ class Operator {
   void drop_join();
   void stop_too_many();
   void replace_all();
+  void change_memory_options();
+  void leave_beside_dead_voters();
+  static constexpr size_t kSparesForStandby = 1;
+  void stop_after_standby_restart();
   void change_options();
   void adopt_options(const machine::Parameters& options);
 
@@ -79,6 +83,7 @@ class Operator {
   void hang_disk();
   void fill_with_log();
   void fill_with_data();
+  void expire_on_full_disks();
   Fleet::Group shrink_volumes();
   // Waits for the outcome.
   Status submit(Place& place, const Edit& edit);

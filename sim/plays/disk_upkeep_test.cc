@@ -169,10 +169,15 @@ TEST(SmallVolume, DeletesAtANodeWithRoomLeaveRoomInTheLogsOfTheOthers) {
     Place& leader = s.leader();
     for (size_t i = 0; i < 2; ++i) s.other(i, {&leader}).disk().set_volume_bytes(24 * kSegment);
     s.pass(6s);
+    constexpr int kSmallKeys = 2000;
+    for (int i = 0; i < kSmallKeys; ++i) {
+      s.expect(edit(s, leader, OperationKind::kPut, "s" + std::to_string(i)).ok(),
+               "a write failed");
+    }
     for (int i = 0; i < 1000 && put_big(s, leader, i).ok();) ++i;
     Status refusal;
-    for (int i = 0; i < 2000 && refusal.ok(); ++i) {
-      refusal = edit(s, leader, OperationKind::kErase, "absent");
+    for (int i = 0; i < kSmallKeys && refusal.ok(); ++i) {
+      refusal = edit(s, leader, OperationKind::kErase, "s" + std::to_string(i));
     }
     s.expect(reason_of(refusal) == Reason::kDisksFull, "a delete ends with: " + refusal.message());
     s.expect(edit(s, leader, OperationKind::kClear, "").ok(), "the table cannot be cleared");

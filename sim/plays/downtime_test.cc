@@ -1,4 +1,5 @@
-// An outage counts towards TTLs only with --count-downtime.
+// An outage counts towards TTLs only with --count-downtime. It also loses the time since the
+// leader's last stamp.
 
 #include <gtest/gtest.h>
 
@@ -42,6 +43,9 @@ class Downtime : public testing::Test {
       s_->at(i).clock().shift_wall(wall - static_cast<int64_t>(s_->at(i).clock().wall()));
     }
     ASSERT_TRUE(s_->found());
+    put_keys();
+  }
+  void put_keys() {
     Transaction puts;
     for (const bool is_long : {false, true}) {
       puts.edits.push_back({.kind = value::OperationKind::kPutUntil,
@@ -106,6 +110,18 @@ TEST_F(Downtime, CountsEachOutageOnce) {
   EXPECT_FALSE(has("hour"));
 }
 
+TEST_F(Downtime, AClockThatWasOnceAheadIsForgotten) {
+  start(true);
+  power_off_for(24h);
+  ASSERT_TRUE(s_->written(s_->leader(), "key", "value"));
+  power_off_for(-24h);
+  put_keys();
+  for (size_t i = 0; i < kNodes; ++i) ASSERT_TRUE(s_->saved(s_->at(i)));
+  power_off_for(40min);
+  EXPECT_FALSE(has("minute"));
+  EXPECT_TRUE(has("hour"));
+}
+
 TEST_F(Downtime, AClockThatGoesBackAndReturnsCountsNothing) {
   start(true);
   power_off_for(-24h);
@@ -162,6 +178,99 @@ TEST_F(Downtime, AnOrdinaryFailoverRefusesNoWrite) {
   s_->leader().crash();
   ASSERT_TRUE(s_->pass_until([&] { return Script::term(follower) > term; }));
   EXPECT_TRUE(s_->written(follower, "key", "value"));
+}
+
+// An idle durable cluster with one key that has a TTL.
+class IdleCluster {
+ public:
+  IdleCluster(size_t nodes, Duration ttl, bool counts_downtime = false) : nodes_(nodes) {
+    Swarm swarm = Script::durable(nodes);
+    swarm.count_downtime = counts_downtime;
+    s_ = std::make_unique<Script>(1, swarm);
+    EXPECT_TRUE(s_->found());
+    const Transaction put{.edits = {{.kind = value::OperationKind::kPutUntil,
+                                     .key = {"script", "key"},
+                                     .value = "value",
+                                     .delta = ttl / 1ms}}};
+    s_->leader().deliver([put](node::NodeCore& core, Instant now) {
+      core.submit(now, encode(put), kNever, [](const Status&, const value::Reply*) {});
+    });
+    s_->pass(1s);
+  }
+  IdleCluster(const IdleCluster&) = delete;
+  ~IdleCluster() { EXPECT_EQ(s_->failure(), ""); }
+
+  Script& script() { return *s_; }
+  ElapsedMs stamp() { return s_->leader().core().node().machine().elapsed(); }
+
+  // Waits for the next stamp, and returns the milliseconds since the previous one.
+  double next_interval_ms() {
+    const ElapsedMs before = stamp();
+    EXPECT_TRUE(s_->pass_until([&] { return stamp() != before; }, 70s)) << "no stamp follows";
+    return static_cast<double>(static_cast<int64_t>(stamp()) - static_cast<int64_t>(before));
+  }
+
+  // Runs `end`, restarts the nodes, and returns the milliseconds of cluster time that were lost.
+  template <class End>
+  int64_t ms_lost_by(End end) {
+    const auto before = static_cast<int64_t>(s_->leader().slot().time());
+    end();
+    s_->start_all();
+    EXPECT_TRUE(s_->settle());
+    return before - static_cast<int64_t>(s_->leader().slot().time());
+  }
+
+  void stop_all(bool is_at_once) {
+    Place& leader = s_->leader();
+    const auto stop = [&](Place& place) {
+      place.stop();
+      if (!is_at_once) s_->pass_until([&] { return !place.lives(); });
+    };
+    for (size_t i = 0; i + 1 < nodes_; ++i) stop(s_->other(i, {&leader}));
+    stop(leader);
+    for (size_t i = 0; i < nodes_; ++i) {
+      EXPECT_TRUE(s_->pass_until([&] { return !s_->at(i).lives(); }, 2s)) << "the stop is slow";
+    }
+  }
+
+ private:
+  const size_t nodes_;
+  std::unique_ptr<Script> s_;
+};
+
+TEST(TimeStamps, FollowTheNearestDeadline) {
+  EXPECT_NEAR(IdleCluster(kNodes, 1min).next_interval_ms(), 2'000, 200);
+  EXPECT_NEAR(IdleCluster(kNodes, 1'010s).next_interval_ms(), 10'000, 200) << "a wrong interval";
+  EXPECT_NEAR(IdleCluster(kNodes, 24h).next_interval_ms(), 60'000, 200);
+  EXPECT_NEAR(IdleCluster(kNodes, 24h, /*counts_downtime=*/true).next_interval_ms(), 2'000, 200);
+}
+
+TEST(TimeStamps, ACrashOfAllNodesLosesAtMostAMinute) {
+  IdleCluster cluster(kNodes, 24h);
+  cluster.script().pass(115s);
+  EXPECT_LE(cluster.ms_lost_by([&] { cluster.script().lose_power(); }), 60'000);
+}
+
+TEST(TimeStamps, AFailoverLosesAtMostTwoSeconds) {
+  IdleCluster cluster(kNodes, 24h);
+  Script& s = cluster.script();
+  s.pass(30s);
+  const auto fail_over = [&] {
+    s.leader().crash();
+    s.pass(1s);
+  };
+  EXPECT_LE(cluster.ms_lost_by(fail_over), 2'000);
+}
+
+TEST(TimeStamps, ACleanStopLosesAtMostTwoSeconds) {
+  for (const size_t nodes : {size_t{1}, kNodes}) {
+    for (const bool is_at_once : {true, false}) {
+      IdleCluster cluster(nodes, 24h);
+      cluster.script().pass(30s);
+      EXPECT_LE(cluster.ms_lost_by([&] { cluster.stop_all(is_at_once); }), 2'000)
+          << "a clean stop extends TTLs: " << nodes << " nodes, at once: " << is_at_once;
+    }
+  }
 }
 
 }  // namespace

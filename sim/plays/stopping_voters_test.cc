@@ -132,6 +132,27 @@ TEST(StoppingVoters, OneThatStopsWithItsSuccessorWaitsForALeaderThatDoesNotKnowY
   EXPECT_EQ(s.failure(), "");
 }
 
+TEST(StoppingVoters, AStandbyThatHasRestartedAndDiesCostsNoQuorum) {
+  for (const Level level : {kLevelFour, kLevelOfThis}) {
+    Swarm swarm = with_standbys(3, 1, 3);
+    swarm.levels.assign(4, level);
+    Script s(1, swarm);
+    ASSERT_TRUE(s.found(3));
+    s.at(3).start();
+    ASSERT_TRUE(s.settle());
+    stop(s, {3});
+    s.at(3).start();
+    ASSERT_TRUE(s.settle());
+    s.pass(300ms);
+    Place& leader = s.leader();
+    s.at(3).lose_power();
+    s.pass(20ms);
+    stop(s, {s.other(0, {&leader, &s.at(3)}).number()});
+    ASSERT_TRUE(s.written(leader, "key", "value")) << "the quorum is lost";
+    EXPECT_EQ(s.failure(), "");
+  }
+}
+
 TEST(StoppingVoters, NobodyWaitsForAStandbyThatCannotVote) {
   for (const bool has_disk : {true, false}) {
     Swarm swarm = with_standbys(3, 1, 3);

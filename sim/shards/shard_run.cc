@@ -69,6 +69,7 @@ Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
     swarm.memory_bytes_max = random.between(1'000, 4'000);
   }
   if (options.disks) draw_disks(world, swarm);
+  if (options.small_rooms) draw_rooms(world, swarm);
   for (size_t place = 0; options.disks && place < swarm.places(); ++place)
     swarm.disks.insert(place);
   swarm.disk.moves = false;

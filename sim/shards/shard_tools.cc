@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "base/revision_floor.h"
 #include "base/table_name.h"
 #include "sim/mutants/injected.h"
 
@@ -137,6 +138,10 @@ void ShardTools::dump(const std::vector<KeyName>& keys) {
       if (layout.range.has_key(key.key)) dumped_keys_[key] = read(shard, key).value_or("");
     }
   }
+  for (const Place* place : scene_.places) {
+    if (!place->lives()) continue;
+    dumped_revision_ = std::max(dumped_revision_, Revision(place->status().revision));
+  }
   has_dumped_user_ = !read(0, user()).value_or("").empty();
 }
 
@@ -144,7 +149,8 @@ Status ShardTools::restore(size_t typed, const Flags& flags) {
   node::Restore run{.all_lost = flags.all_lost,
                     .dumped = dumped_shards_,
                     .file = kDumpChecksum,
-                    .random = random_.next() | 1U};
+                    .random = random_.next() | 1U,
+                    .floor = restored_revision_floor({.revision = dumped_revision_}, WallMs{})};
   while (true) {
     const std::vector<ShardReport> leaders = survey(typed, flags);
     const Result<std::optional<size_t>> next = node::next_to_restore(run, leaders, {});
@@ -202,6 +208,7 @@ Status ShardTools::attempt(const ShardReport& own, const Flags& flags, node::Res
         input.has_definitions = true;
         break;
       case Step::kLoad:
+        (void)send(shard, step->request);  // it has no effect the second time, or below level 5
         if (restore == nullptr || !load(shard, step->slots)) return tool_was_killed();
         restore->loaded_into = own.cluster;
         restore->loaded = step->slots;

@@ -66,6 +66,7 @@ class ShardTools {
   ShardOperator& admin_;
   Random random_;
   ShardMap dumped_shards_;
+  Revision dumped_revision_;
   std::map<KeyName, std::string> dumped_keys_;
   bool has_dumped_user_ = false;
   std::vector<std::pair<size_t, Transaction>> old_writes_;

@@ -132,6 +132,7 @@ void SlotHistory::put_with_ttl(Place& place, std::chrono::milliseconds ttl) {
 }
 
 void SlotHistory::attempt(Place& place, const std::string& table) {
+  if (!place.slot().has_data()) return;
   KeyOperation swap{.kind = KeyOperation::Kind::kCompareAndSet,
                     .argument = scene_.calls.unique_value()};
   Transaction transaction;

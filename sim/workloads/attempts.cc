@@ -171,6 +171,7 @@ class Attempts final : public Workload {
   // All in one moment, whichever that is: perhaps one that others have left behind.
   void see(const Shared& program) {
     Place& place = *program->place;
+    if (!place.slot().has_data()) return end(program);
     const ElapsedMs time = place.slot().time();
     const store::Reading reading(place.slot());
     program->attempt =
@@ -279,6 +280,7 @@ class Attempts final : public Workload {
         [this, program](const StoreOperation& operation) {
           if (operation.ending != Ending::kDone) return end(program);
           Place& place = *program->place;
+          if (!place.slot().has_data()) return end(program);
           const bool holds = program->attempt->holds(store::Reading(place.slot()));
           RetryPolicy& policy = program->policy;
           if (policy.on_recheck(holds || injected::bug("attempt-unsure")) == Step::kDone) {

@@ -385,6 +385,10 @@ void Calls::look_up(uint64_t number) {
   if (found == calls_.end()) return;
   Call& call = found->second;
   if (!call.reading) call.reading = std::make_unique<store::Reading>(call.place->slot());
+  if (!call.reading->store().has_data()) {
+    call.reading.reset();
+    return end(number, Ending::kRefused);
+  }
   StoreOperation& operation = call.operation;
   operation.revision = call.reading->revision().value;
   if (call.see) call.see(*call.reading, operation);

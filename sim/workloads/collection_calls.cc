@@ -443,6 +443,7 @@ std::string member_name(uint64_t number) {
 void record_local_read(const Scene& scene, const Place& place, std::vector<KeyName> keys,
                        Tick begun) {
   const store::Reading reading(place.slot());
+  if (!reading.store().has_data()) return;
   StoreOperation read{.ending = StoreOperation::Ending::kDone,
                       .begun = begun,
                       .ended = scene.world.tick(),

@@ -290,6 +290,7 @@ class Collections final : public Workload {
   }
 
   void attempt(Place& place, const Call& call, Next next) {
+    if (!place.slot().has_data()) return next();
     const ElapsedMs time = place.slot().time();
     const store::Reading reading(place.slot());
     machine::Attempt attempt(reading, {.stamp = time, .elapsed = time, .level = kLevelTwo});

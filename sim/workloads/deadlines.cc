@@ -164,7 +164,7 @@ class Deadlines final : public Workload {
     const Duration left = due - scene_.world.now() - std::chrono::microseconds(1);
     if (left <= Duration::zero()) return;
     later(key, left, [this, key] {
-      if (!deadline_at(*key.place, key.name))
+      if (key.place->slot().has_data() && !deadline_at(*key.place, key.name))
         fail(key.name + " expired before its new TTL was over");
     });
   }

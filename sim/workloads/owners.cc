@@ -97,7 +97,7 @@ class Locks final : public Workload {
   // Mutual exclusion alone rarely shows an early removal, as the owner's node tells the owner when
   // it applies that removal, a moment after the other nodes.
   void check_none_removed(const Place& place) {
-    if (!place.lives()) return;
+    if (!place.lives() || !place.slot().has_data()) return;
     const Revision shown = store::Reading(place.slot()).revision();
     for (const auto& lock : locks_) {
       if (lock->key == kDeletedLock || !lock->holds() || shown < lock->revision) continue;

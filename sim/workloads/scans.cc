@@ -90,7 +90,7 @@ class Scans final : public Workload {
   // False: it is over.
   bool hand_out(const Place& place, Random& random, Scan& scan) {
     // Of another cluster it may be that the keys were lost, and made again.
-    if (place.core().cluster() != scan.cluster) return false;
+    if (place.core().cluster() != scan.cluster || !place.slot().has_data()) return false;
     const store::Reading reading(place.slot());
     scan.cursor = reading.scan(
         *reading.table(kScannedTable), scan.cursor, random.between(1, 8),

@@ -68,6 +68,7 @@ inline constexpr uint64_t kEndsAfterMaxMs = 2'000;
 std::unique_ptr<Workload> make_field_ttls(const Scene& scene);
 std::unique_ptr<Workload> make_messages(const Scene& scene);
 std::unique_ptr<Workload> make_watching(const Scene& scene);
+std::unique_ptr<Workload> make_change_pages(const Scene& scene);
 std::unique_ptr<Workload> make_locks(const Scene& scene);
 std::unique_ptr<Workload> make_scans(const Scene& scene);
 std::unique_ptr<Workload> make_attempts(const Scene& scene);

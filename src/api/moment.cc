@@ -216,15 +216,18 @@ uint64_t Moment::scan_all(
   if (inside.attempt != nullptr) {
     return inside.attempt->scan(table, cursor, count,
                                 [&](std::string_view key, const value::Cell& cell) {
-                                  if (served.has_key(key)) each(key, view_of(cell, inside.copies));
+                                  if (!served.has_key(key) || inside.is_hidden(table, cell.end()))
+                                    return;
+                                  each(key, view_of(cell, inside.copies));
                                 });
   }
   const store::Reading& reading = *inside.reading;
   const store::Table* const at = reading.table(table);
   if (at == nullptr) return 0;
-  if (served != kAllSlots) {
+  if (served != kAllSlots || inside.hides_expired_keys()) {
     return reading.scan(*at, cursor, count, [&](const store::Entry& entry) {
-      if (served.has_key(entry.key())) each(entry.key(), view_of(entry, inside.copies));
+      if (!served.has_key(entry.key()) || inside.is_hidden(table, entry.end())) return;
+      each(entry.key(), view_of(entry, inside.copies));
     });
   }
   return reading.scan(*at, cursor, count, [&](const store::Entry& entry) {
@@ -266,6 +269,14 @@ struct MomentAccess {
   return true;
 }
 
+bool has_data(const Moment& moment) {
+  return MomentAccess::inside(moment).reading->store().has_data();
+}
+
+Status no_data_status() {
+  return store::no_data();
+}
+
 std::optional<Found> find_user_row(const Moment& moment, std::string_view name) {
   const store::Reading& reading = *MomentAccess::inside(moment).reading;
   const auto* const logged = reading.store().logged_users().find(name, reading.revision());
@@ -297,8 +308,17 @@ std::optional<LargeString> find_large_string(const Moment& moment, std::string_v
   return LargeString{large->bytes, large->cardinality};
 }
 
+uint64_t scan_cursor_at(const Moment& moment, std::string_view key) {
+  return MomentAccess::inside(moment).reading->store().key(key).hash;
+}
+
+uint64_t scan_position(const Moment& moment, std::string_view key) {
+  return store::reversed(scan_cursor_at(moment, key));
+}
+
 std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table) {
   const store::Reading& reading = *MomentAccess::inside(moment).reading;
+  if (!reading.store().has_data()) return std::nullopt;
   const store::Table* const stored = reading.table(table);
   return stored == nullptr ? 0 : reading.size(*stored);
 }
@@ -311,6 +331,7 @@ std::optional<std::string_view> sample_key(const Moment& moment, std::string_vie
   const store::Entry* const entry =
       stored == nullptr ? nullptr : inside.reading->sample(*stored, chance);
   if (entry == nullptr || !served_slots(moment).range.has_key(entry->key())) return std::nullopt;
+  if (inside.is_hidden(table, entry->end())) return std::nullopt;
   return entry->key();
 }
 

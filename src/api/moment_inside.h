@@ -37,6 +37,14 @@ struct Moment::Inside {
     const store::Entry* const entry = find(table, key);
     return entry == nullptr ? std::nullopt : entry->end();
   }
+  // While full disks delay expiry, walks over a table leave out the expired keys. They cannot fail
+  // as the read of one key does, because an operator needs them to find what to delete.
+  bool hides_expired_keys() const { return slot.is_expiry_stalled(); }
+  bool is_hidden(std::string_view table, const std::optional<End>& ttl) const {
+    if (!hides_expired_keys() || !ttl || ttl->at >= slot.time()) return false;
+    const store::Table* const at = reading->table(table);
+    return at != nullptr && !at->is_expiry_paused();
+  }
 
   std::optional<store::Reading> reading;  // none: an attempt needs it no more
   const store::StoreSlot& slot;

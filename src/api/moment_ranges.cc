@@ -53,6 +53,7 @@ void RangeCursor::read_more() {
   rows_.reserve(wanted);
   if (inside.attempt != nullptr) {
     const auto add = [&](std::string_view key, const value::Cell& cell) {
+      if (inside.is_hidden(table_, cell.end())) return true;
       rows_.push_back({key, options_.keys_only ? View() : value::Views::of(cell)});
       value::Views::keep_copies_in(rows_.back().value, inside.copies);
       return false;
@@ -63,7 +64,9 @@ void RangeCursor::read_more() {
   } else if (const auto order = machine::KeyOrder::of(*inside.reading, table_)) {
     std::array<std::string_view, kRowsAtOnce> storage;
     size_t count = 0;
+    const bool hides = inside.hides_expired_keys();
     order->for_each(bounds_of(rest_), options_.direction, [&](std::string_view key) {
+      if (hides && inside.is_hidden(table_, inside.end(table_, key))) return true;
       storage[count++] = key;
       return count < wanted;
     });

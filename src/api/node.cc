@@ -147,12 +147,29 @@ Status Node::stop() {
 }
 
 Status Node::leave() {
-  if (Status here = inside_->is_here(); !here.ok()) return here;
-  if (!inside_->runtime->may_stop_here()) {
+  if (inside_->is_here().ok() && inside_->runtime->may_stop_here()) {
+    auto permitted = inside_->wait_for<Status>([this](auto done) { ask_to_leave(*this, done); });
+    if (!permitted.ok()) return permitted;
+  }
+  return leave_unasked(*this);
+}
+
+void ask_to_leave(const Node& node, const std::function<void(Status)>& done) {
+  // The core sets the deadline. A node that has stopped costs the others nothing more.
+  TableAccess::inside(node).runtime->operate(
+      AdminKind::kLeave, {}, kNever, [done](const Status& status) {
+        done(status.code() == Code::kUnavailable ? Status() : status);
+      });
+}
+
+Status leave_unasked(const Node& node) {
+  const auto& inside = TableAccess::inside(node);
+  if (Status here = inside.is_here(); !here.ok()) return here;
+  if (!inside.runtime->may_stop_here()) {
     return Status::invalid(
         "leave() from a callback, which would wait for itself; call it in another thread");
   }
-  return inside_->worded(inside_->runtime->leave());
+  return inside.worded(inside.runtime->leave());
 }
 
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
@@ -167,12 +184,14 @@ Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   return node;
 }
 
-Result<std::unique_ptr<Node>> TableAccess::start_node(NodeOptions options, ShardFlags shard) {
+Result<std::unique_ptr<Node>> TableAccess::start_node(NodeOptions options, ShardFlags shard,
+                                                      ProcessMemory memory) {
   auto made = std::make_unique<Node::Inside>();
   Node::Inside& inside = *made;
   inside.request_timeout = options.request_timeout;
   inside.reads = options.reads;
-  Result<std::unique_ptr<Runtime>> runtime = Runtime::start(std::move(options), std::move(shard));
+  Result<std::unique_ptr<Runtime>> runtime =
+      Runtime::start(std::move(options), std::move(shard), std::move(memory));
   if (!runtime.ok()) return runtime.status();
   inside.runtime = std::move(*runtime);
   inside.twin.inside_ = std::shared_ptr<Node::Inside>(std::shared_ptr<void>(), &inside);
@@ -356,8 +375,10 @@ Result<std::vector<Member>> Node::members() const {
 
 void Node::digest(Callback<Result<Digest>> callback) const {
   if (!inside_->admits(callback)) return;
-  look(*inside_->runtime, std::move(callback),
-       [](const NodeCore& core, Instant) { return core.reporter().digest(); });
+  look(*inside_->runtime, std::move(callback), [](const NodeCore& core, Instant) -> Result<Digest> {
+    if (!core.node().slot().has_data()) return store::no_data();
+    return core.reporter().digest();
+  });
 }
 Result<Digest> Node::digest() const {
   return inside_->wait_for<Result<Digest>>([this](auto callback) { digest(std::move(callback)); });

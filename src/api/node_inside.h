@@ -40,6 +40,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   HomeProcess home;
   // Removals of overdue keys that reads have started, and that have not ended.
   mutable std::atomic<size_t> removals_under_way{0};
+  mutable std::atomic<Instant> removal_failed_at{Instant::min()};
   std::unique_ptr<node::Runtime> runtime;
   Duration request_timeout{};
   Reads reads = Reads::kLocal;  // what no call asks less than
@@ -92,6 +93,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
     Kind kind = Kind::kAsk;
     LogIndex index;                            // kWait: for this entry
     node::Trust trust = node::Trust::kLeader;  // kAsk, kCommit
+    Instant removes_since = kNever;            // kCommit, if the read's own keys are overdue
 
     bool open() const { return kind == Kind::kOpen; }
   };
@@ -134,7 +136,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   void pass_hash(HashRead read, node::FenceDone done) const;
   Status pass_hash(HashRead read) const;
   // As in api/server_port.h.
-  bool remove_overdue_fields(std::string_view table, std::string_view key, node::ReadFields fields,
+  Result<bool> await_removal(std::string_view table, std::string_view key, node::ReadFields fields,
                              Duration age) const;
 
   // Not OK: the node has been destroyed, or this process forked from the node's.

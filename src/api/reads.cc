@@ -15,7 +15,9 @@
 #include "api/server_port.h"
 #include "api/table_access.h"
 #include "base/check.h"
+#include "base/reason.h"
 #include "base/waiter.h"
+#include "machine/record.h"
 #include "node/expiry/overdue_keys.h"
 #include "ram/detail_pipeline.h"
 #include "ram/node.h"
@@ -29,9 +31,25 @@ namespace ram {
 using node::LocalRead;
 using Trust = node::Trust;
 
+namespace {
+
+// Only the log may decide that a key has expired. Cluster time can go back to the last logged
+// stamp after a crash, so a key that a read had hidden by the node's own time could return.
+Status removal_is_refused() {
+  return with_reason(Reason::kDisksFull,
+                     Status::unavailable("the key has expired, but a full disk has no room to log "
+                                         "that; delete keys, many with each command, or free "
+                                         "space on the nodes that `ram status` names"));
+}
+
+}  // namespace
+
 std::optional<Node::Inside::Passage> Node::Inside::chosen(Reads asked) const {
   if (home.is_elsewhere() || asked > Reads::kStale) return Passage{.kind = Passage::Kind::kClosed};
-  if (asked == Reads::kStale) return Passage{.kind = Passage::Kind::kOpen};
+  if (asked == Reads::kStale) {
+    // A node without data refuses the read barrier.
+    return Passage{.kind = runtime->slot().has_data() ? Passage::Kind::kOpen : Passage::Kind::kAsk};
+  }
   asked = std::max(asked, reads);
   if (asked == Reads::kQuorum) return Passage{.kind = Passage::Kind::kAsk, .trust = Trust::kQuorum};
   if (asked == Reads::kLeader) return Passage{.kind = Passage::Kind::kAsk, .trust = Trust::kLeader};
@@ -49,23 +67,27 @@ template <class Keys>
 std::optional<Node::Inside::Passage> Node::Inside::remove_overdue(Reads asked,
                                                                   std::string_view table,
                                                                   const Keys& keys) const {
-  const std::optional<Passage> passage = after_removals(asked);
+  std::optional<Passage> passage = after_removals(asked);
   if (!passage) return std::nullopt;
   node::OverdueKeys overdue(runtime->slot());
   overdue.skips_backlogs = removals_under_way > 0;
   bool has_any = false;
   for (const std::string_view key : keys) has_any |= overdue.check(table, key);
   if (!has_any) return std::nullopt;
+  passage->removes_since = runtime->now();
   start_removals(overdue.take_removals());
   return passage;
 }
 
-bool Node::Inside::remove_overdue_fields(std::string_view table, std::string_view key,
+Result<bool> Node::Inside::await_removal(std::string_view table, std::string_view key,
                                          node::ReadFields fields, Duration age) const {
   if (!runtime->slot().is_expiry_near()) return false;
   node::OverdueKeys overdue(runtime->slot(), age);
   overdue.skips_backlogs = removals_under_way > 0;
-  if (!overdue.check(table, key, fields) || !overdue.has_found_overdue_hash()) return false;
+  if (!overdue.check(table, key, fields)) return false;
+  const bool is_stalled = runtime->slot().is_expiry_stalled();
+  if (!is_stalled && !overdue.has_found_overdue_hash()) return false;
+  if (is_stalled && removal_failed_at.load() >= runtime->now() - age) return removal_is_refused();
   start_removals(overdue.take_removals());
   return true;
 }
@@ -73,11 +95,14 @@ bool Node::Inside::remove_overdue_fields(std::string_view table, std::string_vie
 void Node::Inside::start_removals(std::vector<std::string> removals) const {
   for (std::string& removal : removals) {
     ++removals_under_way;
-    runtime->submit(node::Runtime::Write{
-        .transaction = std::move(removal),
-        .deadline = deadline(std::nullopt),
-        .done = [this](const Status&, const value::Reply*) { --removals_under_way; },
-        .queueing = {.goes_ahead = true}});
+    const auto done = [this](const Status& status, const value::Reply*) {
+      if (!status.ok()) removal_failed_at = runtime->now();
+      --removals_under_way;
+    };
+    runtime->submit(node::Runtime::Write{.transaction = std::move(removal),
+                                         .deadline = deadline(std::nullopt),
+                                         .done = done,
+                                         .queueing = {.goes_ahead = true}});
   }
 }
 
@@ -141,7 +166,7 @@ uint64_t Node::Inside::readable(Reads asked, std::string_view table,
                                 const store::Reading& reading, std::span<uint64_t> hashes) const {
   RAM_CHECK(keys.size() <= kReadableKeysMax);
   const std::optional<Passage> fixed = chosen(asked);
-  if (fixed && fixed->kind == Passage::Kind::kClosed) return 0;
+  if ((fixed && fixed->kind == Passage::Kind::kClosed) || !reading.store().has_data()) return 0;
   uint64_t overdue = 0;
   if (runtime->slot().is_expiry_near() && after_removals(asked)) {
     node::OverdueKeys checked(runtime->slot());
@@ -218,11 +243,16 @@ void Node::Inside::pass(const Passage& passage, ReadOptions options, node::Fence
     case Passage::Kind::kAsk:
       return runtime->fence(deadline(options.timeout), passage.trust, std::move(done));
     case Passage::Kind::kCommit: {
-      // An applied write is a read barrier, too. A node that cannot write still answers the read.
+      // An applied write is a read barrier, too. A node that cannot write still answers the read,
+      // unless full disks are the cause: those can last for days.
       const Instant until = deadline(options.timeout);
-      auto then = [this, until, trust = passage.trust, done = std::move(done)](
-                      const Status& status, const value::Reply*) {
-        status.ok() ? done(status) : runtime->fence(until, trust, done);
+      auto then = [this, until, passage, done = std::move(done)](const Status& status,
+                                                                 const value::Reply*) {
+        const bool is_removed = status.ok() && removal_failed_at.load() < passage.removes_since;
+        if (!is_removed && passage.removes_since != kNever && runtime->slot().is_expiry_stalled()) {
+          return done(removal_is_refused());
+        }
+        status.ok() ? done(status) : runtime->fence(until, passage.trust, done);
       };
       return runtime->submit(
           node::Runtime::Write{.transaction = value::encode_transaction(0, {}, 0, {}),
@@ -247,11 +277,12 @@ Status Node::Inside::pass(const Passage& passage, ReadOptions options) const {
 }
 
 Node::Inside::Passage Node::Inside::passage(const HashRead& read) const {
-  if (const std::optional<Passage> after = after_removals(read.options.reads)) {
+  if (std::optional<Passage> after = after_removals(read.options.reads)) {
     const std::array field{read.field ? std::string_view(*read.field) : std::string_view()};
     node::OverdueKeys overdue(runtime->slot(), runtime->now() - read.began);
     overdue.skips_backlogs = removals_under_way > 0;
     if (overdue.check(read.table, read.key, read.field ? node::ReadFields(field) : std::nullopt)) {
+      after->removes_since = runtime->now();
       start_removals(overdue.take_removals());
       return *after;
     }
@@ -282,9 +313,9 @@ Status Node::Inside::pass_hash(HashRead read) const {
   return wait_for<Status>([&](auto done) { pass_hash(std::move(read), done); });
 }
 
-bool remove_overdue_fields(const Node& node, std::string_view table, std::string_view key,
+Result<bool> await_removal(const Node& node, std::string_view table, std::string_view key,
                            node::ReadFields fields, Duration age) {
-  return TableAccess::inside(node).remove_overdue_fields(table, key, fields, age);
+  return TableAccess::inside(node).await_removal(table, key, fields, age);
 }
 
 bool Node::may_read(std::string_view table, std::string_view key, ReadOptions options) const {
@@ -357,6 +388,29 @@ void look_up_leased(const Node& node, std::string_view table,
   const size_t answered =
       use({.moment = moment, .readable = readable, .counts_uses = reading.store().usage().is_on()});
   if (answered > 0 && reads == Reads::kLocal) inside.runtime->gate().count_local(answered);
+}
+
+std::optional<PendingRange> list_pending_keys(const Node& node, Reads reads, uint64_t after,
+                                              EachPendingKey each) {
+  const auto& inside = TableAccess::inside(node);
+  if (reads != Reads::kLocal || inside.reads != Reads::kLocal || inside.home.is_elsewhere()) {
+    return std::nullopt;
+  }
+  const node::ReadGate& gate = inside.runtime->gate();
+  gate.request_records();
+  const LocalRead read(gate);
+  if (!read.holds(inside.runtime->now())) return std::nullopt;
+  const std::optional<node::PendingRecords::List> pending = gate.pending_records(after);
+  if (!pending) return std::nullopt;
+  uint64_t number = pending->last - pending->newest.size();
+  for (const SharedBytes& record : pending->newest) {
+    ++number;
+    // The gate knows of a bad record, and of an operation without a key, before it is acknowledged.
+    (void)machine::for_each_change(record.view(), [&](const value::Operation& operation) {
+      if (value::names_key(operation.kind)) each(number, operation.table, operation.key);
+    });
+  }
+  return PendingRange{.first = pending->first, .last = pending->last};
 }
 
 Status Node::fence(ReadOptions options) {

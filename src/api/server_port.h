@@ -20,6 +20,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/function_ref.h"
+#include "base/process_memory.h"
 #include "base/served_slots.h"
 #include "base/shard_admin.h"
 #include "base/shard_rows.h"
@@ -30,6 +31,12 @@
 namespace ram {
 
 // ---- reads ----
+
+// False: the node has dropped its data, and `moment` has only users and other definitions. Whatever
+// answers from a Moment or an Attempt checks this, also after a read barrier, and fails with
+// no_data_status(). Only `ram serve` ever drops its data.
+RAM_EXPORT bool has_data(const Moment& moment);
+RAM_EXPORT Status no_data_status();
 
 // The row of the users' table that a login goes by. After a restart it can be newer than `moment`
 // (store/logged_users.h); its revision is then UINT64_MAX. Requires: `moment` is no Attempt.
@@ -59,21 +66,46 @@ RAM_EXPORT void look_up_leased(const Node& node, std::string_view table,
                                std::span<View> views,
                                FunctionRef<size_t(const LeasedLookups&)> use);
 
-// Keeps a read from showing expired hash fields. `fields`: those that it depends on; nullopt: all.
+// Keeps a read that has passed its fence from showing expired hash fields, or a key that full disks
+// have kept. `fields`: those that it depends on; nullopt: all.
 //
 // Returns true if some of them were due when the read began, `age` ago, and are still there. A
 // removal is then under way, though perhaps of only some: wait for Node::fence(), and ask again.
-RAM_EXPORT bool remove_overdue_fields(const Node& node, std::string_view table,
+// Errors: kUnavailable with Reason::kDisksFull, the removal has no room in the log.
+RAM_EXPORT Result<bool> await_removal(const Node& node, std::string_view table,
                                       std::string_view key,
                                       std::optional<std::span<const std::string_view>> fields,
                                       Duration age);
+
+// The numbers of the records that this node has yet to apply. None, if `first` is above `last`.
+struct PendingRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
+using EachPendingKey =
+    FunctionRef<void(uint64_t number, std::string_view table, std::string_view key)>;
+
+// Node::may_read() for more keys than can be named. Calls `each`, in order, for the keys that the
+// pending records with a number above `after` may change. A Moment taken afterwards is a
+// linearizable read of every key that no record of the range changes.
+//
+// Returns nullopt if that is not known: there is no lease, a pending record changes all keys, or it
+// came before the first call. Then use Node::fence(). Requires: `reads` is not kStale.
+RAM_EXPORT std::optional<PendingRange> list_pending_keys(const Node& node, Reads reads,
+                                                         uint64_t after, EachPendingKey each);
 
 // A key of `table`, chosen by the random number `chance`. It is valid as long as `moment`.
 // Returns nullopt if a few tries find no key of this shard, or `moment` is an Attempt.
 RAM_EXPORT std::optional<std::string_view> sample_key(const Moment& moment, std::string_view table,
                                                       uint64_t chance);
 
-// The number of keys, unless the table has changed since `moment`. Requires: that is no Attempt.
+// A cursor from which Moment::scan() hands out `key`, if it exists, and all keys that follow it.
+// Scans go in the order of scan_position(), except within one call. Requires: no Attempt.
+RAM_EXPORT uint64_t scan_cursor_at(const Moment& moment, std::string_view key);
+RAM_EXPORT uint64_t scan_position(const Moment& moment, std::string_view key);
+
+// The number of keys, unless the table has changed since `moment`, or that has no data.
+// Requires: `moment` is no Attempt.
 RAM_EXPORT std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table);
 
 // A shorter string is cheaper to copy than to share.
@@ -92,6 +124,11 @@ RAM_EXPORT std::optional<LargeString> find_large_string(const Moment& moment,
 
 // The number of names that Node::subscribed() would list for patterns. Cost: O(1).
 RAM_EXPORT size_t subscribed_patterns(const Node& node);
+
+struct ChangePage;  // changes/change_page.h
+// As changes::fill_page(), from this node's history. It has no read barrier, and does not block.
+RAM_EXPORT Status read_changes(const Node& node, ChangePage& page, size_t skipped_max,
+                               FunctionRef<void(const Change&)> add);
 
 // ---- writes ----
 
@@ -161,6 +198,11 @@ inline constexpr const char* kDestroyedInCallback =
     "a node was destroyed in one of its own callbacks, and would wait for that thread for ever; "
     "destroy it in another thread, and let callbacks capture a Table instead of a shared_ptr to it";
 
+// The two steps of Node::leave(). OK: the others keep their quorum without this node, or have none.
+// `done` is called once, on any thread.
+RAM_EXPORT void ask_to_leave(const Node& node, const std::function<void(Status)>& done);
+RAM_EXPORT Status leave_unasked(const Node& node);
+
 // ---- options ----
 
 // The errors of start_shard_node() that do not depend on what else runs. It writes nothing.
@@ -172,7 +214,8 @@ RAM_EXPORT void copy_fixed_options(const Node& node, NodeOptions& options);
 // ---- shards ----
 
 // As Node::start().
-RAM_EXPORT Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard);
+RAM_EXPORT Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard,
+                                                          ProcessMemory memory = {});
 
 // A leader answers after a read barrier. Any other report may be stale, and its `listened` is 0.
 RAM_EXPORT void ask_shard_report(const Node& node,

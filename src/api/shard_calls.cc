@@ -8,8 +8,9 @@
 
 namespace ram {
 
-Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard) {
-  return TableAccess::start_node(std::move(options), std::move(shard));
+Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard,
+                                               ProcessMemory memory) {
+  return TableAccess::start_node(std::move(options), std::move(shard), std::move(memory));
 }
 
 Status check_node_options(const NodeOptions& options, const ShardFlags& shard) {

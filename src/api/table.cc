@@ -232,6 +232,7 @@ void Table::size(ReadOptions options, Callback<Result<uint64_t>> callback) const
         node->inside_->runtime->look([name = std::move(name), callback = std::move(callback)](
                                          const Status& seen, const node::NodeCore* core, Instant) {
           if (!seen.ok()) return callback(seen);
+          if (!core->node().slot().has_data()) return callback(store::no_data());
           callback(core->table_size(name));
         });
       });

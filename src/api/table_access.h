@@ -20,7 +20,8 @@ class TableAccess {
   static Node& node(const Table& table) { return *table.node_; }
   static const auto& inside(const Table& table) { return *table.node_->inside_; }
   static const auto& inside(const Node& node) { return *node.inside_; }
-  static Result<std::unique_ptr<Node>> start_node(NodeOptions options, ShardFlags shard);
+  static Result<std::unique_ptr<Node>> start_node(NodeOptions options, ShardFlags shard,
+                                                  ProcessMemory memory = {});
 
   // Calls `look` with a Moment, which may be stale, and returns the position of that Moment.
   static Place read(const Table& table, const std::function<void(const Moment&)>& look) {

@@ -5,7 +5,10 @@
 #include <utility>
 
 #include "api/node_inside.h"
+#include "api/server_port.h"
+#include "api/table_access.h"
 #include "changes/index.h"
+#include "changes/page.h"
 #include "ram/node.h"
 #include "runtime/listening.h"
 
@@ -44,6 +47,12 @@ Result<Watch> Node::watch(Callback<Result<Change>> listener, WatchOptions option
 
 Place Node::place() const {
   return inside_->home.is_elsewhere() ? Place() : inside_->runtime->watches().history().now();
+}
+
+Status read_changes(const Node& node, ChangePage& page, size_t skipped_max,
+                    FunctionRef<void(const Change&)> add) {
+  return changes::fill_page(TableAccess::inside(node).runtime->watches().history(), page,
+                            skipped_max, add);
 }
 
 Result<Watch> Table::watch(std::string_view key, Callback<Result<Change>> listener,

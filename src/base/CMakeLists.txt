@@ -13,8 +13,8 @@ ram_layer(NAME base
           json_writer.cc large_pages.cc line_writer.cc log_format.cc memory_room.cc saved_text.cc
           named_thread.cc own_descriptors.cc platform.cc retry_policy.cc hash_slot.cc shard_rows.cc
           sized_thread.cc status.cc stderr_log.cc text.cc typed_address.cc ${platform_sources}
-          long_hash.cc long_hash_avx2.cc
-  PRIVATE_THIRD_PARTY spdlog xxhash)
+          long_hash.cc long_hash_avx2.cc memory_shares.cc revision_floor.cc
+  PRIVATE_THIRD_PARTY xxhash)
 set_source_files_properties(long_hash.cc long_hash_avx2.cc PROPERTIES
                             SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|amd64)$")
@@ -25,5 +25,5 @@ ram_test(NAME base
           host_test.cc json_writer_test.cc large_pages_test.cc line_writer_test.cc
           memory_room_test.cc pieces_test.cc retry_policy_test.cc saved_text_test.cc text_test.cc
           named_thread_test.cc platform_test.cc timeouts_test.cc typed_address_test.cc
-          fields_test.cc long_hash_test.cc
+          fields_test.cc long_hash_test.cc memory_shares_test.cc revision_floor_test.cc
   DEPENDS base THIRD_PARTY xxhash)

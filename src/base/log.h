@@ -1,6 +1,6 @@
 // Log lines, as values: whoever owns a Log decides where they go.
 //
-// Production writes them with spdlog, the simulator into its trace. A line says what happened, with
+// Production writes them to stderr, the simulator into its trace. A line says what happened, with
 // `key=value` pairs, and, where something is wrong, what to do; it ends without a newline.
 #pragma once
 

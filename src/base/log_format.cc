@@ -11,21 +11,6 @@ namespace {
 
 std::atomic<LogFormat> process_log_format = LogFormat::kText;
 
-// The words of --log-level.
-std::string_view severity_word(Severity severity) {
-  switch (severity) {
-    case Severity::kDebug:
-      return "debug";
-    case Severity::kInfo:
-      return "info";
-    case Severity::kWarning:
-      return "warning";
-    case Severity::kError:
-      break;
-  }
-  return "error";
-}
-
 // RFC 3339, in UTC.
 std::string utc_timestamp() {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
@@ -49,6 +34,20 @@ void set_log_format(LogFormat format) {
 
 LogFormat log_format() {
   return process_log_format;
+}
+
+std::string_view severity_word(Severity severity) {
+  switch (severity) {
+    case Severity::kDebug:
+      return "debug";
+    case Severity::kInfo:
+      return "info";
+    case Severity::kWarning:
+      return "warning";
+    case Severity::kError:
+      break;
+  }
+  return "error";
 }
 
 std::string log_line(Severity severity, std::string_view message) {

@@ -17,6 +17,9 @@ enum class LogFormat : uint8_t { kText, kJson };
 void set_log_format(LogFormat format);
 LogFormat log_format();
 
+// The words of --log-level.
+std::string_view severity_word(Severity severity);
+
 // `message` with a newline. In the JSON format:
 //   {"time":"2026-11-26T10:33:26.123Z","level":"info","message":"..."}
 std::string log_line(Severity severity, std::string_view message);

@@ -31,11 +31,9 @@ MemoryRoom memory_room(const MemorySources& sources = MemorySources::of_this_pro
 
 // Of `room`, what replies may take that clients have not read.
 uint64_t unread_room(uint64_t room);
-// The room that a node needs for `data` bytes: for these replies, the log, what the log keeps
-// during a snapshot transfer, and the data twice, because a lagging member receives a snapshot
-// beside its own. At other times, that second half takes fragmentation and the results of large
-// transactions. docs/operating/plan.md states this bound, and tests/cluster/test_endurance.py
-// checks it.
+// The room in which a node with `data` bytes has all its usual bounds: for these replies, the log,
+// what the log keeps during a snapshot transfer, and the data twice, because a lagging member
+// receives a snapshot beside its own. With less, memory_shares.h lowers the bounds.
 uint64_t process_bytes(uint64_t data);
 // The inverse, for the default limit; but at least a quarter of `room`, as in earlier versions. A
 // node with a lower default would not be admitted to its cluster after an upgrade.

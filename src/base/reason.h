@@ -38,6 +38,7 @@ enum class detail::Reason : uint8_t {
   kTlsHandshake,          // the handshake failed for none of the other reasons here
   kCertificateRefused,    // the other side wants a certificate, or another one than ours
   kCertificateCaUnknown,  // the other side does not trust the CA of our certificate
+  kCertificateName,       // the other side's certificate lacks the name that was dialled
   kTlsRequired,
   kClientLimit,
   kPasswordRequired,

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/random.h"
+#include "base/reason.h"
 
 namespace ram {
 
@@ -19,7 +20,8 @@ RetryPolicy::Step RetryPolicy::on_prepared(const Status& status, TimeBudget time
     call_.has_committed = call_.is_fresh = true;
     return time.left > Duration::zero() ? Step::kRun : Step::kGiveUp;
   }
-  if (last_run_.changes) return Step::kGiveUp;
+  // Disks can stay full for days, and the attempt would see expired keys all that time.
+  if (last_run_.changes || reason_of(status) == Reason::kDisksFull) return Step::kGiveUp;
   // A node that takes no writes, as while it leaves, still answers reads.
   call_.cannot_write = true;
   return Step::kRun;

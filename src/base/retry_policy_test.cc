@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/reason.h"
+
 namespace ram {
 namespace {
 namespace retry_policy_test {
@@ -62,6 +64,13 @@ TEST(RetryPolicy, AFailedPreparationEndsAWriteButNotARead) {
     EXPECT_FALSE(policy.is_fresh());
   }
   EXPECT_FALSE(RetryPolicy::preparation_error(lost).perhaps_applied());
+}
+
+TEST(RetryPolicy, FullDisksEndAReadOfExpiredKeys) {
+  RetryPolicy policy;
+  EXPECT_EQ(policy.on_run({.changes = false, .needs_preparation = true}), Step::kPrepare);
+  EXPECT_EQ(policy.on_prepared(with_reason(Reason::kDisksFull, Status::unavailable("full"))),
+            Step::kGiveUp);
 }
 
 TEST(RetryPolicy, ASlowNetworkShortensLaterDeadlinesButAFailoverDoesNot) {

@@ -1,9 +1,11 @@
 #include "base/stderr_log.h"
 
-#include <spdlog/pattern_formatter.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <cstdint>
+#include <cstdio>
+#include <ctime>
 #include <string>
 #include <utility>
 
@@ -15,27 +17,21 @@
 namespace ram {
 namespace {
 
-spdlog::level::level_enum spdlog_level(Severity severity) {
-  switch (severity) {
-    case Severity::kDebug:
-      return spdlog::level::debug;
-    case Severity::kInfo:
-      return spdlog::level::info;
-    case Severity::kWarning:
-      return spdlog::level::warn;
-    case Severity::kError:
-      return spdlog::level::err;
-  }
-  return spdlog::level::err;
-}
-
+// As text, in local time: "2026-11-26 10:33:26.123 info    the message".
 std::string with_time(Severity severity, std::string_view line) {
   if (log_format() == LogFormat::kJson) return log_line(severity, line);
-  thread_local spdlog::pattern_formatter formatter("%Y-%m-%d %H:%M:%S.%e %-7l %v");
-  const spdlog::string_view_t text(line.data(), line.size());
-  spdlog::memory_buf_t buffer;
-  formatter.format(spdlog::details::log_msg("ram", spdlog_level(severity), text), buffer);
-  return {buffer.data(), buffer.size()};
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  const auto second = std::chrono::floor<std::chrono::seconds>(now);
+  const std::time_t since_epoch = std::chrono::system_clock::to_time_t(second);
+  std::tm local{};
+  (void)::localtime_r(&since_epoch, &local);
+  const std::string_view level = severity_word(severity);
+  char prefix[96];
+  (void)std::snprintf(prefix, sizeof prefix, "%04d-%02d-%02d %02d:%02d:%02d.%03d %-7.*s ",
+                      local.tm_year + 1900, local.tm_mon + 1, local.tm_mday, local.tm_hour,
+                      local.tm_min, local.tm_sec, static_cast<int>((now - second).count()),
+                      static_cast<int>(level.size()), level.data());
+  return std::string(prefix).append(line).append("\n");
 }
 
 std::string lost_line(uint64_t lost) {

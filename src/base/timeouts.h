@@ -170,6 +170,8 @@ struct Timeouts {
   // Under full backpressure a node still sends a record this often, depending on its size.
   Duration trickle_gap_min = failover_after / 2;
   Duration trickle_gap_max = 2 * failover_after;
+  // A receiver waits this long for readers to let go of the data that it has dropped.
+  Duration dropped_data_wait = 10 * failover_after;
 };
 
 }  // namespace ram

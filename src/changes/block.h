@@ -1,26 +1,35 @@
-// The changes of one record, as the history keeps them.
+// The packed form of changes in the watch history. It exists only in memory.
 //
-// Every write adds a row on every node, and most rows are never read. So a row is small: it has
-// offsets into the record, and a reader makes a Change of it.
+// Every write adds a row on every node, and most rows are never read. So a row is small and cheap
+// to write, and a reader makes a Change of it:
 //
-// Immutable.
+//   block  row... kEnd:u8
+//   row    tag:u8 step:varint table:bytes key:bytes value
+//   value  nothing, `bytes`, or size:varint and an address, as the tag's ValueForm says
+//
+// `step` is the revision, less that of the block's previous row. A block has the changes of one
+// record, or a part of them.
+//
+// Immutable once written.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
-#include <memory_resource>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "base/bytes.h"
+#include "base/copy_bytes.h"
 #include "base/function_ref.h"
-#include "base/limits.h"
 #include "ram/change.h"
 
 namespace ram::changes {
+
+// Whether `a` is before `b`, if both are of one cluster.
+constexpr bool is_before(const Place& a, const Place& b) {
+  return a.revision != b.revision ? a.revision < b.revision : a.left > b.left;
+}
 
 // The value of a change, if it is too large to keep a copy of. Thread-safe.
 class DeferredValue {
@@ -39,38 +48,48 @@ class DeferredValue {
   }
 };
 
+// Writers of the parts of a row. Each returns the end of what it wrote.
+namespace row {
+
+enum class ValueForm : uint8_t { kNone, kInline, kReference };
+
+inline constexpr unsigned kFormShift = 4;  // a tag has the cause below its form
+inline constexpr char kEnd = 0x7f;
+// What a row and a kEnd take at most, besides the table, the key and an inline value.
+inline constexpr size_t kOverheadBytesMax = 32;
+
+[[gnu::always_inline]] inline char* put_varint(char* at, uint64_t number) {
+  for (; number >= 0x80; number >>= 7) *at++ = static_cast<char>(number | 0x80);
+  *at = static_cast<char>(number);
+  return at + 1;
+}
+
+[[gnu::always_inline]] inline char* put_bytes(char* at, std::string_view bytes) {
+  return copy_bytes(put_varint(at, bytes.size()), bytes);
+}
+
+// All of a row but its value.
+[[gnu::always_inline]] inline char* put_head(char* at, Cause cause, ValueForm form, uint64_t step,
+                                             std::string_view table, std::string_view key) {
+  *at = static_cast<char>(static_cast<unsigned>(form) << kFormShift | static_cast<unsigned>(cause));
+  return put_bytes(put_bytes(put_varint(at + 1, step), table), key);
+}
+
+inline char* put_address(char* at, const char* address) {
+  std::memcpy(at, &address, sizeof address);
+  return at + sizeof address;
+}
+
+}  // namespace row
+
+// A view of a block.
 struct Block {
-  // A string is at an offset into `record`, or at kApart plus an index into `apart`.
-  static constexpr uint32_t kApart = uint32_t{1} << 31;
-  static constexpr uint32_t kEmpty = UINT32_MAX - 1;
-  static constexpr uint32_t kNoValue = UINT32_MAX;
-
-  struct Row {
-    uint32_t table_at;
-    uint32_t key_at;
-    uint32_t value_at;
-    uint32_t value_bytes;
-    uint32_t revision;  // counted from first_revision
-    uint16_t key_bytes;
-    uint8_t table_bytes;
-    Cause cause;
-  };
-  static_assert(kRecordBytesMax < kApart && kKeyBytesMax <= UINT16_MAX &&
-                kTableNameBytesMax <= UINT8_MAX);
-
   // Calls `each` with the changes after `after`, in order. False: `each` has returned false, which
-  // ends the walk. The views of a change live as long as the block.
+  // ends the walk. The views of a change live as long as the block's memory.
   bool for_each(const Place& after, FunctionRef<bool(const Change&)> each) const;
 
-  std::vector<Row> rows;  // at least one
-  uint64_t first_revision = 0;
-  uint32_t cluster = 0;
-  SharedBytes record;
-  // The strings that the record does not have, such as sums, and their owners.
-  std::vector<const char*> apart;
-  std::unique_ptr<std::pmr::monotonic_buffer_resource> copies;
-  std::vector<SharedBytes> values;
-  std::vector<std::unique_ptr<DeferredValue>> deferred;
+  const char* rows = nullptr;  // at least one
+  Place last;                  // the position after the last of them
 };
 
 }  // namespace ram::changes

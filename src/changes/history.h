@@ -1,12 +1,16 @@
-// What changed last at this node, in order: kept whether or not anybody watches, so that one who
-// was away finds what he missed.
+// The watch history: this node's most recent changes, in order. They are kept whether or not
+// anybody watches, so that a client can resume its watch.
 //
-// The node's thread notes what a record changes while it is applied, and adds it when that is
-// visible. It costs a write next to nothing: what stands in the record is not copied, and the log
-// has the record anyway.
+// The loop thread notes what a record changes while it is applied, and publishes that when it is
+// visible. Changes are packed into chunks (changes/block.h), where readers see only what is
+// published. Keys and short values are copied, so that they pin no record. Long values are held by
+// reference, since a copy would cost a write too much.
 //
-// Blocks are numbered. A number is left out where something is missing: so whoever reads on from
-// where he was finds either all of it, or that it is gone.
+// There are two bounds. The charge of a record does not depend on how it is stored, and decides how
+// many writes `bytes_max` holds. The other bound is on real memory.
+//
+// Blocks are numbered. A number is skipped where something is missing, so a reader that continues
+// finds either all later changes, or that they are gone.
 //
 // Thread-safe where nothing else is said.
 #pragma once
@@ -15,37 +19,47 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
-#include <memory_resource>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
+#include "base/prefetch.h"
 #include "changes/block.h"
 #include "ram/change.h"
 #include "ram/status.h"
 
 namespace ram::changes {
 
-// Whether `a` is before `b`, if both are of one cluster.
-constexpr bool is_before(const Place& a, const Place& b) {
-  return a.revision != b.revision ? a.revision < b.revision : a.left > b.left;
-}
+// The parts of the messages for a gap. A write between a read and a later watch would be missed.
+inline constexpr const char* kValueIsLost =
+    "this watch fell behind, and a large value that it had not received is no longer in the "
+    "history";
+inline constexpr const char* kStartOver =
+    "; try another node, or first watch without a position, and then read the data again";
 
 class History {
  public:
-  // Keeps about `bytes_max`; 0: nothing.
+  // Longer values are not packed into chunks.
+  static constexpr size_t kInlineBytesMax = 512;
+
+  // Keeps the records that are charged `bytes_max` together; 0: nothing.
   explicit History(size_t bytes_max) : bytes_max_(bytes_max) {}
 
   // ---- the node's thread ----
 
   bool keeps_any() const { return bytes_max_ != 0; }
-  // A record is about to be applied. What it holds is kept as long as its changes are.
-  void begin(SharedBytes record);
+  // `record` is about to be applied. Requires: it lives until add().
+  void begin(const SharedBytes& record) {
+    record_ = &record;
+    record_bytes_ = record.view();
+  }
+  void begin(SharedBytes&& record) = delete;
   // One of its transactions has this effect; these follow the order of the log. No value: the key
   // is gone. The views need not outlive the call; `whole` has the value, too, if it is not null,
   // and spares a copy. Requires: `table` is no system table.
@@ -53,24 +67,34 @@ class History {
             std::optional<std::string_view> value, Cause cause,
             const SharedBytes* whole = nullptr) {
     if (!keeps_any()) return;
-    if (noted_.empty()) first_revision_ = revision.value;
-    Block::Row& row = noted_.emplace_back();
-    row.table_at = keep(table);
-    row.key_at = keep(key);
-    row.value_at = value ? keep(*value, whole) : Block::kNoValue;
-    row.value_bytes = value ? static_cast<uint32_t>(value->size()) : 0;
-    row.revision = static_cast<uint32_t>(revision.value - first_revision_);
-    row.key_bytes = static_cast<uint16_t>(key.size());
-    row.table_bytes = static_cast<uint8_t>(table.size());
-    row.cause = cause;
+    if (!value) {
+      at_ = begin_row(revision, table, key, cause, row::ValueForm::kNone, 0);
+    } else if (value->size() <= kInlineBytesMax) {
+      charge_unless_in_record(*value);
+      at_ = row::put_bytes(
+          begin_row(revision, table, key, cause, row::ValueForm::kInline, value->size()), *value);
+    } else {
+      note_long(revision, table, key, *value, cause, whole);
+    }
   }
   // The same for a put whose value is read on demand.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::unique_ptr<DeferredValue> value);
   // The record has made such values take this much more memory.
-  void charge(size_t bytes) { copied_ += bytes; }
+  void charge(size_t bytes) {
+    noted_charge_ += bytes;
+    deferred_bytes_ += bytes;
+  }
   // All of it is visible; `revision` is that of the state.
   void add(Revision revision);
+
+  // The memory that the history holds, with what it pins and what give_back() has yet to free.
+  size_t real_bytes() const { return held_bytes_ + slots_.size() * sizeof(Slot); }
+  // The part of it that is the blocks of log records.
+  size_t pinned_record_bytes() const { return pinned_bytes_; }
+  // Forgets the oldest records, now and after each add(), until real_bytes() is within `bytes` once
+  // they are freed. The newest record stays. Below SIZE_MAX, see also kWritesKept in history.cc.
+  void bound(size_t bytes);
 
   // Until the next restart(), now() is a position of no cluster. Requires: it is closed.
   void forget_cluster();
@@ -79,8 +103,8 @@ class History {
   void restart(ClusterId cluster, Revision revision, const Status& why);
   // There is none, for this reason.
   void close(const Status& why);
-  // Frees so many blocks of those that nobody needs. True: there are more.
-  bool give_back(size_t blocks);
+  // Frees at most `count` chunks, values and records that were forgotten. True: there are more.
+  bool give_back(size_t count);
 
   // ---- readers ----
 
@@ -102,12 +126,13 @@ class History {
 
   struct Piece {
     uint64_t first = 0;  // the number of the first of them
-    std::vector<std::shared_ptr<const Block>> blocks;
+    std::vector<Block> blocks;
+    std::vector<std::shared_ptr<const void>> owners;  // of their memory
     Place up_to;  // that of the last one; what was asked for, if there are none
     // Not OK: blocks below `first` are gone, for this reason.
     Status lost;
   };
-  // Some blocks from number `from` on, below `end`.
+  // Some blocks from number `from` on, below `end`. They end with a whole record.
   Piece read(uint64_t from, uint64_t end) const;
   // Calls `each` with the changes after `after` until it returns false, and returns the place after
   // the last one that it accepted. Errors: as find().
@@ -116,43 +141,109 @@ class History {
   uint64_t next() const;
 
  private:
+  static constexpr ptrdiff_t kPrefetchedAhead = 512;
+
+  // A block. A record has several if its rows lie in several chunks.
   struct Slot {
-    std::shared_ptr<const Block> block;
-    uint64_t revision = 0;  // the last one in it
-    size_t bytes = 0;
+    const char* rows = nullptr;
+    uint64_t revision = 0;  // with `left`, the position after its last change
+    uint32_t left = 0;
+    uint32_t charge = 0;  // of the record, in its last block; 0 in the others
+  };
+  // Memory that blocks refer to.
+  struct Hold {
+    uint64_t block = 0;  // the block that needs it; for a chunk, the last one
+    std::shared_ptr<const void> owner;
+    size_t bytes = 0;  // of several holds on one record's block, only the newest has them
+    bool is_record = false;
+  };
+  // A long value that lies in the record.
+  struct Reference {
+    uint64_t block = 0;
+    char* address_at = nullptr;  // in its row
+    std::string_view value;
   };
 
-  // Where the block will find `text`. A view that begins in the record lies in it.
-  uint32_t keep(std::string_view text, const SharedBytes* whole = nullptr) {
-    if (text.empty()) return Block::kEmpty;
-    const uintptr_t offset = reinterpret_cast<uintptr_t>(text.data()) -
-                             reinterpret_cast<uintptr_t>(record_.view().data());
-    return offset < record_.size() ? static_cast<uint32_t>(offset) : keep_apart(text, whole);
+  // A view that begins in the record lies in it.
+  bool is_in_record(std::string_view text) const {
+    return reinterpret_cast<uintptr_t>(text.data()) -
+               reinterpret_cast<uintptr_t>(record_bytes_.data()) <
+           record_bytes_.size();
   }
-  uint32_t keep_apart(std::string_view text, const SharedBytes* whole);
-  uint32_t add_apart(const char* text);
+  void charge_unless_in_record(std::string_view text) {
+    if (!is_in_record(text)) noted_charge_ += text.size();
+  }
+  // Returns where the value goes.
+  [[gnu::always_inline]] char* begin_row(Revision revision, std::string_view table,
+                                         std::string_view key, Cause cause, row::ValueForm form,
+                                         size_t inline_bytes) {
+    noted_charge_ += sizeof(Change);
+    charge_unless_in_record(table);
+    charge_unless_in_record(key);
+    const size_t bytes = row::kOverheadBytesMax + table.size() + key.size() + inline_bytes;
+    if (bytes > static_cast<size_t>(chunk_end_ - at_)) [[unlikely]] {
+      open_chunk(bytes);
+    }
+    // A reused chunk has long left the caches.
+    if (chunk_end_ - at_ > 2 * kPrefetchedAhead) {
+      prefetch_for_write(at_ + kPrefetchedAhead, kPrefetchStride + 1);
+    }
+    const uint64_t step = revision.value - std::exchange(row_revision_, revision.value);
+    return row::put_head(at_, cause, form, step, table, key);
+  }
+  void note_long(Revision revision, std::string_view table, std::string_view key,
+                 std::string_view value, Cause cause, const SharedBytes* whole);
+  const char* hold_copy(uint64_t block, std::string_view value);
+  uint64_t open_block() const { return next_number() + earlier_blocks_.size(); }
+  Slot close_block();
+  void open_chunk(size_t row_bytes);
+  bool is_worth_pinning(size_t value_bytes);
+  void hold_references();
+  void link_earlier_blocks(const Slot& last);
+  void publish_holds();
+  void trim();
+  void release(std::deque<Hold>& holds);
+  void forget(const Status& why);
+  Place place_of(const Slot& slot) const { return {slot.revision, slot.left, cluster_}; }
   Place end() const { return {.revision = revision_, .left = 0, .cluster = cluster_}; }
   uint64_t next_number() const { return first_ + slots_.size(); }
-  void forget(const Status& why);
 
   const size_t bytes_max_;
 
-  // The node's thread: of the record at hand.
-  SharedBytes record_;
-  std::vector<Block::Row> noted_;
-  uint64_t first_revision_ = 0;
-  std::vector<const char*> apart_;
-  std::unique_ptr<std::pmr::monotonic_buffer_resource> copies_;
-  std::vector<SharedBytes> values_;
-  std::vector<std::unique_ptr<DeferredValue>> deferred_;
-  size_t copied_ = 0;      // with what is in values_
-  size_t unclaimed_ = 0;   // bytes of records that changed nothing, since the last one that did
-  std::deque<Slot> over_;  // to be freed
+  // The node's thread: the record that is being applied.
+  const SharedBytes* record_ = nullptr;
+  std::string_view record_bytes_;
+  std::vector<Slot> earlier_blocks_;
+  std::vector<Reference> references_;
+  std::vector<Hold> noted_holds_;
+  size_t noted_charge_ = 0;  // includes the records since the last one that changed a key
+  size_t deferred_bytes_ = 0;
 
+  // The node's thread: the open block, in the newest chunk.
+  char* rows_ = nullptr;
+  char* at_ = nullptr;
+  char* chunk_end_ = nullptr;
+  uint64_t row_revision_ = 0;
+
+  // The node's thread: memory.
+  size_t real_bytes_max_ = SIZE_MAX;
+  size_t charge_ = 0;      // of slots_
+  size_t held_bytes_ = 0;  // of chunks_, holds_ and released_
+  size_t pinned_bytes_ = 0;
+  size_t released_bytes_ = 0;
+  std::deque<Hold> released_;   // to be freed
+  Hold* newest_pin_ = nullptr;  // in holds_
+  // See is_worth_pinning().
+  int64_t pin_credit_ = 0;
+  const void* judged_block_ = nullptr;  // only compared: it may have been freed
+  uintptr_t judged_record_ = 0;
+
+  // Only the node's thread changes these, so it reads them without the lock.
   mutable std::mutex mutex_;
   std::deque<Slot> slots_;
-  uint64_t first_ = 1;  // the number of the first of them
-  size_t bytes_ = 0;
+  uint64_t first_ = 1;       // the number of the first of them
+  std::deque<Hold> chunks_;  // both are sorted by block
+  std::deque<Hold> holds_;
   uint64_t begin_ = 0;     // all after this revision is there,
   uint64_t revision_ = 0;  // up to this one
   uint32_t cluster_ = 0;

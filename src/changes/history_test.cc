@@ -8,6 +8,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/limits.h"
 #include "changes/testing/testing.h"
 
 namespace ram::changes {
@@ -18,12 +19,14 @@ using testing::Writer;
 
 constexpr uint64_t kAll = UINT64_MAX;
 
-std::vector<Change> changes_of(const Block& block, const Place& after = {}) {
+std::vector<Change> changes_of(const History::Piece& piece, const Place& after = {}) {
   std::vector<Change> changes;
-  block.for_each(after, [&](const Change& change) {
-    changes.push_back(change);
-    return true;
-  });
+  for (const Block& block : piece.blocks) {
+    block.for_each(after, [&](const Change& change) {
+      changes.push_back(change);
+      return true;
+    });
+  }
   return changes;
 }
 
@@ -34,9 +37,7 @@ std::string all_after(const History& history, const std::optional<Place>& after)
   std::string text;
   for (uint64_t next = start->block; next < history.next();) {
     const History::Piece piece = history.read(next, kAll);
-    for (const auto& block : piece.blocks) {
-      for (const Change& change : changes_of(*block, start->after)) text += text_of(change) + " ";
-    }
+    for (const Change& change : changes_of(piece, start->after)) text += text_of(change) + " ";
     next = piece.first + piece.blocks.size();
   }
   return text;
@@ -66,7 +67,7 @@ TEST_F(HistoryTest, APlaceSaysHowManyOfItsRevisionAreLeft) {
   writer.write_all({"t/a=1", "t/b=2", "t/c=3"});
   const History::Piece piece = history.read(history.next() - 1, kAll);
   ASSERT_EQ(piece.blocks.size(), 1U);
-  const std::vector<Change> changes = changes_of(*piece.blocks[0]);
+  const std::vector<Change> changes = changes_of(piece);
   EXPECT_EQ(changes[0].place.left, 2U);
   EXPECT_EQ(changes[2].place.left, 0U);
   EXPECT_EQ(all_after(history, changes[0].place), "t/b=2 t/c=3 ");
@@ -83,8 +84,8 @@ TEST_F(HistoryTest, KeepsTheLongestNamesAndTellsAnEmptyValueFromNone) {
   history.note(first + 2, "", "", std::nullopt, Cause::kErased);
   history.note(first + 2, "t", "k", record.view().substr(kKeyBytesMax - 1), Cause::kPut);
   history.add(first + 2);
-  const History::Piece piece = history.read(history.next() - 1, kAll);
-  const std::vector<Change> changes = changes_of(*piece.blocks.at(0));
+  const History::Piece piece = history.read(0, kAll);
+  const std::vector<Change> changes = changes_of(piece);
   ASSERT_EQ(changes.size(), 3U);
   EXPECT_EQ(changes[0].table, table);
   EXPECT_EQ(changes[0].key, record.view());
@@ -93,8 +94,8 @@ TEST_F(HistoryTest, KeepsTheLongestNamesAndTellsAnEmptyValueFromNone) {
   EXPECT_EQ(changes[1].value, std::nullopt);
   EXPECT_EQ(changes[1].place, (Place{first.value + 2, 1, history.now().cluster}));
   EXPECT_EQ(changes[2].value, "k");
-  EXPECT_EQ(changes_of(*piece.blocks[0], {first.value + 1, 5}).size(), 2U);
-  EXPECT_EQ(changes_of(*piece.blocks[0], {first.value + 2, 5}).size(), 2U);
+  EXPECT_EQ(changes_of(piece, {first.value + 1, 5}).size(), 2U);
+  EXPECT_EQ(changes_of(piece, {first.value + 2, 5}).size(), 2U);
 }
 
 TEST_F(HistoryTest, WhatIsNotInTheRecordOutlivesItsSource) {
@@ -106,15 +107,14 @@ TEST_F(HistoryTest, WhatIsNotInTheRecordOutlivesItsSource) {
 TEST_F(HistoryTest, WhatOthersHoldIsNotCopied) {
   auto value = std::make_unique<SharedBytes>(std::string(10'000, 'x'));
   const char* const where = value->view().data();
-  history.begin({});
   history.note(Revision(writer.revision().value + 1), "t", "k", value->view(), Cause::kPut,
                value.get());
   history.add(Revision(writer.revision().value + 1));
   value.reset();
   const History::Piece piece = history.read(history.next() - 1, kAll);
   ASSERT_EQ(piece.blocks.size(), 1U);
-  EXPECT_EQ(changes_of(*piece.blocks[0])[0].value, std::string(10'000, 'x'));
-  EXPECT_EQ(changes_of(*piece.blocks[0])[0].value->data(), where);
+  EXPECT_EQ(changes_of(piece)[0].value, std::string(10'000, 'x'));
+  EXPECT_EQ(changes_of(piece)[0].value->data(), where);
 }
 
 TEST_F(HistoryTest, APlaceThatItDoesNotReachIsRefused) {
@@ -153,10 +153,10 @@ TEST_F(HistoryTest, TheOldestGoWhenThereIsNoRoom) {
 // What changes nothing may be in one frame with what does, and is kept with it.
 TEST_F(HistoryTest, RecordsWithoutAChangeTakeRoomToo) {
   const uint64_t begin = writer.revision().value;
-  const std::string message(100'000, 'x');
+  const SharedBytes message(std::string(100'000, 'x'));
   for (int i = 0; i < 20; ++i) {
     writer.write("t/a=1");
-    history.begin(SharedBytes(message));
+    history.begin(message);
     history.add(writer.revision());
   }
   EXPECT_EQ(all_after(history, Place{begin}), "invalid");

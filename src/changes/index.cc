@@ -1,7 +1,5 @@
 #include "changes/index.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/prefixes.h"
@@ -23,37 +21,42 @@ template <class Names>
 void merge_names(Names& into, Names from) {
   into.merge(from);  // what is in both stays behind
   for (auto& [name, ears] : from) {
-    std::ranges::move(ears, std::back_inserter(into.find(name)->second));
+    auto& ours = into.find(name)->second;
+    ours.splice(ours.end(), ears);
   }
 }
 
 }  // namespace
 
 void Index::add(const Topic& topic, std::shared_ptr<Ear> ear) {
-  ++size_;
-  if (!topic.table) return of_all_.push_back(std::move(ear));
-  Table& table = tables_[*topic.table];
-  (topic.is_prefix ? table.prefixes : table.keys)[topic.key].push_back(std::move(ear));
+  Ears* ears = &of_all_;
+  if (topic.table) {
+    Table& table = tables_[*topic.table];
+    ears = &(topic.is_prefix ? table.prefixes : table.keys)[topic.key];
+  }
+  const Ear* const address = ear.get();
+  entries_.emplace(address, ears->insert(ears->end(), std::move(ear)));
 }
 
 void Index::remove(const Topic& topic, const Ear& ear) {
-  const auto take_from = [this, &ear](Ears& ears) {
-    size_ -= std::erase_if(ears, [&ear](const auto& each) { return each.get() == &ear; });
-  };
-  if (!topic.table) return take_from(of_all_);
+  const auto entry = entries_.extract(&ear);
+  if (entry.empty()) return;
+  const std::shared_ptr<Ear> kept = *entry.mapped();  // `topic` may be a part of it
+  if (!topic.table) {
+    of_all_.erase(entry.mapped());
+    return;
+  }
   const auto table = tables_.find(*topic.table);
-  if (table == tables_.end()) return;
   Names& names = topic.is_prefix ? table->second.prefixes : table->second.keys;
   const auto found = names.find(topic.key);
-  if (found == names.end()) return;
-  take_from(found->second);
+  found->second.erase(entry.mapped());
   if (found->second.empty()) names.erase(found);
   if (table->second.keys.empty() && table->second.prefixes.empty()) tables_.erase(table);
 }
 
 void Index::merge(Index other) {
-  size_ += other.size_;
-  std::ranges::move(other.of_all_, std::back_inserter(of_all_));
+  entries_.merge(other.entries_);
+  of_all_.splice(of_all_.end(), other.of_all_);
   for (auto& [name, theirs] : other.tables_) {
     Table& ours = tables_[name];
     merge_names(ours.keys, std::move(theirs.keys));

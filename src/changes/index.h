@@ -5,12 +5,13 @@
 
 #include <cstddef>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <unordered_map>
 
 #include "base/function_ref.h"
 #include "ram/change.h"
@@ -35,18 +36,22 @@ struct Ear;
 
 class Index {
  public:
+  Index() = default;
+  Index(Index&&) = default;
+  Index& operator=(Index&&) = default;
+
   void add(const Topic& topic, std::shared_ptr<Ear> ear);
   void remove(const Topic& topic, const Ear& ear);
   // What `other` has, too.
   void merge(Index other);
 
-  bool is_empty() const { return size_ == 0; }
+  bool is_empty() const { return entries_.empty(); }
   void for_each(FunctionRef<void(Ear& ear)> call) const;
   // Of those who watch what `change` changes. All of its table, if that was cleared.
   void for_each(const Change& change, FunctionRef<void(Ear& ear)> call) const;
 
  private:
-  using Ears = std::vector<std::shared_ptr<Ear>>;
+  using Ears = std::list<std::shared_ptr<Ear>>;
   using Names = std::map<std::string, Ears, std::less<>>;
   struct Table {
     Names keys;
@@ -55,7 +60,8 @@ class Index {
 
   std::map<std::string, Table, std::less<>> tables_;
   Ears of_all_;
-  size_t size_ = 0;
+  // So that a removal does not search the thousands that may watch one key.
+  std::unordered_map<const Ear*, Ears::iterator> entries_;
 };
 
 }  // namespace ram::changes

@@ -17,9 +17,7 @@ Place later(const Place& a, const Place& b) {
 }
 
 Status value_is_lost() {
-  return Status::overloaded(
-      "this watch fell behind, and a large value that it had not received is no longer in the "
-      "history; read the data again, and watch from the new position");
+  return Status::overloaded(std::string(kValueIsLost) + kStartOver);
 }
 
 // A change of the history with its deferred value, which is read at most once.
@@ -299,8 +297,8 @@ void Watches::catch_up(const Ears& begun) {
 bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
   const History::Piece piece = history_.read(next, until);
   if (!piece.lost.ok()) end_those_before(piece.first, piece.lost, index);
-  for (const auto& block : piece.blocks) {
-    block->for_each({}, [&](const Change& change) {
+  for (const Block& block : piece.blocks) {
+    block.for_each({}, [&](const Change& change) {
       WholeChange whole(change);
       index.for_each(change, [&](Ear& ear) {
         if (is_before(ear.start.after, change.place)) ear.deliver(change, whole);

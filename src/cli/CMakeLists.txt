@@ -1,9 +1,17 @@
-foreach(folder IN ITEMS common client load backup follow serve admin bench)
+foreach(folder IN ITEMS common client load backup follow serve admin bench watch)
   add_subdirectory(${folder})
 endforeach()
 
+# CLI11 is slow to compile. The sources that include it come first, so they share one unity batch.
+set(command_lines
+  admin/operations.cc admin/shard_verb.cc admin/status.cc backup/dump.cc bench/bench_verb.cc
+  client/credentials.cc common/usage_error.cc load/load.cc serve/serve.cc serve/serve_flags.cc
+  version.cc watch/watch_verb.cc)
+list(TRANSFORM command_lines PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
+list(REMOVE_ITEM ram_folder_sources ${command_lines})
+
 ram_layer(NAME cli
-  SOURCES ${ram_folder_sources} version.cc
+  SOURCES ${command_lines} ${ram_folder_sources}
   DEPENDS server options http resp access api tls base
   THIRD_PARTY cli11
   PRIVATE_THIRD_PARTY tomlplusplus)

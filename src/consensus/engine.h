@@ -21,7 +21,8 @@
 #include "consensus/message.h"
 
 struct raft;
-struct raft_entry;
+// The tag keeps std::vector<raft_entry> apart from that of a program with another libraft.
+struct [[gnu::abi_tag("ram")]] raft_entry;
 struct raft_event;
 
 namespace ram::consensus {

@@ -41,6 +41,10 @@ LogIndex EntryLog::start_of_newest(size_t entries, size_t bytes) const {
 void EntryLog::push(LogEntry entry) {
   give_back(kGivenBackPerPush);
   const uint64_t end = end_of(last()) + entry.payload.size();
+  if (entry.payload.size() >= largest_payload()) {
+    largest_ = entry.payload.size();
+    largest_at_ = last().next();
+  }
   if (end_ == chunks_.size() * kChunkSlots) chunks_.push_back(std::make_unique<Chunk>());
   slot(end_++) = {std::move(entry), end};
 }

@@ -35,6 +35,9 @@ class EntryLog {
   // The lowest index after which there are at most `entries`, of at most `bytes`.
   LogIndex start_of_newest(size_t entries, size_t bytes) const;
 
+  // The largest recent payload. It may be too small for a while after a larger one is forgotten.
+  size_t largest_payload() const { return largest_at_ > offset_ ? largest_ : 0; }
+
   void push(LogEntry entry);
   // Drops `index` and what follows. Beyond the end: nothing happens.
   void truncate_from(LogIndex index);
@@ -71,6 +74,8 @@ class EntryLog {
   size_t end_ = 0;    // and from this one on not yet used
   LogIndex offset_;
   uint64_t start_ = 0;  // what `end` of the entry at offset_ was
+  size_t largest_ = 0;
+  LogIndex largest_at_;
 };
 
 }  // namespace ram::consensus

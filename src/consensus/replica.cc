@@ -257,10 +257,18 @@ void Replica::compact(Instant now, LogIndex applied, size_t trailing) {
   tick(now);
   LogIndex index = std::min({applied, commit_, engine_.commit()});
   if (disk_) index = safeguards_.compactable(index, std::min(disk_->synced(), engine_.stored()));
-  // Never twice at one index: the engine divides by zero. Nor for nothing: a follower to which a
-  // token is on its way waits the longer, the newer ours gets.
-  if (installing_ || !log_.has(index) || index <= own_token_.index) return;
+  // Never for nothing: a follower to which a token is on its way waits the longer, the newer ours
+  // gets.
+  if (installing_ || !log_.has(index) || index < own_token_.index) return;
   if (index - log_.offset() <= trailing || engine_.committed_change() > index) return;
+  if (index == own_token_.index) {
+    // F20: the engine must not compact twice in a row at one index. This step forgets nothing.
+    if (!log_.has(index.previous())) return;
+    SnapshotToken before = own_token_;
+    before.index = index.previous();
+    before.term = log_.at(before.index).term;
+    take(engine_.compacted(time_, before, log_.size()), {});
+  }
   own_token_ = {.index = index,
                 .term = log_.at(index).term,
                 .configuration = committed_,

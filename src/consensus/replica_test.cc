@@ -586,6 +586,23 @@ TEST(Replica, CompactsNoFurtherThanAppliedAndCommitted) {
   EXPECT_EQ(c[3]->commit(), commit + 1);
 }
 
+// F20.
+TEST(Replica, CompactsAgainAtTheSameIndex) {
+  TestCluster c;
+  lead(c);
+  for (int i = 0; i < 10; ++i) c.submit(1, "a");
+  c.settle({1, 2});
+  const LogIndex commit = c[1]->commit();
+  for (const size_t trailing : {6U, 3U, 0U}) {
+    c[1]->compact(c.now, commit, trailing);
+    EXPECT_EQ(c[1]->log().size(), trailing);
+    c[1]->check_invariants();
+  }
+  c.submit(1, "b");
+  c.beat(1, {1, 2}, 3);
+  EXPECT_EQ(c[2]->commit(), commit + 1);
+}
+
 TEST(Replica, MayForgetItsBarrier) {
   TestCluster c;
   c.found(1);

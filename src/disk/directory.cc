@@ -15,9 +15,12 @@ namespace {
 
 constexpr Duration kFileCheckInterval = std::chrono::seconds(5);
 constexpr std::chrono::seconds kScrubStepInterval(1);
-constexpr Duration kScrubRoundInterval = std::chrono::seconds(10);  // at least
-constexpr uint64_t kScrubBytesPerStep = 512U << 10U;                // 1 GiB in 35 minutes
-constexpr int64_t kScrubStepsAtOnceMax = 16;                        // if passes are rare
+// A new snapshot or log is reread soon, while memory can still replace it. Later rounds are rare,
+// so that an idle node leaves its disk alone.
+constexpr Duration kFirstScrubDelay = std::chrono::seconds(10);
+constexpr Duration kScrubRoundInterval = std::chrono::hours(1);  // at least
+constexpr uint64_t kScrubBytesPerStep = 512U << 10U;             // 1 GiB in 35 minutes
+constexpr int64_t kScrubStepsAtOnceMax = 16;                     // if passes are rare
 
 void ignore_result(bool /*is_ok*/) {}
 
@@ -87,6 +90,11 @@ void Directory::write_pieces() {
          is_last] { return own->writer.write(pieces, is_last); },
         [this, own = saving_, bytes = saving_->unwritten_bytes, is_last](bool is_written) {
           failure_ = own->writer.failure();
+          const uint64_t number = own->writer.number();
+          last_snapshot_ = std::max(last_snapshot_, number);
+          if (std::exchange(own->file.number, number) == 0 && own != saving_) {
+            garbage_.push_back(snapshot_name(number));
+          }
           if (own != saving_ || !failure_.ok()) return;
           snapshot_shortage_ = own->writer.shortage();
           if (!is_written) {
@@ -106,6 +114,7 @@ void Directory::queue_switch() {
         if (is_saved) {
           log_bytes_before_ = own->log_bytes_before;
           scrubber_.reset();
+          next_scrub_ = Instant::min();
           log_.check_soon();
         } else {
           garbage_.push_back(snapshot_name(own->file.number));
@@ -139,6 +148,7 @@ void Directory::watch_files(Instant now, bool waits_for_room) {
     checked_at_ = now;
     log_.check_soon();
   }
+  if (next_scrub_ == Instant::min()) next_scrub_ = now + kFirstScrubDelay;
   std::optional<Manifest> listed = log_.take_listed();
   if (listed && !scrubber_ && now >= next_scrub_ && !is_damaged() && synced() >= log_replaced_) {
     next_scrub_ = now + kScrubRoundInterval;
@@ -158,7 +168,9 @@ void Directory::set_name(const std::string& name) {
 }
 
 void Directory::end_snapshot(SnapshotState state) {
-  if (saving_ && !saving_->is_switching) garbage_.push_back(snapshot_name(saving_->file.number));
+  if (saving_ && !saving_->is_switching && saving_->file.number != 0) {
+    garbage_.push_back(snapshot_name(saving_->file.number));
+  }
   saving_.reset();
   snapshot_state_ = state;
 }
@@ -167,6 +179,7 @@ Ticket Directory::replace_log(std::function<bool(LogWriter&)> command) {
   RAM_CHECK(!is_load_due_ && !loader_);
   end_snapshot(SnapshotState::kNone);
   scrubber_.reset();
+  next_scrub_ = Instant::min();
   log_replaced_ = log_.push(LogQueue::Command{std::move(command)});
   log_.set_applied({});
   return log_replaced_;
@@ -238,7 +251,7 @@ void Directory::begin_snapshot(const SnapshotHead& head) {
   const uint64_t number = ++last_snapshot_;
   saving_ = std::make_shared<Saving>(
       Saving{.writer = {files_, number, identity_, head, options_.sizes.snapshot_sync_bytes},
-             .file = {.number = number, .index = head.index},
+             .file = {.index = head.index},
              .log_bytes_before = log_.summary().log_bytes});
 }
 

@@ -102,9 +102,16 @@ class Directory {
   bool has_room(uint64_t bytes, uint64_t entries = 1);
   // The last attempt to preallocate, or to write the manifest, found no room.
   bool is_full() const { return log_.is_full(); }
+  // Only the preallocated room of the log is safe from other programs. So on a full disk, the
+  // snapshot that frees the log gets its space from there. Requires: at most releasable_bytes().
+  void release_room(uint64_t bytes) { log_.release_room(bytes); }
+  uint64_t releasable_bytes() const {
+    return synced() >= log_replaced_ ? log_.releasable_bytes() : 0;
+  }
+  bool is_releasing() const { return log_.is_releasing(); }
   uint64_t unsynced_bytes() const { return log_.unsynced_bytes(); }
 
-  // Checks the files every few seconds, and slowly rereads them. Call it before submit(), but not
+  // Checks the files every few seconds, and rereads them hourly. Call it before submit(), but not
   // while loading. `waits_for_room`: measure the free space more often.
   void watch_files(Instant now, bool waits_for_room);
   // Checks the files after the queued work. Entries before and after this call share no batch.
@@ -142,13 +149,13 @@ class Directory {
   uint64_t file_bytes() const {
     return log_.summary().file_bytes + (saving_ ? saving_->file.bytes : 0);
   }
-  uint64_t syncs() const { return log_.summary().syncs; }  // of the log
+  uint64_t syncs() const { return log_.syncs(); }  // of the log
 
  private:
   // The snapshot that is being written. Shared with its job, which an abort does not stop.
   struct Saving {
     SnapshotWriter writer;
-    SavedSnapshot file;
+    SavedSnapshot file;  // without a number until the first job has created the file
     uint64_t log_bytes_before = 0;
     std::vector<SharedBytes> pieces;
     uint64_t unwritten_bytes = 0;
@@ -198,7 +205,7 @@ class Directory {
   Ticket scrub_finish_ = 0;
   Instant checked_at_ = Instant::min();
   Instant scrubbed_at_ = Instant::min();
-  Instant next_scrub_ = Instant::min();  // of a new Scrubber
+  Instant next_scrub_ = Instant::min();  // of a new Scrubber; min: the files are new
 };
 
 }  // namespace ram::disk

@@ -94,13 +94,41 @@ TEST_F(DataDirectory, ASnapshotDeletesTheSegmentsThatItCovers) {
 }
 
 TEST_F(DataDirectory, RestartsAreCountedAndDeleteOnlyOurUnlistedFiles) {
-  for (const char* name : {"log-01", "log-1.bak", "snapshot-9"}) files_.set_content(name, "x");
+  for (const char* name : {"log-01", "log-1.bak", "log-4", "snapshot-20261230"}) {
+    files_.set_content(name, "x");
+  }
+  files_.set_content("log-99", files_.content("log-1"));
+  files_.set_content("snapshot-8", std::string(100, '\0'));
+  SnapshotWriter(files_, 9, test_identity(), {}, 1).write({}, /*is_last=*/false);
+  files_.set_content("snapshot-10", files_.content("snapshot-9"));
+  files_.set_content("snapshot-7", files_.content("snapshot-9").substr(0, 16));
   for (uint64_t starts = 1; starts <= 3; ++starts) {
     EXPECT_EQ(directory_.load_all().contents.starts, starts);
     directory_.resume();
   }
   directory_.settle();
-  EXPECT_THAT(files_.names(), ElementsAre("log-01", "log-1.bak", "log-7", "log-8", "manifest"));
+  EXPECT_THAT(files_.names(),
+              ElementsAre("log-01", "log-1.bak", "log-4", "log-8", "log-9", "log-99", "manifest",
+                          "snapshot-10", "snapshot-20261230"));
+}
+
+TEST_F(DataDirectory, ASnapshotLeavesAFileWithItsNameAlone) {
+  files_.set_content("snapshot-1", "a dump");
+  files_.set_content("snapshot-2", "a dump");
+  directory_.begin_snapshot({LogIndex(1), Term(1), "token"});
+  directory_.abort_snapshot();
+  directory_.save({"saved"});
+  directory_.settle();
+  EXPECT_THAT(files_.names(),
+              ElementsAre("log-1", "log-2", "manifest", "snapshot-1", "snapshot-2", "snapshot-3"));
+  EXPECT_EQ(files_.content("snapshot-2"), "a dump");
+  EXPECT_THAT(directory_.load_all().strings, ElementsAre("saved"));
+}
+
+TEST_F(DataDirectory, AGroupThatSpansTwoSegmentsCountsAsOneSync) {
+  directory_.add(1, std::string(kTestSizes.segment_bytes, 'x'));
+  directory_.settle();
+  EXPECT_EQ(directory_.syncs(), 1U);
 }
 
 TEST_F(DataDirectory, AnAbortedSnapshotLeavesNoFile) {

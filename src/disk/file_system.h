@@ -52,7 +52,7 @@ class FileSystem {
   virtual std::error_code remove(const std::string& name) = 0;
   virtual std::error_code sync_directory() = 0;
 
-  // As size(). But a file that somebody else has replaced since its first use counts as missing.
+  // As size(). But a file that somebody else has replaced while it is open counts as missing.
   virtual std::error_code check(const std::string& name, uint64_t& bytes) {
     return size(name, bytes);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "disk/format.h"
@@ -44,7 +45,50 @@ uint64_t skip_erased(FileSystem& files, const Segment& segment) {
   return segment.begin;
 }
 
+// A crash can leave a file of ram empty, or with zeros at its start. Checksums depend on the file's
+// number, so they tell a copy under another name. But a file that has the magic and a wrong
+// checksum may also be a damaged one of ours, unless its number is above those of the manifest.
+bool is_foreign(FileSystem& files, const std::string& name, const Manifest* manifest) {
+  const bool has_manifest = manifest != nullptr;
+  uint64_t size = 0;
+  std::error_code error = files.size(name, size);
+  std::string start(std::min<uint64_t>(size, kSectorBytes), '\0');
+  if (!error) error = files.reread(name, 0, start);  // which needs no right to write
+  if (error) {
+    return has_manifest || error == std::errc::is_a_directory ||
+           error == std::errc::no_such_file_or_directory;
+  }
+  if (start.find_first_not_of('\0') == std::string::npos) return false;
+
+  constexpr size_t kMagicEndMax = 24;
+  const auto has_magic = [&](std::string_view magic) {
+    return start.substr(0, kMagicEndMax).find(magic) != std::string::npos;
+  };
+  if (const uint64_t number = file_number(name, kSegmentPrefix); number != 0) {
+    if (!has_magic(kSegmentMagic)) return true;
+    return has_manifest && number > last_file_number(manifest->file_names(), kSegmentPrefix) &&
+           start.size() == kSectorBytes &&
+           decode_sector(start, {.number = number}, 0).state == Sector::State::kBad;
+  }
+  if (!has_magic(kSnapshotMagic)) return !is_unwritten_snapshot(start);
+  const uint64_t number = file_number(name, kSnapshotPrefix);
+  if (!has_manifest || number < manifest->snapshot) return false;
+  const SnapshotReader reader(files, number, &FileSystem::reread);
+  const std::optional<Damage>& damage = reader.damage();
+  return damage && damage->offset == 0;
+}
+
 }  // namespace
+
+void drop_foreign_files(FileSystem& files, const Manifest* manifest,
+                        std::vector<std::string>& names) {
+  std::vector<std::string> listed;
+  if (manifest != nullptr) listed = manifest->file_names();
+  std::erase_if(names, [&](const std::string& name) {
+    return is_data_file(name) && std::ranges::count(listed, name) == 0 &&
+           is_foreign(files, name, manifest);
+  });
+}
 
 bool is_half_removed(const std::vector<std::string>& names) {
   return std::ranges::count(names, kRemovedManifestName) > 0 &&
@@ -104,7 +148,6 @@ Result<LoadStep> Loader::step() {
 // data that the disk will never get.
 Status Loader::sync_files(std::vector<std::string>& names) {
   IoErrors errors(files_);
-  if (!errors.require(files_.list(names), "list", "")) return errors.failure();
   for (const std::string& name : names) {
     if (name != kManifestName && !is_data_file(name)) continue;
     if (!errors.require(files_.sync(name), "sync", name)) return errors.failure();
@@ -117,9 +160,17 @@ Status Loader::sync_files(std::vector<std::string>& names) {
 
 Status Loader::open() {
   std::vector<std::string> names;
-  if (Status status = sync_files(names); !status.ok()) return status;
+  if (IoErrors listing(files_); !listing.require(files_.list(names), "list", "")) {
+    return listing.failure();
+  }
+  // The manifest comes first, because it tells which of the other files are ram's to open.
+  std::vector<std::string> first = names;
+  std::erase_if(first, is_data_file);
+  if (Status status = sync_files(first); !status.ok()) return status;
   Result<Manifest> manifest = read_manifest(files_);
   if (manifest.status().code() == Code::kInvalid) return manifest.status();
+  drop_foreign_files(files_, manifest.ok() ? &*manifest : nullptr, names);
+  if (Status status = sync_files(names); !status.ok()) return status;
   inventory_.has_manifest = manifest.ok();
   inventory_.has_removed_manifest = std::ranges::count(names, kRemovedManifestName) > 0;
   if (manifest.ok()) {

@@ -23,7 +23,7 @@ struct Inventory {
   bool has_manifest = false;  // else `manifest` is made from the files' headers
   bool is_damaged = false;
   bool has_removed_manifest = false;
-  std::vector<std::string> unlisted;  // snapshots and segments
+  std::vector<std::string> unlisted;  // snapshots and segments that ram wrote
   uint64_t last_segment = 0;
   uint64_t last_snapshot = 0;
   uint64_t log_bytes = 0;
@@ -31,6 +31,11 @@ struct Inventory {
 
 // Whether a crash has interrupted the removal of these files, so that none of them counts.
 bool is_half_removed(const std::vector<std::string>& names);
+
+// Removes the snapshots and segments from `names` that ram has not written under that name, such as
+// a dump called snapshot-20261230. `manifest`: null if there is no readable one.
+void drop_foreign_files(FileSystem& files, const Manifest* manifest,
+                        std::vector<std::string>& names);
 
 // Lists the newest complete snapshot among `names`, and the segments of the same member.
 Manifest rebuild_manifest(FileSystem& files, const std::vector<std::string>& names);

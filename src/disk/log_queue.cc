@@ -42,9 +42,23 @@ uint64_t LogQueue::room_for(uint64_t record_bytes) const {
 
 bool LogQueue::has_room(uint64_t record_bytes) {
   const uint64_t needed = room_for(unsynced_bytes_ + record_bytes) + options_.sizes.reserve_bytes;
-  if (needed <= summary_.room) return true;
+  if (needed + releasing_bytes_ <= summary_.room) return true;
   wanted_room_ = std::max(wanted_room_, needed);
   return false;
+}
+
+// Another program may take what is released. So half of the room stays for a further attempt, and
+// half of the reserve for votes.
+uint64_t LogQueue::releasable_bytes() const {
+  const uint64_t kept = room_for(unsynced_bytes_) + options_.sizes.reserve_bytes / 2;
+  const uint64_t bytes = (summary_.room - std::min(summary_.room, kept)) / 2;
+  return is_releasing() ? 0 : bytes - bytes % options_.sizes.page_bytes;
+}
+
+void LogQueue::release_room(uint64_t bytes) {
+  RAM_CHECK(bytes <= releasable_bytes());
+  releasing_bytes_ = bytes;
+  check_soon();
 }
 
 void LogQueue::skip_to(Ticket ticket) {
@@ -65,7 +79,7 @@ void LogQueue::reset(Inventory inventory) {
   items_.clear();
   synced_ = last_ticket_;
   applied_ = {};
-  unsynced_bytes_ = wanted_room_ = 0;
+  unsynced_bytes_ = wanted_room_ = releasing_bytes_ = 0;
   is_full_ = is_check_due_ = false;
   listed_.reset();
 }
@@ -138,8 +152,13 @@ void LogQueue::start_check() {
   is_check_due_ = false;
   is_busy_ = is_checking_ = true;
   jobs_.start(
-      Worker::kLog, [this] { writer_.check_files(); },
-      [this] {
+      Worker::kLog,
+      [this, released = releasing_bytes_] {
+        if (released > 0) writer_.release_room(released);
+        if (writer_.failure().ok()) writer_.check_files();
+      },
+      [this, released = releasing_bytes_] {
+        releasing_bytes_ -= released;
         is_checking_ = false;
         if (end_job()) listed_ = writer_.listed();
       });
@@ -175,6 +194,7 @@ void LogQueue::start_batch() {
         RAM_CHECK(job_.ticket > synced_);
         synced_ = job_.ticket;
         unsynced_bytes_ -= job_.bytes;
+        ++syncs_;
         if (options_.on_sync) options_.on_sync(job_.took);
       });
 }

@@ -24,7 +24,7 @@ using Ticket = uint64_t;
 
 struct DirectoryOptions {
   Sizes sizes;
-  // If both are set, `on_sync` gets the duration of each batch, on the loop thread.
+  // If both are set, `on_sync` gets the duration of each group, on the loop thread.
   std::function<Instant()> clock;  // thread-safe
   std::function<void(Duration)> on_sync;
   bool was_created = false;  // the directory, by this process
@@ -48,6 +48,10 @@ class LogQueue {
   void set_applied(LogIndex index) { applied_ = index; }
   Ticket flush();
   bool has_room(uint64_t record_bytes);
+  // As the calls of Directory.
+  uint64_t releasable_bytes() const;
+  void release_room(uint64_t bytes);
+  bool is_releasing() const { return releasing_bytes_ > 0; }
 
   // As Directory::submit().
   Instant submit(Instant now);
@@ -69,6 +73,7 @@ class LogQueue {
   bool is_full() const { return is_full_; }
   Ticket synced() const { return synced_; }
   uint64_t unsynced_bytes() const { return unsynced_bytes_; }
+  uint64_t syncs() const { return syncs_; }
   const LogWriter::Summary& summary() const { return summary_; }
   const Status& failure() const { return failure_; }
 
@@ -106,7 +111,9 @@ class LogQueue {
   Ticket synced_ = 0;
   LogIndex applied_;
   uint64_t unsynced_bytes_ = 0;
+  uint64_t syncs_ = 0;  // one for each group, as `on_sync` reports them
   uint64_t wanted_room_ = 0;
+  uint64_t releasing_bytes_ = 0;  // still part of the summary's room
   bool is_full_ = false;
   Ticket tried_ = 0;  // the last command that was started
   Instant retry_at_ = Instant::min();

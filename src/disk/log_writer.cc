@@ -23,20 +23,30 @@ std::error_code find_kept_name(FileSystem& files, std::string& name) {
   return {};
 }
 
-// Frees the space after the last batch of each segment, once. The files keep their lengths and read
-// as zeros there, so this is safe before the manifest changes, for which there may be no room.
-bool free_unused_space(FileSystem& files, IoErrors& errors, std::vector<Segment>& segments) {
-  for (Segment& segment : segments) {
-    if (segment.room() == 0) continue;
-    const std::string name = segment_name(segment.number);
-    std::error_code error = files.erase_range(name, segment.used, segment.bytes);
+// Ends the log's room up to `bytes` earlier, and frees that space. The files keep their lengths and
+// read as zeros there, so this is safe before the manifest changes, for which there may be no room.
+bool free_unused_space(FileSystem& files, IoErrors& errors, std::vector<Segment>& segments,
+                       uint64_t bytes) {
+  for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment) {
+    const uint64_t freed = std::min(bytes, segment->room());
+    if (freed == 0) continue;
+    const std::string name = segment_name(segment->number);
+    std::error_code error = files.erase_range(name, segment->bytes - freed, segment->bytes);
     if (!error) error = files.sync(name);
-    files.close(name);
-    segment.bytes = segment.used;
+    segment->bytes -= freed;
+    bytes -= freed;
+    if (segment->room() == 0) files.close(name);
     if (error != std::errc::no_such_file_or_directory) errors.attempt(error, "erase", name);
     if (!errors.failure().ok()) return false;
   }
   return true;
+}
+
+// A file of somebody else may have the name that is next.
+uint64_t next_free_number(FileSystem& files, uint64_t number) {
+  uint64_t bytes = 0;
+  while (!files.size(segment_name(number), bytes)) ++number;
+  return number;
 }
 
 }  // namespace
@@ -50,7 +60,7 @@ void LogWriter::reset(Inventory inventory) {
 bool LogWriter::resume(uint64_t starts) {
   if (!close_log() || !delete_removed_manifest()) return false;
   if (files_.free_bytes() < sizes_.reserve_bytes &&
-      !free_unused_space(files_, errors_, stored_.manifest.segments)) {
+      !free_unused_space(files_, errors_, stored_.manifest.segments, UINT64_MAX)) {
     return false;
   }
   log_ = stored_.manifest;
@@ -169,7 +179,7 @@ uint64_t LogWriter::choose_segment_bytes() {
 bool LogWriter::add_segment() {
   RAM_CHECK(state_ != State::kClosed);
   if (!require_manifest()) return false;
-  const uint64_t number = stored_.last_segment + 1;
+  const uint64_t number = next_free_number(files_, stored_.last_segment + 1);
   const std::string name = segment_name(number);
   const std::string header = encode_segment_header(log_.identity, number, sizes_.page_bytes);
   RAM_CHECK(header.size() <= sizes_.segment_bytes / 2);
@@ -190,6 +200,25 @@ bool LogWriter::add_segment() {
   log_.segments.pop_back();
   errors_.remove(files_, name);
   return false;
+}
+
+bool LogWriter::release_room(uint64_t bytes) {
+  if (state_ == State::kClosed || !require_manifest()) return false;
+  const std::vector<Segment> before = log_.segments;
+  if (!free_unused_space(files_, errors_, log_.segments, bytes - bytes % sizes_.page_bytes)) {
+    return false;
+  }
+  // A file system that has no holes gets the space back only when the files are shortened.
+  if (state_ == State::kListed && !write_manifest(log_)) return false;
+  for (size_t i = 0; i < before.size(); ++i) {
+    const Segment& segment = log_.segments[i];
+    if (segment.bytes == before[i].bytes) continue;
+    const std::string name = segment_name(segment.number);
+    const std::error_code error = files_.truncate(name, segment.bytes);
+    if (segment.room() == 0) files_.close(name);
+    if (error != std::errc::no_such_file_or_directory) errors_.attempt(error, "truncate", name);
+  }
+  return failure().ok();
 }
 
 bool LogWriter::write(std::span<const Record> records) {
@@ -242,7 +271,6 @@ bool LogWriter::write_batch(Segment& segment) {
   };
   if (!succeeds(files_.write(name, segment.used, batch_), "write")) return false;
   if (!succeeds(files_.sync(name), "sync")) return false;
-  ++syncs_;
   stored_.log_bytes += batch_.size();
   segment.used += batch_.size();
   if (segment.used % kCachedBytesMax < batch_.size()) files_.drop_cache(name);
@@ -455,7 +483,6 @@ LogWriter::Summary LogWriter::summary() const {
                  .snapshot_bytes = stored_.manifest.snapshot_bytes,
                  .file_bytes = stored_.manifest.file_bytes(),
                  .log_bytes = stored_.log_bytes,
-                 .syncs = syncs_,
                  .free_bytes = free_bytes_,
                  .free_after_allocation = free_after_allocation_,
                  .shortage = errors_.shortage(),

@@ -58,6 +58,8 @@ class LogWriter {
   bool check_files();
   // Takes the result of a Scrubber that has read the files of `snapshot`, and rereads the manifest.
   bool finish_scrub(uint64_t snapshot, const std::optional<Damage>& damage);
+  // Returns up to `bytes` at the end of the preallocated segments to the file system.
+  bool release_room(uint64_t bytes);
   // Nothing unless the log is open, and in the manifest.
   std::optional<Manifest> listed() const;
 
@@ -75,7 +77,6 @@ class LogWriter {
     uint64_t snapshot_bytes = 0;
     uint64_t file_bytes = 0;
     uint64_t log_bytes = 0;  // loaded, and written since
-    uint64_t syncs = 0;
     uint64_t free_bytes = 0;
     uint64_t free_after_allocation = 0;  // of the last segment
     std::error_code shortage;
@@ -125,7 +126,6 @@ class LogWriter {
   std::string group_;
   std::string batch_;
   std::vector<std::string> garbage_;
-  uint64_t syncs_ = 0;
   std::deque<Batch> batches_;
   bool keeps_replaced_entries_ = false;
   uint64_t free_bytes_ = 0;

@@ -19,6 +19,8 @@
 #include "base/own_descriptors.h"
 #include "base/platform.h"
 #include "disk/format.h"
+#include "disk/loader.h"
+#include "disk/manifest.h"
 #include "disk/spare_descriptors.h"
 
 namespace ram::disk {
@@ -93,8 +95,10 @@ class PosixFileSystem final : public FileSystem {
   explicit PosixFileSystem(std::string directory) : path_(std::move(directory)) {}
   ~PosixFileSystem() override {
     // A child of posix_spawn() or vfork() shares the descriptors until its exec.
-    if (const auto held = open_.find("lock"); held != open_.end()) ::flock(held->second, LOCK_UN);
-    for (const auto& [name, file] : open_) close_own(file);
+    if (const auto held = open_.find("lock"); held != open_.end()) {
+      ::flock(held->second.descriptor, LOCK_UN);
+    }
+    for (const auto& [name, file] : open_) close_own(file.descriptor);
     if (directory_ < 0) return;
     ::flock(directory_, LOCK_UN);
     close_own(directory_);
@@ -108,6 +112,8 @@ class PosixFileSystem final : public FileSystem {
     }
     std::vector<std::string> names;
     if (const std::error_code error = list(names)) return cannot_use(path_, error);
+    const Result<Manifest> manifest = read_manifest(*this);
+    drop_foreign_files(*this, manifest.ok() ? &*manifest : nullptr, names);
     for (const std::string& name : names) {
       const bool is_used = name == "lock" || name == kManifestName ||
                            file_number(name, kSegmentPrefix) != 0 ||
@@ -204,8 +210,8 @@ class PosixFileSystem final : public FileSystem {
     if (::fstatat(directory_, name.c_str(), &status, 0) != 0) return last_error();
     bytes = static_cast<uint64_t>(status.st_size);
     const std::lock_guard guard(mutex_);
-    const auto known = inodes_.find(name);
-    if (known == inodes_.end() || known->second == status.st_ino) return {};
+    const auto file = open_.find(name);
+    if (file == open_.end() || file->second.inode == status.st_ino) return {};
     return std::make_error_code(std::errc::no_such_file_or_directory);
   }
 
@@ -247,27 +253,19 @@ class PosixFileSystem final : public FileSystem {
     std::unique_lock guard(mutex_);
     const auto entry = open_.extract(name);
     guard.unlock();
-    if (entry) close_own(entry.mapped());
+    if (entry) close_own(entry.mapped().descriptor);
     spares_.refill(directory_);
   }
 
   std::error_code rename(const std::string& from, const std::string& to) override {
     close(from);
     close(to);
-    const std::error_code error =
-        uninterrupted([&] { return ::renameat(directory_, from.c_str(), directory_, to.c_str()); });
-    if (error) return error;
-    const std::lock_guard guard(mutex_);
-    inodes_.erase(to);
-    if (const auto moved = inodes_.extract(from)) inodes_[to] = moved.mapped();
-    return {};
+    return uninterrupted(
+        [&] { return ::renameat(directory_, from.c_str(), directory_, to.c_str()); });
   }
 
   std::error_code remove(const std::string& name) override {
     close(name);
-    std::unique_lock guard(mutex_);
-    inodes_.erase(name);
-    guard.unlock();
     return uninterrupted([&] { return ::unlinkat(directory_, name.c_str(), 0); });
   }
 
@@ -276,18 +274,29 @@ class PosixFileSystem final : public FileSystem {
   }
 
  private:
+  // Some file systems, such as FUSE, keep a file's inode number only while it is open.
+  struct OpenFile {
+    int descriptor;
+    ino_t inode;
+  };
+
   int descriptor(const std::string& name, int flags) {
     std::unique_lock guard(mutex_);
-    if (const auto found = open_.find(name); found != open_.end()) return found->second;
+    if (const auto found = open_.find(name); found != open_.end()) return found->second.descriptor;
     guard.unlock();
     const int file =
         close_in_children(spares_.open(directory_, name.c_str(), O_RDWR | O_CLOEXEC | flags));
     if (file < 0) return file;
     struct stat status {};
-    const bool has_inode = ::fstat(file, &status) == 0;
+    if (::fstat(file, &status) != 0) {
+      const int error = errno;
+      close_own(file);
+      errno = error;
+      return -1;
+    }
     guard.lock();
-    if (has_inode) inodes_.try_emplace(name, status.st_ino);
-    return open_[name] = file;
+    open_[name] = {file, status.st_ino};
+    return file;
   }
 
   template <class Call>
@@ -314,9 +323,8 @@ class PosixFileSystem final : public FileSystem {
   const std::string path_;
   int directory_ = -1;
   SpareDescriptors spares_;
-  std::mutex mutex_;  // guards the maps, and is never held during a system call
-  std::map<std::string, int> open_;
-  std::map<std::string, ino_t> inodes_;  // at each file's first use
+  std::mutex mutex_;  // guards open_, and is never held during a system call
+  std::map<std::string, OpenFile> open_;
 };
 
 }  // namespace

@@ -91,6 +91,17 @@ TEST_F(RealFiles, ASyncFailsIfItsFileWasReplaced) {
   EXPECT_EQ(files->sync("log-1"), std::errc::no_such_file_or_directory);
 }
 
+TEST_F(RealFiles, AClosedFileMayGetAnotherInodeNumber) {
+  const std::unique_ptr<FileSystem> files = *open_file_system(path_);
+  ASSERT_FALSE(files->create("snapshot-1"));
+  files->close("snapshot-1");
+  fs::rename(path_ + "/snapshot-1", path_ + "/moved");
+  fs::copy_file(path_ + "/moved", path_ + "/snapshot-1");
+  uint64_t bytes = 0;
+  EXPECT_FALSE(files->check("snapshot-1", bytes));
+  EXPECT_FALSE(files->sync("snapshot-1"));
+}
+
 TEST_F(RealFiles, BothWaysOfErasingARangeLeaveZeros) {
   const std::unique_ptr<FileSystem> files = *open_file_system(path_);
   ASSERT_FALSE(files->create("log-1"));

@@ -10,7 +10,6 @@
 namespace ram::disk {
 namespace {
 
-constexpr std::string_view kSegmentMagic = "ram-log\n";
 constexpr size_t kSectorCheckedBytes = kSectorBytes - sizeof(uint64_t);
 enum RecordTag : uint8_t { kEntryTag = 1, kVoteTag = 2, kBootstrapTag = 3, kAppliedTag = 4 };
 static_assert(sizeof(BatchHeader) == kBatchHeaderBytes);
@@ -50,8 +49,8 @@ bool decode_records(const SharedBytes& group, std::vector<Record>& records) {
   while (!in.rest().empty()) {
     switch (in.u8()) {
       case kEntryTag:
-        records.emplace_back(Entry{LogIndex(in.varint()), Term(in.varint()), in.u8(),
-                                   SharedBytes(group.block(), in.bytes())});
+        records.emplace_back(
+            Entry{LogIndex(in.varint()), Term(in.varint()), in.u8(), group.part(in.bytes())});
         break;
       case kVoteTag:
         records.emplace_back(Vote{Term(in.varint()), NodeId(in.u64())});

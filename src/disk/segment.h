@@ -18,6 +18,7 @@
 
 namespace ram::disk {
 
+inline constexpr std::string_view kSegmentMagic = "ram-log\n";
 inline constexpr size_t kSectorPayloadBytes = kSectorBytes - sizeof(uint32_t) - sizeof(uint64_t);
 inline constexpr size_t kBatchHeaderBytes = 3 * sizeof(uint32_t);
 inline constexpr size_t kRecordOverheadMax = 32;

@@ -10,11 +10,18 @@
 namespace ram::disk {
 namespace {
 
-constexpr std::string_view kSnapshotMagic = "ram-snp\n";
 // The length, its complement and the checksum. A damaged length must not size an allocation.
 constexpr size_t kFrameHeaderBytes = 16;
 
 }  // namespace
+
+bool is_unwritten_snapshot(std::string_view start) {
+  if (start.size() < kFrameHeaderBytes) return false;
+  Reader in(start);
+  const uint32_t length = in.u32();
+  return in.u32() == ~length &&
+         start.find_first_not_of('\0', kFrameHeaderBytes) == std::string_view::npos;
+}
 
 SnapshotWriter::SnapshotWriter(FileSystem& files, uint64_t number, const Identity& identity,
                                const SnapshotHead& head, uint64_t sync_bytes)
@@ -32,6 +39,7 @@ SnapshotWriter::SnapshotWriter(FileSystem& files, uint64_t number, const Identit
 
 bool SnapshotWriter::write(std::span<const SharedBytes> pieces, bool is_last) {
   if (offset_ == 0) {
+    for (uint64_t bytes = 0; !files_.size(name_, bytes);) name_ = snapshot_name(++seed_.number);
     if (!errors_.attempt(files_.create(name_), "create", name_)) return false;
     if (!write_frame(head_)) return false;
   }

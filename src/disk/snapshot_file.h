@@ -16,6 +16,11 @@
 
 namespace ram::disk {
 
+inline constexpr std::string_view kSnapshotMagic = "ram-snp\n";
+
+// Whether a file that begins with `start` has only zeros after the header of a first frame.
+bool is_unwritten_snapshot(std::string_view start);
+
 class SnapshotWriter {
  public:
   SnapshotWriter(FileSystem& files, uint64_t number, const Identity& identity,
@@ -24,6 +29,8 @@ class SnapshotWriter {
   // The first call creates the file, and the last one syncs it. False on a shortage or a failure,
   // and if somebody has deleted the file.
   bool write(std::span<const SharedBytes> pieces, bool is_last);
+  // Higher than the given one, if the first call has found a file with that name.
+  uint64_t number() const { return seed_.number; }
   uint64_t bytes() const { return offset_; }
   const Status& failure() const { return errors_.failure(); }
   std::error_code shortage() const { return errors_.shortage(); }

@@ -35,8 +35,8 @@ class Upkeep : public testing::Test {
     directory_.save({written_.begin(), written_.begin() + static_cast<ptrdiff_t>(count)});
     directory_.settle();
   }
-  // Long enough for a check and a whole reread.
-  bool watch() { return directory_.watch_for(15); }
+  // Long enough for a check, and for the first reread of new files.
+  bool watch() { return directory_.watch_for(20); }
   bool has_text(const std::string& text) const {
     return std::ranges::any_of(files_.names(), [&](const std::string& name) {
       return files_.content(name).find(text) != std::string::npos;
@@ -202,6 +202,33 @@ TEST_F(Upkeep, ADamagedManifestIsWrittenAgain) {
   expect_repair("manifest");
 }
 
+TEST_F(Upkeep, FilesAreRereadOnceAnHourThoughTheLogGrows) {
+  add(1, "first");
+  EXPECT_TRUE(watch());
+  files_.flip_bit("log-1", 8 * files_.content("log-1").find("first"));
+  add(1);
+  EXPECT_TRUE(directory_.watch_for(3'570));
+  EXPECT_FALSE(directory_.is_damaged()) << "the files were reread too soon";
+  EXPECT_TRUE(directory_.watch_for(30));
+  EXPECT_TRUE(directory_.is_damaged());
+}
+
+TEST_F(Upkeep, ANewSnapshotIsRereadSoon) {
+  add(1, "first");
+  EXPECT_TRUE(watch());
+  save();
+  files_.flip_bit("snapshot-1", 8 * files_.content("snapshot-1").find("first"));
+  expect_repair("snapshot-1");
+}
+
+TEST_F(Upkeep, ADeletedFileIsFoundBetweenRereads) {
+  add(1);
+  save();
+  EXPECT_TRUE(watch());
+  files_.erase("snapshot-1");
+  expect_repair("snapshot-1");
+}
+
 TEST_F(Upkeep, NoBatchIsAcknowledgedFromAReplacedSegment) {
   add(1);
   files_.replace_by_copy("log-1");
@@ -264,6 +291,38 @@ TEST_F(Upkeep, SegmentsLeaveRoomForTheSnapshotThatFreesThem) {
   save();
   EXPECT_EQ(directory_.snapshot_state(), SnapshotState::kSaved);
   EXPECT_FALSE(directory_.is_full());
+}
+
+TEST_F(Upkeep, WithoutAFreeByteASnapshotGetsRoomFromTheLog) {
+  files_.enable_holes();
+  files_.set_capacity(files_.used_bytes());
+  add(3);
+  written_.assign(written_.size(), "small");
+  save();
+  ASSERT_EQ(directory_.snapshot_state(), SnapshotState::kNoRoom);
+  directory_.release_room(directory_.releasable_bytes());
+  EXPECT_FALSE(directory_.has_room(kTestSizes.segment_bytes / 2));
+  directory_.settle();
+  save();
+  EXPECT_EQ(directory_.snapshot_state(), SnapshotState::kSaved);
+  add(3);
+  expect_whole();
+}
+
+TEST_F(Upkeep, TheLogSurvivesIfAnotherProgramTakesItsReleasedRoom) {
+  files_.enable_holes();
+  files_.set_capacity(0);
+  add(1);
+  while (directory_.releasable_bytes() > 0) {
+    directory_.release_room(directory_.releasable_bytes());
+    ASSERT_TRUE(directory_.settle());
+  }
+  const Ticket vote = directory_.save_vote({Term(2), NodeId(9)});
+  directory_.settle();
+  EXPECT_EQ(directory_.synced(), vote);
+  files_.set_capacity(SimulatedFileSystem::kUnlimited);
+  add(10);
+  expect_whole();
 }
 
 TEST_F(Upkeep, AHalfUsedOnlySegmentGetsAShortSuccessorAfterASnapshot) {

@@ -74,6 +74,7 @@ class DataRequest {
       return one_line(400, "cursor, from and element must be whole numbers");
     }
     const Moment moment = node_.moment();
+    if (!has_data(moment)) return one_line(503, no_data_status().message());
     if (!query_.contains("key")) return keys(moment, text("prefix"), *cursor);
     return value(moment, text("key"), query_.contains("element") ? element : std::nullopt, *from);
   }
@@ -122,10 +123,12 @@ class DataRequest {
   }
 
   Answer tables() const {
+    const bool had_data = has_data(node_.moment());
     Result<std::vector<TableInfo>> all = node_.tables();
     if (!all.ok()) return one_line(503, all.status().message());
     std::erase_if(*all, [](const TableInfo& table) { return table.size == 0; });
     const Moment moment = node_.moment();
+    if (!had_data || !has_data(moment)) return one_line(503, no_data_status().message());
     add_empty_ordered_tables(moment, *all);
     std::erase_if(
         *all, [this](const TableInfo& table) { return !user_.rights.may_use_table(table.name); });

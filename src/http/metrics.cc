@@ -90,6 +90,23 @@ class Writer {
   std::string name_;
 };
 
+void write_health(const NodeStatus& node, Writer& out) {
+  out.family(families::kState);
+  for (const NodeState state :
+       {NodeState::kOk, NodeState::kJoining, NodeState::kNoQuorum, NodeState::kLeaving}) {
+    out.sample({{"state", state_name(state)}}, uint64_t{node.state == state});
+  }
+  out.family(families::kHealth);
+  for (const Health health : {Health::kOk, Health::kDegraded, Health::kDown}) {
+    out.sample({{"health", health_name(health)}}, uint64_t{node.health == health});
+  }
+  out.family(families::kHealthCode);
+  for (const HealthCode code : health_codes()) {
+    out.sample({{"code", health_code_name(code)}, {"severity", resp::severity_name(code)}},
+               uint64_t{resp::has_reason(node, code)});
+  }
+}
+
 // Scrape targets often have labels named `cluster` and `role`, and Prometheus then renames ours.
 // `ram_cluster` and `ram_role` repeat them under names that rules can rely on.
 void write_node(const NodeStatus& node, const resp::ShardView& shard, Writer& out) {
@@ -106,20 +123,7 @@ void write_node(const NodeStatus& node, const resp::ShardView& shard, Writer& ou
               {"version", node.version},
               {"ram_cluster", cluster}},
              uint64_t{1});
-  out.family(families::kState);
-  for (const NodeState state :
-       {NodeState::kOk, NodeState::kJoining, NodeState::kNoQuorum, NodeState::kLeaving}) {
-    out.sample({{"state", state_name(state)}}, uint64_t{node.state == state});
-  }
-  out.family(families::kHealth);
-  for (const Health health : {Health::kOk, Health::kDegraded, Health::kDown}) {
-    out.sample({{"health", health_name(health)}}, uint64_t{node.health == health});
-  }
-  out.family(families::kHealthCode);
-  for (const HealthCode code : health_codes()) {
-    out.sample({{"code", health_code_name(code)}, {"severity", resp::severity_name(code)}},
-               uint64_t{resp::has_reason(node, code)});
-  }
+  write_health(node, out);
   out.family(families::kRole);
   for (const NodeRole role :
        {NodeRole::kLeader, NodeRole::kFollower, NodeRole::kStandby, NodeRole::kJoining}) {
@@ -232,6 +236,13 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   write_import(snapshot.import_status, out);
   write_members(snapshot, out);
   write_commands(snapshot, out);
+  return text;
+}
+
+std::string health_metrics_text(const StatusSnapshot& snapshot) {
+  std::string text;
+  Writer out(text, snapshot.shard.name());
+  write_health(snapshot.node, out);
   return text;
 }
 

@@ -13,5 +13,7 @@ namespace ram::http {
 inline constexpr std::string_view kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
 std::string metrics_text(const StatusSnapshot& snapshot);
+// Only the state, the health and its codes.
+std::string health_metrics_text(const StatusSnapshot& snapshot);
 
 }  // namespace ram::http

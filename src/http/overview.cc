@@ -115,7 +115,12 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
     json.key("at_ms").value(static_cast<int64_t>(snapshot.wall));
     json.key("status").object([&] {
       for (const auto& [metric, value] : snapshot.metrics) {
-        write_value(value, json.key(metric->name.empty() ? metric->redis : metric->name));
+        if (!metric->name.empty()) {
+          write_value(value, json.key(metric->name));
+        } else if (std::ranges::count(resp::all_metrics(), metric->redis, &resp::Metric::name) ==
+                   0) {
+          write_value(value, json.key(metric->redis));
+        }
       }
       json.key("keys").value(snapshot.keys);
       json.key("tables").value(snapshot.tables);

@@ -129,6 +129,12 @@ Answer Site::metrics(const Visit&) {
   return {.type = kMetricsType, .body = metrics_text(**snapshot)};
 }
 
+std::optional<Answer> Site::metrics_without_login() {
+  const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
+  if (!snapshot.ok() || resp::serves_keys((*snapshot)->node)) return std::nullopt;
+  return Answer{.type = kMetricsType, .body = health_metrics_text(**snapshot)};
+}
+
 Answer Site::overview(const Visit& visit) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, snapshot.status().message());
@@ -199,8 +205,9 @@ Answer Site::answer(const Request& request) {
     return one_line(403, "this node has --https-only; use https:// with the same address");
   }
   Visit visit{request, nullptr};
-  if (!is_probe) {
-    if (std::optional<Answer> refusal = refuse_stranger(visit)) return *std::move(refusal);
+  if (std::optional<Answer> refusal = is_probe ? std::nullopt : refuse_stranger(visit)) {
+    if (refusal->code != 401 || request.path != "/metrics") return *std::move(refusal);
+    return metrics_without_login().value_or(*std::move(refusal));
   }
   if (page != pages().end()) return (this->*page->get)(visit);
   return one_line(404, "there are /, /data, /metrics, /status.json, /health and /ready");

@@ -8,6 +8,7 @@
 // Nothing here changes anything: GET and HEAD are all there is. /health and /ready also take
 // OPTIONS, and tell everybody the state, and no more. The rest is for who may run INFO, which says
 // as much: a user with his password, or, while nobody is asked for one, whoever is on this machine.
+// A node that is not ready may not know its users, so its /metrics shows everybody its health.
 //
 // A page of a stranger must not read that through the browser of somebody who may: browsers keep it
 // from that as long as it comes from another host, so who showed no password is refused a host that
@@ -88,6 +89,8 @@ class Site {
   Answer readiness(const Visit& visit);
   // Sets the visit's user, or returns the refusal.
   std::optional<Answer> refuse_stranger(Visit& visit) const;
+  // Nothing: the node is ready, or does not answer.
+  std::optional<Answer> metrics_without_login();
   bool is_own(std::string_view host) const;
   bool shows_data(const Request& request) const;
   SlowLogAccess slow_log_access(const Visit& visit) const;

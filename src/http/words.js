@@ -72,14 +72,11 @@ const newsOf = ({status, reasons, shards, members: all}) => {
   const waiting = status.waiting_for && !isTold ? `Waiting: ${status.waiting_for}.` : '';
   if (status.health === 'down') return ['bad', `Down: ${status.health_reason}`, waiting];
   const members = all.filter((member) => member.state !== 'joining');
-  const nearlyFull = !status.memory_full && status.maxmemory_policy === 'noeviction' &&
-      status.memory_bytes > 0.9 * status.memory_bytes_max;
   const detail = [
     `${counted(members.length, 'node')}${status.leader ? `; ${status.leader} is the leader` : ''}.`,
     toleranceOf(status, members),
     status.durable && 'Writes are durable: they survive a power loss.',
     status.delayed_by && `Writes are waiting for ${status.delayed_by}.`,
-    nearlyFull && 'Memory is nearly full.',
     waiting,
   ].filter(Boolean).join(' ');
   const subject = status.shard ? `Shard ${status.shard}` : 'The cluster';
@@ -87,6 +84,7 @@ const newsOf = ({status, reasons, shards, members: all}) => {
   const has = (wanted) => reasons.some(({code}) => code === wanted);
   if (has('shard-copy')) return ['care', `${subject} has no slots yet`, detail];
   if (has('shard-rival')) return ['bad', `Another deployment claims shard ${status.shard}`, detail];
+  if (has('clients-refused')) return ['care', 'This node is at its client limit', detail];
   const silent = shards.filter((shard) => shard.silent).map((shard) => shard.name);
   if (silent.length === 0) return ['fine', `${subject} is healthy`, detail];
   const others = silent.length === 1 ? `shard ${silent[0]} is` : `${silent.length} other shards are`;

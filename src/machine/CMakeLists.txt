@@ -6,7 +6,6 @@ ram_layer(NAME machine
           attempt.cc dry_run.cc
           import_mode.cc shard_table.cc attempt_ranges.cc snapshot_salvage.cc
   DEPENDS value store base
-  THIRD_PARTY boost
   PRIVATE_THIRD_PARTY xxhash)
 
 ram_test(NAME machine

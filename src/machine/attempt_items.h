@@ -13,9 +13,7 @@
 #include <map>
 #include <memory_resource>
 #include <string_view>
-#include <type_traits>
-
-#include <boost/unordered/unordered_flat_map.hpp>
+#include <unordered_map>
 
 #include "store/entry.h"
 
@@ -63,7 +61,6 @@ class AttemptItems {
 
  private:
   struct Hash {
-    using is_avalanching = std::true_type;
     size_t operator()(const store::Key& key) const { return key.hash; }
   };
   struct Equal {
@@ -74,7 +71,7 @@ class AttemptItems {
 
   std::pmr::monotonic_buffer_resource memory_{std::pmr::new_delete_resource()};
   std::pmr::list<Named> all_{&memory_};
-  boost::unordered_flat_map<store::Key, Item*, Hash, Equal> by_hash_;
+  std::pmr::unordered_map<store::Key, Item*, Hash, Equal> by_hash_{&memory_};
   Sorted sorted_;
 };
 

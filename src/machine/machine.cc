@@ -32,7 +32,7 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
   RAM_CHECK(index == applied_.next());
   RecordReader reader(record);
   const RecordHeader& header = reader.header();
-  time_ = std::max(time_, header.time);
+  stamps_.add(header.time);
   elapsed_ = std::max(elapsed_, header.elapsed);
   // What stands in the log is understood by all, whether or not a record said so before.
   rise_to(header.level);
@@ -227,7 +227,7 @@ value::KeyEvents Machine::key_events() const {
 
 uint64_t Machine::digest() const {
   const uint64_t counters =
-      mix64(mix64(kCountersSeed ^ revision_.value) ^ static_cast<uint64_t>(time_));
+      mix64(mix64(kCountersSeed ^ revision_.value) ^ static_cast<uint64_t>(time()));
   const uint64_t all_levels =
       tables_.digest() + sessions_.digest() + digest_of(parameters_) + counters;
   if (level() == kLevelZero) return all_levels;
@@ -235,7 +235,19 @@ uint64_t Machine::digest() const {
          tables_.marks_digest();
 }
 
+std::unique_ptr<Machine> Machine::without_data(store::Store& store) const {
+  auto kept = std::make_unique<Machine>(store, parameters_);
+  kept->revision_ = revision_;
+  kept->applied_ = applied_;
+  kept->stamps_ = stamps_;
+  kept->elapsed_ = elapsed_;
+  kept->shards_ = shards_;
+  kept->served_ = served_;
+  return kept;
+}
+
 std::unique_ptr<FrozenState> Machine::freeze(size_t piece_bytes) {
+  if (!tables_.store().has_data()) return nullptr;
   std::unique_ptr<store::FrozenView> view = tables_.store().freeze();
   if (view == nullptr) return nullptr;
   return std::make_unique<FrozenState>(*this, std::move(view), piece_bytes);

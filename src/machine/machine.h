@@ -29,6 +29,7 @@
 #include "machine/shard_table.h"
 #include "machine/staging.h"
 #include "machine/tables.h"
+#include "machine/wall_stamps.h"
 #include "store/store.h"
 #include "value/answer.h"
 #include "value/keys/key_events.h"
@@ -99,7 +100,9 @@ class Machine {
   Revision revision() const { return revision_; }
   LogIndex applied() const { return applied_; }
   // Highest time that a leader stamped.
-  WallMs time() const { return time_; }
+  WallMs time() const { return stamps_.highest; }
+  // The last stamp is not in the digest, and a snapshot has it only from level 5 on.
+  const WallStamps& stamps() const { return stamps_; }
   // Cluster time: the highest that a leader stamped.
   ElapsedMs elapsed() const { return elapsed_; }
   Level level() const { return parameters_.level; }
@@ -116,8 +119,12 @@ class Machine {
   uint64_t digest() const;
 
   // The whole state as of now, to be written piece by piece while this goes on; pieces are of about
-  // `piece_bytes`. Null: the store has no room for another view. Must be destroyed before this.
+  // `piece_bytes`. Null: the store has no room for another view, or no data. Must be destroyed
+  // before this.
   std::unique_ptr<FrozenState> freeze(size_t piece_bytes = kStatePieceBytes);
+  // A machine on the new `store` with this one's parameters, revision, times and shard table, but
+  // no keys or sessions. Nothing may be applied to it.
+  std::unique_ptr<Machine> without_data(store::Store& store) const;
 
   // Frees so many chunks of replies that nobody needs. True: there are more.
   bool give_back(size_t chunks) { return sessions_.give_back(chunks); }
@@ -167,7 +174,7 @@ class Machine {
   Sessions sessions_;
   Revision revision_;
   LogIndex applied_;
-  WallMs time_{0};
+  WallStamps stamps_;
   ElapsedMs elapsed_{0};
   // For the sink, in the place of the session's replies: those of the record at hand that have
   // captured trees, with references to them. They are not part of the state.

@@ -31,13 +31,13 @@ ReplyLimbo::~ReplyLimbo() {
   }
 }
 
-boost::intrusive_ptr<ReplyChunk> ReplyLimbo::make_chunk(Sequence first) {
-  if (spare_.empty()) return new ReplyChunk(*this, first);
+std::shared_ptr<ReplyChunk> ReplyLimbo::make_chunk(Sequence first) {
+  if (spare_.empty()) spare_.push_back(std::make_unique<ReplyChunk>());
   ReplyChunk* const chunk = spare_.back().release();
   spare_.pop_back();
   prefetch_for_write(chunk, sizeof *chunk);
   chunk->first = first;
-  return chunk;
+  return {chunk, [this](ReplyChunk* unowned) { chunks_.emplace_back(unowned); }};
 }
 
 bool ReplyLimbo::give_back(size_t chunks) {

@@ -16,16 +16,12 @@
 #include <memory>
 #include <vector>
 
-#include <boost/smart_ptr/intrusive_ptr.hpp>
-
 #include "base/ids.h"
 #include "value/answer.h"
 
 namespace ram::machine {
 
-class ReplyLimbo;
-
-struct ReplyChunk {
+struct ReplyChunk : std::enable_shared_from_this<ReplyChunk> {
   static constexpr size_t kReplies = 64;
   // No reply is added to one with answers of so many bytes.
   static constexpr size_t kAnswerBytes = size_t{64} << 10;
@@ -37,18 +33,14 @@ struct ReplyChunk {
     return reply.answer_bytes.capacity() > kSpareAnswerBytesMax || reply.first_value != nullptr;
   }
 
-  ReplyChunk(ReplyLimbo& where_it_ends, Sequence begin) : limbo(where_it_ends), first(begin) {}
-
   // Requires: it holds `sequence`.
   const value::Reply& at(Sequence sequence) const { return replies[sequence - first]; }
 
-  ReplyLimbo& limbo;
-  size_t holders = 0;
   Sequence first;
   size_t size = 0;
   size_t bytes = 0;  // of answers
   bool has_long = false;
-  boost::intrusive_ptr<ReplyChunk> next;
+  std::shared_ptr<ReplyChunk> next;
   std::array<value::Reply, kReplies> replies;  // those from `size` on are left over
 };
 
@@ -59,9 +51,8 @@ class ReplyLimbo {
   ReplyLimbo(const ReplyLimbo&) = delete;
   ~ReplyLimbo();
 
-  // An empty chunk, whose first reply will be `first`.
-  boost::intrusive_ptr<ReplyChunk> make_chunk(Sequence first);
-  void add(std::unique_ptr<ReplyChunk> chunk) { chunks_.push_back(std::move(chunk)); }
+  // An empty chunk, whose first reply will be `first`. Its last owner hands it back to the limbo.
+  std::shared_ptr<ReplyChunk> make_chunk(Sequence first);
   size_t size() const { return chunks_.size(); }
   // Answers in all chunks that are not freed yet.
   size_t answer_bytes() const { return answer_bytes_; }
@@ -74,12 +65,5 @@ class ReplyLimbo {
   std::vector<std::unique_ptr<ReplyChunk>> spare_;  // empty
   size_t answer_bytes_ = 0;
 };
-
-inline void intrusive_ptr_add_ref(ReplyChunk* chunk) {
-  ++chunk->holders;
-}
-inline void intrusive_ptr_release(ReplyChunk* chunk) {
-  if (--chunk->holders == 0) chunk->limbo.add(std::unique_ptr<ReplyChunk>(chunk));
-}
 
 }  // namespace ram::machine

@@ -19,7 +19,7 @@ constexpr size_t kGivenBackPerChunk = 2;
 
 [[gnu::noinline]] void Session::begin_chunk() {
   limbo_.give_back(kGivenBackPerChunk);
-  boost::intrusive_ptr<ReplyChunk> chunk = limbo_.make_chunk(last_.next());
+  std::shared_ptr<ReplyChunk> chunk = limbo_.make_chunk(last_.next());
   newest_ = chunk.get();
   (places_.empty() ? first_ : places_.back().chunk->next) = std::move(chunk);
   places_.push_back({newest_->first, added_bytes_, newest_});
@@ -43,7 +43,7 @@ void Session::drop_up_to(Sequence to) {
   while (gone + 1 < places_.size() && places_[gone + 1].first <= to.next()) ++gone;
   if (gone > 0) {
     places_.erase(places_.begin(), places_.begin() + static_cast<ptrdiff_t>(gone));
-    first_ = places_.front().chunk;
+    first_ = places_.front().chunk->shared_from_this();
     dropped_bytes_ = places_.front().bytes_before;
     floor_ = places_.front().first.previous();
   }

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 
 #include "base/codec.h"
 #include "base/ids.h"
@@ -84,7 +85,7 @@ class Session {
   // Of all replies.
   size_t answer_bytes() const { return added_bytes_ - dropped_bytes_; }
   // The chunk that has the oldest reply; those after it follow. Null: there is none. O(1).
-  boost::intrusive_ptr<ReplyChunk> oldest() const { return replies() == 0 ? nullptr : first_; }
+  std::shared_ptr<ReplyChunk> oldest() const { return replies() == 0 ? nullptr : first_; }
 
   void check_invariants() const;
 
@@ -107,10 +108,10 @@ class Session {
   Sequence last_;
   Sequence floor_;
   std::deque<Place> places_;
-  boost::intrusive_ptr<ReplyChunk> first_;  // of the first place
-  ReplyChunk* newest_ = nullptr;            // of the last place, if there is one
-  uint64_t added_bytes_ = 0;                // answers of all replies that were ever added,
-  uint64_t dropped_bytes_ = 0;              // and of those of them that were dropped
+  std::shared_ptr<ReplyChunk> first_;  // of the first place
+  ReplyChunk* newest_ = nullptr;       // of the last place, if there is one
+  uint64_t added_bytes_ = 0;           // answers of all replies that were ever added,
+  uint64_t dropped_bytes_ = 0;         // and of those of them that were dropped
 };
 
 // By origin. Ordered, so that a walk over them is the same everywhere.

@@ -98,7 +98,7 @@ TEST(Sessions, ManyRepliesComeAndGo) {
 TEST(Sessions, WhatIsHeldStaysAsItWasWhateverIsDropped) {
   struct Frozen {
     Sequence at;
-    boost::intrusive_ptr<ReplyChunk> chunk;
+    std::shared_ptr<ReplyChunk> chunk;
     std::deque<value::Reply> left;
   };
   for (uint64_t seed = 1; seed <= 20; ++seed) {
@@ -161,7 +161,7 @@ TEST(Sessions, WhatWasDroppedIsFreedInPieces) {
   Session& session = sessions.open(NodeId(1));
   add(session, kChunks * ReplyChunk::kReplies);
   add(sessions.open(NodeId(2)), kChunks * ReplyChunk::kReplies);
-  boost::intrusive_ptr<ReplyChunk> held = session.oldest();
+  std::shared_ptr<ReplyChunk> held = session.oldest();
   const auto chunks_given_back = [&] {
     uint64_t chunks = 1;
     while (sessions.give_back(1)) ++chunks;
@@ -186,7 +186,7 @@ TEST(Sessions, WhatOthersHoldOfThemIsCounted) {
   };
   add_answers();
   EXPECT_EQ(sessions.kept_bytes(), 0u);
-  boost::intrusive_ptr<ReplyChunk> held = session.oldest();
+  std::shared_ptr<ReplyChunk> held = session.oldest();
   add_answers();
   session.acknowledge(session.last());
   EXPECT_EQ(sessions.kept_bytes(), 20 * ReplyChunk::kReplies * 100);

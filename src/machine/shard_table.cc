@@ -101,7 +101,12 @@ void Machine::fork() {
 
 void Machine::write_shard_table(const SetShard& change) {
   const std::optional<ShardSelf>& self = change.self ? change.self : shards_.self;
-  if (!self) return;
+  if (!self) {  // a restore raises the revision before it loads any key
+    if (level() >= kLevelFive && change.revision_floor >= revision_) {
+      revision_ = change.revision_floor.next();
+    }
+    return;
+  }
   std::string self_bytes;
   if (Writer writer(self_bytes); change.self) encode_shard_self(writer, *self);
 

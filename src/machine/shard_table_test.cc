@@ -122,6 +122,22 @@ TEST(SetShardRecord, IsRefusedIfTruncatedOrInconsistent) {
   EXPECT_FALSE(check_record(encode_set_shard(kOrigin, {{}, self, {}, {}})).ok());
 }
 
+TEST(SetShardRecord, RaisesTheRevisionOfAnUnshardedClusterFromLevelFiveOn) {
+  for (const Level level : {kLevelFour, kLevelFive}) {
+    Parameters parameters = testing::Node::parameters();
+    parameters.level = level;
+    store::Store store(1);
+    Machine state(store, parameters);
+    for (const uint64_t floor : {50U, 20U}) {
+      const std::string record = encode_set_shard(kOrigin, {.revision_floor = Revision(floor)});
+      ASSERT_TRUE(state.apply(state.applied().next(), record, nullptr, kOrigin));
+      state.check_invariants();
+      EXPECT_EQ(store.revision().value, level == kLevelFive ? 51U : 0U);
+    }
+    EXPECT_FALSE(state.shards().self.has_value());
+  }
+}
+
 TEST_F(OneShard, ALateRecordHasNoEffect) {
   const SetShard stop{self_revision(), self_in(ShardState::kStopped), {row_named("c", 1, 1)}, {}};
   enter(ShardState::kServing);

@@ -109,6 +109,11 @@ FrozenState::FrozenState(const Machine& machine, std::unique_ptr<store::FrozenVi
     const std::string marks = marks_item(machine.tables().store().marks());
     room_for(marks.size()) += marks;
   }
+  if (machine.level() >= kLevelFive && machine.stamps().last != machine.time()) {
+    Writer stamp(room_for(kItemHeadBytesMax));
+    put_item(stamp, Item::kLastStamp);
+    stamp.i64(static_cast<int64_t>(machine.stamps().last));
+  }
   for (const auto& [origin, session] : machine.sessions().all()) {
     sessions_.push_back({origin, session.last(), session.floor(), session.oldest()});
   }

@@ -40,9 +40,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
-
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
 #include "base/limits.h"
@@ -92,7 +91,7 @@ class FrozenState {
     NodeId origin;
     Sequence last;
     Sequence floor;
-    boost::intrusive_ptr<ReplyChunk> chunk;  // that has the reply after the floor, if any has
+    std::shared_ptr<ReplyChunk> chunk;  // that has the reply after the floor, if any has
   };
 
   // A tree that the view has handed out, and holds until it is written.
@@ -127,7 +126,7 @@ class FrozenState {
   const uint64_t whole_;
   uint64_t read_ = 0;
   size_t tables_ = 0;  // number from which on they were not looked at to be named; at level 0
-  boost::unordered_flat_map<const store::Table*, uint64_t> numbers_;
+  std::unordered_map<const store::Table*, uint64_t> numbers_;
   std::deque<FrozenSession> sessions_;       // that were not read to their ends,
   bool begun_ = false;                       // and whether the first of them was begun
   std::unique_ptr<store::FrozenView> view_;  // null: it was read to its end

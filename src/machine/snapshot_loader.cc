@@ -101,6 +101,10 @@ const char* StateLoader::read_item(Reader& reader) {
       return read_tree(reader);
     case Item::kElements:
       return read_elements(reader);
+    case Item::kLastStamp:
+      if (machine_->level() < kLevelFive) break;
+      machine_->stamps_.last = static_cast<WallMs>(reader.i64());
+      return reader.ok() && machine_->stamps_.last < machine_->time() ? nullptr : "bad stamp";
     case Item::kEnd:
       return read_end();
   }
@@ -110,7 +114,8 @@ const char* StateLoader::read_item(Reader& reader) {
 const char* StateLoader::read_begin(Reader& reader) {
   revision_ = Revision(reader.u64());
   applied_ = LogIndex(reader.u64());
-  machine_->time_ = static_cast<WallMs>(reader.i64());
+  const auto time = static_cast<WallMs>(reader.i64());
+  machine_->stamps_ = {.highest = time, .last = time};
   digest_ = reader.u64();
   tables_ = reader.varint();
   sessions_ = reader.varint();

@@ -23,10 +23,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
-
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/check.h"
 #include "base/ids.h"
@@ -134,13 +133,11 @@ class Staging {
     }
   };
   struct ItemHash {
-    using is_avalanching = void;
     size_t operator()(const ItemName& name) const {
       return name.key.hash ^ (name.use * uint64_t{0x9e3779b97f4a7c15});
     }
   };
   struct NameHash {
-    using is_avalanching = void;
     const Tables* tables;
     size_t operator()(std::string_view name) const { return tables->key(name).hash; }
   };
@@ -293,8 +290,8 @@ class Staging {
   std::bitset<256> named_;        // by the hashes of items_: most new keys need no search
   value::Work work_;
   // Filled once there are more than a few, which are quicker to look through.
-  boost::unordered_flat_map<std::string_view, uint32_t, NameHash> use_of_name_;
-  boost::unordered_flat_map<ItemName, uint32_t, ItemHash> item_of_name_;
+  std::unordered_map<std::string_view, uint32_t, NameHash> use_of_name_;
+  std::unordered_map<ItemName, uint32_t, ItemHash> item_of_name_;
   size_t work_left_ = 0;     // of the record
   uint32_t operation_ = 0;   // number of the one at hand, from 1
   uint32_t portion_at_ = 0;  // of the one that began the portion at hand; 0: none did

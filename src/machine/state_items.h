@@ -20,6 +20,7 @@ enum class StateItem : uint8_t {
   kMarks = 9,
   kTree = 10,
   kElements = 11,
+  kLastStamp = 12,
 };
 
 inline constexpr uint8_t kStateVersionOfLevelZero = 1;

@@ -293,6 +293,7 @@ void Tables::drop_empty() {
 bool Tables::dismantle(size_t& budget) {
   for (; !tables_.empty(); --budget) {
     if (budget == 0) return true;
+    by_name_.erase(by_name_.begin());
     tables_.pop_back();
   }
   return false;

@@ -17,9 +17,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
-
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
 #include "base/level.h"
@@ -149,9 +148,9 @@ class Tables {
   void check_invariants() const;
 
  private:
-  // Clients name tables: the hash is seeded.
+  // Clients name tables: the hash is seeded. It is not noexcept, so the map stores each hash, and
+  // erases by iterator without the name or the store.
   struct NameHash {
-    using is_avalanching = void;
     const store::Store* store;
     size_t operator()(std::string_view name) const { return store->key(name).hash; }
   };
@@ -175,7 +174,7 @@ class Tables {
 
   store::Store& store_;
   std::vector<std::unique_ptr<Table>> tables_;
-  boost::unordered_flat_map<std::string_view, Table*, NameHash> by_name_;
+  std::unordered_map<std::string_view, Table*, NameHash> by_name_;
   Table* last_ = nullptr;  // found: most calls ask for the same again
   Table* before_last_ = nullptr;
   Table* orders_ = nullptr;  // value::kKeyOrdersTable; null: no table is ordered

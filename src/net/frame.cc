@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/codec.h"
+#include "base/hash_pieces.h"
 #include "base/large_pages.h"
 #include "base/long_hash.h"
 #include "net/text.h"
@@ -41,13 +42,7 @@ uint32_t checksum_of(std::string_view body, uint64_t seed) {
 
 // The same for a body in pieces.
 uint32_t checksum_of(std::span<const SharedBytes> pieces, uint64_t seed) {
-  XXH3_state_t state;
-  XXH3_INITSTATE(&state);
-  XXH3_64bits_reset_withSeed(&state, seed);
-  for (const SharedBytes& piece : pieces) {
-    XXH3_64bits_update(&state, piece.view().data(), piece.size());
-  }
-  return static_cast<uint32_t>(XXH3_64bits_digest(&state));
+  return static_cast<uint32_t>(hash_pieces(pieces, seed));
 }
 
 struct HeadBytes {

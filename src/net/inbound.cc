@@ -1,6 +1,7 @@
 #include "net/inbound.h"
 
 #include <sys/resource.h>
+#include <uv.h>
 
 #include <algorithm>
 #include <array>
@@ -34,6 +35,12 @@ size_t strangers_that_fit() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return kUnnamedConnectionsMax;
   return std::clamp<rlim_t>(limit.rlim_cur / kStrangersShare, kAcceptsAtOnce,
                             kUnnamedConnectionsMax);
+}
+
+// The other side has left, and neither side has found fault with the other.
+bool is_hang_up(std::string_view reason) {
+  return reason == reason_of(UV_EOF) || reason == reason_of(UV_ECONNRESET) ||
+         reason == reason_of(UV_EPIPE);
 }
 
 }  // namespace
@@ -302,8 +309,9 @@ void Inbound::close(Connection& connection, std::string_view reason) {
   } else if (connection.known) {
     log_.info("peer " + in_quotes(connection.info.name) + " at " + connection.info.address + " (" +
               std::string(lane_name(connection.info.lane)) + ") is gone: " + told);
-  } else if (connection.stream->closed() && connection.stream->bytes_received() == 0) {
-    // A health check, or a peer that took another way to us.
+  } else if (connection.stream->closed() && !connection.refused &&
+             (connection.stream->bytes_received() == 0 || is_hang_up(told))) {
+    // A health check, or a peer that has stopped or taken another way to us.
     log_.debug("connection from " + connection.info.from.text() +
                " closed before its hello: " + told);
   } else if (!connection.refused) {

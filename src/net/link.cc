@@ -137,7 +137,10 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
   timer_.start(next, [this] { attempt(); });
   if (told_ == trouble_) return;
   told_ = trouble_;
-  log_.warning(name() + ": " + trouble_ + "; trying again");
+  // Only a refusal needs an operator. A peer that is merely away may have stopped on purpose, which
+  // the node knows and a link does not.
+  const Severity usual = options_.self.lane == Lane::kControl ? Severity::kInfo : Severity::kDebug;
+  log_.write(ask_rarely ? Severity::kWarning : usual, name() + ": " + trouble_ + "; trying again");
 }
 
 Duration Link::next_delay() {
@@ -277,7 +280,7 @@ void Link::broke(std::string reason) {
     timer_.start(std::max(now, last + next_delay()), [this] { attempt(); });
   }
   if (!was_up) return;
-  log_.warning(name() + ": down: " + trouble_ + "; trying again");
+  log_.info(name() + ": down: " + trouble_ + "; trying again");
   const auto events = events_;
   const std::string told = trouble_;
   if (events->on_down) events->on_down(told);

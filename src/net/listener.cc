@@ -39,6 +39,14 @@ AcceptedSocket::~AcceptedSocket() {
   if (descriptor_ >= 0) ::close(descriptor_);
 }
 
+bool AcceptedSocket::is_from_this_machine() const {
+  if (peer_.is_loopback()) return true;
+  sockaddr_storage storage{};
+  socklen_t size = sizeof storage;
+  auto* const own = reinterpret_cast<sockaddr*>(&storage);
+  return ::getsockname(descriptor_, own, &size) == 0 && Endpoint(*own).host() == peer_.host();
+}
+
 Listener::Listener(Loop& loop, Log& log, OnSocket on_accept)
     : loop_(loop),
       log_(log),

@@ -37,6 +37,9 @@ class AcceptedSocket {
   ~AcceptedSocket();
 
   const Endpoint& peer() const { return peer_; }
+  // Whether the peer has a loopback address, or the address that it has connected to.
+  // Requires: attach() was not called.
+  bool is_from_this_machine() const;
   // Once, on the thread of `loop`.
   std::unique_ptr<Stream> attach(Loop& loop) {
     return Stream::adopt(loop, std::exchange(descriptor_, -1), peer_);

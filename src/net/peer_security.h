@@ -43,6 +43,8 @@ class PeerSecurity {
   std::unique_ptr<tls::Session> accept() const;
   // Whether a peer that proves nothing will do.
   bool proof_is_optional() const { return optional_; }
+  // As in tls::LiveContext.
+  std::string reload_failure() const { return context_ ? context_->reload_failure() : ""; }
   // Whether who proved this may call itself `source`.
   static bool fits(const tls::Proof& proof, NodeId source);
 

@@ -1,7 +1,7 @@
 ram_layer(NAME node
   SOURCES core_apply.cc core_blocking.cc core_disk.cc core_propose.cc core_shards.cc
           core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
-          core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
+          core_reservations.cc core_room.cc core_time.cc local_node.cc node_core.cc outbox.cc
           blocking/waiters.cc blocking/waiters_writes.cc
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
           expiry/expiry.cc expiry/overdue_keys.cc
@@ -10,6 +10,7 @@ ram_layer(NAME node
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
           membership/crash_notices.cc membership/description_changes.cc
+          membership/shared_options.cc
           membership/failover.cc membership/fixed_options.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
@@ -17,23 +18,25 @@ ram_layer(NAME node
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          memory/compactor.cc memory/oldest_keys.cc memory/usage_sharing.cc
+          memory/bounds.cc memory/compactor.cc memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/peer_message.cc peer/peers.cc
           persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
           persistence/replay.cc persistence/snapshot_saver.cc persistence/snapshot_schedule.cc
-          persistence/stored_values.cc
+          persistence/log_admission.cc persistence/stored_values.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
           progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
-          reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
+          reads/pending_records.cc reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
-          report/findings.cc report/reporter.cc report/text.cc report/verdict.cc
+          report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
+          report/verdict.cc
           shards/repair_plan.cc
           shards/restore_plan.cc
           shards/contacts.cc shards/definitions_digest.cc shards/slot_sweep.cc
           shards/copies.cc shards/hints.cc shards/parent_search.cc shards/publish_forwarding.cc
           shards/shard_log.cc shards/shard_requests.cc shards/split.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
+          snapshots/data_drop.cc snapshots/log_floor.cc
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
           writes/work_estimate.cc
           writes/own_records.cc writes/own_reservations.cc writes/replication_waits.cc
@@ -46,6 +49,7 @@ ram_test(NAME node
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
           core_contact_test.cc core_identity_test.cc core_split_test.cc outbox_test.cc
+          core_room_test.cc
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc
@@ -57,6 +61,7 @@ ram_test(NAME node
           progress/member_progress_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
+          report/server_notes_test.cc
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
           writes/own_records_test.cc writes/replication_waits_test.cc writes/work_estimate_test.cc
           persistence/rescue_test.cc

@@ -29,10 +29,10 @@ void NodeCore::send_messages(Instant now) {
     outbox_.demand_stable(node_.context(now));
   }
   ReadGate::barrier();
-  outbox_.send(
-      node_.context(now),
-      {node_.stable(), leadership_.rounds.latest(), node_.leases(), snapshots_.backpressure(),
-       node_.options().limits.stable_delay_scale, availability_.is_silent(), has_level_three});
+  outbox_.send(node_.context(now),
+               {node_.stable(), leadership_.rounds.latest(), node_.leases(),
+                snapshots_.backpressure(), node_.options().limits.stable_delay_scale,
+                availability_.is_silent(), has_level_three, floor_.index()});
 }
 
 // A short entry can be much work, such as a search through a long list.

@@ -15,7 +15,7 @@ void NodeCore::start_from_disk(Instant now) {
   LoadedState loaded = persistence_->take_loaded();
   remains_.add(node_.replace_machine(std::move(loaded.machine)));
   node_.slot().set_time(time_known());
-  node_.slot().set_wall(node_.machine().time(), node_.machine().elapsed());
+  node_.slot().set_wall(node_.machine().stamps().last, node_.machine().elapsed());
   listeners_.prepare_to_enter();
   node_.slot().replace(std::move(loaded.store));
   node_.set_applied(node_.machine().applied(), loaded.applied_term);

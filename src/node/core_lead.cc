@@ -6,6 +6,7 @@
 
 #include "base/slowest_link.h"
 #include "machine/record.h"
+#include "node/expiry/stamp_interval.h"
 #include "node/node_core.h"
 #include "node/peer/member_description.h"
 
@@ -62,8 +63,10 @@ void NodeCore::follow_leadership(Instant now) {
 void NodeCore::heartbeat(Instant now) {
   membership_.beat(now, [&] { return reporter_.status(now).waiting_for; });
   snapshots_.keep_fetching(now);
+  follow_shares(now);
   compactor_.beat(now);
   if (!node_.has_replica()) return;
+  if (!node_.slot().has_data()) beat_without_data(now);
   node_.slot().current().seal_if_idle();
   incarnations_.check_own(now);
   ephemeral_.beat();
@@ -110,7 +113,9 @@ void NodeCore::heartbeat(Instant now) {
   if (persistence_) persistence_->leader().beat(now, membership_, disk_reports_);
   tell_time();
   if (waits_for_disk()) return;
-  log_time(now, ClusterClock::kStampEvery);
+  if (log_admission_.admits_timestamp(is_any_stopping(node_, membership_.departure(), now))) {
+    log_time(now, stamp_interval(node_, membership_.departure(), now));
+  }
   log_adopted_options(now);
   close_sessions(now);
 }

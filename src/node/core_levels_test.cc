@@ -159,7 +159,7 @@ TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
   village_->start(2);
   const auto told = [&] {
     return status(2).waiting_for ==
-           "the cluster needs ram 0.5 on all nodes; n2 holds level 0; start it without "
+           "the cluster needs ram 0.6 on all nodes; n2 holds level 0; start it without "
            "--hold-level";
   };
   ASSERT_TRUE(village_->until(told));

@@ -198,11 +198,8 @@ TEST_F(NodeCoreMembers, AnEvictedNodeIsToldAndComesBackAsANewIncarnation) {
 }
 
 TEST_F(NodeCoreMembers, TheLogOfAnIncarnationThatIsOverIsFreedInPieces) {
+  write_long_logs();
   const size_t lost = follower();
-  for (int i = 0; i < 3'000; ++i) {
-    village.write(village.leader(), put("k", "v"));
-    village.run(1ms);
-  }
   const NodeId before = village.id(lost);
   ASSERT_TRUE(evicted_unheard(village.leader(), lost));
   village.cut_off(lost, false);

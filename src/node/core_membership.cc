@@ -29,6 +29,7 @@ void NodeCore::become_member(const machine::Parameters& parameters) {
   membership_.enter(parameters);
   snapshots_.enter();
   failover_.restart();
+  floor_ = {};
   cluster_clock_ = {};  // terms of another log mean nothing here
   ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
@@ -92,7 +93,7 @@ void NodeCore::install_snapshot(Instant now) {
   const Revision revision_before = node_.has_machine() ? node_.machine().revision() : Revision();
   remains_.add(node_.replace_machine(std::move(snapshot->machine)));
   node_.slot().set_time(time_known());  // its ends count from there
-  node_.slot().set_wall(node_.machine().time(), node_.machine().elapsed());
+  node_.slot().set_wall(node_.machine().stamps().last, node_.machine().elapsed());
   if (!node_.has_replica()) listeners_.prepare_to_enter();
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
@@ -150,6 +151,7 @@ void NodeCore::answer_from_sessions() {
 // The whole log counts: what nobody acknowledged may take effect, what anyone did must. Where a
 // state was on its way the log is gone: then it is the state before, which is whole.
 void NodeCore::found_anew(Instant now) {
+  RAM_CHECK(node_.slot().has_data());
   snapshots_.abandon("this node continues alone");
   const bool less = node_.replica().installing();
   // Another shard may have their slots by now, so these writes must not be acknowledged.
@@ -178,6 +180,7 @@ void NodeCore::found_anew(Instant now) {
   become_member(node_.machine().parameters());
   node_.leader_watch().restart(now);
   node_.replica().resume(now, {last, term, alone, last});
+  memory_.look(alone, node_.slot().current(), node_.log());
   if (persistence_) persistence_->switch_cluster();
   node_.wake();
 }

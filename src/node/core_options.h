@@ -18,6 +18,7 @@
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/limits.h"
+#include "base/memory_shares.h"
 #include "lease/times.h"
 #include "machine/parameters.h"
 #include "owners/owners.h"
@@ -31,6 +32,9 @@ class Directory;
 }
 
 namespace ram::node {
+
+// The log that a node keeps although no member lacks it, in real bytes.
+inline constexpr size_t kShortLogBytes = size_t{2} << 20U;
 
 // Bounds that tests make small so that edges come early.
 struct CoreLimits {
@@ -54,9 +58,13 @@ struct CoreLimits {
   size_t held_bytes = kHeldBytesMax;  // during a reservation
   // If not 0, each heartbeat moves blocks for this budget, fragmented or not (store/compaction.h).
   size_t forced_compaction = 0;
-  int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
-  int stable_delay_scale = 1;         // of the durations in outbox.h, for slow simulated networks
+  int timeouts_before_demotion = 6;  // election timeouts for which a voter may be unreachable
+  int stable_delay_scale = 1;        // of the durations in outbox.h, for slow simulated networks
   size_t snapshot_log_bytes = size_t{64} << 20U;  // the least log on disk between two snapshots
+  size_t short_log_entries = log_entries_in(kShortLogBytes);
+  size_t short_log_bytes = log_bytes_in(kShortLogBytes);
+  // A closed window lets through only writes and records of this size (backpressure.h).
+  size_t trickle_bytes = SIZE_MAX;
 };
 
 // A cluster, and where its members lived; none.
@@ -112,6 +120,9 @@ struct CoreOptions {
   GivenOptions given = {};
   // Told the parameters that this node runs with, whenever it enters a cluster. May be null.
   std::function<void(const machine::Parameters&)> on_enter = nullptr;
+  // The shares that lower `limits`, for this node's own memory limit. Null: there are none.
+  std::function<MemoryShares(size_t limit)> share_memory = nullptr;
+  size_t fitting_bytes = SIZE_MAX;  // the most data that this process has room for
 };
 
 // Who sent a frame: authenticated by the link it came on.

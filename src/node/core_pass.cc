@@ -22,16 +22,12 @@ constexpr size_t kReplyChunksFreedPerTurn = 2;  // of as many replies each
 // barrier of all cores to each.
 constexpr size_t kLeftForLater = size_t{128} << 10;
 
-// Of a log that is `full`: half at least.
-size_t kept_of(size_t full, size_t forgotten) {
-  return full > 2 * forgotten ? full - forgotten : full / 2;
-}
-
 }  // namespace
 
 void NodeCore::turn(Instant now) {
   node_.begin_pass();
-  if (persistence_ && !disk_phase(now)) return;
+  const bool may_load = !node_.shares().is_tight() || make_room_for_load(now);
+  if (persistence_ && !disk_phase(now, may_load)) return;
   const Standing standing = membership_phase(now);
   if (standing == Standing::kHalted) return;
   if (standing == Standing::kReplicating) {
@@ -49,8 +45,8 @@ void NodeCore::turn(Instant now) {
 //
 // It comes first, because a finished sync lets Raft acknowledge or commit entries in this pass,
 // and a failed one must stop the node before it promises anything more.
-bool NodeCore::disk_phase(Instant now) {
-  persistence_->poll(now);
+bool NodeCore::disk_phase(Instant now, bool may_load) {
+  if (may_load || !persistence_->is_loading()) persistence_->poll(now);
   if (!is_frozen()) {
     if (membership_.turn_disk(now)) start_from_disk(now);
     if (!node_.has_replica()) recovery_.turn(now);
@@ -144,12 +140,16 @@ void NodeCore::apply_phase(Instant now) {
 
   if (node_.applied() < node_.stable()) send_before_applying(now);
   apply_visible();
+  compactor_.after_apply(now);
 
   // What follows from the applied entries.
   forwarding_.turn();
   if (are_shards_due_) turn_shards(now);
   if (!node_.is_described()) {
     incarnations_.check_own(now);
+    // Its first write must not evict keys for a limit that does not apply.
+    if (node_.is_described())
+      memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
     // The removal of the previous process's ephemeral keys goes ahead of this one's first write.
     turn_ephemeral(now);
   }
@@ -174,10 +174,13 @@ void NodeCore::apply_phase(Instant now) {
 void NodeCore::answer_phase(Instant now) {
   RAM_CHECK(gate_.applied() >= node_.applied() || node_.replica().installing());
   turn_fences(now);
-  admin_.settle();
+  admin_.settle(now);
   replication_waits_.turn(node_.replica());
   disk_reports_.turn(now);
   subscriber_counts_.turn(now);
+  if (node_.leads() && node_.machine().level() >= kLevelFive) {
+    floor_.measure(node_.replica(), claimed_log(now));
+  }
   send_messages(now);
 
   node_.wake_if(snapshots_.give_out_states());
@@ -192,33 +195,24 @@ void NodeCore::give_back() {
   node_.wake_if(remains_.give_back(kFreedPerTurn));
   node_.wake_if(listeners_.give_back(kFreedPerTurn));
   const auto much_is_left = [&, needed = node_.state_bytes()] {
-    return node_.slot().memory_bytes() > needed + kLeftForLater;
+    return node_.slot().has_given_up() || node_.slot().memory_bytes() > needed + kLeftForLater;
   };
   const auto seals = much_is_left() ? store::Seals::kIfIdle : store::Seals::kNothing;
   node_.wake_if(node_.slot().tick(kFreedPerTurn, seals) && much_is_left());
 }
 
+LogIndex NodeCore::claimed_log(Instant now) {
+  return snapshots_.backpressure().keep_log_from(node_.context(now), node_.leader_watch().led());
+}
+
 void NodeCore::compact(Instant now) {
   const consensus::EntryLog& log = node_.replica().log();
   const CoreLimits& limits = node_.options().limits;
-  if (log.size() <= limits.log_entries && log.bytes() <= limits.log_bytes) return;
-  // Keep the newer part: a follower that lags a little needs no state.
-  LogIndex start = log.start_of_newest(kept_of(limits.log_entries, limits.log_forgotten_entries),
-                                       kept_of(limits.log_bytes, limits.log_forgotten_bytes));
-  // And what those need to whom a state is on its way. Seldom rather than a little each time.
-  const LogIndex needed =
-      snapshots_.backpressure().keep_log_from(node_.context(now), node_.leader_watch().led());
-  start = std::max(std::min(start, needed.previous()),
-                   log.start_of_newest(limits.log_entries + limits.transfer_log_entries,
-                                       limits.log_bytes + limits.transfer_log_bytes));
-  if (start <= log.offset()) return;
-  const size_t gone_bytes = log.bytes() - log.bytes_after(start);
-  if (start - log.offset() < log.size() / 16 && gone_bytes < log.bytes() / 16) return;
-  const size_t keep = log.last() - start;
+  if (!floor_.may_forget(log, limits)) return;
+  const LogIndex start = floor_.kept_after(node_.replica(), limits, claimed_log(now));
+  if (start == log.offset()) return;
   const LogIndex base = std::min(node_.applied(), node_.replica().commit());
-  const uint64_t above = log.last() - base;
-  const uint64_t trailing = keep > above ? keep - above : 0;
-  node_.replica().compact(now, node_.applied(), trailing);
+  node_.replica().compact(now, node_.applied(), base > start ? base - start : 0);
 }
 
 }  // namespace ram::node

@@ -8,7 +8,6 @@
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
-#include "node/memory/growth.h"
 #include "node/node_core.h"
 #include "node/peer/member_description.h"
 
@@ -28,28 +27,6 @@ NodeId dead_incarnation(const LocalNode& node) {
   if (self == nullptr || members.voters() != 1 || !node.leads()) return {};
   const auto described = decode_description(self->description);
   return described && described->client.empty() ? incarnation_of(*self) : NodeId();
-}
-
-// Writes that delete data pass, because they are how clients make a snapshot fit again.
-void refuse_for_full_disks(const LocalNode& node, OwnRecords& own, const DiskReports& reports) {
-  const Persistence* const disk = node.persistence();
-  size_t bytes = own.in_flight_bytes();
-  own.fail_waiting(reports.write_refusal(), [&](std::string_view transaction) {
-    std::optional<int64_t> wanted = 0;
-    if (disk != nullptr && disk->is_full())
-      wanted = disk->bytes_to_free(bytes + transaction.size());
-    if (!wanted) return false;
-    if (reports.needs_large_deletes()) wanted = 1 + node.state_bytes() / 16;
-    const Growth growth = growth_of(node.slot().current(), transaction);
-    if (growth.stores) wanted = std::max<int64_t>(*wanted, std::ssize(transaction));
-    // What removing elements frees is not estimated.
-    const int64_t freed = growth.removes_elements && !growth.stores
-                              ? std::max<int64_t>(-growth.data, 1)
-                              : -growth.data;
-    if (*wanted > 0 && freed < *wanted) return false;
-    bytes += transaction.size();
-    return true;
-  });
 }
 
 }  // namespace
@@ -89,7 +66,7 @@ void NodeCore::send_own_records(Instant now) {
   if (disk_reports_.have_full_disks_changed()) {
     disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   }
-  if (!disk_reports_.write_refusal().ok()) refuse_for_full_disks(node_, own_, disk_reports_);
+  log_admission_.refuse_writes();
   if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
@@ -101,25 +78,38 @@ void NodeCore::send_own_records(Instant now) {
   own_.raise_to(node_.machine().level());
   if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_member()) return;
   // Room is for both, what waits and what is due: neither can keep the other out.
-  const size_t window = snapshots_.backpressure().window(node_.context(now));
+  size_t window = snapshots_.backpressure().window(node_.context(now));
+  if (persistence_) window = std::min(window, log_admission_.window());
+  const bool is_round_due = log_admission_.is_round_due(now);
   const bool has_room = own_.has_room(window);
   const bool is_paused = own_reservations_.pauses_writes();
   own_.set_paused(is_paused);
   // Evictions come before a reserved attempt runs, or after its commit: it may read their keys.
-  if (!own_reservations_.is_running() && !own_.has_reserved_writes()) evict_keys(now, carry);
+  if (is_round_due && !own_reservations_.is_running() && !own_.has_reserved_writes()) {
+    evict_keys(now, carry);
+  }
   const bool has_writes = own_.waiting() > 0;
   const bool has_waiters = !waiters_.empty();
   if (has_writes || (has_waiters && waiters_.has_changes())) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
+    const CoreLimits& limits = node_.options().limits;
     const bool trickles = window == 0 && has_writes && node_.machine().level() >= kLevelThree &&
+                          own_.waiting_bytes() / own_.waiting() <= limits.trickle_bytes &&
                           own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
+    if (trickles) [[unlikely]] {
+      CoreLimits lowered = limits;
+      lowered.record_bytes = std::min(limits.record_bytes, limits.trickle_bytes);
+      own_.set_limits(lowered);
+    }
     own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    if (trickles) own_.set_limits(limits);
     if (has_waiters && waiters_.has_changes() && !own_.has_deferred_dry_run()) {
       // Their pops then leave in the same message as these writes. They and their read barriers
       // ask for another pass, which only a pop that stays unsent needs.
       const bool was_woken = node_.is_woken();
       waiters_.turn(now, !has_writes && node_.is_idle_leader());
+      log_admission_.refuse_writes();
       node_.set_woken(was_woken);
       own_.pack(now, window, carry, &gate, &waiters_);
       node_.wake_if(own_.waiting() > 0);
@@ -127,7 +117,7 @@ void NodeCore::send_own_records(Instant now) {
     if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());
   }
-  if (has_room && !is_paused) remove_due(now, carry);
+  if (has_room && !is_paused && is_round_due) remove_due(now, carry);
 }
 
 void NodeCore::evict_keys(Instant now, const OwnRecords::Send& carry) {
@@ -136,6 +126,7 @@ void NodeCore::evict_keys(Instant now, const OwnRecords::Send& carry) {
                                                      .are_in_flight = own_.footprint().bound > 0,
                                                      .level = node_.machine().level()});
   if (eviction.empty()) return;
+  if (!log_admission_.admit_round(now, eviction)) return memory_.on_evicted(nullptr);
   const auto done = [this](const Status&, const value::Reply* reply) {
     memory_.on_evicted(reply);
     node_.wake();

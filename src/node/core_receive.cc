@@ -84,6 +84,7 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     contacts_.on_hint(now, message);
   } else if constexpr (Handles<ShardContacts, Message>) {
     contacts_.on_message(now, from, heading, message);
+    membership_.parent_search().on_call(now, message.call);
   } else if constexpr (Handles<Split, Message>) {
     are_shards_due_ = true;
     split_.on_message(now, from, heading, message);
@@ -202,6 +203,7 @@ void NodeCore::hear_leader(Instant now, NodeId from, Term term, const LeaderNews
   if (term > node_.replica().term()) return;
   node_.raise_stable(news.stable);
   if (term < node_.replica().term()) return;
+  floor_.hear(news.floor);
   if (node_.options().count_downtime && may_have_missed_downtime()) {
     node_.leases().on_leader_news(now, term, {news.sent, news.round, news.stable, std::nullopt});
     return;

@@ -77,10 +77,7 @@ TEST_F(NodeCoreRecovery, ASurvivorGoesOnWithAllItHasAndTheOthersJoinIt) {
 }
 
 TEST_F(NodeCoreRecovery, TheLogOfTheClusterThatWasIsFreedInPieces) {
-  for (int i = 0; i < 3'000; ++i) {
-    village.write(village.leader(), put("k", "v"));
-    village.run(1ms);
-  }
+  write_long_logs();
   lose_majority();
   ASSERT_TRUE(recover(survivor, true)->value().ok());
   EXPECT_GT(village.busy_turns(survivor), 40u);

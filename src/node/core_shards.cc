@@ -130,6 +130,7 @@ void NodeCore::fork_child(Instant now) {
 NodeStatus NodeCore::status(Instant now) const {
   NodeStatus status = reporter_.status(now, !hints_.callers().empty());
   if (node_.has_replica()) contacts_.report(now, status);
+  report_memory(status);
   return status;
 }
 

@@ -43,19 +43,23 @@ ElapsedMs NodeCore::count_time() {
 
 // How far a new leader moves cluster time past the log's last stamp.
 milliseconds NodeCore::count_downtime() {
-  WallMs stamp = node_.machine().time();
+  machine::WallStamps stamps = node_.machine().stamps();
   // A restarted node may not have applied the writes that set TTLs.
   bool may_have_ttls = node_.slot().current().has_deadlines();
   const consensus::EntryLog& log = node_.replica().log();
   for (LogIndex index = node_.applied().next(); index <= log.last(); ++index) {
     if (log.at(index).kind != EntryKind::kRecord) continue;
-    stamp = std::max(stamp, machine::RecordReader(log.at(index).payload.view()).header().time);
+    stamps.add(machine::RecordReader(log.at(index).payload.view()).header().time);
     may_have_ttls = true;
   }
+  const WallMs stamp = stamps.last_write(node_.clock().wall());
   if (!may_have_ttls || stamp <= WallMs(0) || node_.level_in_log() < kLevelThree) return {};
   const milliseconds gap(static_cast<int64_t>(node_.clock().wall()) - static_cast<int64_t>(stamp));
-  if (gap <= ClusterClock::kDowntimeMin) return {};
   const bool counts = node_.options().count_downtime;
+  // Without the option stamps may be rare, but the time that a leader announced was no outage.
+  const milliseconds announced(static_cast<int64_t>(time_known()) -
+                               static_cast<int64_t>(node_.machine().elapsed()));
+  if ((counts ? gap : gap - announced) <= ClusterClock::kDowntimeMin) return {};
   node_.log().info("the last write was " + std::to_string(gap / std::chrono::seconds(1)) +
                    " s ago by this node's wall clock; " +
                    (counts ? "TTLs count that time, because of --count-downtime"
@@ -82,8 +86,10 @@ bool NodeCore::may_have_missed_downtime() const {
 // which must refuse nothing.
 bool NodeCore::is_ending_outage() const {
   if (!may_have_missed_downtime() || !node_.slot().current().has_deadlines()) return false;
-  return milliseconds(static_cast<int64_t>(node_.clock().wall()) -
-                      static_cast<int64_t>(node_.machine().time())) > ClusterClock::kDowntimeMin;
+  const WallMs wall = node_.clock().wall();
+  const WallMs stamp = node_.machine().stamps().last_write(wall);
+  return milliseconds(static_cast<int64_t>(wall) - static_cast<int64_t>(stamp)) >
+         ClusterClock::kDowntimeMin;
 }
 
 // For answers: at a follower it is as old as the latest word of the leader.
@@ -142,7 +148,11 @@ void NodeCore::remove_due(Instant now, const OwnRecords::Send& carry) {
   for (std::string& removal :
        expiry_.next_round(node_.slot().current(), node_.machine().expired_keys(),
                           node_.machine().field_ttls_set(), now, count_time())) {
-    own_.send_first(now, std::move(removal), done, carry);
+    if (log_admission_.admit_round(now, removal)) {
+      own_.send_first(now, std::move(removal), done, carry);
+    } else {
+      expiry_.ended();
+    }
   }
 }
 

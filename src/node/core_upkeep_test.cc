@@ -67,7 +67,8 @@ TEST(CoreUpkeep, AFullLogForgetsAStepOfItsEntriesAndHalfAtMost) {
 
 TEST(CoreUpkeep, ALogKeepsToItsBytesAlsoWhereItsOldestEntriesAreItsLargest) {
   constexpr size_t kLarge = 4'000;
-  Hamlet hamlet(1, {.log_bytes = 90'000, .log_forgotten_bytes = 10'000});
+  Hamlet hamlet(
+      1, {.log_bytes = 90'000, .log_forgotten_bytes = 10'000, .short_log_entries = kLogEntriesMax});
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   span_of_log(hamlet, 30, kLarge);
   const Span span = span_of_log(hamlet, 2'000, 1);

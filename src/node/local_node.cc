@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/memory/bounds.h"
 #include "node/shards/copies.h"
 
 namespace ram::node {
@@ -20,7 +21,16 @@ LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& c
       log_(log),
       random_(options_.seed),
       peers_(options_.id, network),
-      timeouts_(options_.parameters.failover_after) {}
+      timeouts_(options_.parameters.failover_after) {
+  share_memory(options_.memory_bytes_max);
+}
+
+bool LocalNode::share_memory(size_t limit) {
+  if (!options_.share_memory || std::exchange(shared_for_, limit) == limit) return false;
+  shares_ = options_.share_memory(limit);
+  options_.limits = limits_within(usual_limits_, shares_);
+  return true;
+}
 
 void LocalNode::resume_as(NodeId member, uint64_t starts) {
   RAM_CHECK(!replica_);
@@ -81,6 +91,7 @@ size_t LocalNode::state_bytes() const {
 }
 
 LocalNode::LogEnd LocalNode::log_end() const {
+  if (!slot_.has_data()) return {};
   if (replica_->installing()) return {applied_term_, applied_};
   return {std::max(replica_->term_at(replica_->last()), applied_term_),
           std::max(replica_->last(), applied_)};
@@ -100,6 +111,7 @@ Level LocalNode::level_in_log() const {
 
 // While a state is on its way the log that a lease spoke of is gone; what is visible is not.
 Instant LocalNode::has_all_until(Instant now) const {
+  if (!slot_.has_data()) return lease::kNoLease;
   const Instant complete = leases_->complete_until(now);
   return replica_->installing() ? std::max(complete, freshness_.shown_until()) : complete;
 }

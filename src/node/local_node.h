@@ -108,6 +108,8 @@ class LocalNode {
     return accepts(heading) && replica_->latest().find(from.id) != nullptr;
   }
   size_t state_bytes() const;
+  // The limits of options() are within these.
+  const MemoryShares& shares() const { return shares_; }
   // Sigma and a of docs/internals/read-leases.md section 2.
   LogIndex stable() const { return stable_; }
   LogIndex applied() const { return applied_; }
@@ -134,7 +136,8 @@ class LocalNode {
   Context context(Instant now) { return {now, timeouts_, *replica_, peers_, log_}; }
   // For how long no leader was heard.
   Duration silence(Instant now) const { return leader_watch_.silence(now, *replica_); }
-  // A snapshot that was installed may be ahead of the log. An incomplete one does not count.
+  // A snapshot that was installed may be ahead of the log. An incomplete one does not count, and
+  // neither does data that was dropped.
   LogEnd log_end() const;
   // The highest cluster level in the state or in the log after it.
   Level level_in_log() const;
@@ -147,6 +150,8 @@ class LocalNode {
   // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
   // process's start counter, is above 0, and is synced before enter().
   void resume_as(NodeId member, uint64_t starts);
+  // Computes the shares for this node's own memory limit. False: that limit has not changed.
+  bool share_memory(size_t limit);
   void set_name(std::string name) { options_.name = std::move(name); }
   void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
@@ -173,6 +178,9 @@ class LocalNode {
 
   CoreOptions options_;
   const std::string given_name_ = options_.name;
+  const CoreLimits usual_limits_ = options_.limits;
+  MemoryShares shares_;
+  size_t shared_for_ = 0;  // the memory limit
   NodeId id_ = options_.id;
   uint64_t starts_ = 0;
   bool has_disk_ = false;

@@ -41,7 +41,7 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
       availability_(node_, membership_, snapshots_.backpressure(), network),
       level_(node_, membership_,
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
-      admin_(node_, membership_, level_),
+      admin_(node_, membership_, level_, [this](NodeId id) { return reporter_.is_reachable(id); }),
       recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
       reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_,
                 leadership_.grants, memory_) {
@@ -114,8 +114,11 @@ Status NodeCore::refusal(Instant now) const {
                        Status::joining("this node is not part of a cluster yet" + advice));
   }
   if (unheard) return no_majority();
+  if (!node_.slot().has_data()) return store::no_data();
   if (!node_.is_described()) {
-    return Status::joining("this node has restarted, and waits for a leader to register that");
+    return Status::joining(
+        "this node has restarted, and waits for a leader to register that; `ram status` has the "
+        "details");
   }
   return Status();
 }
@@ -172,7 +175,13 @@ void NodeCore::wait_for_copies(Instant now, size_t wanted, Instant deadline,
 
 void NodeCore::operate(Instant now, AdminKind kind, const std::string& name, Instant deadline,
                        FenceDone done) {
-  if (const Status status = refusal(now); !status.ok()) {
+  const bool is_leave = kind == AdminKind::kLeave;
+  // Long enough to find that there is no quorum.
+  if (is_leave) deadline = now + node_.timeouts().no_quorum + node_.timeouts().removal;
+  if (is_leave &&
+      (!node_.has_replica() || membership_.spent() || !membership_.restart().is_over())) {
+    done(Status());  // no quorum counts on this node
+  } else if (const Status status = refusal(now); !status.ok() && !is_leave) {
     done(status);
   } else if (admin_.add(now, kind, name, deadline, std::move(done))) {
     next_call_deadline_ = std::min(next_call_deadline_, deadline);

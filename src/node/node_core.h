@@ -48,6 +48,7 @@
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
 #include "node/persistence/disk_reports.h"
+#include "node/persistence/log_admission.h"
 #include "node/persistence/persistence.h"
 #include "node/progress/availability.h"
 #include "node/reads/fences.h"
@@ -62,6 +63,8 @@
 #include "node/shards/shard_requests.h"
 #include "node/shards/slot_sweep.h"
 #include "node/shards/split.h"
+#include "node/snapshots/data_drop.h"
+#include "node/snapshots/log_floor.h"
 #include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
 #include "node/writes/own_reservations.h"
@@ -174,6 +177,9 @@ class NodeCore final : consensus::Transport,
   const ShardTable* shards() const {
     return node_.has_machine() ? &node_.machine().shards() : nullptr;
   }
+  LogIndex log_floor() const { return floor_.index(); }
+  // What the store of a snapshot that arrives, or of a directory that is read, holds so far.
+  size_t loading_bytes() const;
   // The reservations that this node grants as the leader, and the records that it holds back.
   const ReservationGrants& grants() const { return leadership_.grants; }
   // Before then no write times out, because a long reservation may have delayed it.
@@ -195,12 +201,14 @@ class NodeCore final : consensus::Transport,
   // ---- the phases of a pass, in their order (core_pass.cc) ----
   enum class Standing : uint8_t { kHalted, kJoining, kReplicating };
   // False: the node is frozen or spent, and the pass ends.
-  bool disk_phase(Instant now);
+  bool disk_phase(Instant now, bool may_load);
   Standing membership_phase(Instant now);
   void propose_phase(Instant now);
   void apply_phase(Instant now);
   void answer_phase(Instant now);
   void compact(Instant now);
+  // The log after it is needed for snapshot transfers.
+  LogIndex claimed_log(Instant now);
   void give_back();
 
   // ---- ports of the replica, and the machine's sink (node_core.cc) ----
@@ -325,6 +333,15 @@ class NodeCore final : consensus::Transport,
   void follow_served_slots();
   void found_anew(Instant now);
 
+  // ---- staying within the room (core_room.cc) ----
+  void follow_shares(Instant now);
+  void end_large_dumps();
+  // Drops the old data if it must. False: the load has to wait for memory to be freed.
+  bool make_room_for_load(Instant now);
+  void drop_data();
+  void beat_without_data(Instant now);
+  void report_memory(NodeStatus& status) const;
+
   // ---- the data directory (core_disk.cc) ----
   // The node neither sends nor serves: it is loading, saving a recovery, or its disk has failed.
   bool is_frozen() const { return persistence_ && persistence_->freezes_node(); }
@@ -354,6 +371,7 @@ class NodeCore final : consensus::Transport,
   // Writes and reads.
   TouchedKeys touched_;
   OwnRecords own_;
+  LogAdmission log_admission_{node_, disk_reports_, own_};
   WorkEstimator estimator_;
   WorkEstimator apply_estimator_;  // for the writes of all nodes, just before they are applied
   // The replies of a record that has messages wait until those are delivered. Otherwise a
@@ -379,6 +397,8 @@ class NodeCore final : consensus::Transport,
   SubscriberCounts subscriber_counts_;
 
   SnapshotTransfer snapshots_;
+  LogFloor floor_;
+  LoadingRoom loading_room_{node_};
   Membership membership_;
   CrashNotices crashes_{node_, membership_, leadership_.grants};
   Incarnations incarnations_{node_, membership_, crashes_, [this](Instant now, NodeId member) {

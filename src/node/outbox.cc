@@ -72,7 +72,7 @@ LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
   if (std::exchange(told.stable, news.stable) < news.stable) told.advanced = now;
   told.round = news.round;
   if (std::exchange(told.is_waiting, false)) told.demand_ends = now + kDemandLifetime;
-  return {now, news.round, news.stable, news.leases.grant(member)};
+  return {now, news.round, news.stable, news.leases.grant(member), news.floor};
 }
 
 void Outbox::send_messages(const Context& context, const News& news) {

@@ -54,6 +54,7 @@ class Outbox {
     int delay_scale;
     bool is_silent = false;  // the leader sends no pings (progress/availability.h)
     bool has_level_three = false;
+    LogIndex floor = {};  // snapshots/log_floor.h
   };
 
   void add(NodeId to, consensus::Message message);

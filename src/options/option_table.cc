@@ -73,7 +73,7 @@ constexpr OptionRow kRows[] = {
      ""},
     {"name", "", &NodeOptions::name, "NAME",
      "The node's name. A restarted node with the same name\n"
-     "takes the old one's place. Default: its peer address",
+     "replaces the old one. Default: its peer address",
      "1 to 255 bytes long, without spaces"},
     {"log-level", "", choice<&NodeOptions::log_from>(kSeverities), "LEVEL",
      "Log messages of this level and above", ""},
@@ -187,7 +187,7 @@ constexpr OptionRow kRows[] = {
      "How many nodes bootstrap the cluster, if --join is a DNS\n"
      "name for all of them. Use the same value on all nodes",
      "from 1 to 64 (in C++, 0 is unset), and at most the length of a --join list of IP addresses"},
-    {"found-from", kCluster, &ServeOptions::found_from, kFile,
+    {"bootstrap-from", kCluster, &ServeOptions::found_from, kFile,
      "Bootstrap the cluster from this dump (ram dump), RDB file\n"
      "or append-only file before it serves clients. Give it to\n"
      "all initial members. Ignored if the cluster already exists",
@@ -216,7 +216,8 @@ constexpr OptionRow kRows[] = {
      }},
     {"failover-after", kCluster, &NodeOptions::failover_after, "",
      "The election timeout, which sets the other times: followers\n"
-     "wait 0.45 of it for a silent leader. Fixed at bootstrap",
+     "wait 0.45 of it for an unreachable leader. Fixed at\n"
+     "bootstrap",
      "from 20ms to 1m",  // below, a pause is taken for a crash; above, a crash is a long outage
      [](const ServeOptions& options) {
        return options.failover_after >= 20ms && options.failover_after <= 1min;
@@ -246,7 +247,7 @@ constexpr OptionRow kRows[] = {
        return options.evict_after >= options.failover_after && options.evict_after <= 24h;
      }},
     {"hold-level", kCluster, &NodeOptions::hold_level, "N",
-     "Keep the cluster version at or below this level, so that\n"
+     "Keep the cluster's format level at or below N, so that\n"
      "an upgrade can be rolled back (0 is version 0.1).\n"
      "ram status shows the levels",
      "from 0 to 255",
@@ -328,9 +329,9 @@ constexpr OptionRow kRows[] = {
      }},
     {"max-memory", kLimits, SizeField{&NodeOptions::memory_bytes_max}, "",
      "The memory limit for data; writes beyond it fail (OOM).\n"
-     "The Raft log needs up to 144MiB more, or 656MiB during a\n"
-     "snapshot transfer. The lowest limit among the nodes\n"
-     "applies. The default is lower on a small machine",
+     "Give the process 1.4 times this, plus 64MiB. The lowest\n"
+     "limit among the nodes applies. The default is lower on a\n"
+     "small machine",
      "at least 1MiB"},
     {"when-full", kLimits, choice<&NodeOptions::when_full>(kEvictionPolicies), "HOW",
      "refuse: writes fail (OOM). expire-first: evict keys with a\n"

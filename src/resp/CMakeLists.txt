@@ -6,7 +6,7 @@ endforeach()
 ram_layer(NAME resp
   SOURCES ${ram_folder_sources} io_thread.cc port_prober.cc server.cc
   DEPENDS access script net tls base
-  PRIVATE_THIRD_PARTY boost liblzf)
+  PRIVATE_THIRD_PARTY liblzf)
 
 # It has no runtime, so of the api layer only what does without.
 ram_layer(NAME resp_fake

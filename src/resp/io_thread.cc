@@ -20,6 +20,14 @@ constexpr std::string_view kNotPlain =
 constexpr Duration kDrainCheckEvery = std::chrono::milliseconds(5);
 // A client that vanished without a word is noticed after so long.
 constexpr Duration kDeadAfter = std::chrono::minutes(5);
+constexpr Duration kReservedIdleMax = std::chrono::seconds(2);
+
+// A connection that owns ephemeral keys is in use, because they would end with it.
+bool is_unused(const Connection& connection, Instant now) {
+  const Client& client = connection.client();
+  return (connection.queued() == 0 || connection.is_blocked()) && client.dump == nullptr &&
+         connection.owner() == nullptr && now - client.active_at >= kReservedIdleMax;
+}
 
 }  // namespace
 
@@ -147,17 +155,37 @@ void IoThread::join() {
 
 void IoThread::add(Arrival arrival) {
   connection_count_.fetch_add(1, std::memory_order_relaxed);
+  if (arrival.is_reserved) reserved_count_.fetch_add(1, std::memory_order_relaxed);
   arrival.client.io_thread = number_;
   // Shared only because a posted task must be copyable.
   loop_.post([this, arrived = std::make_shared<Arrival>(std::move(arrival))] {
     const uint64_t id = arrived->client.id;
+    if (arrived->is_reserved) reserved_.insert(id);
     peers_.emplace(id, std::make_unique<Peer>(*this, std::move(*arrived)));
+  });
+}
+
+void IoThread::release_reserved() {
+  loop_.post([this] {
+    reserved_count_.fetch_sub(reserved_.size(), std::memory_order_relaxed);
+    reserved_.clear();
+  });
+}
+
+void IoThread::close_idle_reserved() {
+  loop_.post([this] {
+    const Instant now = front_->clock().now();
+    for (const uint64_t id : reserved_) {
+      Connection& connection = peers_.at(id)->connection();
+      if (!connection.gone() && is_unused(connection, now)) connection.kill();
+    }
   });
 }
 
 void IoThread::pass() {
   front_->turn();
   for (const uint64_t id : closed_) {
+    reserved_count_.fetch_sub(reserved_.erase(id), std::memory_order_relaxed);
     connection_count_.fetch_sub(peers_.erase(id), std::memory_order_relaxed);
   }
   closed_.clear();

@@ -13,6 +13,7 @@
 #include <memory>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "base/clock.h"
@@ -39,6 +40,7 @@ class IoThread {
     net::AcceptedSocket socket;
     Client client;
     std::unique_ptr<tls::Session> tls;  // null: it came to the plain port
+    bool is_reserved = false;           // it is beyond the limit on clients
   };
   // Called on this thread when a connection ends over its handshake or its certificate.
   using OnTlsFailure = std::function<void(const net::Endpoint& from, std::string_view why)>;
@@ -63,6 +65,12 @@ class IoThread {
   void add(Arrival arrival);
   // Includes connections that were added and have not reached the thread yet.
   size_t connection_count() const { return connection_count_.load(std::memory_order_relaxed); }
+  // Those of them that are reserved.
+  size_t reserved_count() const { return reserved_count_.load(std::memory_order_relaxed); }
+  // Makes the reserved connections ordinary ones.
+  void release_reserved();
+  // Closes the reserved connections that have done nothing for a few seconds.
+  void close_idle_reserved();
   // Takes no more requests, and calls `drained` when all connections have closed or `patience` is
   // over. The loop keeps running, because commands on other threads may need its answers.
   void drain(Duration patience, std::function<void()> drained);
@@ -85,6 +93,8 @@ class IoThread {
   std::unordered_map<uint64_t, std::unique_ptr<Peer>> peers_;
   std::vector<uint64_t> closed_;
   std::atomic<size_t> connection_count_ = 0;  // guards no other memory
+  std::unordered_set<uint64_t> reserved_;
+  std::atomic<size_t> reserved_count_ = 0;  // guards no other memory
   SizedThread thread_;
 };
 

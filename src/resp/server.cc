@@ -2,6 +2,7 @@
 
 #include <sys/random.h>
 
+#include <algorithm>
 #include <latch>
 #include <mutex>
 #include <optional>
@@ -32,6 +33,9 @@ namespace {
 // How long a node that has left still answers MOVED, so that busy clients move before it closes.
 constexpr Duration kRedirectTime = std::chrono::milliseconds(200);
 
+// Connections beyond the limit on clients, so that an operator on this machine can still get in.
+constexpr size_t kReservedClientsMax = 8;
+
 // Clients carry ids between connections, which may reach different nodes, or a node that has
 // restarted. Starting at a random point keeps the ids of all these apart. Below 10^14 they are
 // exact in JavaScript, and as Lua prints them.
@@ -48,6 +52,22 @@ Status check_address(const std::string& list, const std::string& option) {
     if (!parsed.ok()) return Status::invalid(option + ": " + parsed.status().message());
   }
   return {};
+}
+
+uint64_t expiry_ms_of(const tls::LiveContext& context) {
+  return static_cast<uint64_t>(context.now().validity().until);
+}
+
+void show_certificate(FrontOptions& options, const tls::LiveContext& context) {
+  options.certificate_until_ms = expiry_ms_of(context);
+  options.certificate_trouble = context.trouble();
+  options.tls_reload_failure = context.reload_failure();
+}
+
+bool shows_certificate(const FrontOptions& options, const tls::LiveContext& context) {
+  return options.certificate_until_ms == expiry_ms_of(context) &&
+         options.certificate_trouble == context.trouble() &&
+         options.tls_reload_failure == context.reload_failure();
 }
 
 }  // namespace
@@ -74,6 +94,16 @@ struct Server::Inside {
   Status open(const std::string& list, std::string_view option, bool with_tls);
   void accept(net::AcceptedSocket socket, const std::string& at, bool with_tls);
   IoThread& choose_thread();
+  struct Clients {
+    size_t all = 0;
+    size_t reserved = 0;
+  };
+  Clients count_clients() const;
+  // They share the file descriptors of rejected connections.
+  size_t reserved_max() const {
+    return std::min(kReservedClientsMax, limits.clients_rejected_max / 2);
+  }
+  void look_at_reserved();
   void reject(std::unique_ptr<net::Stream> stream, size_t clients_max);
   void sweep();
   void look_at_certificates();
@@ -117,11 +147,13 @@ IoThread& Server::Inside::add_thread() {
 }
 
 void Server::Inside::accept(net::AcceptedSocket socket, const std::string& at, bool with_tls) {
-  size_t clients = 0;
-  for (const auto& thread : threads) clients += thread->connection_count();
+  const Clients clients = count_clients();
   // The published limit, because this thread may not have adopted a CONFIG SET yet.
   const size_t clients_max = state->options()->clients_max;
-  if (clients >= clients_max) return reject(socket.attach(loop), clients_max);
+  const bool is_full = clients.all >= clients_max;
+  if (is_full && (clients.reserved >= reserved_max() || !socket.is_from_this_machine())) {
+    return reject(socket.attach(loop), clients_max);
+  }
   Client client;
   client.id = state->next_client_id();
   client.address = socket.peer().text();
@@ -130,7 +162,31 @@ void Server::Inside::accept(net::AcceptedSocket socket, const std::string& at, b
   client.is_trusted = insecure || socket.peer().is_loopback();
   choose_thread().add({.socket = std::move(socket),
                        .client = std::move(client),
-                       .tls = with_tls ? tls_context->now().accept() : nullptr});
+                       .tls = with_tls ? tls_context->now().accept() : nullptr,
+                       .is_reserved = is_full});
+}
+
+Server::Inside::Clients Server::Inside::count_clients() const {
+  Clients clients;
+  for (const auto& thread : threads) {
+    clients.all += thread->connection_count();
+    clients.reserved += thread->reserved_count();
+  }
+  return clients;
+}
+
+// The application that leaks connections may run on this machine, and take the reserved ones too.
+void Server::Inside::look_at_reserved() {
+  const Clients clients = count_clients();
+  if (clients.reserved == 0) return;
+  const bool all_fit = clients.all <= state->options()->clients_max;
+  for (const auto& thread : threads) {
+    if (all_fit) {
+      thread->release_reserved();
+    } else if (clients.reserved >= reserved_max()) {
+      thread->close_idle_reserved();
+    }
+  }
 }
 
 // The one with the fewest connections. Equal ones take turns.
@@ -147,7 +203,8 @@ IoThread& Server::Inside::choose_thread() {
 void Server::Inside::reject(std::unique_ptr<net::Stream> stream, size_t clients_max) {
   ++front().stats().connections_rejected;
   rejections.add(loop.now(), clients_max);
-  if (rejected.size() >= limits.clients_rejected_max) return;
+  state->on_client_refused(clients_max);
+  if (rejected.size() + reserved_max() >= limits.clients_rejected_max) return;
   stream->start({.on_data = [](std::string_view unread) { return unread.size(); },
                  .on_closed = [this](std::string_view) { remove_rejected.ask(); }});
   stream->write("-" + std::string(kTooManyClients) + "\r\n");
@@ -157,6 +214,7 @@ void Server::Inside::reject(std::unique_ptr<net::Stream> stream, size_t clients_
 
 void Server::Inside::sweep() {
   rejections.sweep(loop.now());
+  look_at_reserved();
   look_at_certificates();
   look_at_bootstrap();
   sweep_timer.restart(IoThread::kSweepEvery);
@@ -178,13 +236,8 @@ void Server::Inside::look_at_certificates() {
     const std::lock_guard lock(context_copy_mutex);
     context_copy = tls_context->now();
   }
-  const auto until_ms = static_cast<uint64_t>(tls_context->now().validity().until);
-  if (until_ms != front().options().certificate_until_ms ||
-      tls_context->trouble() != front().options().certificate_trouble) {
-    front().change_options([&](FrontOptions& options) {
-      options.certificate_until_ms = until_ms;
-      options.certificate_trouble = tls_context->trouble();
-    });
+  if (!shows_certificate(front().options(), *tls_context)) {
+    front().change_options([&](FrontOptions& options) { show_certificate(options, *tls_context); });
   }
 }
 
@@ -248,6 +301,8 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     Result<tls::LiveContext> context = tls::LiveContext::open(
         files, tls::Context::for_clients, tells_of_files ? static_cast<Log&>(in->log) : in->no_log);
     if (!context.ok()) return context.status();
+    context->look(in->loop.clock().wall());
+    show_certificate(in->limits, *context);
     in->context_copy = in->tls_context.emplace(std::move(*context)).now();
   }
   if (!tls_listen.empty()) {

@@ -189,7 +189,7 @@ TEST_F(ServerTest, SaysWhyBeforeItClosesEvenIfTheClientIsStillSending) {
 
 TEST_F(ServerTest, RefusesOneClientTooMany) {
   fake_node().serve();
-  start({.clients_max = 2});
+  start({.clients_max = 2, .clients_rejected_max = 1});  // too few to reserve any
   Socket first(port());
   expect_talk(first, "PING\r\n", "+PONG\r\n");
   {
@@ -206,6 +206,21 @@ TEST_F(ServerTest, RefusesOneClientTooMany) {
     Socket again(port());
     served = again.ask("PING\r\n", "+PONG\r\n") == "+PONG\r\n";
   }
+}
+
+TEST_F(ServerTest, ClosesAnIdleReservedConnectionToLetTheNextOneIn) {
+  fake_node().serve();
+  start({.clients_max = 1, .clients_rejected_max = 2});
+  Socket ordinary(port());
+  expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
+  Socket reserved(port());
+  expect_talk(reserved, "PING\r\n", "+PONG\r\n");
+  EXPECT_EQ(reserved.receive_all(), "");
+  for (bool served = false; !served;) {
+    Socket next(port());
+    served = next.ask("PING\r\n", "+PONG\r\n") == "+PONG\r\n";
+  }
+  expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
 }
 
 TEST_F(ServerTest, ClosesWithoutAWordThoseBeyondTheOnesThatItTells) {

@@ -71,6 +71,8 @@ class PeerLinks final : public Network {
 
   // What nodes that answer have against us, in a line; empty: nothing, or there are links to them.
   std::string refusals() const;
+  // Why the changed secret or certificate for peers could not be loaded; empty: nothing failed.
+  std::string reload_failure() const { return security_ ? security_->reload_failure() : ""; }
   // Where the other `members` were last reached, as far as this node has connected to them.
   std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 

@@ -31,6 +31,7 @@
 #include "runtime/peer_links.h"
 #include "runtime/runtime_log.h"
 #include "store/store.h"
+#include "tls/live_context.h"
 #include "tls/sha256.h"
 
 namespace ram::node {
@@ -93,6 +94,15 @@ bool is_outsider(const NodeStatus& status) {
          status.disk.start != DiskStart::kResumed;
 }
 
+MemoryShares shares_of(const NodeOptions& options, const ProcessMemory& memory, size_t limit) {
+  MemoryShares shares = memory.room == 0 ? MemoryShares::of_embedded_node(limit)
+                                         : MemoryShares::of_server(memory.room, limit);
+  const size_t usual = NodeOptions().watch_history_bytes;
+  const bool is_given = memory.is_history_given || options.watch_history_bytes != usual;
+  shares.history = is_given ? MemoryShares::kAny : std::min(shares.history, 4 * usual);
+  return shares;
+}
+
 Status check_may_start(const NodeOptions& options, const ShardFlags& shard) {
   if (Status status = check_options(options); !status.ok()) return status;
   if (Status status = check_split_from(shard.split_from); !status.ok()) return status;
@@ -103,16 +113,18 @@ Status check_may_start(const NodeOptions& options, const ShardFlags& shard) {
 
 // ---- life ----
 
-Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ShardFlags shard) {
-  return start(std::move(options), net::read_clocks, std::move(shard));
+Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ShardFlags shard,
+                                                ProcessMemory memory) {
+  return start(std::move(options), net::read_clocks, std::move(shard), std::move(memory));
 }
 
 Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks read_clocks,
-                                                ShardFlags shard) {
+                                                ShardFlags shard, ProcessMemory memory) {
   keep_standard_descriptors();
   if (Status status = check_may_start(options, shard); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   runtime->shard_ = std::move(shard);
+  runtime->memory_ = std::move(memory);
   if (Status status = runtime->open_data_directory(); !status.ok()) return status;
   if (Status status = runtime->listen(); !status.ok()) return status;
   Result<SizedThread> thread = try_named_thread("ram-node", [&self = *runtime] { self.run(); });
@@ -388,6 +400,8 @@ void Runtime::make_core() {
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
+  core.share_memory = [this](size_t limit) { return shares_of(options_, memory_, limit); };
+  if (memory_.room != 0) core.fitting_bytes = largest_limit(memory_.room);
   core.on_enter = [this](const machine::Parameters& parameters) {
     const std::lock_guard lock(parameters_mutex_);
     parameters_ = parameters;
@@ -454,6 +468,7 @@ void Runtime::pass() {
   }
 #endif
   if (data_ && stop_if_failed()) return;
+  if (memory_.watch_allocator) memory_.watch_allocator(now, core_->node().shares().allocator);
   watchdog_.turn(now, *core_, *links_, *log_);
   if (directory_ && core_->cluster() && core_->node().is_described()) directory_->slow_down();
   if (core_->membership().needs_successor()) {
@@ -473,6 +488,9 @@ void Runtime::pass() {
 NodeStatus Runtime::status(Instant now) const {
   NodeStatus status = core_->status(now);
   if (data_) data_->report_sync_times(status.disk);
+  if (const std::string why = links_->reload_failure(); !why.empty()) {
+    add_health_reason(status, HealthCode::kReloadFailed, why, tls::kReloadAdvice);
+  }
   if (status.role != NodeRole::kJoining) return status;
   if (waits_for_join_list() && core_->membership().uncommitted())
     status.waiting_for = "a join list";

@@ -25,6 +25,7 @@
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/process_memory.h"
 #include "base/shard_admin.h"
 #include "base/sized_thread.h"
 #include "changes/watches.h"
@@ -89,11 +90,12 @@ class Runtime {
 
   // Returns once it listens.
   // Errors: kInvalid, an option is out of range; kUnavailable, the address is taken or not ours.
-  static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ShardFlags shard = {});
+  static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ShardFlags shard = {},
+                                                ProcessMemory memory = {});
   // Tests read other clocks than the machine's, to see whether they misbehave.
   using ReadClocks = std::function<ClockReading()>;
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks,
-                                                ShardFlags shard = {});
+                                                ShardFlags shard = {}, ProcessMemory memory = {});
 
   // What start() would refuse, apart from addresses and a directory that are in use.
   static Status check(const NodeOptions& options, const ShardFlags& shard);
@@ -219,6 +221,7 @@ class Runtime {
 
   NodeOptions options_;  // constant until retire()
   ShardFlags shard_;
+  ProcessMemory memory_;
   Former former_;  // of the incarnation that runs, or will
   const ReadClocks read_clocks_;
   const uint64_t hash_seed_;  // CoreOptions::hash_seed

@@ -37,8 +37,12 @@ void PasswordFile::tell(std::shared_ptr<access::Users> users) {
   users_->set_passwords(std::exchange(first_, {}));
 }
 
-void PasswordFile::read() const {
+void PasswordFile::read() {
   Result<std::vector<std::string>> now = hashes();
+  {
+    const std::lock_guard lock(mutex_);
+    reload_failure_ = now.ok() ? "" : now.status().message();
+  }
   if (!now.ok()) {
     return log_(Severity::kError, now.status().message() + "; the previous passwords stay valid");
   }
@@ -49,6 +53,11 @@ void PasswordFile::read() const {
 
 void PasswordFile::look() {
   if (followed_.changed()) read();
+}
+
+std::string PasswordFile::reload_failure() const {
+  const std::lock_guard lock(mutex_);
+  return reload_failure_;
 }
 
 }  // namespace ram::server

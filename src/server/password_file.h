@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,19 +28,23 @@ class PasswordFile {
   // Reloads the file if that is due. If it is unreadable, the passwords stay as they are. Call it
   // periodically, from one thread.
   void look();
+  // Why the last reload failed; empty: it did not. Thread-safe.
+  std::string reload_failure() const;
 
  private:
   PasswordFile(std::string path, Log log)
       : path_(std::move(path)), log_(std::move(log)), followed_({path_}) {}
   // The hash of each password in the file.
   Result<std::vector<std::string>> hashes() const;
-  void read() const;
+  void read();
 
   const std::string path_;
   const Log log_;
   FollowedFiles followed_;
   std::vector<std::string> first_;  // the hashes at start-up
   std::shared_ptr<access::Users> users_;
+  mutable std::mutex mutex_;
+  std::string reload_failure_;  // under mutex_
 };
 
 }  // namespace ram::server

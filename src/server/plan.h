@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/process_memory.h"
 #include "base/shard_admin.h"
 #include "http/server.h"
 #include "ram/server_options.h"
@@ -21,6 +22,7 @@ struct Plan {
   http::ServerOptions page;  // without an address: none
   std::shared_ptr<PasswordFile> passwords;
   ShardFlags shard;
+  ProcessMemory memory;
 };
 
 // Reads the password and TLS files. The node checks its own options when it starts.

@@ -20,10 +20,13 @@ Result<std::unique_ptr<Service>> Service::start(Plan plan) {
     status->set_load(commands_per_second, clients);
     if (passwords != nullptr) passwords->look();
   };
+  if (passwords != nullptr) {
+    plan.front.limits.password_reload_failure = [passwords] { return passwords->reload_failure(); };
+  }
 
   std::unique_ptr<Service> service(new Service());
   const NodeOptions& node_options = plan.options;
-  Result<std::unique_ptr<Node>> started = start_shard_node(node_options, plan.shard);
+  Result<std::unique_ptr<Node>> started = start_shard_node(node_options, plan.shard, plan.memory);
   if (!started.ok()) return started.status();
   service->node_ = std::move(*started);
   Node& node = *service->node_;

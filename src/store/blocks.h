@@ -1,11 +1,11 @@
 // The memory of one store, and the count of it.
 //
-// Blocks of up to 16 KiB come from slabs, which compaction keeps dense. Larger ones come from
+// Blocks of up to 64 KiB come from slabs, which compaction keeps dense. Larger ones come from
 // malloc, and share few pages with others. Large arrays of buckets come from the kernel, as zeroes
 // that cost nothing until they are touched, and are given back a piece at a time.
 //
 // A block counts with its size and about its allocator's overhead. The count depends on nothing but
-// what was asked for.
+// what was asked for. held_bytes() is a second count, of what the blocks really take.
 //
 // Loop thread only, but for bytes().
 #pragma once
@@ -51,7 +51,7 @@ class Blocks {
   void release_array(void* array, size_t bytes);
   // Unmaps pieces of large arrays that were released, one for each kUnmapCost of `budget`, at least
   // one if any budget is there; and slabs that nobody needs. True: more to do.
-  bool give_back(size_t& budget);
+  bool give_back(size_t& budget, Slabs::Keeps keeps = Slabs::Keeps::kSome);
   // `bytes`, in whole cache lines or pages.
   static constexpr size_t array_bytes(size_t bytes) {
     const size_t step = bytes < kMapFrom ? kLineBytes : kPageBytes;
@@ -59,16 +59,39 @@ class Blocks {
   }
   size_t leaving_bytes() const;  // of such arrays
 
-  // For large values, which count by themselves.
+  // Whether all blocks lie in the store's own slabs, so that none needs to be found to be freed.
+  bool can_drop() const { return large_values_ == 0 && malloc_blocks_ == 0; }
+  // Frees all blocks without looking at them, a region of slabs for each kUnmapCost of `budget`, at
+  // least one. Arrays stay. True: more to do. Requires: can_drop(), and nobody uses a block again.
+  bool drop(size_t budget);
+  bool is_dropped() const { return is_dropped_; }
+
+  // For large values, which are allocated elsewhere. `cost` is as LargeValue::cost().
+  void count_large_value(size_t cost, bool lies_in_slab);
+  void uncount_large_value(size_t cost, bool lies_in_slab);
   const std::shared_ptr<SharedSlabs>& shared_slabs() const { return shared_slabs_; }
 
   // As in Slabs, for the store's own slabs and the shared ones together.
   bool close_spare(size_t& budget);
   bool has_closed() const;
-  size_t held_bytes() const;
   size_t spare_bytes() const;
+  size_t closable_bytes() const;
+
+  // Slabs with their holes, arrays, and what comes from malloc.
+  size_t held_bytes() const {
+    return slabs_.held_bytes() + shared_slabs_->held_bytes() + outside_slabs_;
+  }
 
   // For what is allocated elsewhere and belongs to the store.
+  void count_outside(size_t bytes) {
+    count(bytes);
+    outside_slabs_ += bytes;
+  }
+  void uncount_outside(size_t bytes) {
+    uncount(bytes);
+    outside_slabs_ -= bytes;
+  }
+  // The same, but these leave held_bytes() as it is.
   void count(size_t bytes) { set(this->bytes() + bytes); }
   void uncount(size_t bytes) { set(this->bytes() - bytes); }
 
@@ -94,11 +117,18 @@ class Blocks {
   // For more than Slabs::allocate() takes.
   void* allocate_long(size_t bytes);
   void release_long(void* block, size_t bytes);
+  // These change only held_bytes().
+  void hold_malloc(size_t bytes);
+  void unhold_malloc(size_t bytes);
 
   void set(size_t bytes) { bytes_.store(bytes, std::memory_order_relaxed); }  // one writer
 
   std::atomic<size_t> bytes_{0};
   size_t live_ = 0;
+  size_t outside_slabs_ = 0;
+  size_t malloc_blocks_ = 0;
+  size_t large_values_ = 0;
+  bool is_dropped_ = false;
   std::vector<Mapping> leaving_;
   const std::shared_ptr<SharedSlabs> shared_slabs_ = std::make_shared<SharedSlabs>();
   Slabs slabs_;

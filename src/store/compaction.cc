@@ -15,14 +15,32 @@ constexpr size_t kBytesMovedPerUnit = 256;
 constexpr size_t kUnitsPerTree = 4;
 constexpr size_t kUnitsPerSlabGivenBack = 256;
 
-}  // namespace
+constexpr size_t kSlabsGivenBackAtOnce = 32;
 
-size_t Compaction::held_bytes() const {
-  return store_.blocks_.held_bytes();
-}
+}  // namespace
 
 size_t Compaction::spare_bytes() const {
   return store_.blocks_.spare_bytes();
+}
+
+size_t Compaction::closable_bytes() const {
+  return store_.blocks_.closable_bytes();
+}
+
+// Each entry is looked at, and a few are moved. The bytes stand for copies and for nodes of trees.
+size_t Compaction::pass_budget() const {
+  return 2 * store_.entries() + kUnitsPerTree * store_.collections() +
+         store_.memory_bytes() / kBytesMovedPerUnit;
+}
+
+void Compaction::give_back_empty_slabs() {
+  size_t slabs = kSlabsGivenBackAtOnce;
+  store_.blocks_.give_back(slabs, Slabs::Keeps::kNone);
+}
+
+bool Compaction::can_step() const {
+  const bool waits_for_readers = epochs.passed() < retired_epoch_;
+  return !store_.writing_ && !waits_for_readers;
 }
 
 void Compaction::start(Moves moves) {
@@ -35,12 +53,16 @@ void Compaction::start(Moves moves) {
 }
 
 size_t Compaction::step(size_t budget, OnTreeMoved on_tree_moved) {
-  if (store_.writing_ || epochs.passed() < retired_epoch_) return 0;
+  if (!can_step()) return 0;
   // A move retires a block or two, so this keeps up.
   size_t blocks = budget / 2 + 1;
   const bool has_retired = store_.reclaim_some(blocks, /*poll=*/true);
+  // Cleared tables and deleted trees keep slabs too, and the walk does not reach them.
+  store_.finish_roots(blocks);
+  store_.trees_.take_apart(blocks);
   size_t slabs = budget / kUnitsPerSlabGivenBack + 1;
-  const bool has_empty_slabs = store_.blocks_.give_back(slabs);
+  const bool has_empty_slabs = store_.blocks_.give_back(
+      slabs, phase_ == Phase::kFreeing ? Slabs::Keeps::kNone : Slabs::Keeps::kSome);
 
   budget_ = budget;
   moved_ = 0;

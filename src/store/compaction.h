@@ -44,13 +44,21 @@ class Compaction {
 
   explicit Compaction(Store& store) : store_(store) {}
 
-  // The memory of all slabs, and the part of it that a pass can give back.
-  size_t held_bytes() const;
+  // The memory that a pass can give back.
   size_t spare_bytes() const;
+  // The part of that which takes moves, without the slabs that earlier passes failed to empty.
+  size_t closable_bytes() const;
+  // About the budget of a whole pass.
+  size_t pass_budget() const;
+
+  // Gives back some empty slabs, also of those that are kept for reuse. It needs no pass.
+  void give_back_empty_slabs();
 
   // Begins a pass, in place of one that is running.
   void start(Moves moves = Moves::kFromSparseSlabs);
   bool is_running() const { return phase_ != Phase::kIdle; }
+  // False: step() would do nothing, because a write is unpublished or a reader is in the way.
+  bool can_step() const;
   // Works for about `budget` times 100 ns, and returns how many blocks it has moved. Like a write,
   // it invalidates what Store::find() has returned. Requires: no draft of a stored tree is open.
   size_t step(size_t budget, OnTreeMoved on_tree_moved);

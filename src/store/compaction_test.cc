@@ -49,13 +49,14 @@ size_t write_and_thin_out(Subject& s, size_t bytes, size_t total_bytes) {
 TEST(StoreCompaction, SlabsFollowTheDataWhileSizesDrift) {
   Subject s;
   const Compaction& compaction = s.store().compaction();
-  for (const size_t bytes : {100U, 1'000U, 2'100U, 4'000U, 4'096U, 9'000U, 13'100U, 16'128U}) {
+  for (const size_t bytes :
+       {100U, 1'000U, 2'100U, 4'000U, 4'096U, 9'000U, 13'100U, 16'128U, 33'000U, 65'536U}) {
     const size_t count = write_and_thin_out(s, bytes, 12 * kMiB);
     const size_t used = s.store().memory_bytes();
     const Revision revision = s.store().revision();
     EXPECT_TRUE(kAddressSanitizer || compaction.spare_bytes() > kMiB) << bytes;
     s.compact();
-    EXPECT_LE(compaction.held_bytes(), used * 13 / 10 + kSlackBytes) << bytes;
+    EXPECT_LE(s.store().held_bytes(), used * 11 / 10 + kSlackBytes) << bytes;
     EXPECT_EQ(s.store().memory_bytes(), used);
     EXPECT_EQ(s.store().revision(), revision);
     s.store().check_invariants();
@@ -65,12 +66,66 @@ TEST(StoreCompaction, SlabsFollowTheDataWhileSizesDrift) {
   }
 }
 
+TEST(StoreCompaction, RoundingTakesLessThanATenthAtAnySize) {
+  for (size_t bytes = 2'000; bytes <= 64 << 10; bytes += bytes / 11) {
+    Subject s;
+    for (size_t i = 0; i < 3 * kMiB / bytes; ++i) s.put(key_of(bytes, i), value_of(bytes, i));
+    const size_t used = s.store().memory_bytes();
+    EXPECT_GE(s.store().held_bytes(), used) << bytes;
+    // Three sizes have a slab that is partly filled.
+    EXPECT_TRUE(kAddressSanitizer ||
+                s.store().held_bytes() <= used * 11 / 10 + 4 * Slabs::kSlabBytes)
+        << bytes << ": " << s.store().held_bytes() << " for " << used;
+  }
+}
+
+TEST(StoreCompaction, HeldBytesCountValuesFromMallocRoundedUntilTheyAreFreed) {
+  Subject s;
+  s.put("k", "");
+  const size_t held = s.store().held_bytes();
+  s.put("k", value_of(kMiB, 0));
+  EXPECT_GE(s.store().held_bytes(), held + kMiB + kMiB / 4);
+  s.clear();
+  EXPECT_GE(s.store().held_bytes(), held + kMiB + kMiB / 4);
+  s.compact();
+  EXPECT_LE(s.store().held_bytes(), held);
+}
+
+TEST(StoreCompaction, AStoreThatWasGivenUpReturnsItsSlabsAsTheyEmpty) {
+  Subject s;
+  for (size_t i = 0; i < 1'000; ++i) s.put(key_of(40'000, i), value_of(40'000, i));
+  const size_t held = s.slot.held_bytes();
+  EXPECT_FALSE(s.slot.has_given_up());
+  s.slot.replace(std::make_unique<Store>(1));
+  EXPECT_TRUE(s.slot.has_given_up());
+  EXPECT_GE(s.slot.held_bytes(), held);
+  while (s.slot.memory_bytes() > held / 10) s.slot.tick(10);
+  EXPECT_LT(s.slot.held_bytes(), held / 2);
+  s.drain();
+  EXPECT_FALSE(s.slot.has_given_up());
+  EXPECT_LT(s.slot.held_bytes(), Slabs::kSlabBytes);
+}
+
+TEST(StoreCompaction, AStoreOfSmallValuesThatWasGivenUpShrinksWithEachTick) {
+  Subject s;
+  write_and_thin_out(s, 200, kMiB);
+  for (size_t i = 0; i < 100'000; ++i) s.put(key_of(100, i), value_of(100, i));
+  s.drain();
+  s.drain();
+  const size_t held = s.slot.held_bytes();
+  s.slot.replace(std::make_unique<Store>(1));
+  for (int ticks = 0; ticks < 5; ++ticks) s.slot.tick(64);
+  EXPECT_TRUE(kAddressSanitizer || s.slot.held_bytes() < held - 6 * kMiB) << s.slot.held_bytes();
+  s.drain();
+  EXPECT_FALSE(s.slot.has_given_up());
+}
+
 TEST(StoreCompaction, TakesNoNewSlabAndEndsInOnePassUnderWrites) {
   constexpr size_t kBytes = 500;
   Subject s;
   const size_t count = write_and_thin_out(s, kBytes, 32 * kMiB);
   Compaction& compaction = s.store().compaction();
-  const size_t held = compaction.held_bytes();
+  const size_t held = s.store().held_bytes() + Slabs::kSlabBytes / 2;  // for the queue of limbo
   Random random(1);
   for (compaction.start(); compaction.is_running();) {
     move_some_blocks(s.store(), 200);
@@ -78,11 +133,11 @@ TEST(StoreCompaction, TakesNoNewSlabAndEndsInOnePassUnderWrites) {
       const size_t i = random.below(count / kSurvivorOneIn) * kSurvivorOneIn;
       s.put(key_of(kBytes, i), value_of(kBytes, i));
     }
-    ASSERT_LE(compaction.held_bytes(), held);
+    ASSERT_LE(s.store().held_bytes(), held);
   }
   s.drain();
   s.drain();
-  EXPECT_LE(compaction.held_bytes(), s.store().memory_bytes() + kSlackBytes);
+  EXPECT_LE(s.store().held_bytes(), s.store().memory_bytes() + kSlackBytes);
 }
 
 TEST(StoreCompaction, WalksNothingWithoutSparseSlabs) {

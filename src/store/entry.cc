@@ -19,12 +19,16 @@ constexpr size_t kCountsBytes = 32;
 // From here on, a system call is cheap beside the copy.
 constexpr size_t kPopulatedBytesMin = 256 << 10;
 
+bool lies_in_slab(size_t value_bytes) {
+  return value_bytes <= LargeValue::kInSlabBytesMax && !kAddressSanitizer;
+}
+
 }  // namespace
 
 [[gnu::noinline]] LargeValue* LargeValue::make(Blocks& blocks, std::string_view value) {
   const size_t words = (sizeof(LargeValue) + value.size() + 7) / 8;
   std::shared_ptr<uint64_t[]> block =
-      value.size() <= kInSlabBytesMax && !kAddressSanitizer
+      lies_in_slab(value.size())
           ? std::allocate_shared_for_overwrite<uint64_t[]>(
                 SharedSlabs::Allocator<uint64_t>(blocks.shared_slabs()), words)
           : std::make_shared_for_overwrite<uint64_t[]>(words);
@@ -33,7 +37,7 @@ constexpr size_t kPopulatedBytesMin = 256 << 10;
   if (value.size() >= kLargePageBytes) prefer_large_pages(text, value.size());
   if (value.size() >= kPopulatedBytesMin) platform::populate_pages(text, value.size());
   value.copy(text, value.size());
-  blocks.count(cost(value.size()));
+  blocks.count_large_value(cost(value.size()), lies_in_slab(value.size()));
   return new (start) LargeValue(SharedBytes(std::move(block), {text, value.size()}));
 }
 
@@ -48,7 +52,7 @@ LargeValue* LargeValue::copy(Blocks& blocks) const {
 
 void LargeValue::let_go(Blocks& blocks) {
   if (--holders > 0) return;
-  blocks.uncount(cost(bytes.size()));
+  blocks.uncount_large_value(cost(bytes.size()), lies_in_slab(bytes.size()));
   const SharedBytes keeps_this = bytes;
   std::destroy_at(this);
 }

@@ -145,13 +145,13 @@ class ExpiryHeap {
     chunks_.pop_back();
     if (chunks_.empty()) first_capacity_ = 0;
     bytes_ -= bytes;
-    blocks_.uncount(bytes);
+    blocks_.uncount_outside(bytes);
     if (!abandoned_) blocks_.uncount_live(bytes);
   }
   static size_t bytes_for(uint32_t members) { return Blocks::cost(sizeof(Member) * members); }
   void count(size_t bytes) {
     bytes_ += bytes;
-    blocks_.count(bytes);
+    blocks_.count_outside(bytes);
     blocks_.count_live(bytes);
   }
 

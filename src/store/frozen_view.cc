@@ -99,7 +99,7 @@ bool FrozenView::next(size_t count, FunctionRef<void(const Table&, const Entry&)
   kept_.saved[chosen_ ? place : 0].push_back({entry, &table});
   kept_.bytes += entry->cost() - entry->tree_cost();
   if (entry->is_tree()) hold(*entry);
-  store_.blocks_.count(Store::kSavedBytes);
+  store_.blocks_.count_outside(Store::kSavedBytes);
 }
 
 void FrozenView::keep(const Table& table, Root& root) {
@@ -116,7 +116,7 @@ void FrozenView::keep(const Table& table, Root& root) {
 void FrozenView::keep(const DeadBlock& dead) {
   kept_.blocks.push_back(dead);
   kept_.bytes += dead.block->size();
-  store_.blocks_.count(sizeof(DeadBlock));
+  store_.blocks_.count_outside(sizeof(DeadBlock));
 }
 
 tree::Version FrozenView::hold(const Entry& entry) {

@@ -53,6 +53,9 @@ class FrozenView {
   tree::Version hold(const Entry& entry);
   void release(const tree::Version& held);
 
+  // Keeps no further versions of keys. Held trees stay valid; next() must not be called again.
+  void give_up() { kept_.past = places(); }
+
   // What the store keeps only because of this view (and others): replaced versions and blocks,
   // erased trees, cleared tables.
   size_t kept_bytes() const { return kept_.bytes; }

@@ -380,7 +380,7 @@ void HashIndex::abandon() {
 
 bool HashIndex::dismantle(size_t& budget) {
   constexpr uint64_t kBucketsAhead = 4;
-  uint64_t left = buckets();
+  uint64_t left = blocks_.is_dropped() ? 0 : buckets();
   while (left > 0 && budget > 0) {
     --left;
     --budget;

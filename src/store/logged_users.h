@@ -32,6 +32,12 @@ class LoggedUsers {
     end_.store(UINT64_MAX, std::memory_order_relaxed);
   }
 
+  // Requires: no reader yet.
+  void copy(const LoggedUsers& other) {
+    set(other.rows_, other.last_, other.term_);
+    end_.store(other.end_.load(std::memory_order_relaxed), std::memory_order_relaxed);
+  }
+
   // Call it after each applied entry. A later term at a lower index has replaced the last change.
   void on_applied(LogIndex index, Term term, Revision revision) {
     if (last_ && (index >= last_ || term > term_)) end(revision);

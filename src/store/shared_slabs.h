@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -43,27 +44,44 @@ class SharedSlabs {
     const std::lock_guard lock(mutex_);
     const auto result = use(slabs_);
     can_give_back_.store(slabs_.can_give_back(), std::memory_order_relaxed);
+    held_bytes_.store(slabs_.held_bytes(), std::memory_order_relaxed);
     return result;
   }
-  // As Slabs::give_back(). It takes no lock if there is nothing to do.
-  bool give_back(size_t& budget) {
-    return can_give_back_.load(std::memory_order_relaxed) &&  // relaxed: a hint
-           locked([&](Slabs& slabs) { return slabs.give_back(budget); });
+  // As Slabs::give_back(). With kSome, it takes no lock if there is nothing to do.
+  bool give_back(size_t& budget, Slabs::Keeps keeps) {
+    // relaxed: a hint.
+    return (keeps == Slabs::Keeps::kNone || can_give_back_.load(std::memory_order_relaxed)) &&
+           locked([&](Slabs& slabs) { return slabs.give_back(budget, keeps); });
+  }
+  size_t held_bytes() const { return held_bytes_.load(std::memory_order_relaxed); }  // a statistic
+
+  // Nobody will call give_back() again, so a slab goes back to the system with its last block.
+  void abandon() {
+    locked([&](Slabs& slabs) {
+      is_abandoned_ = true;
+      return give_all_back(slabs);
+    });
   }
 
  private:
+  static bool give_all_back(Slabs& slabs) {
+    size_t budget = SIZE_MAX;
+    return slabs.give_back(budget, Slabs::Keeps::kNone);
+  }
   void* allocate(size_t bytes) {
     return locked([&](Slabs& slabs) { return slabs.allocate_coarse(bytes); });
   }
   void release(void* block, size_t bytes) {
     locked([&](Slabs& slabs) {
       slabs.release_coarse(block, bytes);
-      return true;
+      return is_abandoned_ && give_all_back(slabs);
     });
   }
 
   std::atomic<bool> can_give_back_{false};
+  std::atomic<size_t> held_bytes_{0};
   std::mutex mutex_;
+  bool is_abandoned_ = false;
   Slabs slabs_;
 };
 

@@ -1,8 +1,12 @@
-// Small blocks, without a header each, and in large pages once there are many.
+// Blocks of up to 64 KiB, without a header each. Small ones lie in large pages once there are many.
 //
 // A *region* is one large page; its first small page describes its *slabs*, each of which is cut
 // into blocks of one size. So a block's address says whose it is, and lookups all over a large
 // table miss the cache, but seldom the processor's table of pages as well.
+//
+// A region has *narrow* slabs of 64 KiB, or *wide* ones of 128 KiB for blocks that would not divide
+// a narrow one well. Wide slabs have small pages, so the rest behind their last block is only
+// address space.
 //
 // A slab is full, or in one of the lists: of those of its size that have room, of the empty ones,
 // or of the bare ones, whose pages the system has. A region that is all bare is unmapped.
@@ -22,6 +26,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 namespace ram::store {
 
@@ -30,11 +35,12 @@ class Slabs {
   static constexpr size_t kStepBytes = 8;
   static constexpr size_t kBlockBytesMax = 2048;
   static constexpr size_t kSlabBytes = size_t{64} << 10;
-  static constexpr size_t kCoarseBytesMax = kSlabBytes / 4;
+  // A value of 64 KiB fits with its header.
+  static constexpr size_t kCoarseBytesMax = size_t{68} << 10;
 
   Slabs() = default;
   Slabs(const Slabs&) = delete;
-  ~Slabs();  // requires: all blocks were released
+  ~Slabs();  // requires: all blocks were released or dropped
 
   // What a block of `bytes` takes.
   static constexpr size_t cost(size_t bytes) {
@@ -45,8 +51,8 @@ class Slabs {
   void* allocate(size_t bytes);
   // Overwrites the first eight bytes.
   void release(void* block, size_t bytes);
-  // The same for more than kBlockBytesMax, up to kCoarseBytesMax. Such a block is rounded up to a
-  // whole fraction of a slab, by at most a quarter.
+  // The same for more than kBlockBytesMax, up to kCoarseBytesMax. Such a block is rounded up by
+  // at most a sixteenth.
   void* allocate_coarse(size_t bytes);
   void release_coarse(void* block, size_t bytes);
 
@@ -56,15 +62,22 @@ class Slabs {
   // `within`: any address in a block that was handed out.
   static bool is_closed(const void* within);
 
-  // Gives the pages of an empty slab back to the system for each of `budget`, but for a few that
-  // are kept for what comes next. True: more to do.
-  bool give_back(size_t& budget);
-  bool can_give_back() const;
+  // Gives the pages of an empty slab back to the system for each of `budget`, but for those that
+  // it `keeps` for what comes next. True: more to do.
+  enum class Keeps : uint8_t { kSome, kNone };
+  bool give_back(size_t& budget, Keeps keeps = Keeps::kSome);
+  bool can_give_back(Keeps keeps = Keeps::kSome) const;
 
-  // Of slabs that are not bare.
-  size_t held_bytes() const;
-  // The part of that which compaction and give_back() can return to the system. O(sizes).
+  // Forgets all blocks, and unmaps a region for each of `budget`. True: more to do. Afterwards no
+  // block may be allocated or released.
+  bool drop(size_t& budget);
+
+  // The most that can be resident, counted in pages of 4 KiB on every machine.
+  size_t held_bytes() const { return held_bytes_; }
+  // The part of that which compaction can return to the system. O(sizes).
   size_t spare_bytes() const;
+  // The part of that which close_spare() would close. O(sizes).
+  size_t closable_bytes() const;
 
  private:
   struct Slab;
@@ -85,28 +98,48 @@ class Slabs {
   struct SizeClass {
     List open;
     List closed;
-    size_t free_bytes = 0;  // in both
+    size_t free_bytes = 0;    // in both
+    uint32_t slab_bytes = 0;  // of all blocks of one slab
+    uint32_t slab_shift = 0;  // as in its pool
+
+    size_t spare_slabs() const { return free_bytes == 0 ? 0 : free_bytes / slab_bytes; }
   };
+  // The regions with slabs of one width.
+  struct Pool {
+    uint32_t slab_shift;  // log2 of the width
+    List empty{};
+    List bare{};
+    size_t regions = 0;
+
+    size_t slabs_in_region() const;
+  };
+  static constexpr uint32_t kNarrowShift = 16;
+  static constexpr uint32_t kWideShift = 17;
   static constexpr size_t kFineSizes = kBlockBytesMax / kStepBytes;
-  static constexpr size_t kCoarseSizes = kSlabBytes / kBlockBytesMax;  // by blocks in a slab
+  static constexpr size_t kCoarseSizes = 81;
 
   // `bytes` is the size of the class.
   void* take_from_slab(SizeClass& size, size_t bytes);
   void return_to_slab(SizeClass& size, void* block, size_t bytes);
   void open_slab(SizeClass& size, size_t bytes);
   void return_recent();
-  Slab& take_empty();
-  void map_region();
-  void make_bare(Slab& slab);
+  Pool& pool_of(const SizeClass& size) { return size.slab_shift == kWideShift ? wide_ : narrow_; }
+  Slab& take_empty(Pool& pool);
+  void map_region(Pool& pool);
+  void unmap_region(Region& region);
+  void make_bare(Pool& pool, Slab& slab);
+  // Counts `bytes` of the slab as resident, in place of what it had.
+  void hold(Slab& slab, size_t bytes);
 
   std::array<SizeClass, kFineSizes + kCoarseSizes> sizes_;
   std::array<void*, kFineSizes> recent_{};
   // A bit for each group of sizes that may have a recent block.
   uint64_t recent_groups_ = 0;
   size_t closed_ = 0;  // slabs of all sizes
-  List empty_;
-  List bare_;
-  size_t regions_ = 0;
+  Pool narrow_{.slab_shift = kNarrowShift};
+  Pool wide_{.slab_shift = kWideShift};
+  std::vector<Region*> regions_;  // of both pools
+  size_t held_bytes_ = 0;
 };
 
 }  // namespace ram::store

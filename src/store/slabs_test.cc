@@ -4,13 +4,18 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
+#include <memory>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/random.h"
+#include "store/shared_slabs.h"
 
 namespace ram::store {
 namespace {
@@ -80,7 +85,46 @@ TEST(Slabs, HandsOutTheBlockThatWasReleasedLastButKeepsNoSlabForIt) {
     one_of_each.push_back(slabs.allocate(bytes));
   for (size_t i = 0; i < one_of_each.size(); ++i) slabs.release(one_of_each[i], 8 * (i + 1));
   give_all_back(slabs);
-  EXPECT_LE(slabs.held_bytes(), 2 * kMiB);
+  EXPECT_LE(slabs.held_bytes(), 4 * kMiB);  // those that are kept, and the rest of a large page
+}
+
+TEST(Slabs, CoarseBlocksOfChangingSizesKeepTheirBytesAndNoMoreIsResidentThanHeld) {
+  Slabs slabs;
+  Random random(1);
+  std::vector<std::span<char>> blocks;
+  std::set<char*> pages;  // that a block has ever touched
+  const auto release_one = [&] {
+    std::swap(blocks[random.below(blocks.size())], blocks.back());
+    const std::string_view block(blocks.back().data(), blocks.back().size());
+    ASSERT_EQ(block, std::string(block.size(), static_cast<char>(block.size())));
+    slabs.release_coarse(blocks.back().data(), block.size());
+    blocks.pop_back();
+  };
+  for (const size_t bytes_max : {Slabs::kCoarseBytesMax, size_t{9'000}, size_t{45'000}}) {
+    for (size_t i = 0; i < 1'000; ++i) {
+      const size_t bytes = bytes_max - random.below(bytes_max - Slabs::kBlockBytesMax);
+      auto* const at = static_cast<char*>(slabs.allocate_coarse(bytes));
+      std::memset(at, static_cast<char>(bytes), bytes);
+      blocks.emplace_back(at, bytes);
+      char* page = at - reinterpret_cast<uintptr_t>(at) % page_bytes();
+      for (; page < at + bytes; page += page_bytes()) pages.insert(page);
+    }
+    const auto resident = static_cast<size_t>(std::ranges::count_if(pages, is_resident));
+    EXPECT_LE(resident * 4096, slabs.held_bytes()) << bytes_max;
+    while (blocks.size() > 50) release_one();
+  }
+  while (!blocks.empty()) release_one();
+}
+
+TEST(Slabs, SharedOnesGoBackWithTheirLastBlockOnceTheStoreIsGone) {
+  constexpr size_t kBytes = 20'000;
+  SharedSlabs::Allocator<char> allocator(std::make_shared<SharedSlabs>());
+  std::vector<char*> blocks(500);
+  for (char*& block : blocks) block = allocator.allocate(kBytes);
+  allocator.slabs->abandon();
+  for (size_t i = 1; i < blocks.size(); ++i) allocator.deallocate(blocks[i], kBytes);
+  EXPECT_LE(allocator.slabs->held_bytes(), 2 * Slabs::kSlabBytes);
+  allocator.deallocate(blocks[0], kBytes);
 }
 
 TEST(Slabs, LinesAreAligned) {
@@ -94,7 +138,7 @@ TEST(Slabs, LinesAreAligned) {
 TEST(Slabs, BlocksTakeTheirSizeAndLittleElse) {
   Slabs slabs;
   const std::vector<void*> blocks = fill(slabs, 136, 20 * kMiB);
-  EXPECT_LE(slabs.held_bytes(), 20 * kMiB + 20 * kMiB / 100);
+  EXPECT_LE(slabs.held_bytes(), 22 * kMiB);  // whole large pages
   for (void* const block : blocks) slabs.release(block, 136);
 }
 
@@ -118,7 +162,7 @@ TEST(Slabs, AFewBlocksThatStayHoldTheirSlabsAndNoMore) {
   EXPECT_TRUE(slabs.give_back(budget));
   EXPECT_GT(slabs.held_bytes(), 31 * kMiB);
   give_all_back(slabs);
-  EXPECT_LE(slabs.held_bytes(), 4 * kMiB);
+  EXPECT_LE(slabs.held_bytes(), 4 * kMiB + Slabs::kSlabBytes);  // and the heads of the regions
   size_t resident = 0;
   for (void* const block : blocks) resident += is_resident(block) ? kBytes : 0;
   // The page that holds a region's head of 4 KiB stays, and with it the blocks on that page.

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/prefetch.h"
 #include "base/table_name.h"
 #include "tree/deadlines.h"
 
@@ -190,6 +191,8 @@ void Store::retire(Entry* entry) {
   }
   // What others hold does not wait for this one.
   const LargeValue* const large = entry->large();
+  // Its reference counts follow its bytes, and are needed when it is freed.
+  if (large != nullptr) prefetch_for_write(large->bytes.view().end(), kPrefetchStride);
   const bool shares = large != nullptr && large->holders > 1;
   size_t shared = shares ? LargeValue::cost(large->bytes.size()) : 0;
   if (entry->is_tree() && Tree::of(entry->tree()).newest != nullptr) shared = entry->tree_cost();
@@ -201,7 +204,7 @@ void Store::retire(Root* root) {
 }
 
 void Store::let_go(Entry* entry) {
-  blocks_.uncount(kSavedBytes);
+  blocks_.uncount_outside(kSavedBytes);
   entry->unpin();
   if (entry->pins() == 0) retire(entry);
 }
@@ -263,7 +266,7 @@ size_t Store::reclaim(Retired retired) {
     if (!kept.saved.empty()) {
       let_go(kept.take_saved().entry);
     } else if (!kept.blocks.empty()) {
-      blocks_.uncount(sizeof(DeadBlock));
+      blocks_.uncount_outside(sizeof(DeadBlock));
       trees_.route(kept.blocks.back());
       kept.blocks.pop_back();
     } else if (!kept.trees.empty()) {
@@ -288,7 +291,7 @@ bool Store::finish_roots(size_t& budget) {
     if (root->dismantle(budget)) break;
     finished_.pop_front();
     delete root;
-    blocks_.uncount(kRootBytes);
+    blocks_.uncount_outside(kRootBytes);
   }
   return !finished_.empty();
 }
@@ -329,11 +332,22 @@ bool Store::dismantle(size_t& budget) {
     Root& root = tables_.begin()->second->root();
     if (budget == 0 || root.dismantle(budget)) return true;
     delete &root;
-    blocks_.uncount(kTableBytes + kRootBytes);
+    blocks_.uncount_outside(kTableBytes + kRootBytes);
   }
   if (trees_.take_apart(budget)) return true;
   directory_.reset();
-  return blocks_.give_back(budget);
+  return blocks_.give_back(budget, Slabs::Keeps::kNone);
+}
+
+// dismantle() frees entries in the order of their hashes, so slabs of small ones become empty only
+// near its end. That walk is needed only until it has found every block outside those slabs.
+bool Store::give_up(size_t& budget) {
+  if (blocks_.give_back(budget, Slabs::Keeps::kNone)) return true;
+  if (blocks_.can_drop() && leaving_.empty() && unswept_.empty() && limbo_.size() == 0) {
+    trees_.forget_subtrees();
+    if (blocks_.drop(budget)) return true;
+  }
+  return dismantle(budget);
 }
 
 // ---- views ----

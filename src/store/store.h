@@ -133,6 +133,11 @@ class Store {
     served_slots_.store(slots, std::memory_order_release);
   }
 
+  // False: this stands in for a store that was dropped, and has only some system tables. It must
+  // not be taken for an empty one. Any thread; it is set before there is a reader.
+  bool has_data() const { return has_data_; }
+  void set_has_no_data() { has_data_ = false; }
+
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
   const ChangeStamps& marks() const { return marks_; }
@@ -187,6 +192,8 @@ class Store {
   size_t memory_bytes() const { return blocks_.bytes(); }
   // Of that, what the newest state does not need: it waits for readers, views or tick().
   size_t limbo_bytes() const { return blocks_.bytes() - blocks_.live(); }
+  // What memory_bytes() really takes, with the holes of slabs and the rounding of blocks. O(1).
+  size_t held_bytes() const { return blocks_.held_bytes() + limbo_.size() * sizeof(Retired); }
 
   // A view as of the published revision, between records. O(1). Null: kViewsMax are open, or
   // closed and not yet let go.
@@ -264,12 +271,15 @@ class Store {
   // Frees everything in pieces; true: more to do. Requires: no reader is left. Afterwards only
   // dismantle() and the destructor are to be called.
   bool dismantle(size_t& budget);
+  // The same as dismantle(), but memory returns to the system from the first call on, if it can.
+  bool give_up(size_t& budget);
 
   uint64_t seed_;
   // Written once per record, read by everyone.
   alignas(kNoSharing) std::atomic<uint64_t> published_{0};
   std::atomic<uint64_t> applied_{0};
   std::atomic<Level> level_{kLevelZero};
+  bool has_data_ = true;
   std::atomic<ServedSlots> served_slots_{ServedSlots()};
   LoggedUsers logged_users_;
   alignas(kNoSharing) ChangeStamps marks_;

@@ -13,10 +13,15 @@
 #include <vector>
 
 #include "base/cluster_time.h"
+#include "base/function_ref.h"
+#include "ram/status.h"
 #include "store/store.h"
 #include "store/time_estimate.h"
 
 namespace ram::store {
+
+// Why a node whose store has no data answers nothing.
+Status no_data();
 
 class StoreSlot {
  public:
@@ -35,14 +40,23 @@ class StoreSlot {
 
   // The view of a user in another thread, which reads it through the loop. The first call freezes
   // the current store, and tick() closes the view once no copy of `user` is left. Null: as
-  // freeze().
-  FrozenView* view_of(const std::shared_ptr<const void>& user);
+  // freeze(). Not OK: the view was ended, or the store has no data.
+  Result<FrozenView*> view_of(const std::shared_ptr<const void>& user);
+  // Ends those of these views for whose kept bytes `why` is not OK.
+  void end_views(FunctionRef<Status(size_t kept_bytes)> why);
 
   // Upkeep of the current store and of those given up; as Store::tick().
   bool tick(size_t budget, Seals seals = Seals::kIfIdle);
 
   // Of the current store and of those given up.
   size_t memory_bytes() const;
+  size_t held_bytes() const;
+  // Whether a store that was replaced or discarded still has memory.
+  bool has_given_up() const { return !given_up_.empty(); }
+
+  // Store::has_data() of the current store. Any thread; a reader must also ask the store that it
+  // reads. relaxed: for that reason.
+  bool has_data() const { return has_data_.load(std::memory_order_relaxed); }
 
   // Any thread.
   CompactionStatus& compaction_status() const { return compaction_status_; }
@@ -61,6 +75,12 @@ class StoreSlot {
   void check_expiry() {
     const bool is_near = current().has_deadlines() && time_.can_reach(current().next_deadline());
     if (is_near != is_expiry_near()) is_expiry_near_.store(is_near, std::memory_order_relaxed);
+  }
+
+  // Full disks may keep the removal of expired keys out of the log, so a read must not rely on it.
+  bool is_expiry_stalled() const { return is_expiry_stalled_.load(std::memory_order_acquire); }
+  void set_expiry_stalled(bool is_stalled) {
+    is_expiry_stalled_.store(is_stalled, std::memory_order_release);
   }
 
   // What the wall clock of the node that leads shows at `time`, if it goes on as it did when it was
@@ -83,9 +103,12 @@ class StoreSlot {
   struct LentView {
     std::weak_ptr<const void> user;
     std::unique_ptr<FrozenView> view;
+    Status ended = {};
   };
   std::atomic<Store*> current_;  // owned
   std::atomic<bool> is_expiry_near_{false};
+  std::atomic<bool> is_expiry_stalled_{false};
+  std::atomic<bool> has_data_{true};
   std::vector<GivenUp> given_up_;
   std::vector<LentView> lent_;
   // On lines of its own: it is written in every pass, and readers begin with current_.

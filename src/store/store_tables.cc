@@ -29,7 +29,7 @@ Table* Store::make_table(std::string_view name) {
   Root* root = make_root(Revision(), nullptr);
   Table* table = new Table(name, number, root);
   tables_.emplace_hint(tables_.end(), number, std::unique_ptr<Table>(table));
-  blocks_.count(kTableBytes);
+  blocks_.count_outside(kTableBytes);
   blocks_.count_live(kTableBytes);
   new_tables_.push_back(table);
   directory_->add(*table);
@@ -37,7 +37,7 @@ Table* Store::make_table(std::string_view name) {
 }
 
 Root* Store::make_root(Revision since, const Root* older) {
-  blocks_.count(kRootBytes);
+  blocks_.count_outside(kRootBytes);
   blocks_.count_live(kRootBytes);
   return new Root(seed_, blocks_, limbo_, since, older);
 }
@@ -92,7 +92,7 @@ void Store::forget(Table& table, uint64_t drop) {
 void Store::free(Table* table) {
   finished_.push_back(&table->root());
   delete table;
-  blocks_.uncount(kTableBytes);
+  blocks_.uncount_outside(kTableBytes);
 }
 
 }  // namespace ram::store

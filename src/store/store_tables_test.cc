@@ -140,14 +140,34 @@ TEST(FrozenView, OfAnotherThreadIsClosedWhenItsUserHasGone) {
   Subject s;
   s.put("k", "old");
   std::shared_ptr<const void> user = std::make_shared<int>();
-  const FrozenView* const view = s.slot.view_of(user);
+  const FrozenView* const view = *s.slot.view_of(user);
   s.put("k", "new");
   s.drain();
-  EXPECT_EQ(s.slot.view_of(user), view);
+  EXPECT_EQ(*s.slot.view_of(user), view);
   EXPECT_GT(s.store().limbo_bytes(), 0u);
   user.reset();
   s.drain();
   EXPECT_EQ(s.store().limbo_bytes(), 0u);
+}
+
+TEST(FrozenView, ThatWasEndedKeepsNothingMoreAndTellsItsUserWhy) {
+  Subject s;
+  const std::string value(1'000, 'v');
+  s.put("a", value);
+  s.put("b", value);
+  const std::shared_ptr<const void> user = std::make_shared<int>();
+  const FrozenView* const view = *s.slot.view_of(user);
+  const auto above_zero = [](size_t kept) {
+    return kept > 0 ? Status::unavailable("x") : Status();
+  };
+  s.slot.end_views(above_zero);
+  EXPECT_TRUE(s.slot.view_of(user).ok());
+  s.put("a", "new");
+  const size_t kept = view->kept_bytes();
+  s.slot.end_views(above_zero);
+  EXPECT_EQ(s.slot.view_of(user).status().message(), "x");
+  s.put("b", "new");
+  EXPECT_EQ(view->kept_bytes(), kept);
 }
 
 }  // namespace

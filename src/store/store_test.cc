@@ -331,9 +331,14 @@ TEST(Store, IsFilledInAnyOrderBeforeItsFirstPublish) {
   }
 }
 
+// Some are large, so the store must look at its entries to free them.
+std::string old_value(size_t i) {
+  return i % 10 == 0 ? std::string(kLargeValueBytes, 'v') : "old";
+}
+
 TEST(StoreSlot, KeepsTheOldStoreForItsReadersAndViews) {
   Subject s;
-  for (size_t i = 0; i < 5'000; ++i) s.put(name(i), "old");
+  for (size_t i = 0; i < 5'000; ++i) s.put(name(i), old_value(i));
   const size_t full = s.slot.memory_bytes();
   auto view = s.store().freeze();
   auto reader = std::make_unique<Holder>(s.slot);
@@ -365,7 +370,7 @@ TEST(StoreSlot, GivesUpAStoreThatNobodySawInPieces) {
   auto half_restored = std::make_unique<Store>(1);
   Table* table = half_restored->make_table("t");
   for (uint64_t i = 1; i < 5'000; ++i) {
-    half_restored->put(*table, half_restored->key(name(i)), "value", Revision(i));
+    half_restored->put(*table, half_restored->key(name(i)), old_value(i), Revision(i));
   }
   const size_t bytes = half_restored->memory_bytes();
   slot.discard(std::move(half_restored));

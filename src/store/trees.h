@@ -81,6 +81,8 @@ class Trees final : public tree::Allocator {
   size_t free(const tree::Block& block);
   // Takes subtrees apart, about a block for each of `budget`. True: more to do.
   bool take_apart(size_t& budget);
+  // Before Blocks::drop().
+  void forget_subtrees() { subtrees_.clear(); }
   bool has_subtrees() const { return !subtrees_.empty(); }
 
   // The work that freeing the blocks made since the last call will be. A writer that does as much

@@ -410,8 +410,8 @@ TEST(StoreTrees, AReplacedStoreIsFreedInStepsWithWhateverWaitsInIt) {
     const Entry* const entry = store.find(table, store.key("z"));
     tree::Draft& draft =
         entry != nullptr ? drafts.open(entry->tree()) : drafts.create(tree::Order::kScored);
-    for (uint64_t i = 0; revision == 1 && i < 10'000; ++i) draft.set_score(member_named(i), 0);
-    if (revision == 2) draft.cut(0, 5'000);
+    for (uint64_t i = 0; revision == 1 && i < 20'000; ++i) draft.set_score(member_named(i), 0);
+    if (revision == 2) draft.cut(0, 10'000);
     store.put(table, store.key("z"), draft, Revision(revision), kTreeType);
     store.publish(Revision(revision), LogIndex(revision));
   }

@@ -42,8 +42,9 @@ void LiveContext::look_at_certificate(WallMs now) {
 void LiveContext::follow() {
   if (!followed_.changed()) return;
   Result<Context> context = read(files_, make_, *log_);
+  reload_failure_ = context.ok() ? "" : "--" + context.status().message();
   if (!context.ok()) {
-    log_->warning("--" + context.status().message() + "; the previous files stay in use");
+    log_->warning(reload_failure_ + "; the previous files stay in use");
     return;
   }
   context_ = std::move(*context);

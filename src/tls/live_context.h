@@ -5,6 +5,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/followed_files.h"
@@ -14,6 +15,10 @@
 #include "tls/credentials.h"
 
 namespace ram::tls {
+
+// What to do about a file that could not be reloaded.
+inline constexpr std::string_view kReloadAdvice =
+    "its previous content stays in use; correct it, or the next start fails";
 
 class LiveContext {
  public:
@@ -27,6 +32,8 @@ class LiveContext {
   void look(WallMs now);
   // What was told of the certificate; empty: nothing.
   const std::string& trouble() const { return trouble_; }
+  // Why the files could not be loaded since they last changed; empty: they are in use.
+  const std::string& reload_failure() const { return reload_failure_; }
 
  private:
   LiveContext(Files files, Make make, Log& log, FollowedFiles followed, Context context);
@@ -40,6 +47,7 @@ class LiveContext {
   FollowedFiles followed_;
   Context context_;
   std::string trouble_;
+  std::string reload_failure_;
 };
 
 }  // namespace ram::tls

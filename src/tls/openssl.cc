@@ -17,6 +17,7 @@ namespace {
 std::atomic<size_t> openssl_users{0};
 std::atomic<bool> openssl_has_shut_down{false};
 
+#if OPENSSL_VERSION_MAJOR < 4
 // OpenSSL calls this before it frees anything. The wait is bounded, because in a child of fork() or
 // in a signal handler a user never ends.
 void await_openssl_users() {
@@ -26,16 +27,26 @@ void await_openssl_users() {
   }
 }
 
+bool init_openssl() {
+  // Its atexit handler would run before the destructor of a global Node, which still needs TLS. The
+  // flag has no effect if the program has used OpenSSL already.
+  return OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1 &&
+         OPENSSL_atexit(await_openssl_users) == 1;
+}
+#else
+// OpenSSL 4 does not shut down at exit, and has no OPENSSL_atexit().
+bool init_openssl() {
+  return OPENSSL_init_ssl(0, nullptr) == 1;
+}
+#endif
+
 }  // namespace
 
 Status start_openssl() {
   const OpenSslUse use;
   if (!use) return Status::unavailable(std::string(kOpenSslHasShutDown));
   pin_library();  // OpenSSL cannot be made to forget await_openssl_users()
-  // Its atexit handler would run before the destructor of a global Node, which still needs TLS. The
-  // flag has no effect if the program has used OpenSSL already.
-  static const bool is_started = OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, nullptr) == 1 &&
-                                 OPENSSL_atexit(await_openssl_users) == 1;
+  static const bool is_started = init_openssl();
   EVP_MD* const sha256 = is_started ? EVP_MD_fetch(nullptr, "SHA256", nullptr) : nullptr;
   const bool is_offered = sha256 != nullptr;
   EVP_MD_free(sha256);

@@ -1,10 +1,12 @@
 #include "tls/session.h"
 
+#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -53,6 +55,44 @@ SSL_SESSION* session_of(SSL* ssl, const std::string& key, std::string_view owner
   return session;
 }
 
+bool lacks_dialled_name(const SSL* ssl) {
+  const long refusal = SSL_get_verify_result(ssl);
+  return refusal == X509_V_ERR_HOSTNAME_MISMATCH || refusal == X509_V_ERR_IP_ADDRESS_MISMATCH;
+}
+
+// Empty unless it is a DNS name or an IP address.
+std::string host_of(const GENERAL_NAME* name) {
+  if (name->type != GEN_DNS && name->type != GEN_IPADD) return {};
+  const ASN1_STRING* const value = name->type == GEN_DNS ? name->d.dNSName : name->d.iPAddress;
+  const std::string_view bytes(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+                               static_cast<size_t>(ASN1_STRING_length(value)));
+  if (name->type == GEN_DNS) return std::string(bytes);
+  if (bytes.size() != sizeof(in_addr) && bytes.size() != sizeof(in6_addr)) return {};
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  (void)inet_ntop(bytes.size() == sizeof(in_addr) ? AF_INET : AF_INET6, bytes.data(), text.data(),
+                  text.size());
+  return text.data();
+}
+
+// " (it is for a.example, 10.0.0.1)", of the certificate that the server has shown.
+std::string certified_hosts(const SSL* ssl) {
+  constexpr size_t kHostsBytesMax = 300;
+  const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(ssl);
+  if (chain == nullptr || sk_X509_num(chain) == 0) return {};
+  const X509* const certificate = sk_X509_value(chain, 0);
+  auto* const names = static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+  std::string hosts;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
+    const std::string host = host_of(sk_GENERAL_NAME_value(names, i));
+    if (!host.empty()) hosts.append(hosts.empty() ? "" : ", ").append(host);
+  }
+  GENERAL_NAMES_free(names);
+  if (hosts.empty()) hosts = common_name(certificate);
+  if (hosts.empty()) return " (it names no host)";
+  return " (it is for " + printable(hosts.substr(0, kHostsBytesMax)) + ")";
+}
+
 Reason classify_failure(int error) {
   switch (error) {
     case SSL_R_WRONG_VERSION_NUMBER:
@@ -80,7 +120,9 @@ std::string reason_of(SSL* ssl, bool among_peers) {
         return "its certificate is not a server certificate; issue it with "
                "extendedKeyUsage=serverAuth";
       }
-      return std::string("its certificate was rejected: ") + X509_verify_cert_error_string(refusal);
+      return std::string("its certificate was rejected: ") +
+             X509_verify_cert_error_string(refusal) +
+             (lacks_dialled_name(ssl) ? certified_hosts(ssl) : "");
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
       if (!among_peers) break;
       return "it presented no known cluster secret (--cluster-secret-file)";
@@ -193,7 +235,7 @@ Session::Session(std::shared_ptr<const Context::Shared> shared, bool dials, std:
   // An IP address stands in certificates as such.
   if (shared_->kind == Context::Kind::kCallers &&
       X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), name_.c_str()) != 1) {
-    RAM_CHECK(SSL_set1_host(ssl_, name_.c_str()) == 1);
+    RAM_CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl_), name_.c_str(), 0) == 1);
     SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name_.data());
   }
   shake_hands();
@@ -286,7 +328,9 @@ void Session::note(int result) {
       ended_ = true;
       break;
     default:
-      failure_reason_ = classify_failure(ERR_GET_REASON(ERR_peek_last_error()));
+      failure_reason_ = lacks_dialled_name(ssl_)
+                            ? Reason::kCertificateName
+                            : classify_failure(ERR_GET_REASON(ERR_peek_last_error()));
       failure_ = reason_of(ssl_, shared_->kind == Context::Kind::kPeers);
       ERR_clear_error();
   }

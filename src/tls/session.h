@@ -64,7 +64,7 @@ class Session {
   // What went wrong, in a line that goes on from "it"; empty: nothing. Take the output all the
   // same: it tells the other side.
   const std::string& failure() const { return failure_; }
-  // kTlsNotSpoken, kCertificateRefused or kCertificateCaUnknown; kNone for any other failure.
+  // kTlsNotSpoken, or one of the reasons about certificates; kNone for any other failure.
   Reason failure_reason() const { return failure_reason_; }
   const Proof& proof() const { return proof_; }
 

@@ -197,9 +197,9 @@ TEST(Session, AClientKnowsTheHostThatItDialled) {
     EXPECT_TRUE(pair.up()) << pair.why();
   }
   EXPECT_EQ(Pair(client, server, "n2.example").dialler->failure(),
-            "its certificate was rejected: hostname mismatch");
+            "its certificate was rejected: hostname mismatch (it is for n1.example, 10.0.0.1)");
   EXPECT_EQ(Pair(client, server, "10.0.0.2").dialler->failure(),
-            "its certificate was rejected: IP address mismatch");
+            "its certificate was rejected: IP address mismatch (it is for n1.example, 10.0.0.1)");
 }
 
 TEST(Session, AClientMayHaveACertificateWithItsName) {

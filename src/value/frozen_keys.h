@@ -39,9 +39,10 @@ struct FrozenKey {
 
 class FrozenKeys {
  public:
-  // These five are for the call that froze the keys.
+  // These six are for the call that froze the keys.
   virtual std::vector<std::string> tables() const = 0;
   virtual bool has_collections() const = 0;
+  virtual bool has_bags() const = 0;  // of Erlang's ram_ets
   // A shard also has keys that it does not serve, and next() does not skip them.
   virtual ServedSlots served_slots() const = 0;
   virtual ShardTable shard_table() const = 0;

@@ -44,6 +44,7 @@ foreach(part IN ITEMS
 endforeach()
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)
+ram_cluster_test(shell)
 ram_cluster_test(configuring)
 add_library(broken_sync MODULE broken_sync.cc)
 ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
@@ -64,30 +65,47 @@ foreach(case IN ITEMS Definitions Restores Contacts)
   ram_cluster_test(shard_tools_${case} FILE shard_tools CASES ${case})
 endforeach()
 ram_cluster_test(shard_contact)
+ram_cluster_test(shard_moves)
+ram_cluster_test(restore CASES Revisions Settings Losses FullNode)
 ram_cluster_test(run)
 ram_cluster_test(persistence)
 ram_cluster_test(disk_recovery)
 ram_cluster_test(identity)
 ram_cluster_test(dump_directory)
 ram_cluster_test(disk_upkeep)
+ram_cluster_test(full_disks ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>)
+ram_cluster_test(idle_disk CASES Stamps)
 ram_cluster_test(golden_directories)
 ram_cluster_test(golden_0_5)
 ram_cluster_test(host_limits)
+ram_cluster_test(light_rest CASES Short)
+ram_cluster_test(light_peak CASES Large.test_unread_replies Cache.test_changing_sizes
+                 Cache.test_dump)
+ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot)
+# Writers do not wait for a receiver that is silent for an election timeout, and a small log is soon
+# overrun. So a receiver that other tests starve would start again and again.
+set_tests_properties(cluster_light_snapshot PROPERTIES RUN_SERIAL ON)
+ram_cluster_test(light_catch_up)
+ram_cluster_test(light_info)
 ram_cluster_test(endurance)
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 ram_cluster_test(security)
 ram_cluster_test(released)
 # These run the last released version. `./test` builds that first, with released.py.
-foreach(case IN ITEMS MemoryOnly Durable DeadOldNode Sharded)
-  ram_script_test(NAME cluster_upgrade_0_4_${case} TIMEOUT 1800
-    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade_0_4.py ${case})
-  set_property(TEST cluster_upgrade_0_4_${case} APPEND PROPERTY ENVIRONMENT
+ram_cluster_test(mistakes)
+foreach(case IN ITEMS MemoryOnly Durable DeadOldNode Sharded SmallRoom)
+  ram_script_test(NAME cluster_upgrade_0_5_${case} TIMEOUT 1800
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade_0_5.py ${case})
+  set_property(TEST cluster_upgrade_0_5_${case} APPEND PROPERTY ENVIRONMENT
     "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>")
 endforeach()
+ram_script_test(NAME cluster_upgrade_0_5_Backups TIMEOUT 1800
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_restore.py LastRelease)
 # These build an older version.
-foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_backups)
+foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_backups)
   ram_cluster_test(${part} LABELS long TIMEOUT 3300)
 endforeach()
+ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
 ram_cluster_test(security_0_1 FILE security LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
 
@@ -114,6 +132,12 @@ ram_long_cluster_test(hand_off_long 6 FILE hand_off
   ENVIRONMENT RAM_HAND_OFFS=5000000 RAM_HAND_OFF_ROUNDS=20 RAM_HAND_OFFS_BETWEEN=50000)
 ram_long_cluster_test(sequences 5 ENVIRONMENT RAM_SEQUENCE_ROUNDS=80)
 ram_long_cluster_test(compaction_long 6 FILE compaction CASES Long)
+ram_long_cluster_test(light_rest_long 2 FILE light_rest CASES Long)
+ram_long_cluster_test(light_peak_long 10 FILE light_peak ENVIRONMENT RAM_LIGHT_MIB=128)
+ram_long_cluster_test(light_peak_512 1 FILE light_peak CASES Strings.test_snapshot
+  ENVIRONMENT RAM_LIGHT_MIB=512)
 ram_long_cluster_test(dead_member 5)
+ram_long_cluster_test(shard_sweep 3)
+ram_long_cluster_test(idle_disk_long 1 FILE idle_disk CASES Scrubs)
 ram_long_cluster_test(half_alive_long 2 FILE half_alive CASES Measured)
 set_tests_properties(cluster_half_alive_long PROPERTIES RUN_SERIAL ON)  # it measures pauses

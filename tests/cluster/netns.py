@@ -65,6 +65,16 @@ def _peers_device():
     return device
 
 
+def isolate(*addresses):
+    """Moves this thread into a new namespace, whose loopback device also has `addresses`."""
+    _leave()
+    home = _here()
+    _ip(home, "link", "set", "lo", "up")
+    for address in addresses:
+        _ip(home, "address", "add", f"{address}/32", "dev", "lo")
+    os.close(home)
+
+
 class Place:
     """Where one node runs: to be given to nodes.Nodes."""
 

@@ -1,6 +1,7 @@
 """Real `ram` processes, for tests: on loopback, or in places of a network of the test's own
 (netns.py). Every process started here ends with the test."""
 
+import atexit
 import ctypes
 import functools
 import os
@@ -12,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+import unittest
 
 import ports
 import resp
@@ -110,13 +112,75 @@ class Limited(Loopback):
         resource.setrlimit(*self._limit)
 
 
-def memory_bound(max_memory):
-    """The bytes that `ram serve` asks for with this --max-memory, when it has too few."""
-    done = subprocess.run([BINARY, "serve", "--check-config", "--max-memory", max_memory],
-                          capture_output=True, text=True, timeout=PATIENCE, check=True,
-                          env=ENVIRONMENT | {"RAM_IO_THREADS": "1"},
-                          preexec_fn=Limited(resource.RLIMIT_DATA, 256 << 20).enter)
-    return int(re.search(r"can need (\d+) MiB", done.stderr)[1]) << 20
+class Room(Loopback):
+    """Where each process has `size` bytes of memory: a /proc/meminfo of its own says so. Skips the
+    test if there can be no mount namespace.
+
+    Nothing enforces that, unless RAM_CGROUP names the directory of a memory cgroup that is
+    delegated to the tests. Each process then gets a group with that limit below it."""
+
+    _NEW_MOUNTS, _NEW_USERS = 0x0002_0000, 0x1000_0000
+    _BIND, _RECURSIVE, _PRIVATE = 0x1000, 0x4000, 0x4_0000
+    _LIBC = ctypes.CDLL(None, use_errno=True)
+
+    def __init__(self, size):
+        self.size = size
+        self._meminfo = tempfile.NamedTemporaryFile("w", prefix="ram-meminfo-")
+        atexit.register(self._meminfo.close)
+        self._meminfo.write(f"MemTotal: {size >> 10} kB\n")
+        self._meminfo.flush()
+        try:
+            subprocess.run(["true"], preexec_fn=self._replace_meminfo, check=True)
+        except subprocess.SubprocessError as error:
+            raise unittest.SkipTest("a process cannot have its own /proc/meminfo") from error
+        self._groups = None  # the start of their paths
+        if parent := os.environ.get("RAM_CGROUP"):
+            self._groups = pathlib.Path(parent, pathlib.Path(self._meminfo.name).name)
+            atexit.register(self._remove_groups)
+
+    def enter(self):
+        if self._groups:
+            self._enter_group()
+        self._replace_meminfo()
+
+    def _must(self, result):
+        if result != 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
+    def _replace_meminfo(self):
+        user, group = os.geteuid(), os.getegid()
+        if self._LIBC.unshare(self._NEW_MOUNTS) != 0:
+            self._must(self._LIBC.unshare(self._NEW_USERS | self._NEW_MOUNTS))
+            for name, text in (("setgroups", "deny"), ("uid_map", f"{user} {user} 1"),
+                               ("gid_map", f"{group} {group} 1")):
+                pathlib.Path("/proc/self", name).write_text(text)
+        for source, target, flags in ((None, b"/", self._RECURSIVE | self._PRIVATE),
+                                      (self._meminfo.name.encode(), b"/proc/meminfo", self._BIND)):
+            self._must(self._LIBC.mount(source, target, None, ctypes.c_ulong(flags), None))
+
+    def _enter_group(self):
+        group = pathlib.Path(f"{self._groups}-{os.getpid()}")
+        group.mkdir()
+        is_second_version = (group / "memory.max").exists()
+        limit = "memory.max" if is_second_version else "memory.limit_in_bytes"
+        (group / limit).write_text(str(self.size))
+        (group / "cgroup.procs").write_text(str(os.getpid()))
+
+    def _remove_groups(self):
+        for group in self._groups.parent.glob(f"{self._groups.name}-*"):
+            wait_until(lambda: not (group / "cgroup.procs").read_text(), f"{group} is empty")
+            group.rmdir()
+
+
+def least_room(max_memory):
+    """The bytes that `ram serve` asks for with that --max-memory, in whole MiB."""
+    return (64 + -(-7 * max_memory // (5 << 20))) << 20
+
+
+def ample_room(max_memory):
+    """The bytes that also hold a full log and a second copy of the data, in whole MiB."""
+    rest = 2 * max_memory + (720 << 20)
+    return -(-(rest + min(1 << 30, (rest - 1) // 15)) // (1 << 20)) << 20
 
 
 class Node:
@@ -198,6 +262,12 @@ class Node:
         """The bytes of `field` in /proc/PID/status: VmRSS now, or VmHWM at its peak."""
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text("ascii")
         return int(re.search(rf"{field}:\s*(\d+) kB", status)[1]) << 10
+
+    def info(self, *sections):
+        """The whole numbers of INFO."""
+        lines = self.ask("INFO", *sections).decode().splitlines()
+        return {name: int(value) for name, _, value in (line.partition(":") for line in lines)
+                if value.removeprefix("-").isdigit()}
 
     def log(self):
         return self.log_path.read_text(errors="replace")

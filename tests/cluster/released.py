@@ -14,9 +14,10 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
 import user_cache  # noqa: E402
 
-COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4", "0.4.0": "9bf50448"}
+COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4", "0.4.0": "9bf50448",
+           "0.5.0": "1430283e"}
 # `./test` builds this one. Only `./test long` may use the others.
-LAST = "0.4.0"
+LAST = "0.5.0"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 CACHE = user_cache.FOLDER / "ram-releases"
@@ -83,8 +84,6 @@ def _build(version, work, lock):
              "-DRAM_TESTS=OFF", "-DRAM_PRECOMPILE=ON", "--no-warn-unused-cli",
              f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
              f"-DRAM_DOWNLOAD_DIR={BUILD.resolve().parent / 'downloads'}"]
-    if (BUILD / "third_party" / "libraft" / "lib" / "libraft.a").exists():
-        flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
     _run(["cmake", "--fresh", "-S", source, "-B", work / "build", "-G", "Ninja", *flags], lock)
     _run(["cmake", "--build", work / "build", "--target", "ram", "--parallel",
           str(os.cpu_count())], lock)

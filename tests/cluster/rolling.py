@@ -12,7 +12,8 @@ import nodes
 import released
 import resp
 
-LEVEL = 4  # of this version
+LEVEL = 5  # of this version
+TOO_OLD = "needs ram 0.6 on all nodes"  # says a node that cannot join at that level
 # Enough for a failover on a busy machine. It includes a client's retries at other nodes.
 WAIT_SECONDS_MAX = 4
 # Between a client's calls. Clients at full speed would take the CPU from the upgrade itself.

@@ -113,6 +113,11 @@ class Disks(unittest.TestCase):
             self.written[key] = value
         return value
 
+    def outgrow_log(self, node):
+        """Stores more data than the log could make room for on a full disk."""
+        for number in range(16):
+            ask(node, "SET", f"large{number}", MEGABYTE)
+
     def lost_keys(self, node):
         values = ask(node, "MGET", *self.written)
         return [key for key, value in zip(self.written, values) if value != self.written[key]]
@@ -212,6 +217,7 @@ class FullDisk(Disks):
     def test_a_full_majority_refuses_writes_and_serves_reads_until_there_is_room(self):
         cluster = self.cluster(3, mounts.Tmpfs)
         self.write(cluster[0])
+        self.outgrow_log(cluster[0])
         for node in cluster:
             self.mounts[node].fill()
         refusal = nodes.wait_until(lambda: self.refusal(cluster[0], MEGABYTE), "a write fails")
@@ -239,6 +245,7 @@ class FullDisk(Disks):
 
     def test_transactions_and_scripts_are_refused_and_a_load_waits_for_room(self):
         node, = self.cluster(1, mounts.Tmpfs)
+        self.outgrow_log(node)
         self.mounts[node].fill()
         nodes.wait_until(lambda: self.refusal(node, MEGABYTE), "a write fails")
         for commands in ([("MULTI",), ("SET", "a", 1), ("EXEC",)],
@@ -283,6 +290,7 @@ class FullDisk(Disks):
     def test_a_snapshot_without_room_fails_and_leaves_no_file(self):
         node, = self.cluster(1, mounts.Tmpfs)
         self.write(node)
+        self.outgrow_log(node)
         self.mounts[node].fill()
         with self.assertRaisesRegex((resp.CommandError, resp.NotApplied), "free some space"):
             node.ask("SAVE")

@@ -4,7 +4,7 @@ import unittest
 
 import fragmenting
 import nodes
-from fragmenting import HISTORY_BYTES, LOG_BYTES, MIB, PATTERNS, bound, figures, fragment
+from fragmenting import HISTORY_BYTES, MIB, PATTERNS, bound, figures, fragment
 
 
 class Compacting(unittest.TestCase):
@@ -26,7 +26,7 @@ class Short(Compacting):
         for name in ("strings", "medium-strings", "hash", "lists"):
             fragment(self.node, PATTERNS[name], 60 * MIB)
         digest = self.node.ask("RAM.DIGEST")
-        self.wait_for_the_bound(LOG_BYTES)
+        self.wait_for_the_bound(0)
         self.assertEqual(self.node.ask("RAM.DIGEST"), digest)
         self.assertEqual(self.node.ask("GET", "1000:20").decode(), fragmenting.value(1_000, 20))
 
@@ -56,7 +56,7 @@ class Long(Compacting):
             with self.subTest(name):
                 self.start()
                 fragment(self.node, pattern, 600 * MIB)
-                self.wait_for_the_bound(LOG_BYTES + HISTORY_BYTES)
+                self.wait_for_the_bound(HISTORY_BYTES)
                 self.doCleanups()
 
 

@@ -55,6 +55,7 @@ class Upkeep(Disks):
                          f"{node.name} finds the damage")
         wait_logged(node, "missing or damaged .* saves everything again")
         wait_info(node, "ram_disk", "ok")
+        nodes.wait_until(lambda: "files-damaged" in health_codes(node), "it has a health code")
 
 
 class SmallVolume(Upkeep):
@@ -163,7 +164,7 @@ class LostFiles(Upkeep):
 
     def test_a_stop_that_cannot_save_them_again_fails(self):
         node, = self.cluster(1, mounts.Tmpfs)
-        self.write(node)
+        self.outgrow_log(node)
         node.ask("SAVE")
         self.mounts[node].fill()
         self.files(node, "snapshot-*")[0].rename(self.directory(node) / "moved")

@@ -265,8 +265,8 @@ class Dump(unittest.TestCase):
 
     def test_a_dump_from_a_pipe_is_checked_too(self):
         node = self.one_node()
-        self.assertIn("from a newer ram (format 5)",
-                      self.pipe(node, "ECHO 'ram dump 5 of 2027'\nSET a 1\n", code=2))
+        self.assertIn("from a newer ram (format 6)",
+                      self.pipe(node, "ECHO 'ram dump 6 of 2027'\nSET a 1\n", code=2))
         self.assertEqual(node.ask("RAM.TABLES"), [])
         dump = "ECHO 'ram dump 1 of 2026'\nSET a 1\nECHO 'ram dump whole, keys: %d'\n"
         self.assertIn("says that it has 2 keys, and has 1", self.pipe(node, dump % 2, code=1))
@@ -476,7 +476,7 @@ class Dump(unittest.TestCase):
     def test_the_manuals_planned_stop_leaves_all_rights_as_they_were(self):
         manual = (HERE.parents[1] / "docs/operating/backup.md").read_text("utf-8")
         section = manual.split("\n## Stop and start the whole cluster\n")[1].split("\n## ")[0]
-        stop, _, go_on = re.findall(r"^```sh\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
+        stop, _, go_on = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
         password = self.nodes.directory / "password"
         password.write_text("of all\n", encoding="ascii")
 
@@ -486,8 +486,9 @@ class Dump(unittest.TestCase):
             return client
 
         def type_at(node, commands):
-            commands = commands.replace("-h 10.0.0.1", f"-p {node.client_port}").replace(
-                "10.0.0.1:6379", f"127.0.0.1:{node.client_port}").replace("sleep 5", ":")
+            commands = (f"export RAM_ADDRESS=127.0.0.1:{node.client_port}\n"
+                        f'redis-cli() {{ command redis-cli -p {node.client_port} "$@"; }}\n'
+                        + commands.replace("sleep 5", ":"))
             path = f"{pathlib.Path(nodes.BINARY).resolve().parent}:{os.environ['PATH']}"
             subprocess.run(["bash", "-ec", commands], cwd=self.nodes.directory, check=True,
                            env={"PATH": path, "REDISCLI_AUTH": "of all"}, timeout=300,

@@ -84,7 +84,7 @@ class Intact(DirectoryTest):
                                capture_output=True, env=nodes.ENVIRONMENT, timeout=120)
         self.assertEqual(piped.stdout, self.file.read_bytes())
         said = self.dump("--format", "rdb", "--target", "valkey9", code=1)
-        self.assertIn("lacks: 2 key in the table sorted", said)
+        self.assertIn("lacks: 2 keys in the table sorted", said)
         self.assertTrue(self.file.read_bytes().startswith(b"VALKEY"))
 
     def test_a_directory_in_use_is_refused_and_the_variable_is_ignored(self):

@@ -6,6 +6,10 @@ is dead. The first node is never killed, so that a leak adds up.
 
 Without --minutes it runs a few rounds at full speed. That is too short for memory and disk use to
 level off, so of those it checks only the bounds.
+
+Each node is told that its machine has just that memory, and its peak is watched. If RAM_CGROUP
+names a memory cgroup that is delegated to you, a group below it also enforces the cap. The
+refused transactions are then left out, because their unfinished results come on top of it.
 """
 
 import argparse
@@ -16,8 +20,8 @@ import itertools
 import os
 import pathlib
 import subprocess
-import tempfile
 import time
+import unittest
 
 import nodes
 import resp
@@ -36,23 +40,6 @@ SCRIPT = """for i = 1, 100 do
 end return %d"""
 
 
-class Cgroup(nodes.Loopback):
-    """A place with at most `cap` bytes: a new group below `parent`, of version 1 or 2."""
-
-    def __init__(self, parent, cap, stack):
-        self._path = pathlib.Path(tempfile.mkdtemp(prefix="ram-", dir=parent))
-        stack.callback(self._remove)
-        is_second = (self._path / "memory.max").exists()
-        (self._path / ("memory.max" if is_second else "memory.limit_in_bytes")).write_text(str(cap))
-
-    def enter(self):
-        (self._path / "cgroup.procs").write_text(str(os.getpid()))
-
-    def _remove(self):
-        nodes.wait_until(lambda: not (self._path / "cgroup.procs").read_text(), "it is empty")
-        self._path.rmdir()
-
-
 def strings(number, total_bytes):
     """Batches that leave one key of twenty, so that sparse memory of many sizes would remain."""
     size = 10_000 if number % 7 == 6 else 1_000 + 100 * (number % 11)
@@ -61,7 +48,7 @@ def strings(number, total_bytes):
     for at in range(0, len(keys), 5_000):
         yield [("DEL", *keys[at:at + 5_000:20])]
     del keys[total_bytes // size:]
-    step = 20 * (MIB // (20 * size))
+    step = 20 * (MIB // (20 * (size + 30)))  # a request has at most 1 MiB
     batches = [keys[at:at + step] for at in range(0, len(keys), step)]
     for batch in batches:
         yield [("MSET", *(word for key in batch for word in (key, value)))]
@@ -90,7 +77,7 @@ def collections_of_every_type(number):
 
 
 class Run:
-    def __init__(self, all_nodes, limit, places):
+    def __init__(self, all_nodes, limit, place):
         self.limit = limit
         self.directory = all_nodes.directory
         ports = nodes.free_ports(6)
@@ -99,7 +86,7 @@ class Run:
             all_nodes.add(f"n{at + 1}", ports[at], ports[3 + at], join,
                           ("--data-dir", str(self.directory / f"n{at + 1}"),
                            "--max-memory", f"{limit // MIB}MiB"), place).start()
-            for at, place in enumerate(places)]
+            for at in range(3)]
         self.dead = None
         self.events = collections.Counter()
         self.peaks = collections.Counter()  # resident bytes, by node
@@ -159,6 +146,15 @@ class Run:
                           (block, block, script)))
         self.events["refused transactions"] += 3
 
+    def wait_for_the_room(self):
+        """After unfinished results, which come on top of it. The peaks then start anew."""
+        for node in self.cluster:
+            peak = node.memory("VmHWM")
+            assert peak < nodes.ample_room(self.limit), f"{node.name} took {peak // MIB} MiB"
+            self.until(lambda node=node: node.memory("VmRSS") < 1.2 * self.limit + 56 * MIB,
+                       f"{node.name} is back at the size of a full node at rest")
+            pathlib.Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")
+
     def abandon_connections(self):
         for node, words in itertools.product(self.alive(), (
                 ("BLPOP", "nothing", 0), ("SUBSCRIBE", "news"), ("WATCH", "large"), ("MULTI",),
@@ -192,11 +188,14 @@ class Run:
         if dead := self.dead:
             self.dead = None
             dead.start()
-        self.refuse_large_transactions(node)
-        pace()
         self.dump(node)
         for each in self.cluster:
             self.until(each.is_ok, f"{each.name} is ok")
+            self.peaks[each.name] = max(self.peaks[each.name], each.memory("VmHWM"))
+        pace()
+        if not os.environ.get("RAM_CGROUP"):
+            self.refuse_large_transactions(node)
+            self.wait_for_the_room()
         pace()
         for each in self.cluster:
             self.sample(each, number)
@@ -207,7 +206,6 @@ class Run:
         for path in (self.directory / node.name).iterdir():
             with contextlib.suppress(FileNotFoundError):
                 disk += 512 * path.stat().st_blocks
-        self.peaks[node.name] = max(self.peaks[node.name], node.memory("VmHWM"))
         for figure, value in (("resident MiB", node.memory("VmRSS") // MIB),
                               ("disk MiB", disk // MIB),
                               ("descriptors", len(os.listdir(process / "fd"))),
@@ -246,17 +244,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=0, help="run this long, at a low load")
-    parser.add_argument("--cgroup", metavar="DIRECTORY",
-                        help="a memory cgroup that is delegated to you. Each node then runs in a "
-                        "group below it, which enforces the cap; otherwise its peak is watched")
     options = parser.parse_args()
     limit = (128 if options.minutes else 48) * MIB
-    cap = nodes.memory_bound(f"{limit // MIB}MiB")
+    cap = nodes.least_room(limit)
     began = time.monotonic()
-    with contextlib.ExitStack() as stack:
-        places = [Cgroup(options.cgroup, cap, stack) if options.cgroup else nodes.Loopback()
-                  for _ in range(3)]
-        run = Run(stack.enter_context(nodes.Nodes()), limit, places)
+    with nodes.Nodes() as all_nodes:
+        run = Run(all_nodes, limit, nodes.Room(cap))
 
         def pace():
             if options.minutes:
@@ -280,4 +273,7 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except unittest.SkipTest as why:
+        print(f"SKIPPED: {why}")

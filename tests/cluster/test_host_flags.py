@@ -12,7 +12,7 @@ from test_misuse import DONE, WRONG_USAGE
 class HostAndPortFlags(test_misuse.OneLine):
     COMMANDS = ("status --check", "leave", "evict n2", "transfer", "raise", "recover", "bench",
                 "dump --output backup.ram", "load backup.ram", "shard init a", "shard split b",
-                "shard status", "shard repair", "shard", "serve", "version", "")
+                "shard status", "shard repair", "shard", "watch key", "serve", "version", "")
 
     def refusal(self, line):
         code, output, error = nodes.run(*line.split())

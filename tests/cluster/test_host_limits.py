@@ -13,6 +13,7 @@ import nodes
 import resp
 
 LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
+SIZE = r"[\d.]+ [MG]iB"
 
 
 class HostLimits(unittest.TestCase):
@@ -72,14 +73,54 @@ class HostLimits(unittest.TestCase):
         node.told("--max-clients", str(clients)).start().wait_ok()
         self.assertEqual(node.ask("CONFIG", "GET", "maxclients")[1], b"%d" % clients)
 
+    def log_in_room(self, mebibytes, *flags):
+        node, = self.nodes.cluster(1, flags, nodes.Room(mebibytes << 20))
+        node.kill(signal.SIGTERM)
+        return node.log()
+
     def test_the_memory_that_the_warning_asks_for_is_enough(self):
-        for limit, mebibytes in ("64MiB", 905), ("512MiB", 1861), ("16GiB", 34_512):
-            self.assertEqual(nodes.memory_bound(limit), mebibytes << 20)
-        for mebibytes, warns in (904, True), (905, False):
-            node, = self.nodes.cluster(1, ("--max-memory", "64MiB"),
-                                       nodes.Limited(resource.RLIMIT_DATA, mebibytes << 20))
-            node.kill(signal.SIGTERM)
-            self.assertEqual("can need 905 MiB" in node.log(), warns, node.log())
+        for limit, mebibytes in (64, 154), (512, 781), (16_384, 23_002):
+            self.assertEqual(nodes.least_room(limit << 20), mebibytes << 20)
+            flags = ("--max-memory", f"{limit}MiB")
+            self.assertRegex(
+                self.log_in_room(mebibytes - 1, *flags),
+                rf"warning --max-memory is {SIZE}, but only {SIZE} of data fit: the process has "
+                rf"{SIZE} \(this machine\), and can need {mebibytes} MiB; give it that much or "
+                "lower --max-memory, or the kernel may kill it\n")
+            self.assertNotRegex(self.log_in_room(mebibytes, *flags), "warning .*memory")
+
+    def test_it_warns_of_a_history_that_does_not_fit_and_gives_no_impossible_advice(self):
+        flags = ("--max-memory", "64MiB")
+        self.assertRegex(self.log_in_room(154, *flags, "--watch-history", "64MiB"),
+                         "warning --watch-history does not fit")
+        self.assertNotIn("--watch-history", self.log_in_room(154, *flags))
+        self.assertIn("give it that much, or the kernel", self.log_in_room(64))
+
+    def test_it_warns_of_a_limit_that_is_raised_beyond_the_room(self):
+        node, = self.nodes.cluster(1, ("--max-memory", "32MiB"), nodes.Room(154 << 20))
+        node.ask("CONFIG", "SET", "maxmemory", "200mb")
+        nodes.wait_until(lambda: "maxmemory is 200 MiB, but only 64 MiB of data fit" in node.log(),
+                         "it warns")
+
+    def test_a_node_with_less_than_ample_room_says_what_fits_and_whether_it_would_drop(self):
+        self.assertEqual(nodes.ample_room(64 << 20), 905 << 20)
+        flags = ("--max-memory", "64MiB")
+        line = (r"info +the memory limit is 64\.0 MiB: the process has %d\.0 MiB \(this machine\), "
+                rf"in which up to {SIZE} of data fit")
+        self.assertRegex(self.log_in_room(154, *flags),
+                         line % 154 + "; it has no room for a second copy, so it drops its old "
+                         "data if it must receive a snapshot; \\d+ MiB would be enough for both\n")
+        enough = int(re.search(r"(\d+) MiB would be enough", self.log_in_room(154, *flags))[1])
+        self.assertIn("no room for a second copy", self.log_in_room(enough - 1, *flags))
+        self.assertRegex(self.log_in_room(enough, *flags), line % enough + "\n")
+        self.assertRegex(self.log_in_room(904, *flags), line % 904 + "\n")
+        self.assertNotIn("the memory limit is", self.log_in_room(905, *flags))
+
+    def test_the_default_limit_is_that_of_older_versions_in_the_same_room(self):
+        self.assertRegex(self.log_in_room(2048),
+                         r"info +the memory limit is 600\.0 MiB instead of the default 4\.0 GiB: "
+                         r"the process has 2\.0 GiB \(this machine\), in which up to 1417 MiB of "
+                         "data fit\n")
 
     def test_a_start_without_sha_256_names_the_configuration_of_openssl(self):
         configuration = self.nodes.directory / "openssl.cnf"

@@ -16,6 +16,7 @@ import resp
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH))
 import compare_tables  # noqa: E402
+import paced  # noqa: E402
 import peers  # noqa: E402
 import servers  # noqa: E402
 import workloads  # noqa: E402
@@ -57,6 +58,25 @@ class Measures(unittest.TestCase):
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
         self.assertEqual(table.splitlines()[2], "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) |")
 
+    def test_unhurried_gets_the_replies_that_it_expects_and_has_a_row_for_each_load(self):
+        unhurried = script("unhurried")
+        unhurried.TURN_REQUESTS = 5
+        loads = list(paced.LOADS.values())
+        with contextlib.ExitStack() as stack:
+            ram = unhurried.Target("ram", nodes.BINARY, stack, counts=False)
+
+            def scenario(*_):
+                ram.fill()
+                return unhurried.measure([ram], loads, rounds=1, paced_rate=2000, counts=False)
+            results = nodes.without_election(ram.system.cluster, scenario)
+            connection = paced.Connection(ram.system.ports[0], waits=False)
+            with connection.socket, self.assertRaises(paced.WrongReply):
+                connection.read(paced.array(b"GET", b"absent"), paced.bulk(paced.value(1)))
+        for load in loads:
+            self.assertGreater(results.runs.median("cpu_us", load.title, ram.title), 0)
+        rows = unhurried.summary(results, loads, ram, ram).splitlines()[2:]
+        self.assertEqual([row.split(" | ")[2:4] for row in rows], [["1.00", "1.00"]] * len(loads))
+
     def test_distance_delays_writes_by_their_round_trips(self):
         distance = script("distance")
         distance.KEYS[:] = distance.KEYS[:10]
@@ -88,7 +108,8 @@ class Measures(unittest.TestCase):
         page.write_text(servers.RESULTS.read_text("utf-8"), "utf-8")
         self.enterContext(unittest.mock.patch.object(servers, "RESULTS", page))
         names = ("compare", "distance", "failover", "persistence requests", "persistence restart",
-                 "shards", "data_types memory", "data_types writes", "compaction", "subscriptions")
+                 "shards", "data_types memory", "data_types writes", "compaction", "subscriptions",
+                 "caching", "memory", "unhurried")
         for name in names:
             servers.Machine().report(f"bench/{name}", "new figures\n", "A method.", False)
         self.assertEqual(page.read_text("utf-8").count(f"new figures\n\n({servers.ram_title()}; "),

@@ -106,10 +106,10 @@ class Memory(unittest.TestCase):
             for first in range(0, 500_000, 1_000):
                 write(node, first, 1_000, 1_000)
             full = resident(node)
-            self.assertGreater(full, 600 * MIB)
+            self.assertGreater(full, 500 * MIB)
             node.ask("FLUSHALL")
-            # What stays is the log, of 144 MiB.
-            nodes.wait_until(lambda: resident(node) < 288 * MIB, "the rest is given back")
+            # What stays is the program, a short log, and the watch history.
+            nodes.wait_until(lambda: resident(node) < 96 * MIB, "the rest is given back")
 
 
 def pipeline(node, commands):
@@ -128,9 +128,7 @@ def pipeline(node, commands):
 
 
 def memory_info(node):
-    lines = node.ask("INFO", "memory").decode().splitlines()
-    return {name: int(value) for name, _, value in (line.partition(":") for line in lines)
-            if value.isdigit()}
+    return node.info("memory")
 
 
 class FullCluster(unittest.TestCase):

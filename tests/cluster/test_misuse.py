@@ -482,9 +482,9 @@ class Crowd(OneLine):
             self.assertEqual(early.call("SET", "color", "green"), b"OK")
             self.assertEqual(killed.ask("GET", "color"), b"green")
 
-            code, _, error = nodes.run("status", f"127.0.0.1:{leader.client_port}")
-            self.assertEqual(code, FAILED)
-            self.assert_one_line(error, "has reached its client limit")
+            nodes.wait_until(
+                lambda: "clients-refused" in nodes.run(
+                    "status", f"127.0.0.1:{leader.client_port}")[1], "an operator gets in")
             takes = int(early.call("CONFIG", "GET", "maxclients")[1])
             for node in (leader, other):
                 self.assertIn(f"it accepts only {takes} clients", node.log())

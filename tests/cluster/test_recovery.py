@@ -61,7 +61,7 @@ class Recovery(unittest.TestCase):
         code, text, _ = nodes.run("status", client_address(survivor))
         self.assertEqual(code, DONE)
         self.assertRegex(text, "(?m)^state +no-quorum")
-        self.assertTrue(any(is_said_in(line) for line in text.splitlines()), text)
+        self.assertTrue(is_said_in(re.sub(r"\n +", "; ", text)), text)  # a reason has several lines
         lines = survivor.ask("INFO", "ram").decode().split("\r\n")
         info = dict(line.split(":", 1) for line in lines if ":" in line)
         self.assertEqual(info["ram_state"], "no-quorum")

@@ -55,8 +55,26 @@ class Run(unittest.TestCase):
             self.assertEqual(run.wait(nodes.PATIENCE), 0)
         self.assertIn("use --shards 2", self.start("--data-dir", "data")[1])
 
+    def test_it_is_quiet_and_its_advice_works(self):
+        _, output = self.start()
+        self.assertNotRegex(output, r"(?m)^n\d \| ")
+        leaders = re.findall(r"(?m)^n\d .* leader +(\d+)$", output)
+        if leaders:  # unless it has printed its table during an election
+            self.assertRegex(output, rf"kill -9 {leaders[0]} +kills the leader")
+        script = "\n".join(re.search(pattern, output)[0]
+                           for pattern in (r"export PATH=\S+", r"ram status 127\S+"))
+        self.assertIn("3 members", subprocess.check_output(
+            ["bash", "-c", script], cwd="/", text=True, env=nodes.ENVIRONMENT))
+
+    def test_a_quiet_run_says_why_a_node_has_failed(self):
+        (self.tree / "file").touch()
+        run, output = self.start("--nodes", "1", "--data-dir", "file")
+        self.assertEqual(run.wait(nodes.PATIENCE), 1)
+        self.assertRegex(output, r"(?m)^n1 \| .*ram serve: .*file/n1")
+
     def test_the_nodes_stop_without_complaints_after_one_was_killed(self):
-        run, output = self.start()
+        run, output = self.start("--verbose")
+        self.assertRegex(output, r"(?m)^n1 \| ")
         os.kill(int(re.search(r"kill -9 (\d+)", output)[1]), signal.SIGKILL)
         log = self.tree / "log"
         nodes.wait_until(lambda: "to start it again" in log.read_text(), "./run has noticed")

@@ -112,7 +112,7 @@ class Backups(unittest.TestCase):
         text = two.directory / "text"
         self.ram("load", SAMPLE, at=a)
         varying = re.compile(r"of \S+Z|\$\d+\n(?=ram dump whole)|commands: .*"
-                             r"|\*2\n\$4\nECHO\n\$\d+\nram dump sets setting .*\n")
+                             r"|\*2\n\$4\nECHO\n\$\d+\nram dump (sets setting|at revision) .*\n")
         self.assertEqual(varying.sub("", self.ram("dump", at=b)),
                          varying.sub("", SAMPLE.read_text()))
         text.write_text(f"INCR {LOW}\nINCR {HIGH}\n")

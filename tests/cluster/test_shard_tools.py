@@ -112,9 +112,6 @@ class Definitions(Case):
         [plain] = self.enterContext(nodes.Nodes()).cluster(1)
         self.assertIn("library two of shard b, user app of shard b, user new of shard b",
                       self.ram("load", "--users", self.dump, plain, code=1))
-        old = subprocess.run([released.binary(), "load", self.dump, address_of(plain)],
-                             capture_output=True, timeout=nodes.PATIENCE, check=False)
-        self.assertEqual(old.returncode, 0, old.stderr)
 
         a.ask("ACL", "SETUSER", "root", "on", "nopass", "+@all")
         a.ask("ACL", "SETUSER", "default", "-acl|setuser")
@@ -331,13 +328,35 @@ class Contacts(Case):
         self.ram("shard", "sync", "a", a)
         self.assertEqual(b.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lru")
 
-    def test_sync_with_the_last_release_stores_no_password_of_a_file(self):
+
+class WithRelease04(Case):
+    """Version 0.4.0 cannot tell a file's passwords from stored ones, and has no settings in its
+    dumps."""
+
+    def setUp(self):
+        try:
+            self.old = released.binary("0.4.0")
+        except released.Missing as why:
+            self.skipTest(f"the released version cannot be had here: {why}")
+
+    def test_it_loads_a_dump_of_shards_whose_definitions_differ(self):
+        a, b = self.deploy("a", "b")
+        for number, node in enumerate((a, b)):
+            node.ask("FUNCTION", "LOAD", LIBRARY % (node.name, "f", number))
+            node.ask("ACL", "SETUSER", f"of-{node.name}")
+        self.ram("dump", a, "-o", self.dump)
+        [plain] = self.enterContext(nodes.Nodes()).cluster(1)
+        old = subprocess.run([self.old, "load", self.dump, address_of(plain)],
+                             capture_output=True, timeout=nodes.PATIENCE, check=False)
+        self.assertEqual(old.returncode, 0, old.stderr)
+
+    def test_sync_stores_no_password_of_a_file(self):
         self.deploy()
         files = {name: self.deployment.directory / f"{name}.password" for name in "ab"}
         files["a"].write_text("common\nonly-a")
         files["b"].write_text("common")
         login = ("--password-file", files["a"])
-        [a] = self.deployment.add_shard("a", None, login, released.binary(), "common")
+        [a] = self.deployment.add_shard("a", None, login, self.old, "common")
         [b] = self.deployment.add_shard("b", "a", ("--password-file", files["b"]),
                                         password="common")
         self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
@@ -352,12 +371,12 @@ class Contacts(Case):
         self.assertIn("b: set user app", self.ram(*sync))
         self.assertNotIn(b"#", b.ask("RAM.SHARD", "DEFAULTRULES"))
 
-    def test_shards_of_the_last_release(self):
+    def test_its_shards_are_synced_and_repaired(self):
         self.deploy()
         file = self.deployment.directory / "password"
         file.write_text("of-file")
         login = ("--password-file", file)
-        a, b = (self.deployment.add_shard(name, parent, login, released.binary(), "of-file")[0]
+        a, b = (self.deployment.add_shard(name, parent, login, self.old, "of-file")[0]
                 for name, parent in (("a", None), ("b", "a")))
         self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
         self.ram("shard", "each", *login, a, "--", "ACL", "SETUSER", "app")

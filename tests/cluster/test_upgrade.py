@@ -6,7 +6,7 @@ import unittest
 
 import clients
 import nodes
-from rolling import LEVEL, UpgradeChecks, Waiting, refusal, replace
+from rolling import LEVEL, TOO_OLD, UpgradeChecks, Waiting, refusal, replace
 
 
 class Upgrade(UpgradeChecks, unittest.TestCase):
@@ -61,7 +61,7 @@ class Upgrade(UpgradeChecks, unittest.TestCase):
         late = all_nodes.add("late", client, peer, [node.peer for node in cluster])
         late.become(old)
         late.start()
-        nodes.wait_until(lambda: "needs ram 0.5 on all nodes; late runs 0.1.0" in
+        nodes.wait_until(lambda: f"{TOO_OLD}; late runs 0.1.0" in
                          late.status().get("waiting_for", ""), "the old one knows why it waits")
         self.assertTrue(late.runs())
         late.kill()

@@ -1,6 +1,6 @@
 """This version loads the dumps that released binaries write, and opens their shards' directories.
 
-The rolling upgrades from 0.3.0 and 0.4.0 load the dumps of unsharded clusters (upgrading.py).
+The rolling upgrades from 0.3.0 and later load the dumps of unsharded clusters (upgrading.py).
 Version 0.1.0 has no dumps."""
 
 import shutil

@@ -226,8 +226,11 @@ class RollingUpgrade(UpgradeChecks):
 
 
 def write_pipelined(node, commands):
+    """In short pipelines: the old release is not optimised, and each write has a deadline."""
+    commands = list(commands)
     with node.connect() as client:
-        client.call_all(list(commands))
+        for at in range(0, len(commands), 500):
+            client.call_all(commands[at:at + 500])
 
 
 class UpgradeOfEveryType(RollingUpgrade):

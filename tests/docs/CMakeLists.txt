@@ -23,9 +23,21 @@ if(TARGET ram)
   ram_script_test(NAME docs_command_line
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_command_line.py
     LABELS process TIMEOUT 60)
+  ram_script_test(NAME docs_tutorial
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_tutorials.py RedisCli Comparison
+    LABELS process TIMEOUT 300)
+  ram_script_test(NAME docs_transcripts
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_transcripts.py
+    LABELS process TIMEOUT 120)
   ram_script_test(NAME docs_recipes
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_recipes.py
     LABELS process TIMEOUT 300)
+  set(test_examples python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_client_examples.py)
+  ram_script_test(NAME docs_client_examples COMMAND ${test_examples} LABELS process TIMEOUT 900)
+  ram_script_test(NAME docs_client_examples_newest
+    COMMAND env RAM_NEWEST=1 ${test_examples} LABELS process long TIMEOUT 1200)
+  ram_script_test(NAME docs_recipes_with_reconnects
+    COMMAND env RAM_RECONNECTS=1 ${test_examples} Recipes LABELS process long TIMEOUT 900)
 
   ram_script_test(NAME docs_sandbox
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Sandbox

@@ -15,6 +15,12 @@ def flag(words, name, default=None):
     return words[words.index(name) + 1] if name in words else default
 
 
+def on_loopback(address):
+    """Where the node with TLS at that address listens without it. The checks poll there, because a
+    handshake for each of their connections would take the nodes' CPU time."""
+    return "127." + address.removeprefix("10.") if address.startswith("10.") else address
+
+
 class Server:
     """Anything that speaks the Redis protocol. It uses the first of `logins` that works."""
 
@@ -93,7 +99,7 @@ class Deployment:
             except resp.CommandError as error:
                 if not str(error).startswith("MOVED "):
                     raise
-                node = by_address[str(error).split()[2]]
+                node = by_address[on_loopback(str(error).split()[2])]
             except (resp.NotApplied, resp.Unknown):
                 pass
             return replies

@@ -117,8 +117,8 @@ class Source:
             options = f"--port {port} --cluster-enabled yes --cluster-announce-ip 10.0.0.9"
             terminal.start(f"sh -c 'mkdir {port} && cd {port} && exec {command} {options}'")
             nodes.wait_until(master.answers, "the master answers")
-        terminal.run("(unset REDISCLI_AUTH; redis-cli --cluster-yes --cluster create "
-                     f"{' '.join(master.address for master in MASTERS)})")
+        terminal.run("env -u REDISCLI_AUTH redis-cli --cluster-yes --cluster create "
+                     + " ".join(master.address for master in MASTERS))
         for master in MASTERS:
             nodes.wait_until(lambda: b"cluster_state:ok" in master.ask("CLUSTER", "INFO"),
                              "the Redis Cluster is up")
@@ -156,7 +156,7 @@ class Source:
         for job in [job for job in self._scene.terminal.jobs if "--follow" in job.command]:
             self._scene.terminal.wait_for_end(job)
         by_address = {node.address: node for node in self._scene.deployment.nodes()}
-        found = [contents(by_address[f"10.0.{i}.1:6379"]) for i in range(3)]
+        found = [contents(by_address[f"127.0.{i}.1:6379"]) for i in range(3)]
         if found != [contents(master) for master in MASTERS] or sum(map(len, found)) != KEYS:
             raise AssertionError("the shards do not have the keys of the masters")
 
@@ -164,7 +164,7 @@ class Source:
 
     @step
     def writes(self):
-        """A client writes to the source until it is fenced."""
+        """A client writes to the source until the cut-over blocks it."""
         self._writer = concurrent.futures.Future()
 
         def write():
@@ -216,7 +216,7 @@ class Source:
 
     @step
     def migrated(self):
-        """The source is fenced. ram has each acknowledged write once, and takes writes."""
+        """The source refuses writes. ram has each acknowledged write once, and takes writes."""
         refusal = self._writer.result(nodes.PATIENCE)
         if not isinstance(refusal, resp.CommandError) or not str(refusal).startswith("NOREPLICAS"):
             raise AssertionError(f"the writer ended with {refusal!r}, not with NOREPLICAS")

@@ -1,7 +1,8 @@
 """What a page takes for granted before a block, and what its prose tells the reader to do.
 
-A mark names the methods that have `@step`, with `-` for `_`. Nodes start with the options of
-deploy.md. n1 to n3 are the cluster, or shard a; b1 to b3 are shard b.
+A mark names the methods that have `@step`, with `-` for `_`. Nodes start with the ram.toml of
+deploy.md, in a shell that is set up as that page says. n1 to n3 are the cluster, or shard a; b1
+to b3 are shard b.
 """
 
 import os
@@ -10,11 +11,10 @@ import re
 import shlex
 import shutil
 import signal
-import tomllib
 
 import marks
 import nodes
-from deployment import Deployment, Server, flag
+from deployment import Deployment, Server, flag, on_loopback
 from terminal import comment_of
 
 DEPLOY = marks.ROOT / "docs/operating/deploy.md"
@@ -40,7 +40,6 @@ class Scene:
         """`programs` is the first folder in the terminal's PATH."""
         self.terminal, self.mode, self.programs = terminal, mode, programs
         self.deployment = Deployment()
-        self._network = "10.0"
         self._jobs = {}  # by the name of the node
 
     # ---- typing ----
@@ -73,33 +72,45 @@ class Scene:
     # ---- nodes ----
 
     def _host(self, name):
-        return f"{self._network}.{SUBNETS[name[0]]}.{name[1]}"
+        return f"10.0.{SUBNETS[name[0]]}.{name[1]}"
 
     def _peers(self, letter):
         return ",".join(f"{self._host(f'{letter}{number}')}:7379" for number in (1, 2, 3))
 
-    def _configuration(self, name):
-        """The ram.toml of deploy.md, changed for that node as the page says."""
-        return "".join(line if line.startswith("join ") else
-                       line.replace("n1", name).replace("10.0.0.1", self._host(name))
-                       for line in marks.fenced(DEPLOY, 'name = "n1"').splitlines(keepends=True))
+    def _configure(self, name):
+        """Writes the ram.toml of deploy.md, changed for that node as the page says, and returns its
+        path. Only n1 has the unit's file name. All nodes share one loopback device here."""
+        host = self._host(name)
+        text = marks.fenced(DEPLOY, 'name = "n1"')
+        text = text.replace("n1", name).replace('listen = "10.0.0.1', f'listen = "{host}')
+        text = text.replace("127.0.0.1", on_loopback(host))
+        text = re.sub(r"10\.0\.0(?=\.\d:7379)", host.rpartition(".")[0], text)  # the shard's list
+        if self.mode != "durable":
+            text = re.sub(r"(?m)^data-dir .*\n", "", text)
+        path = pathlib.Path(f"/etc/ram/{'ram' if name == 'n1' else name}.toml")
+        path.write_text(text)
+        self._certify(name)
+        return path
+
+    def _certify(self, name):
+        """Creates that node's certificate with the loop of deploy.md, unless it has one."""
+        if not os.path.exists(f"/etc/ram/{name}.pem"):
+            loop = marks.fenced(DEPLOY, "/CN=n$n").replace("in 1 2 3", "in 1")
+            loop = loop.replace("n$n", name).replace("10.0.0.$n", self._host(name))
+            self.terminal.run(f"(cd /etc/ram\n{loop})")
 
     def _options(self, name, given):
-        """$OPTIONS: the options of deploy.md without TLS and HTTP, and those of the mode.
-        It has none of those that are given."""
-        settings = tomllib.loads(self._configuration(name))
-        keys = ["name", "listen", "cluster-listen", "cluster-secret-file", "password-file"]
-        options = {f"--{key}": settings[key]
-                   for key in keys + ["data-dir"] * (self.mode == "durable")}
-        options["--join"] = self._peers(name[0])
-        if self.mode == "sharded" and "--shard" not in given:
-            options |= ({"--shard": "a"} if name[0] == "n" else
-                        {"--shard": name[0], "--split-from": self._peers("a")})
-        return " ".join(f"{option} {value}" for option, value in options.items()
-                        if option not in given)
+        """$OPTIONS: the node's file, and its shard unless the command has `given` that."""
+        options = f"--config {self._configure(name)}"
+        if self.mode != "sharded" or "--shard" in given:
+            return options
+        if name[0] == "n":
+            return f"{options} --shard a"
+        return f"{options} --shard {name[0]} --split-from {self._peers('a')}"
 
     def _serve(self, name, command):
-        self.terminal.run(f"OPTIONS='{self._options(name, command.split())}'")
+        if "$OPTIONS" in command:
+            self.terminal.run(f"OPTIONS='{self._options(name, command.split())}'")
         self._jobs[name] = self.terminal.start(command)
 
     def _launch(self, names, flags=()):
@@ -134,8 +145,9 @@ class Scene:
     @step
     def prepared(self):
         """The files and variables of deploy.md and shards.md exist."""
-        self.terminal.run(f"(\n{marks.fenced(DEPLOY, 'mkdir -p /etc/ram')})")
-        self.terminal.run(marks.fenced(DEPLOY, "export RAM_PASSWORD_FILE").splitlines()[0])
+        secrets, ca = (marks.fenced(DEPLOY, text) for text in ("mkdir -p /etc/ram", "/CN=ram-ca"))
+        self.terminal.run(f"(\n{secrets}{ca})")
+        self.terminal.run(marks.fenced(DEPLOY, "export RAM_ADDRESS"))
         self.terminal.run(" ".join(f"{shard.upper()}={self._peers(shard)}" for shard in "abcd"))
 
     @step
@@ -164,13 +176,13 @@ class Scene:
         self._launch(["n1", "n2", "n3"] + ["b1", "b2", "b3"] * (self.mode == "sharded"), flags)
         self._wait_for(["n1", "n2", "n3"], serving=self.mode != "sharded")
         if self.mode == "sharded":
-            self.terminal.run(f"ram shard init a b {self._host('n1')}:6379")
+            # The last release, which also runs this, does not read the variables.
+            self.terminal.run("ram shard init a b $RAM_ADDRESS --tls-ca $RAM_CA_FILE")
         self.seed()
 
     @step
     def local(self):
-        """The same, with n1 at the default address."""
-        self._network = "127.0"
+        """The same: commands without an address go to n1."""
         self.running()
 
     @step
@@ -208,18 +220,16 @@ class Scene:
         return pathlib.Path(self.terminal.run("pwd").strip())
 
     @step
-    def certificates(self):
-        """The CA and the certificates of deploy.md are in the current directory."""
-        for subject in ("/CN=ram-ca", "/CN=n$n"):
-            self.terminal.run(marks.fenced(DEPLOY, subject))
+    def services(self, *names):
+        """Runs what the systemd unit runs; without names, for each node."""
+        for name in names or ("n1", "n2", "n3"):
+            self._jobs[name] = self.terminal.start(f"ram serve --config {self._configure(name)}")
 
     @step
-    def services(self):
-        """Runs what the systemd unit runs, for each node. Only n1 has the unit's file name."""
-        for name, file in (("n1", "ram"), ("n2", "n2"), ("n3", "n3")):
-            path = pathlib.Path(f"/etc/ram/{file}.toml")
-            path.write_text(self._configuration(name))
-            self._jobs[name] = self.terminal.start(f"ram serve --config {path}")
+    def require_certificates(self, name):
+        """Restarts the node with mutual TLS, which refuses `ram` without a certificate."""
+        self.restart(name, "--tls-ca", "/etc/ram/ca.pem", "--tls-auth-clients", "required")
+        self.terminal.run(f"ram status {self._host(name)}:6379     # exits 1")
 
     @step
     def seed(self):
@@ -235,6 +245,17 @@ class Scene:
     @step
     def redis(self, *words):
         self.deployment.call(*words)
+
+    @step
+    def shell(self, command):
+        self.terminal.run(command)
+
+    @step
+    def old_backup(self):
+        """/var/lib/ram/backup.ram lacks the key `newer`. n1's directory has a copy of it."""
+        self.terminal.run("ram dump --output /var/lib/ram/backup.ram")
+        self.terminal.run("cp /var/lib/ram/backup.ram /var/lib/ram/n1")
+        self.redis("SET", "newer", "1")
 
     @step
     def log_in(self, user, password):
@@ -291,6 +312,12 @@ class Scene:
             self.terminal.run("ram shard repair 10.0.0.1:6379")
 
     @step
+    def kill_as_printed(self):
+        """Kills the leader, by the command that ./run prints."""
+        (run,) = self._jobs_of(r"\./run")
+        self.terminal.run(re.search(r"kill -9 \d+", run.output())[0])
+
+    @step
     def restart_as_printed(self):
         """Starts the node that was killed, by the command that ./run prints."""
         (run,) = self._jobs_of(r"\./run")
@@ -301,13 +328,14 @@ class Scene:
 
     @step
     def celery_app(self):
-        """app.py has the page's settings, the password, and a task that prints."""
+        """app.py has the page's settings, the password and TLS, and a task that prints."""
         settings = marks.fenced(marks.ROOT / "docs/programming/queues.md", "app.conf.update")
         (self.directory() / "app.py").write_text(f"""import celery, os
 app = celery.Celery("app")
 {settings}
 app.conf.broker_password = password = os.environ["REDISCLI_AUTH"]
-app.conf.broker_transport_options["sentinel_kwargs"] = {{"password": password}}
+app.conf.broker_use_ssl = tls = {{"ssl_ca_certs": os.environ["RAM_CA_FILE"]}}
+app.conf.broker_transport_options["sentinel_kwargs"] = {{"password": password, "ssl": True, **tls}}
 @app.task(name="greet")
 def greet():
     print("the job has run")

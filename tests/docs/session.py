@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -78,6 +79,10 @@ def _open_terminal(scratch, programs):
         (scratch / name).mkdir()
     for name, path in {"ram": os.path.abspath(nodes.BINARY), **programs}.items():
         (scratch / "bin" / name).symlink_to(path)
+    # An error reply fails the command. This is a program, because deploy.md defines a function.
+    redis_cli = scratch / "bin/redis-cli"
+    redis_cli.write_text(f'#!/bin/sh\nexec {shutil.which("redis-cli")} -e "$@"\n')
+    redis_cli.chmod(0o755)
     # The user's own variables, such as REDISCLI_AUTH, stay outside.
     environment = {name: value for name, value in nodes.ENVIRONMENT.items()
                    if name.startswith("RAM_") or name.endswith("SAN_OPTIONS")}

@@ -10,7 +10,7 @@ import released
 import resp
 import scenes
 import shards
-from deployment import UNANSWERED, Server
+from deployment import UNANSWERED, Server, on_loopback
 from scenes import step
 
 # The slots of the two shards of the scene `running`, by the first letter of their nodes.
@@ -38,7 +38,7 @@ class Writer(threading.Thread):
 
     def _write(self, address, redirects=3):
         try:
-            with Server(address).connect() as client:
+            with Server(on_loopback(address)).connect() as client:
                 client.call("AUTH", *self.login)
                 client.call("SET", _key(self.number), self.number)
             self.acknowledged.append(self.number)
@@ -129,6 +129,26 @@ class Scene(scenes.Scene):
         """The scene `running`, without shards yet."""
         self.mode = "memory"
         self.running()
+
+    @step
+    def shared_machines(self):
+        """The block starts its nodes itself, and one command waits for many of them."""
+        self.terminal.patience = 10 * nodes.PATIENCE
+        for name in ("n1", "n2", "n3", "n4"):
+            self._certify(name)
+        self.terminal.run("OPTIONS='--cluster-secret-file /etc/ram/secret"
+                          " --password-file /etc/ram/password --max-memory 64MiB'")
+
+    @step
+    def has_nodes(self, *counts):
+        """On the machines 10.0.0.1, 10.0.0.2 and so on. All of them answer."""
+        def found():
+            hosts = [node.address.partition(":")[0] for node in self.deployment.nodes()
+                     if node.status()]
+            return tuple(str(hosts.count(f"127.0.0.{m + 1}")) for m in range(len(counts)))
+        nodes.wait_until(lambda: found() == counts, f"the machines have {counts} nodes")
+        if self._writer:
+            self._wait_for_writes()
 
     @step
     def restart_all(self, *flags):

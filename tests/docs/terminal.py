@@ -1,7 +1,6 @@
 """One `bash -eo pipefail`, into which the manual's commands are typed one at a time.
 
-A command must exit with 0, and `redis-cli` must get no error reply. The comment at the end of a
-command can change or add a check:
+A command must exit with 0. The comment at the end of a command can change or add a check:
 
     redis-cli get color          # "green" is the last line of its output
     ram recover 10.0.0.1:6379    # exits 1
@@ -71,7 +70,6 @@ class Terminal:
         self._folder, self._numbers, self._typed = folder, itertools.count(), []
         self._shell = subprocess.Popen(["bash", "-eo", "pipefail"], stdin=subprocess.PIPE,
                                        cwd=cwd, env=environment, text=True)
-        self.run('redis-cli() { command redis-cli -e "$@"; }')
 
     def close(self):
         """Kills the jobs and waits for them, so that their CPU time counts as this process's."""

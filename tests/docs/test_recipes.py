@@ -1,82 +1,80 @@
-"""The recipes of docs/programming/recipes.md, taken out of the page and run against real nodes."""
+"""The Python recipes of docs/programming/recipes.md, taken out of the page and run against real
+nodes. test_client_examples.py runs this with each redis-py, and all recipes under faults."""
 
 import concurrent.futures
 import contextlib
 import pathlib
 import queue
-import re
 import sys
 import threading
-import types
 import unittest
 
 import redis
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests/cluster"))
+import python_examples
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
 import nodes  # noqa: E402  (found through the line above)
 
-PAGE = ROOT / "docs/programming/recipes.md"
-recipes = types.ModuleType("recipes")
-exec("\n".join(re.findall(r"^```python\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S)),
-     vars(recipes))
+recipes = python_examples.load_recipes()
 
 
 class Recipes(unittest.TestCase):
     def start(self, *flags):
         self.cluster = self.enterContext(nodes.Nodes()).cluster(3, flags)
-        self.ports = [node.client_port for node in self.cluster]
-        self.clients = [self.enterContext(redis.Redis(port=port)) for port in self.ports]
+        self.addresses = [f"127.0.0.1:{node.client_port}" for node in self.cluster]
+        self.clients = [redis.Redis.from_url(f"redis://{address}") for address in self.addresses]
+        for client in self.clients:
+            self.addCleanup(client.connection_pool.disconnect)
 
-    def hold(self, ports, name):
-        return self.enterContext(contextlib.closing(recipes.hold(ports, "lock", name)))
+    def hold(self, addresses, name):
+        return self.enterContext(contextlib.closing(recipes.hold(addresses, "lock", name)))
 
     def test_a_lock_has_one_holder_and_passes_on_when_it_is_released(self):
         self.start()
-        one, two = self.hold(self.ports, "one"), self.hold(self.ports[1:], "two")
-        first = next(one)
-        self.assertIsNotNone(first)
+        one, two = self.hold(self.addresses, "one"), self.hold(self.addresses[1:], "two")
+        first = nodes.wait_until(one.__next__, "it holds the lock")
         self.assertEqual([next(two), next(one)], [None, first])
         one.close()
         self.assertGreater(nodes.wait_until(lambda: next(two), "the lock is free"), first)
 
     def test_a_holder_notices_that_another_client_deleted_its_lock(self):
         self.start()
-        one, two = self.hold(self.ports, "one"), self.hold(self.ports[1:], "two")
-        first = next(one)
+        one, two = self.hold(self.addresses, "one"), self.hold(self.addresses[1:], "two")
+        first = nodes.wait_until(one.__next__, "it holds the lock")
         self.clients[2].delete("lock")
-        self.assertGreater(next(two), first)
+        self.assertGreater(nodes.wait_until(two.__next__, "the other holds it"), first)
         self.assertEqual([next(one), next(one)], [None, None])
 
     def test_another_candidate_takes_over_and_the_old_leader_is_fenced_off(self):
         self.start()
         elected = queue.SimpleQueue()
 
-        def stand(name, ports):
+        def stand(name, addresses):
             resign = threading.Event()
 
             def work(token):
                 elected.put((name, token))
                 resign.wait(nodes.PATIENCE)
                 return False
-            threading.Thread(target=recipes.lead, args=(ports, name, work, 0.02),
+            threading.Thread(target=recipes.lead, args=(addresses, "leader", name, work),
                              daemon=True).start()
             self.addCleanup(resign.set)
             return resign
 
-        resign = {"a": stand("a", self.ports), "b": stand("b", self.ports[1:])}
+        resign = {"a": stand("a", self.addresses), "b": stand("b", self.addresses[1:])}
         client = self.clients[2]
         first, old = elected.get(timeout=nodes.PATIENCE)
         self.assertEqual(client.get("leader"), first.encode())
-        self.assertTrue(recipes.set_as_leader(client, old, "plan", "first"))
+        self.assertTrue(recipes.set_as_leader(client, "leader", old, "plan", "first"))
         self.assertTrue(elected.empty())
 
         resign[first].set()
         second, new = elected.get(timeout=nodes.PATIENCE)
         self.assertNotEqual(second, first)
-        self.assertTrue(recipes.set_as_leader(client, new, "plan", "second"))
-        self.assertFalse(recipes.set_as_leader(client, old, "plan", "late"))
+        self.assertTrue(recipes.set_as_leader(client, "leader", new, "plan", "second"))
+        self.assertFalse(recipes.set_as_leader(client, "leader", old, "plan", "late"))
         self.assertEqual(client.get("plan"), b"second")
 
     def test_all_nodes_share_one_rate_limit(self):
@@ -103,15 +101,20 @@ class Recipes(unittest.TestCase):
     def test_a_registry_lists_live_instances_only(self):
         self.start()
         client = self.clients[2]
-        self.assertEqual(recipes.addresses(client, "mail"), [])
-        one = recipes.register(self.ports[0], "mail", "one", "10.0.0.7:25")
-        for other in (recipes.register(self.ports[1], "mail", "two", "10.0.0.8:25"),
-                      recipes.register(self.ports[1], "shop", "one", "10.0.0.9:80")):
-            self.addCleanup(other.disconnect)
-        self.assertEqual(recipes.addresses(client, "mail"), [b"10.0.0.7:25", b"10.0.0.8:25"])
-        one.disconnect()
-        nodes.wait_until(lambda: recipes.addresses(client, "mail") == [b"10.0.0.8:25"],
+        self.assertEqual(recipes.endpoints(client, "mail"), [])
+        entries = [recipes.register(self.addresses, *entry)
+                   for entry in (("mail", "one", "10.0.0.7:25"), ("mail", "two", "10.0.0.8:25"),
+                                 ("shop", "one", "10.0.0.9:80"))]
+        for entry in entries:
+            self.addCleanup(entry.close)
+            nodes.wait_until(entry.__next__, "it is registered")
+        self.assertEqual(recipes.endpoints(client, "mail"), [b"10.0.0.7:25", b"10.0.0.8:25"])
+        entries[0].close()
+        nodes.wait_until(lambda: recipes.endpoints(client, "mail") == [b"10.0.0.8:25"],
                          "the instance that has gone is no longer listed")
+        client.delete("service:mail:two")
+        nodes.wait_until(lambda: next(entries[1]), "it has registered again")
+        self.assertEqual(recipes.endpoints(client, "mail"), [b"10.0.0.8:25"])
 
 
 if __name__ == "__main__":

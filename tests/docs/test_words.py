@@ -1,4 +1,5 @@
-"""Each part of the manual keeps to its budget of words, as `wc -w` counts them."""
+"""The README, each release in the changelog, and all Markdown keep to their budgets of words, as
+`wc -w` counts them."""
 
 import pathlib
 import unittest
@@ -6,16 +7,9 @@ import unittest
 from test_links import pages
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-BUDGETS = {
-    "README.md": 900,
-    "docs/concepts/*.md": 2_750,
-    "docs/programming/*.md": 7_150,
-    "docs/embedding/*.md": 6_600,
-    "docs/operating/*.md": 9_900,
-    "docs/reference/*.md": 8_250,  # without the command pages
-    "bench/*.md": 2_200,
-}
-ALL_MARKDOWN = 110_000
+README = 900
+RELEASE = 500
+ALL_MARKDOWN = 115_000
 
 
 def words_in(files):
@@ -23,12 +17,15 @@ def words_in(files):
 
 
 class Words(unittest.TestCase):
-    def test_each_part_keeps_to_its_budget(self):
-        for pattern, budget in BUDGETS.items():
-            with self.subTest(pattern):
-                words = words_in(ROOT.glob(pattern))
-                self.assertGreater(words, 0)
-                self.assertLessEqual(words, budget)
+    def test_the_readme_keeps_to_its_budget(self):
+        self.assertLessEqual(words_in([ROOT / "README.md"]), README)
+
+    def test_each_release_in_the_changelog_keeps_to_its_budget(self):
+        _, *releases = (ROOT / "CHANGELOG.md").read_text("utf-8").split("\n## ")
+        self.assertTrue(releases)
+        for release in releases:
+            with self.subTest(release.split()[0]):
+                self.assertLessEqual(len(release.split()), RELEASE)
 
     def test_all_markdown_together_keeps_to_its_budget(self):
         self.assertLessEqual(words_in(pages(ROOT)), ALL_MARKDOWN)

@@ -3,7 +3,7 @@ if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
 foreach(part IN ITEMS web health log_format page data monitoring readme shard_probes verdict
-                      https haproxy restarted_users)
+                      https haproxy restarted_users warnings)
   ram_script_test(NAME http_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)

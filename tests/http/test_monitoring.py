@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -15,7 +16,6 @@ import urllib.parse
 
 import yaml
 
-import support
 from support import get, nodes, port_of
 
 MONITORING = pathlib.Path(os.environ["RAM_SOURCE_DIR"], "monitoring")
@@ -29,6 +29,16 @@ def filled_in(expression):
     for name, value in VARIABLES.items():
         expression = expression.replace(name, value)
     return expression
+
+
+def panels():
+    """By title."""
+    dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
+    return {panel["title"]: panel for panel in dashboard["panels"]}
+
+
+def query_of(title, target=0):
+    return filled_in(panels()[title]["targets"][target]["expr"])
 
 
 def unpack_prometheus():
@@ -139,7 +149,9 @@ class Rules(unittest.TestCase):
                     series("ram_memory_full", f"{full}x5", instance=1)]
         self.assert_fires(node(1, 0))
         self.assert_fires(node(1, 1), RamVoterUnreachable="warning")
-        self.assert_fires(node(0, 2))  # a node that is cut off says nothing about the others
+        # A node that is cut off says nothing about the others.
+        self.assert_fires([*node(0, 2), series("ram_state", "1x5", instance=2, state="ok")])
+        self.assert_fires(node(0, 0), RamNoNodeServes="critical")
         self.assert_fires(node(1, 0, full=1), RamMemoryFull="critical")
         self.assert_fires([series("ram_impairments", "1 0x4")])
         self.assert_fires([series("ram_impairments", "1x5")], RamMemberImpaired="warning")
@@ -160,7 +172,8 @@ class Rules(unittest.TestCase):
         for severity, codes in (("critical", "copy wrong-cluster shard-unserved other-cluster "
                                              "shard-silent shard-rival"),
                                 ("warning", "disk-slow few-voters disk-low no-join same-name "
-                                            "options-ignored shard-new shard-differs")):
+                                            "options-ignored shard-new shard-differs reload-failed "
+                                            "limit-too-low migration-stalled")):
             for code in codes.split():
                 name = "Ram" + code.title().replace("-", "")
                 self.assert_fires(reported(code), **{name: severity})
@@ -228,6 +241,44 @@ class Rules(unittest.TestCase):
         self.assert_results(inputs, asked["Keys"], [{"labels": "{}", "value": 17}])
         self.assert_results(inputs, asked["Voters that can fail"], [{"labels": "{}", "value": 0}])
 
+    def test_memory_alerts_only_if_writes_will_be_refused(self):
+        full = [series("ram_memory_bytes", "95x5", instance=1),
+                series("ram_memory_max_bytes", "100x5", instance=1)]
+
+        def reports(is_low, is_full):
+            return [*full, series("ram_health_code", is_low, instance=1, code="memory-low"),
+                    series("ram_memory_full", is_full, instance=1)]
+        self.assert_fires(reports("0x5", "0x5"))
+        self.assert_fires(reports("1x5", "0x5"), RamMemoryNearlyFull="warning")
+        self.assert_fires(reports("0 1 0 1 0 1", "1 0 1 0 1 0"), RamMemoryNearlyFull="warning")
+        self.assert_fires(full, RamMemoryNearlyFull="warning")  # a node of 0.5.0
+
+    def test_only_unplanned_elections_alert(self):
+        term = series("ram_term", "1+1x5")
+        self.assert_fires([term, series("ram_unplanned_elections_total", "0 1 2 3 3 3")])
+        self.assert_fires([term, series("ram_unplanned_elections_total", "0 1 2 3 4 4")],
+                          RamManyElections="warning")
+        self.assert_fires([term], RamManyElections="warning")  # a node of 0.5.0
+
+    def test_the_dashboard_says_down_only_if_no_node_of_a_shard_serves(self):
+        def expect(value, **shards):
+            inputs = [series("ram_health", f"{int(its == health)}x5", instance=f"{shard}{i}",
+                             shard=shard, health=health)
+                      for shard, each in shards.items() for i, its in enumerate(each.split())
+                      for health in ("ok", "degraded", "down")]
+            self.assert_results(inputs, query_of("Health"), [{"labels": "{}", "value": value}])
+        expect(0, a="ok ok ok")
+        expect(1, a="ok ok down")
+        expect(2, a="ok ok ok", b="down down")
+
+    def test_a_single_value_is_the_current_one_or_else_red(self):
+        single = [panel for panel in panels().values() if panel["type"] in ("stat", "gauge")]
+        self.assertEqual(len(single), 6)
+        for panel in single:
+            self.assertTrue(all(target["instant"] for target in panel["targets"]), panel["title"])
+            self.assertIn({"match": "null", "result": {"text": "no data", "color": "red"}},
+                          [one["options"] for one in panel["fieldConfig"]["defaults"]["mappings"]])
+
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
         self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
@@ -237,6 +288,8 @@ class Rules(unittest.TestCase):
 
 
 class Monitoring(unittest.TestCase):
+    """Prometheus logs in as a user of its own, as in the manual."""
+
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
         place = self.nodes.directory
@@ -244,20 +297,24 @@ class Monitoring(unittest.TestCase):
                         "ec_paramgen_curve:P-256", "-nodes", "-days", "10", "-subj", "/CN=node",
                         "-keyout", place / "key.pem", "-out", place / "certificate.pem"],
                        check=True, capture_output=True)
-        flags = (*support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
-                 "--tls-key", str(place / "key.pem"))
+        flags = ("--tls-cert", str(place / "certificate.pem"),
+                 "--tls-key", str(place / "key.pem"), "--max-memory", "4MiB",
+                 "--when-full", "allkeys-lru")
         peers = nodes.free_ports(3)
         self.cluster = [
             self.nodes.add(f"n{i}", *nodes.free_ports(1), peer,
                            [f"127.0.0.1:{port}" for port in peers],
-                           (*flags, "--data-dir", str(place / f"n{i}"))).start()
+                           (*flags, "--data-dir", str(place / f"n{i}"), "--http-listen",
+                            f"127.0.0.1:{nodes.free_ports(1)[0]}")).start()
             for i, peer in enumerate(peers, start=1)]
         for node in self.cluster:
             node.wait_ok()
+        self.must("ACL", "SETUSER", "watch", "on", ">secret", "+info")
+        login = {"username": "watch", "password": "secret"}
         settings = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(MONITORING / "alerts.yml")],
-            "scrape_configs": [{"job_name": "ram", "static_configs": [
+            "scrape_configs": [{"job_name": "ram", "basic_auth": login, "static_configs": [
                 {"targets": [f"127.0.0.1:{port_of(node)}" for node in self.cluster],
                  # These clash with ram's own labels.
                  "labels": dict.fromkeys(("cluster", "role", "state", "health"), "other")}]}]}
@@ -271,6 +328,17 @@ class Monitoring(unittest.TestCase):
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
         nodes.wait_until(self.is_there, "Prometheus is ready")
+
+    def must(self, *words):
+        def succeeds():
+            try:
+                return self.cluster[0].ask(*words) == b"OK"
+            except (nodes.resp.NotApplied, nodes.resp.Unknown):
+                return False
+        nodes.wait_until(succeeds, f"{words[0]} succeeds")
+
+    def shown(self, title, target=0):
+        return [number for _, number in self.ask(query_of(title, target))]
 
     def is_there(self):
         try:
@@ -304,7 +372,47 @@ class Monitoring(unittest.TestCase):
         return {labels["alertname"] for labels, _ in self.ask("ALERTS")}
 
     def alerts_of_a_busy_machine(self):
-        return {"RamManyElections"} if self.cluster[0].status()["term"] > 4 else set()
+        is_busy = bool(self.ask("increase(ram_unplanned_elections_total[15m]) > 1"))
+        return {"RamManyElections"} if is_busy else set()
+
+    def wait_for_quiet(self):
+        nodes.wait_until(lambda: self.shown("Health") == [0] and self.shown("Serving nodes") == [3]
+                         and not self.alerts() - self.alerts_of_a_busy_machine(),
+                         "all is well, and there is no alert")
+
+    def test_a_cache_that_is_full_and_restarted_twice_and_then_dies(self):
+        for i in range(60):
+            self.must("SET", f"key:{i}", "v" * 100_000)
+        gauge = "Data memory, of the limit"
+        nodes.wait_until(lambda: sum(share > 0.9 for share in self.shown(gauge)) == 3, "it is full")
+        self.assertEqual(self.shown(gauge, 1), [])
+        self.wait_for_quiet()
+
+        # The worst order: each restart moves the leadership.
+        for _ in range(6):
+            leader = nodes.leader_of(self.cluster)
+            leader.kill(signal.SIGTERM)
+            nodes.wait_until(lambda: self.shown("Serving nodes") == [2]
+                             and self.shown("Health") == [1], "the dashboard says degraded")
+            leader.start().wait_ok()
+            self.wait_for_quiet()
+        self.assertGreater(self.ask("max(changes(ram_term[15m]))")[0][1], 3)
+
+        for node in self.cluster:
+            node.kill()
+        single = [(title, target) for title, panel in panels().items()
+                  for target, asked in enumerate(panel["targets"]) if asked.get("instant")]
+        nodes.wait_until(lambda: not any(self.shown(*one) for one in single)
+                         and "RamClusterDown" in self.alerts(), "the cluster is gone")
+
+        # Without its data, a node does not know the user.
+        node = self.cluster[0]
+        shutil.rmtree(self.nodes.directory / node.name)
+        node.start()
+        nodes.wait_until(lambda: self.shown("Health") == [2] and self.shown("Serving nodes") == [0]
+                         and {"RamNodeNotServing", "RamNoNodeServes"} <= self.alerts(),
+                         "the empty node is seen")
+        self.assertEqual(self.ask("sum(up)")[0][1], 1)
 
     def test_all_that_is_asked_has_an_answer(self):
         dashboard = json.loads((MONITORING / "grafana-dashboard.json").read_text("utf-8"))
@@ -314,13 +422,16 @@ class Monitoring(unittest.TestCase):
                 self.assertNotIn("$", expression)
                 if "ram_health_code" in expression:  # a healthy node reports none
                     expression = expression.removesuffix(" > 0")
+                if "memory-low" in expression:
+                    expression = expression.replace(" unless ", " and ")
                 self.wait_for_numbers(expression)
         rules = yaml.safe_load((MONITORING / "alerts.yml").read_text("utf-8"))
         for rule in rules["groups"][0]["rules"]:
             # Without the bound at its end, which holds for nothing while all is well.
             asked, bounds = re.subn(r" (==|<|>) [^(){}]+$", "", rule["expr"])
             self.assertEqual(bounds, 1, rule["expr"])
-            self.wait_for_numbers(asked)
+            self.wait_for_numbers(asked.replace(" unless ", " and ") if "memory-low" in asked
+                                  else asked)
 
         # What was so while the nodes started is pending until the rules are looked at again.
         nodes.wait_until(lambda: not self.alerts() - self.alerts_of_a_busy_machine(),

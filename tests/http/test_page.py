@@ -43,7 +43,7 @@ class Page(unittest.TestCase):
         deployment = self.enterContext(shards.Deployment(1, support.FLAGS))
         page = self.browser
         page.open(f"http://127.0.0.1:{port_of(*deployment.add_shard('a'))}/")
-        page.wait_for("#headline", "this shard is in doubt")
+        page.wait_for("#headline", "this shard has no slots yet")
         page.wait_for("#reasons code", "ram shard init")
         deployment.must("init", "a")
         (a,), (b,) = deployment["a"], deployment.add_shard("b", parent="a")

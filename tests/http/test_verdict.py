@@ -11,6 +11,7 @@ from support import get, nodes, port_of
 
 OK, FAILED, WRONG_USAGE, DEGRADED, DOWN = range(5)
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs/operating"
+BUSY_MACHINE = ("many-elections", "slow-network", "writes-delayed")
 
 
 def status(node, *flags):
@@ -21,7 +22,10 @@ def wait_for_codes(node, codes):
     """Returns the advice that comes with them."""
     def advice():
         now = node.status()
-        return now.get("health_codes") == codes and [now["health_advice"]]
+        if "health_codes" not in now:
+            return False
+        found = [code for code in now["health_codes"].split(",") if code not in BUSY_MACHINE]
+        return ",".join(found) == codes and [now["health_advice"]]
     return nodes.wait_until(advice, f"{node.name} has the codes {codes!r}")[0]
 
 

@@ -3,6 +3,7 @@ commands, variables, users, volumes, host names and probes unchanged. tests/pack
 it with the path of the server."""
 
 import base64
+import functools
 import http.client
 import json
 import os
@@ -13,6 +14,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 
@@ -53,10 +55,21 @@ def redis(container, port, password, *words):
 
 class Scenario:
     """What both files must do. A subclass has start(number), is_ready(container), and in setUp
-    sets password, client_port, http_port and grace."""
+    sets password, client_port, http_port and grace. CLIENT is the program in its commands."""
+
+    def type_from_manual(self, page, containing):
+        """Runs the page's one line for this client that has this text."""
+        text = (ROOT / "docs/operating" / page).read_text("utf-8")
+        [line] = (line for line in text.splitlines()
+                  if f"{self.CLIENT} exec " in line and containing in line)
+        containers.type_on_host(line, self.host_folder)
+
+    @functools.cached_property
+    def host_folder(self):
+        return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def data_volume(self, name, owner, mode):
-        """Stands in for /data, which this machine's root lacks."""
+        """A folder to mount at /data."""
         volume = containers.RUN / f"data-{name}"
         if not volume.exists():
             self.make_volume(volume, owner).chmod(mode)
@@ -106,6 +119,12 @@ class Scenario:
             self.assertEqual(node.execute(["ram", "status"]), 0)
             self.assertNotRegex(node.log(), "chmod|RAM_")  # an open file; an unknown variable
 
+        self.assertNotEqual(nodes[0].execute(["touch", "/tmp/file"]), 0)
+        self.type_from_manual("backup.md", "ram dump")
+        self.assertEqual(self.ask(nodes[0], "DEL", "color"), "1")
+        self.type_from_manual("backup.md", "ram load")
+        self.assertEqual(self.ask(nodes[0], "GET", "color"), "green")
+
         # Each replacement has a new address under the same name.
         for number in (2, 1, 0):
             self.assertEqual(nodes[number].stop(self.grace), 0, nodes[number].log())
@@ -120,15 +139,51 @@ class Scenario:
 
 
 class Durable:
+    """A subclass has configure(data_dir, variables), which edits its manifest."""
+
+    def start_all(self, when):
+        nodes = [self.start(number) for number in range(3)]
+        for node in nodes:
+            self.wait_for(node, self.is_ready, f"ready after {when}")
+            self.wait_for(node, lambda node: self.ask(node, "GET", "color") == "green",
+                          f"serving the data after {when}")
+        return nodes
+
+    def stop_all(self, nodes):
+        for node in nodes:
+            node.process.terminate()
+        for node in nodes:
+            node.process.wait(timeout=PATIENCE)
+
     def test_scenario(self):
         for node in self.bootstrap_restart_and_crash():
             node.kill()
-        for node in [self.start(number) for number in range(3)]:
-            self.wait_for(node, self.is_ready, "ready after a crash of all")
-            self.assertEqual(self.ask(node, "GET", "color"), "green")
+        self.restore(self.start_all("a crash of all"))
+
+    def restore(self, nodes):
+        """The steps of backup.md."""
+        def revision():
+            return int(self.ask(nodes[0], "RAM.GETREV", "color").splitlines()[3])
+        self.assertEqual(self.ask(nodes[0], "SET", "newer", "1"), "OK")
+        before = revision()
+        self.type_from_manual("backup.md", "cat > /data/backup.ram")
+        self.stop_all(nodes)
+        self.configure("/data/restored", {"RAM_BOOTSTRAP_FROM": "/data/backup.ram"})
+        nodes = self.start_all("a restore")
+        self.assertGreater(revision(), before)
+
+        for node in nodes:
+            self.assertEqual(
+                node.execute(["find", "/data", "-maxdepth", "1", "-type", "f", "-delete"]), 0)
+        self.stop_all(nodes)
+        self.configure("/data/restored", {})
+        nodes = self.start_all("the clean-up")
+        self.assertEqual(self.ask(nodes[0], "EXISTS", "newer"), "0")
 
 
 class Compose(Scenario, unittest.TestCase):
+    CLIENT = "docker compose"
+
     def setUp(self):
         text = (ROOT / "compose.yaml").read_text("utf-8")
         self.assertNotIn("$", re.sub(r"\$\$|#.*", "", text), "no variables are substituted here")
@@ -156,7 +211,8 @@ class Compose(Scenario, unittest.TestCase):
         name, service = self.services[number]
         [(_, path, mode)] = (each.split(":") for each in service["volumes"])
         self.assertEqual(mode, "ro")
-        container = containers.Container(ENGINE, name, IMAGE_USER, service["environment"], path)
+        container = containers.Container(ENGINE, name, IMAGE_USER, service["environment"], path,
+                                         service.get("data", ""))
         return self.launch(container, ENTRYPOINT + shlex.split(service["command"]))
 
     def is_ready(self, container):
@@ -172,13 +228,18 @@ class DurableCompose(Durable, Compose):
         for name, service in self.services:
             [(volume, path)] = (each.split(":") for each in more[name]["volumes"])
             self.assertIn(f"install -d -o ram -g ram -m 0700 {path} ", DOCKERFILE)
-            folder = self.data_volume(volume, IMAGE_USER, 0o700)
-            service["environment"] = service["environment"] | {
-                key: text.replace(path, folder) for key, text in more[name]["environment"].items()}
+            self.assertEqual(path, "/data")
+            service["data"] = self.data_volume(volume, IMAGE_USER, 0o700)
+            service["environment"] = service["environment"] | more[name]["environment"]
+        self.environment = self.services[0][1]["environment"]
+
+    def configure(self, data_dir, variables):
+        for _, service in self.services:
+            service["environment"] = self.environment | {"RAM_DATA_DIR": data_dir} | variables
 
 
 class Kubernetes(Scenario, unittest.TestCase):
-    FILE = "deploy/kubernetes.yaml"
+    CLIENT, FILE = "kubectl", "deploy/kubernetes.yaml"
 
     def setUp(self):
         objects = list(yaml.safe_load_all((ROOT / self.FILE).read_text("utf-8")))
@@ -218,12 +279,13 @@ class Kubernetes(Scenario, unittest.TestCase):
                        for each in self.container["env"]}
         command = [re.sub(r"\$\((\w+)\)", lambda variable: environment[variable[1]], word)
                    for word in self.container["command"]]
+        data = ""
         for mount in self.claimed:
-            folder = self.data_volume(name, (0, self.user[1]), 0o2775)  # as fsGroup leaves it
-            command[command.index(mount["mountPath"])] = folder
+            self.assertEqual(mount["mountPath"], "/data")
+            data = self.data_volume(name, (0, self.user[1]), 0o2775)  # as fsGroup leaves it
         host = f"{name}.{self.set['spec']['serviceName']}"
-        return self.launch(
-            containers.Container(ENGINE, host, self.user, environment, str(self.volume)), command)
+        return self.launch(containers.Container(ENGINE, host, self.user, environment,
+                                                str(self.volume), data), command)
 
     def is_ready(self, container):
         probe = self.container["readinessProbe"]
@@ -233,6 +295,13 @@ class Kubernetes(Scenario, unittest.TestCase):
 
 class DurableKubernetes(Durable, Kubernetes):
     FILE = "deploy/kubernetes-durable.yaml"
+
+    def configure(self, data_dir, variables):
+        command = self.container["command"]
+        command[command.index("--data-dir") + 1] = data_dir
+        self.container["env"] = [
+            *(each for each in self.container["env"] if each["name"] != "RAM_BOOTSTRAP_FROM"),
+            *({"name": name, "value": value} for name, value in variables.items())]
 
 
 class ShardedKubernetes(Kubernetes):
@@ -263,6 +332,8 @@ class ShardedKubernetes(Kubernetes):
         self.wait_for(child[0], self.is_ready, "ready after a crash")
         self.assertEqual(self.ask(child[0], "GET", "foo"), "green")
         self.assertRegex(self.ask(parent[0], "GET", "foo"), r"^MOVED 12182 ram-b-\d.ram-b:6379")
+        self.type_from_manual("shards.md", "ram dump")
+        self.assertIn(b"green", (self.host_folder / "backup.ram").read_bytes())
 
 
 if __name__ == "__main__":

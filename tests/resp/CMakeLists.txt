@@ -79,6 +79,9 @@ foreach(part IN ITEMS access
                       ioredis sentinel)
   ram_resp_test(${part})
 endforeach()
+ram_resp_test(changes CASES Changes)
+ram_resp_entry(changes_crowd changes CASES Crowd)
+ram_resp_entry(watch_command changes CASES WatchCommand Shards)
 
 # The label `asan-server` selects what runs against a server that is built with the address
 # sanitizer.
@@ -98,6 +101,9 @@ ram_resp_entry(follow_replicas follow_safety CASES Replicas)
 ram_resp_entry(follow_interrupted follow_interrupted CASES Sample)
 ram_resp_entry(follow_interrupted_long follow_interrupted CASES Follow CutOver Abort LABELS long
   TIMEOUT 1800)
+ram_resp_entry(follow_sentinel follow_failover CASES Sentinel)
+ram_resp_entry(follow_successors follow_failover CASES Replicas)
+ram_resp_entry(follow_advice follow_failover CASES LeftBehind Advice)
 ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
 ram_resp_entry(follow_cluster_long follow_cluster

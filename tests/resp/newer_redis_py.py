@@ -12,23 +12,24 @@ import newer_servers
 PACKAGES = ("redis-py=7.4", "async-timeout")
 
 
-def python_path() -> pathlib.Path | None:
-    """The folder for PYTHONPATH. Without micromamba, says so and returns None. A failed
-    installation raises."""
-    folder = newer_servers.FOLDER / PACKAGES[0].replace("=", "-")
+def python_path(newest: bool = False) -> pathlib.Path | None:
+    """The folder for PYTHONPATH. The `newest` release is installed anew each time. Without
+    micromamba, says so and returns None. A failed installation raises."""
+    packages = ("redis-py", *PACKAGES[1:]) if newest else PACKAGES
+    folder = newer_servers.FOLDER / packages[0].replace("=", "-")
     complete = folder / "installed"  # written last, so an interrupted installation starts again
     folder.parent.mkdir(parents=True, exist_ok=True)
     with open(folder.parent / "lock", "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not complete.exists():
+        if newest or not complete.exists():
             if shutil.which("micromamba") is None:
                 # The test report looks for these words at the start of a line.
-                print("\nSKIPPED IN PART: redis-py's cache needs micromamba", flush=True)
+                print("\nSKIPPED IN PART: a newer redis-py needs micromamba", flush=True)
                 return None
             shutil.rmtree(folder, ignore_errors=True)
             # Both packages are pure Python, so they need no interpreter of their own.
             subprocess.run(["micromamba", "create", "--yes", "--quiet", "--no-deps",
                             "--prefix", str(folder), "--override-channels",
-                            "--channel", "conda-forge", *PACKAGES], check=True, stdout=sys.stderr)
+                            "--channel", "conda-forge", *packages], check=True, stdout=sys.stderr)
             complete.touch()
     return next(folder.rglob("redis/cache.py")).parents[1]

@@ -355,7 +355,7 @@ class Resuming(WithSource):
         for _ in range(2):
             self.change_replication_id()
         self.follow("--cut-over")
-        nodes.wait_until(lambda: "the fence is lifted" in self.log.read_text(), "it lifts it")
+        nodes.wait_until(lambda: "source is unblocked" in self.log.read_text(), "it lifts it")
         self.assertEqual(self.loader.wait(120), 0)
         self.assertEqual(run(self.port, "INCR k"), 2)
 

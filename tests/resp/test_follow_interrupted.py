@@ -44,6 +44,8 @@ STEPS = {
     },
 }
 FAULTS = ("kill_loader", "restart_source", "restart_source_empty", "fail_over", "kill_leader")
+# The old master answers, and does not know that it was replaced. The operator does not know either.
+SILENT_FAILOVERS = ("replace_master", "replace_master_that_returns")
 # These also strike after ram has applied the request, so that its outcome is in doubt.
 LATE_FAULTS = ("kill_loader", "kill_leader")
 # tidy: peer: a hundred cases would each wait up to three times for five seconds
@@ -55,6 +57,7 @@ class Interrupted(Case):
         super().setUp()
         self.acknowledged, self.is_writing, self.lock = [], False, threading.RLock()
         self.loaders_started = []
+        self.has_lost_source = False
         self.proxies = {name: self.enterContext(Interceptor(name, on_request=self.write))
                         for name in ("ram", "source", "replica")}
         self.start_source(*NO_DELAY)
@@ -125,7 +128,21 @@ class Interrupted(Case):
         run(self.replica, "REPLICAOF NO ONE")
         self.source, self.replica = self.replica, None
         self.url = f"redis://{self.proxies['replica'].address}"
+        self.has_lost_source = True
         self.acknowledged = run(self.source, "LRANGE log 0 -1")
+
+    def replace_master(self):
+        run(self.replica, "REPLICAOF NO ONE")
+        self.source, self.replica = self.replica, None
+        self.acknowledged = run(self.source, "LRANGE log 0 -1")
+        self.is_writing = True
+        self.write()
+
+    def replace_master_that_returns(self):
+        old = self.source
+        self.servers[old].stop()
+        self.replace_master()
+        self.start_server(*NO_DELAY, port=old)
 
     def kill_leader(self):
         nodes.leader_of(self.cluster).kill()
@@ -138,7 +155,7 @@ class Interrupted(Case):
         def is_settled():
             text = self.log.read_text()
             return self.loader.poll() is not None or (is_following and " ms, " in text) or (
-                self.replica is None and "connecting again" in text)
+                self.has_lost_source and "connecting again" in text)
         nodes.wait_until(is_settled, "the loader ends, follows, or has lost its source")
         return self.log.read_text() if self.loader.poll() in (1, 2) else ""
 
@@ -156,6 +173,9 @@ class Interrupted(Case):
             code, output, error = nodes.run("load", "--abort", other[1], self.address, timeout=200)
             self.assertEqual(code, 0, error)
             self.flush_as_advised(output)
+            return False
+        elif master := re.search(r"To resume: ram load \S+ (redis\S+)", last):
+            self.url = master[1]
             return False
         elif "To stay on ram, stop" not in last:
             self.assertRegex(last, "run this command again|After a failover")
@@ -190,7 +210,7 @@ class Interrupted(Case):
     def check_follow(self, *interruption):
         self.is_writing = True
         self.interrupt("--follow", *interruption)
-        if self.loader.poll() == -9 or self.replica is None:
+        if self.loader.poll() == -9 or self.has_lost_source:
             self.start("--follow")
         self.complete(self.wait_until_settled(is_following=True))
 
@@ -221,7 +241,7 @@ class Interrupted(Case):
 def add_case(suite, verb, step, fault, is_late=False):
     def test(self):
         self.start_ram(3 if fault == "kill_leader" else 1)
-        if fault == "fail_over":
+        if fault in ("fail_over", *SILENT_FAILOVERS):
             nodes.wait_until(lambda: run(self.replica, "GET filler"), "the replica gets the stream")
         getattr(self, f"check_{verb}")(STEPS[verb][step], fault, is_late)
     setattr(suite, f"test_{verb}_{fault}_{'after' if is_late else 'before'}_{step}", test)
@@ -229,7 +249,7 @@ def add_case(suite, verb, step, fault, is_late=False):
 
 def add_all_cases(suite, verb):
     for step, patterns in STEPS[verb].items():
-        for fault in FAULTS:
+        for fault in FAULTS + (() if verb == "abort" else SILENT_FAILOVERS):
             add_case(suite, verb, step, fault)
         for fault in LATE_FAULTS if patterns[-1].startswith("ram") else ():
             add_case(suite, verb, step, fault, is_late=True)
@@ -254,6 +274,7 @@ class Abort(Interrupted):
 add_case(Sample, "follow", "snapshot", "fail_over")
 add_case(Sample, "follow", "stream", "restart_source_empty")
 add_case(Sample, "cut_over", "fence_source", "kill_loader")
+add_case(Sample, "cut_over", "fence_replica", "replace_master")
 add_case(Sample, "cut_over", "last_sample", "fail_over")
 add_case(Sample, "cut_over", "check_fence", "restart_source")
 add_case(Sample, "cut_over", "done", "restart_source")

@@ -89,7 +89,7 @@ class States(WithSource):
                                 f"redis-cli -p {self.source} --pipe")
         self.assertEqual(run(self.source, "KEYS *"), [b"other"])
 
-        self.assertIn("the source is not fenced", self.load("--follow"))
+        self.assertIn("the source is not blocked", self.load("--follow"))
         advice = self.load("--cut-over", code=1)
         self.assertIn("run RAM.DROP ram.import", advice)
         run(self.port, "RAM.DROP ram.import")
@@ -136,7 +136,7 @@ class States(WithSource):
 
     def test_the_printed_command_resumes_after_a_failover(self):
         replica = self.start_replica()
-        flags = ("--fence-replicas", f"127.0.0.1:{replica}")
+        flags = ("--block-replicas", f"127.0.0.1:{replica}")
         self.follow(*flags)
         self.catch_up()
         self.fail_over_to(replica)
@@ -144,7 +144,8 @@ class States(WithSource):
         self.assertIn(f"To resume: ram load --follow redis://127.0.0.1:{replica} {self.address};",
                       self.log.read_text())
         told = self.run_advice(self.load("--cut-over", *flags, code=2), "--cut-over")
-        self.assertIn(f"will not fence 127.0.0.1:{self.source}", told)
+        self.assertIn(f"also block the former master 127.0.0.1:{self.source}", told)
+        self.assertEqual(min_replicas(self.source), 1000)
         self.assertEqual(run(self.port, "INCR k"), 3)
 
     def test_follow_does_not_replace_a_cut_over_that_is_fencing(self):
@@ -321,16 +322,16 @@ class Copy(WithSource):
 class Replicas(WithSource):
     def test_the_choice_of_replicas_is_remembered(self):
         replica = self.start_replica()
-        self.follow("--fence-replicas", "none")
+        self.follow("--fence-replicas", "none")  # the former name of --block-replicas
         self.catch_up()
-        self.assertIn(f"will not fence 127.0.0.1:{replica}", self.load("--cut-over"))
+        self.assertIn(f"will not block 127.0.0.1:{replica}", self.load("--cut-over"))
         self.assertNotIn(b"cmdstat_config", run(replica, "INFO commandstats"))
 
     def test_a_replica_may_have_another_name_but_the_source_is_no_replica(self):
         replica = self.start_replica()
-        flags = ("--cut-over", "--fence-replicas")
+        flags = ("--cut-over", "--block-replicas")
         self.assertIn("the source itself", self.load(*flags, f"localhost:{self.source}", code=1))
-        self.assertNotIn("will not fence", self.load(*flags, f"localhost:{replica}"))
+        self.assertNotIn("will not block", self.load(*flags, f"localhost:{replica}"))
         self.assertEqual(min_replicas(replica), 1000)
 
     def test_a_frozen_replica_fails_the_cut_over_and_a_dead_one_is_named(self):
@@ -340,7 +341,7 @@ class Replicas(WithSource):
         process = self.servers[replica].process
         self.addCleanup(process.kill)
         process.send_signal(signal.SIGSTOP)
-        self.assertIn(f"{replica} cannot be fenced", self.load("--cut-over", code=1))
+        self.assertIn(f"{replica} cannot be blocked", self.load("--cut-over", code=1))
         process.kill()
         self.wait_for(lambda: info(self.source)["connected_slaves"] == 1, "the source has noticed")
         self.assertIn(f"127.0.0.1:{replica} has disconnected", self.load("--cut-over"))
@@ -352,14 +353,14 @@ class Replicas(WithSource):
         self.follow()
         self.catch_up()
         self.assertIn(f"logging in to the replica 127.0.0.1:{good}", self.log.read_text())
-        self.assertIn(f"127.0.0.1:{closed} cannot be fenced", self.log.read_text())
-        self.assertIn("--fence-replicas none", self.load("--cut-over", code=1))
+        self.assertIn(f"127.0.0.1:{closed} cannot be blocked", self.log.read_text())
+        self.assertIn("--block-replicas none", self.load("--cut-over", code=1))
         stranger = self.start_server()
         self.assertIn("does not replicate the source",
-                      self.load("--cut-over", "--fence-replicas", f"127.0.0.1:{stranger}", code=1))
+                      self.load("--cut-over", "--block-replicas", f"127.0.0.1:{stranger}", code=1))
         self.catch_up()
-        told = self.load("--cut-over", "--fence-replicas", f"127.0.0.1:{hidden}")
-        self.assertIn(f"will not fence 1 of 127.0.0.1:{good}, ", told)
+        told = self.load("--cut-over", "--block-replicas", f"127.0.0.1:{hidden}")
+        self.assertIn(f"will not block 1 of 127.0.0.1:{good}, ", told)
         self.assertEqual([min_replicas(port) for port in (self.source, hidden, good, stranger)],
                          [1000, 1000, 0, 0])
 
@@ -401,12 +402,12 @@ class Replicas(WithSource):
         run(self.source, "ACL SETUSER mover on >secret +psync +replconf +info +config")
         self.url = f"redis://mover@127.0.0.1:{self.source}"
         flags = ("--cut-over", "--source-password-file", password)
-        self.assertIn("only if --fence-replicas names it", self.load(*flags, code=1))
+        self.assertIn("only if --block-replicas names it", self.load(*flags, code=1))
         self.assertEqual(run(replica, "ACL LOG"), [])
-        flags += ("--fence-replicas", f"0.0.0.0:{replica}")
-        self.assertIn(f"0.0.0.0:{replica} cannot be fenced", self.load(*flags, code=1))
+        flags += ("--block-replicas", f"0.0.0.0:{replica}")
+        self.assertIn(f"0.0.0.0:{replica} cannot be blocked", self.load(*flags, code=1))
         self.assertNotEqual(run(replica, "ACL LOG"), [])
-        self.assertIn("will not fence", self.load(*flags[:-1], "none"))
+        self.assertIn("will not block", self.load(*flags[:-1], "none"))
         self.assertEqual([min_replicas(port) for port in (self.source, replica)], [1000, 0])
 
     def test_a_position_that_a_client_has_written_makes_the_loader_log_in_nowhere(self):
@@ -430,12 +431,12 @@ class Replicas(WithSource):
         self.assertEqual([min_replicas(port) for port in (self.source, replica)], [1000, 0])
 
     def test_the_option_is_checked(self):
-        for flags in (("--follow", "--fence-replicas", "host"), ("--fence-replicas", "none"),
-                      ("--follow", "--fence-replicas", "127.0.0.1:1,")):
-            self.assertIn("--fence-replicas", self.load(*flags, code=2))
+        for flags in (("--follow", "--block-replicas", "host"), ("--block-replicas", "none"),
+                      ("--follow", "--block-replicas", "127.0.0.1:1,")):
+            self.assertIn("--block-replicas", self.load(*flags, code=2))
         for value, why in (("none,127.0.0.1:1", "not both"),
                            (f"127.0.0.1:{self.source}", "names the source")):
-            self.assertIn(why, self.load("--follow", "--fence-replicas", value, code=2))
+            self.assertIn(why, self.load("--follow", "--block-replicas", value, code=2))
 
 
 if __name__ == "__main__":

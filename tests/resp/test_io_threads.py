@@ -149,17 +149,17 @@ class Connections(Threaded):
 
     def test_maxclients_is_one_limit_and_applies_once_it_is_set(self):
         a, b, c = self.start()
-        for _ in range(ROUNDS // 5):
-            c.call("CONFIG", "SET", "maxclients", THREADS + 1)
-            extra = self.connect()
-            with self.node.connect() as refused:
-                with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
-                    refused.reply()
-            self.assertEqual(b.call("CLIENT", "KILL", "ID", extra.id), 1)
-            b.call("CONFIG", "SET", "maxclients", THREADS)
-            with self.node.connect() as refused:
-                with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
-                    refused.reply()
+        reserved = 8
+        for setter, more in ((c, 1), (b, 0)) * (ROUNDS // 5):
+            setter.call("CONFIG", "SET", "maxclients", THREADS + more)
+            with contextlib.ExitStack() as crowd:
+                # An idle connection keeps its reserved place if it owns a key.
+                for number in range(more + reserved):
+                    crowd.enter_context(self.node.connect()).call("RAM.OWN", number, "v")
+                with self.node.connect() as refused:
+                    with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
+                        refused.reply()
+            self.wait_for_info(a, "connected_clients", THREADS)
         self.assertEqual(info(a)["rejected_connections"], str(2 * (ROUNDS // 5)))
 
     def test_list_and_kill_reach_all_threads(self):

@@ -226,7 +226,7 @@ class Refused(LargeResults):
         peak = self.all[0].memory("VmHWM")
         print(f"the peak is {peak // MIB} MiB")
         if not nodes.sanitizer():
-            self.assertLess(peak, nodes.memory_bound("32MiB"))
+            self.assertLess(peak, nodes.ample_room(32 * MIB))
 
     def test_a_higher_limit_applies_at_once(self):
         block = [("MULTI",), *self.COPIES[:4], ("EXEC",)]

@@ -69,6 +69,8 @@ class Dumps(OneNode):
         def commands(data):  # the head has the time, and the order of keys is arbitrary
             return sorted(re.sub(rb" of \S+Z|\$\d+\r\n(?=ram dump)|(?<=crc64: )\d+", b"", data)
                           .split(b"\r\n*"))
+        # From level 5 on, a dump also has its revision.
+        self.node = self.start("four", "--hold-level", "4")
         self.ram("load", "--users", GOLDEN / "dump-3.ram")
         dump = self.ram("dump")
         self.assertEqual(commands(dump), commands((GOLDEN / "dump-3.ram").read_bytes()))
@@ -79,7 +81,7 @@ class Dumps(OneNode):
                 checksum = checksum >> 1 ^ (0x95ac9329ac4bc9b5 if checksum & 1 else 0)
         self.assertTrue(dump.endswith(b", crc64: %d\r\n" % checksum))
 
-        self.node = self.start("additions")
+        self.node = self.start("additions", "--hold-level", "4")
         self.ram("load", GOLDEN / "dump-3-additions.ram")
         self.assertEqual(commands(self.ram("dump")),
                          commands((GOLDEN / "dump-3-additions.ram").read_bytes()))

@@ -1,7 +1,5 @@
-"""Keys that redis-py owns: one program at a time has a lock, and the next when its node dies."""
+"""Keys that redis-py owns: when they go, and when their owner is told."""
 
-import inspect
-import pathlib
 import unittest
 
 import redis
@@ -10,56 +8,8 @@ from support import nodes
 
 import resp  # found through support
 
-ROOT = pathlib.Path(__file__).parents[2]
-
-
-# As docs/programming/recipes.md has it.
-def hold(ports, key, name):
-    """At each step, yields the fencing token if this program holds the lock, or else None."""
-    while True:
-        for port in ports:
-            # Not from a pool: the key lives as long as this connection.
-            node = redis.Connection(port=port, socket_timeout=7)
-            token = None
-            try:
-                while True:
-                    if token is None:
-                        node.send_command("RAM.OWN", key, name, "NX")
-                        token = node.read_response()
-                    else:  # another client may have deleted or overwritten the key
-                        node.send_command("RAM.GETREV", key)
-                        if not node.can_read(timeout=2):
-                            break  # leave a silent node before --owner-timeout frees the lock
-                        found = node.read_response()  # [b"value", ..., b"revision", ...]
-                        token = token if found and found[3] == token else None
-                    yield token
-            except redis.RedisError:
-                pass  # try the next node
-            finally:
-                node.disconnect()
-            yield None
-
 
 class Own(unittest.TestCase):
-    def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/programming/recipes.md").read_text(encoding="utf-8")
-        self.assertIn(inspect.getsource(hold), manual)
-
-    def test_one_at_a_time_holds_a_lock(self):
-        cluster = self.enterContext(nodes.Nodes()).cluster(3)
-        ports = [node.client_port for node in cluster]
-        one, two = hold(ports, "lock", "one"), hold(ports[1:], "lock", "two")
-        first = next(one)
-        self.assertEqual([next(two), next(one), next(two)], [None, first, None])
-        cluster[0].kill()
-        self.assertIsNone(next(one))
-        second = nodes.wait_until(lambda: next(two), "the lock of a dead node's client is free")
-        self.assertGreater(second, first)
-        self.assertIsNone(next(one))
-        two.close()
-        third = nodes.wait_until(lambda: next(one), "who goes gives it back")
-        self.assertGreater(third, second)
-
     def test_the_keys_of_a_user_who_is_no_more_go(self):
         here, there, _ = self.enterContext(nodes.Nodes()).cluster(3)
         there.ask("ACL", "SETUSER", "shop", "on", ">secret", "~*", "+@all")

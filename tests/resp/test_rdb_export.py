@@ -67,7 +67,7 @@ class Export(unittest.TestCase):
         for key in ("small", "large"):
             self.write(f"HPEXPIREAT {key} {far} FIELDS 1 0",
                        f"HPEXPIREAT {key} {far - 1} FIELDS 1 4998")
-        self.assertIn("lacks: 4 TTL of a hash field", self.export(code=1))
+        self.assertIn("lacks: 4 TTLs of hash fields", self.export(code=1))
         for name in newer_servers.programs():
             self.export("--target", name)
             with self.subTest(name), self.started(name) as port, nodes.resp.Client(port) as client:
@@ -100,7 +100,7 @@ class Export(unittest.TestCase):
                    "XSETID s 1 ENTRIESADDED 1", "XGROUP CREATECONSUMER s g released",
                    "XNACK s g FAIL IDS 1 1 FORCE")
         said = self.export(code=1)
-        for what in ("2 key in the table shop", "1 key in the table 016", "1 key order",
+        for what in ("2 keys in the table shop", "1 key in the table 016", "1 key order",
                      "1 key in the table 1000000",
                      "1 release by XNACK", "1 entries-read", "has no users"):
             self.assertIn(what, said)

@@ -157,7 +157,8 @@ class ThreeNodes(unittest.TestCase):
                 return False
         nodes.wait_until(answers, "it says that it joins")
         raw = self.raw(lonely)
-        for words in (("SET", "a", "1"), ("GET", "a")):
+        for words in (("SET", "a", "1"), ("GET", "a"), ("AUTH", "shop", "secret"),
+                      ("HELLO", "3", "AUTH", "shop", "secret")):
             reply = raw.ask(*words)
             self.assertTrue(reply.startswith(b"-LOADING "), (words, reply))
         self.assertIn(b"loading:1", raw.ask("INFO"))

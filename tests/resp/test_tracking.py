@@ -3,7 +3,9 @@
 import itertools
 import pathlib
 import random
+import select
 import shlex
+import signal
 import sys
 import threading
 import time
@@ -125,6 +127,16 @@ class Tracking(unittest.TestCase):
             (read if words[0] == "r" else writer.ask)(*words[1:])
             catch_up()
         return [each for each in news if b"a mark" not in each]
+
+    def test_a_refused_command_ends_client_caching_no(self):
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1)
+        cache = Cache(node.client_port, "OPTOUT")
+        self.enterContext(cache.raw).ask("CLIENT", "CACHING", "NO")
+        self.assertRegex(cache.raw.ask("GET"), b"^-ERR")
+        cache.get(b"k")
+        node.ask("SET", "k", 1)
+        cache.catch_up()
+        self.assertEqual(cache.kept, {})
 
     def test_noloop_covers_the_writes_of_scripts(self):
         (node,) = self.enterContext(nodes.Nodes()).cluster(1)
@@ -257,6 +269,76 @@ class Order(unittest.TestCase):
             support.run("env", f"PYTHONPATH={path}", sys.executable, "-B",
                         pathlib.Path(__file__).with_name("redis_py_cache.py"),
                         *(str(node.client_port) for node in self.cluster))
+
+
+class PendingWrite(unittest.TestCase):
+    """A frozen follower holds a write back until its lease ends."""
+
+    def is_held(self):
+        return not select.select([self.writer.socket], [], [], 0)[0]
+
+    def hold_write(self, key):
+        for node in (*self.awake, self.frozen):
+            nodes.wait_until(lambda: node.status()["lease"], "it has a lease")
+        self.frozen.process.send_signal(signal.SIGSTOP)
+        self.writer.send(support.encode("INCR", key))
+        for node in self.awake:
+            nodes.wait_until(lambda: (now := node.status())["commit"] > now["applied"] or
+                             not self.is_held(), "it has the write")
+
+    def release_write(self):
+        self.frozen.process.send_signal(signal.SIGCONT)
+        self.assertRegex(self.writer.reply(), b"^:")
+
+    def caches_of(self, node):
+        """Each has the key `mine`, and gets its invalidation."""
+        caches = [Cache(node.client_port, *options.split())
+                  for options in ("", "NOLOOP", "OPTIN", "OPTOUT", "BCAST PREFIX mine")]
+        caches[2].raw.ask("CLIENT", "CACHING", "YES")
+        for cache in caches:
+            self.enterContext(cache.raw)
+            cache.get(b"mine")
+        # With several I/O threads, some of these sources are on another thread than their target.
+        for _ in range(3):
+            caches.append(target := Cache(node.client_port))
+            self.enterContext(target.raw).ask("CLIENT", "TRACKING", "OFF")
+            source = self.enterContext(Raw(node.client_port))
+            source.ask("CLIENT", "TRACKING", "ON", "REDIRECT",
+                       int(target.raw.ask("CLIENT", "ID")[1:]))
+            target.kept[b"mine"] = source.ask("GET", "mine")
+        return caches
+
+    def test_only_a_write_of_a_cached_key_delays_a_request(self):
+        # tidy: timing: the lease must outlast some requests
+        cluster = self.enterContext(nodes.Nodes()).cluster(3, ("--failover-after", "10s"))
+        leader = nodes.leader_of(cluster)
+        follower, self.frozen = (node for node in cluster if node is not leader)
+        self.addCleanup(self.frozen.process.send_signal, signal.SIGCONT)
+        self.awake = (leader, follower)
+        self.writer = self.enterContext(Raw(leader.client_port))
+        caches = self.caches_of(leader) + self.caches_of(follower)
+
+        def all_are_answered_during_a_write():
+            self.hold_write("other")
+            for cache in caches:
+                cache.get(b"miss %d" % next(MARKS))
+                cache.catch_up()
+                self.assertIn(b"mine", cache.kept)
+            was_held = self.is_held()
+            self.release_write()
+            return was_held
+        # On a busy machine the lease may end first. A request that waits fails every attempt.
+        nodes.wait_until(all_are_answered_during_a_write, "no request waits for the write")
+
+        self.hold_write("mine")
+        for cache in caches:
+            cache.raw.send(support.encode("PING"))
+        for node in self.awake:
+            node.status()  # gives a wrong reply its chance
+        self.release_write()
+        for cache in caches:
+            self.assertEqual(cache.reply(), b"+PONG\r\n")
+            self.assertNotIn(b"mine", cache.kept)
 
 
 class NoQuorum(unittest.TestCase):

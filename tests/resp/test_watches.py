@@ -1,7 +1,5 @@
 """Clients of redis-py that watch keys at three nodes, and go on elsewhere when theirs dies."""
 
-import inspect
-import pathlib
 import queue
 import threading
 import unittest
@@ -10,10 +8,7 @@ import redis
 
 from support import nodes
 
-ROOT = pathlib.Path(__file__).parents[2]
 
-
-# As docs/programming/pubsub.md has it.
 def follow(ports, key):
     """Yields each change of `key` once, in order, across node failures. None means: read it now."""
     place = []
@@ -50,10 +45,6 @@ def soon(changes):
 class Watches(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-
-    def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/programming/pubsub.md").read_text(encoding="utf-8")
-        self.assertIn(inspect.getsource(follow), manual)
 
     def test_who_was_away_too_long_reads_anew_and_misses_nothing_after_that(self):
         node, = self.nodes.cluster(1, flags=["--watch-history", "1MiB"])

@@ -18,11 +18,14 @@ defmodule Ram.Table do
   @doc """
   Creates the table on all nodes, unless it exists. `:keypos` counts from 1, as in ETS. With
   `type: :ordered_set`, all traversals are in the order of the keys, and `1` and `1.0` are one key.
+  A `:bag` has many objects for a key, and a `:duplicate_bag` also equal ones.
+
+  It also takes the options of `:ram_ets.new/2`, as in `new(:users, [:set, :named_table])`.
   """
-  @spec new(t(), keypos: pos_integer(), type: :set | :ordered_set) :: t()
-  def new(name, options \\ []) do
-    options = Keyword.validate!(options, keypos: 1, type: :set)
-    :ram_ets.new(name, [options[:type], keypos: options[:keypos]])
+  @spec new(t(), [{:type, :ram_ets.type()} | :ram_ets.option()]) :: t()
+  def new(name, options \\ []) when is_list(options) do
+    options = for option <- options, do: with({:type, type} <- option, do: type)
+    :ram_ets.new(name, [:named_table | options])
   end
 
   @doc "Deletes the table and its objects."
@@ -45,11 +48,11 @@ defmodule Ram.Table do
   @spec insert_new(t(), tuple() | [tuple()]) :: boolean()
   defdelegate insert_new(table, objects), to: :ram_ets
 
-  @doc "Returns the object with `key`, or `nil`."
+  @doc "Returns the object with `key`, or `nil`. In a bag it is the oldest."
   @spec get(t(), Ram.key()) :: tuple() | nil
   def get(table, key), do: List.first(:ram_ets.lookup(table, key))
 
-  @doc "Returns the object with `key` in a list, or `[]`."
+  @doc "Returns the objects with `key`; those of a bag in the order of their insertion."
   @spec lookup(t(), Ram.key()) :: [tuple()]
   defdelegate lookup(table, key), to: :ram_ets
 
@@ -57,13 +60,24 @@ defmodule Ram.Table do
   @spec member?(t(), Ram.key()) :: boolean()
   defdelegate member?(table, key), to: :ram_ets, as: :member
 
-  @doc "Deletes the object with `key`, if there is one."
+  @doc "Deletes the objects with `key`, if there are any."
   @spec delete(t(), Ram.key()) :: true
   defdelegate delete(table, key), to: :ram_ets
 
-  @doc "Deletes the object with `key`, and returns it or `nil`."
+  @doc "Deletes exactly this object, and in a duplicate bag all its copies."
+  @spec delete_object(t(), tuple()) :: true
+  defdelegate delete_object(table, object), to: :ram_ets
+
+  @doc """
+  Deletes the object with `key`, and returns it, or `nil`. On a bag it raises `ArgumentError` and
+  deletes nothing; use `take_all/2`.
+  """
   @spec take(t(), Ram.key()) :: tuple() | nil
-  def take(table, key), do: List.first(:ram_ets.take(table, key))
+  def take(table, key), do: List.first(:ram_ets.take(table, key, :one))
+
+  @doc "Deletes the objects with `key`, and returns them all."
+  @spec take_all(t(), Ram.key()) :: [tuple()]
+  defdelegate take_all(table, key), to: :ram_ets, as: :take
 
   @doc "As `:ets.update_counter/3`. With `:default`, an absent key starts from that object."
   @spec update_counter(t(), Ram.key(), operation | [operation], default: tuple()) ::
@@ -76,10 +90,15 @@ defmodule Ram.Table do
     end
   end
 
-  @doc "As `:ets.update_element/3`."
-  @spec update_element(t(), Ram.key(), update | [update]) :: boolean()
+  @doc "As `:ets.update_element/3`. With `:default`, an absent key starts from that object."
+  @spec update_element(t(), Ram.key(), update | [update], default: tuple()) :: boolean()
         when update: {pos_integer(), term()}
-  defdelegate update_element(table, key, updates), to: :ram_ets
+  def update_element(table, key, updates, options \\ []) do
+    case Keyword.validate!(options, [:default]) do
+      [] -> :ram_ets.update_element(table, key, updates)
+      [default: default] -> :ram_ets.update_element(table, key, updates, default)
+    end
+  end
 
   @doc "Returns the lowest key of an ordered set, or `:error` if it is empty."
   @spec first(t()) :: {:ok, Ram.key()} | :error
@@ -96,6 +115,22 @@ defmodule Ram.Table do
   @doc "Returns the nearest key of an ordered set below `key`, or `:error`."
   @spec prev(t(), Ram.key()) :: {:ok, Ram.key()} | :error
   def prev(table, key), do: found(:ram_ets.prev(table, key))
+
+  @doc "As `first/1`, but finds `{key, objects}`."
+  @spec first_lookup(t()) :: {:ok, {Ram.key(), [tuple()]}} | :error
+  def first_lookup(table), do: found(:ram_ets.first_lookup(table))
+
+  @doc "As `last/1`, but finds `{key, objects}`."
+  @spec last_lookup(t()) :: {:ok, {Ram.key(), [tuple()]}} | :error
+  def last_lookup(table), do: found(:ram_ets.last_lookup(table))
+
+  @doc "As `next/2`, but finds `{key, objects}`."
+  @spec next_lookup(t(), Ram.key()) :: {:ok, {Ram.key(), [tuple()]}} | :error
+  def next_lookup(table, key), do: found(:ram_ets.next_lookup(table, key))
+
+  @doc "As `prev/2`, but finds `{key, objects}`."
+  @spec prev_lookup(t(), Ram.key()) :: {:ok, {Ram.key(), [tuple()]}} | :error
+  def prev_lookup(table, key), do: found(:ram_ets.prev_lookup(table, key))
 
   defp found(:"$end_of_table"), do: :error
   defp found(key), do: {:ok, key}
@@ -135,4 +170,29 @@ defmodule Ram.Table do
     end)
     |> Stream.concat()
   end
+
+  @doc "Returns a handle for `:qlc`."
+  @spec table(t()) :: :qlc.query_handle()
+  defdelegate table(table), to: :ram_ets
+
+  @doc "Writes the objects to a file, with the format and the options of `:ets.tab2file/3`."
+  @spec to_file(t(), Path.t(), keyword()) :: :ok | {:error, term()}
+  def to_file(table, path, options \\ []),
+    do: :ram_ets.tab2file(table, to_charlist(path), options)
+
+  @doc "Creates the table that `to_file/3` or `:ets.tab2file/2` has written. It must not exist."
+  @spec from_file(Path.t(), verify: boolean()) :: {:ok, t()} | {:error, term()}
+  def from_file(path, options \\ []), do: :ram_ets.file2tab(to_charlist(path), options)
+
+  @doc "As `:ets.init_table/2`."
+  @spec init_table(t(), :ram_ets.input_fun()) :: true
+  defdelegate init_table(table, input), to: :ram_ets
+
+  @doc "Inserts all objects of an open DETS table."
+  @spec from_dets(t(), :dets.tab_name()) :: true
+  defdelegate from_dets(table, dets), to: :ram_ets
+
+  @doc "Replaces the objects of an open DETS table with those of `table`."
+  @spec to_dets(t(), :dets.tab_name()) :: :dets.tab_name()
+  defdelegate to_dets(table, dets), to: :ram_ets
 end

@@ -1,7 +1,10 @@
 // `ram leave`, `ram evict`, `ram transfer`, `ram raise`, `ram recover`: what an operator wants of a
 // member, asked of any node (leave: of the node that is to go).
 
+#include <algorithm>
+#include <cctype>
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <vector>
@@ -9,6 +12,7 @@
 #include "base/host.h"
 #include "base/text.h"
 #include "cli/admin/status_report.h"
+#include "cli/client/client_address.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
 #include "cli/common/verb.h"
@@ -20,18 +24,18 @@ using namespace std::chrono_literals;
 
 struct OperationFlags {
   std::string name;
-  std::string address = "127.0.0.1:6379";
+  std::string address;
   CredentialFlags credentials;
 };
 
 // Longer than the nodes' own time-outs, unless those were set to more.
 constexpr std::chrono::milliseconds kPatience = 1min;
-// Of what a node answers at once, and of how much longer than its own time-out an answer may take.
+// Of what a node answers at once.
 constexpr std::chrono::milliseconds kAnswerPatience = 5s;
 
 // Null, and the exit code in `code`: it cannot be asked.
-std::unique_ptr<RespClient> connect(const std::string& verb, const OperationFlags& flags,
-                                    std::chrono::milliseconds patience, int& code) {
+std::unique_ptr<RespClient> connect_to_node(const std::string& verb, const OperationFlags& flags,
+                                            std::chrono::milliseconds patience, int& code) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) {
     code = fail(verb, credentials.status());
@@ -43,42 +47,136 @@ std::unique_ptr<RespClient> connect(const std::string& verb, const OperationFlag
   return nullptr;
 }
 
-// `done`: what to say then; empty: what the node says. `advice` follows a plain error.
+// `advice` follows a plain error.
+int fail_with_reply(const std::string& verb, const Status& error, std::string_view advice = "") {
+  const Reason reason = reason_of(error);
+  if (reason == Reason::kUnknownCommand) {
+    return fail(kFailed, verb,
+                "the node that was asked is of an older version and cannot do this; ask one of a "
+                "newer version");
+  }
+  return fail(kFailed, verb,
+              error.message() + std::string(reason == Reason::kOtherPlainError ? advice : ""));
+}
+
+// `done`: what to say then; empty: what the node says.
 int ask(const std::string& verb, const OperationFlags& flags,
-        const std::vector<std::string_view>& words, const std::string& done,
-        const std::string& advice = "") {
+        const std::vector<std::string_view>& words, const std::string& done) {
   int code = kDone;
-  const auto client = connect(verb, flags, kPatience, code);
+  const auto client = connect_to_node(verb, flags, kPatience, code);
   if (client == nullptr) return code;
   const Result<RespValue> reply = client->call(words);
-  if (!reply.ok()) {
-    const Reason reason = reason_of(reply.status());
-    if (reason == Reason::kUnknownCommand) {
-      return fail(kFailed, verb,
-                  "the node that was asked is of an older version and cannot do this; ask one of a "
-                  "newer version");
-    }
-    return fail(kFailed, verb,
-                reply.status().message() + (reason == Reason::kOtherPlainError ? advice : ""));
-  }
+  if (!reply.ok()) return fail_with_reply(verb, reply.status());
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
 }
 
+// A node before 0.6 leaves without asking its leader. Returns a dead voter if the others might lose
+// their quorum then; empty: they do not. Its reply does not say whether a standby may take a vote.
+std::string dead_voter_beside_old_node(const RespValue& status, const RespValue& members) {
+  const std::string& version = status.field("version").text;
+  const bool is_old = version.starts_with("0.") && version.find('.', 2) == 3 && version < "0.6";
+  if (!is_old || status.field("state").text != "ok" || status.field("role").text == "standby")
+    return {};
+  int64_t lead = -1;  // of the running voters that remain, over the dead ones
+  std::string dead;
+  for (const RespValue& member : members.items) {
+    const std::string& role = member.field("role").text;
+    const bool is_dead = member.field("state").text == member_state_name(MemberState::kSilent);
+    if (role != "voter") continue;
+    lead += is_dead ? -1 : 1;
+    if (is_dead) dead = member.field("name").text;
+  }
+  return lead == 0 ? dead : "";
+}
+
+// Whether the word that was typed as an address is more likely the name of a member.
+bool is_like_member_name(const std::string& word) {
+  const auto is_plain = [](unsigned char letter) {
+    return std::isalnum(letter) != 0 || letter == '-' || letter == '_' || letter == '.';
+  };
+  return word != "localhost" && word != address_in_environment() &&
+         std::ranges::all_of(word, is_plain) &&
+         word.find_first_not_of("0123456789.") != std::string::npos;
+}
+
 // Asked first how long it may take, so that one that does not answer is not waited for so long.
-int run_leave(const OperationFlags& flags) {
+int run_leave(const OperationFlags& flags, bool address_given) {
+  // The variable usually names any node of the cluster, and not the one that should leave.
+  if (!address_given && !address_in_environment().empty()) {
+    return fail(kWrongUsage, "leave",
+                "RAM_ADDRESS is set, but it does not choose the node that leaves; write ram leave "
+                "HOST:PORT, with the client address of that node");
+  }
+  if (is_like_member_name(flags.address)) {
+    return fail(kWrongUsage, "leave",
+                "'" + flags.address +
+                    "' is not HOST:PORT; write the node's client address, which ram status shows "
+                    "under CLIENTS, or for a dead member write ram evict " +
+                    shell_word(flags.address));
+  }
   int code = kDone;
-  const auto client = connect("leave", flags, kAnswerPatience, code);
+  const auto client = connect_to_node("leave", flags, kAnswerPatience, code);
   if (client == nullptr) return code;
   const Result<RespValue> status = client->call({"RAM.STATUS"});
   if (!status.ok()) return fail(kFailed, "leave", status.status().message());
-  client->set_timeout(StatusReport(*status, {}).leave_timeout() + kAnswerPatience);
+  if (const Result<RespValue> members = client->call({"RAM.MEMBERS"}); members.ok()) {
+    if (const std::string dead = dead_voter_beside_old_node(*status, *members); !dead.empty()) {
+      return fail(
+          kFailed, "leave",
+          "the cluster would lose its quorum, because voter " + printable(dead) +
+              " is unreachable; start that node, or remove it with `ram evict`, and try again");
+    }
+  }
+  client->set_timeout(StatusReport(*status, {}).leave_timeout() + kPatience);
   if (const auto reply = client->call({"RAM.LEAVE"}); !reply.ok()) {
-    return fail(kFailed, "leave", "told to leave, " + reply.status().message());
+    return fail(kFailed, "leave", reply.status().message());
   }
   if (!client->wait_until_closed()) {
     return fail(kFailed, "leave", flags.address + " has left and still runs; its log may say why");
   }
   return finish("leave", flags.address + " has left the cluster and exited\n");
+}
+
+// A node answers OK once the cluster has the level that all members support, or its own highest.
+// So the upgrade is finalized only if no member supports more than the cluster then has.
+int run_raise(const OperationFlags& flags) {
+  constexpr std::string_view kAdvice =
+      "; restart each named node with the new version and without --hold-level, or remove a member "
+      "that is gone for good (ram evict)";
+  int code = kDone;
+  const auto client = connect_to_node("raise", flags, kPatience, code);
+  if (client == nullptr) return code;
+  if (const auto reply = client->call({"RAM.RAISE"}); !reply.ok()) {
+    return fail_with_reply("raise", reply.status(), kAdvice);
+  }
+  const Result<RespValue> status = client->call({"RAM.STATUS"});
+  const Result<RespValue> members = status.ok() ? client->call({"RAM.MEMBERS"}) : status;
+  if (!members.ok()) {
+    return fail(kFailed, "raise", "cannot confirm the format level: " + members.status().message());
+  }
+  const int64_t level = status->field("level").integer;
+  int64_t highest = level;
+  for (const RespValue& member : members->items) {
+    highest = std::max(highest, member.field("level").integer);
+  }
+  if (highest == level) {
+    const std::string& shard = status->field("shard").text;
+    return finish("raise", "the upgrade is finalized" +
+                               (shard.empty() ? ""
+                                              : " in shard " + printable(shard) +
+                                                    "; repeat this in each other shard") +
+                               "\n");
+  }
+  std::string behind;
+  for (const RespValue& member : members->items) {
+    if (member.field("level").integer == highest) continue;
+    behind += ", " + member.field("name").text +
+              (member.field("holds_level").integer != 0 ? " holds its level"
+                                                        : " runs " + member.field("version").text);
+  }
+  return fail(kFailed, "raise",
+              "the upgrade is not finalized: the format level is " + std::to_string(level) +
+                  " of " + std::to_string(highest) + printable(behind) + std::string(kAdvice));
 }
 
 // A member that was given no name has that of its address; it is evicted by both arguments.
@@ -93,10 +191,22 @@ int run_evict(const OperationFlags& flags, bool address_given) {
   return ask("evict", flags, {"RAM.EVICT", flags.name}, flags.name + " is no longer a member");
 }
 
+int run_transfer(const OperationFlags& flags) {
+  if (flags.name.empty() && is_like_member_name(flags.address)) {
+    return fail(kWrongUsage, "transfer",
+                "'" + flags.address +
+                    "' is not HOST:PORT; to make the member of that name the leader, write ram "
+                    "transfer --to " +
+                    shell_word(flags.address));
+  }
+  std::vector<std::string_view> words = {"RAM.TRANSFER"};
+  if (!flags.name.empty()) words.push_back(flags.name);
+  return ask("transfer", flags, words,
+             flags.name.empty() ? "leadership has moved" : flags.name + " leads");
+}
+
 void add_node_address(CLI::App& app, OperationFlags& flags) {
-  app.add_option("address", flags.address, "Client address (--listen) of any node of the cluster")
-      ->type_name("HOST:PORT")
-      ->capture_default_str();
+  add_address(app, flags.address, "Client address (--listen) of any node of the cluster");
   add_credentials(app, flags.credentials);
 }
 
@@ -110,11 +220,7 @@ CLI::App* add_verb(CLI::App& ram, const char* name, const char* about,
                            ->type_name("NAME");
     if (required) who->required();
   }
-  app->add_option("address", flags->address,
-                  named ? "Client address (--listen) of any node of the cluster"
-                        : "Client address (--listen) of the node that should leave")
-      ->type_name("HOST:PORT")
-      ->capture_default_str();
+  add_address(*app, flags->address, "Client address (--listen) of any node of the cluster");
   add_credentials(*app, flags->credentials);
   return app;
 }
@@ -125,13 +231,16 @@ Verb add_leave(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();  // shared: with the function that reads it later
   CLI::App* app = add_verb(ram, "leave", "Make a node leave its cluster and exit", flags,
                            /*named=*/false, /*required=*/false);
+  app->get_option("address")->description(
+      "Client address (--listen) of the node that should leave.\n"
+      "Default: 127.0.0.1:6379, and none if RAM_ADDRESS is set");
   app->footer(
       "Like SIGTERM: the others take over first, so no write waits for the node. If restarted, it\n"
       "rejoins. The command fails if the node exited without leaving within its --leave-timeout,\n"
-      "or if it does not answer (5 s at first, then --leave-timeout plus 5 s).\n"
+      "or if it does not answer. It is refused if the others would lose their quorum.\n"
       "With --data-dir, SIGTERM keeps the node a member, while this command removes it and\n"
       "deletes its files. The last voter keeps them.");
-  return {app, [flags] { return run_leave(*flags); }};
+  return {app, [flags, app] { return run_leave(*flags, app->count("address") > 0); }};
 }
 
 Verb add_evict(CLI::App& ram) {
@@ -150,37 +259,25 @@ Verb add_transfer(CLI::App& ram) {
                            /*named=*/true, /*required=*/false);
   app->footer(
       "Without --to, any voter that is ready takes over. Writes pause for a few round trips.");
-  return {app, [flags] {
-            std::vector<std::string_view> words = {"RAM.TRANSFER"};
-            if (!flags->name.empty()) words.push_back(flags->name);
-            return ask("transfer", *flags, words,
-                       flags->name.empty() ? "leadership has moved" : flags->name + " leads");
-          }};
+  return {app, [flags] { return run_transfer(*flags); }};
 }
 
 Verb add_raise(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
-  CLI::App* app =
-      ram.add_subcommand("raise", "Finalize an upgrade, once all nodes run the new version");
+  CLI::App* app = ram.add_subcommand("raise", "Raise the format level, which finalizes an upgrade");
   add_node_address(*app, *flags);
   app->footer(
       "After a rolling upgrade this happens automatically, once no older node has been a member\n"
       "for --evict-after. From then on no older version can join. If a node blocks the upgrade,\n"
-      "the error names it. A dead node blocks it until it is removed (ram evict).");
-  return {app, [flags] {
-            return ask("raise", *flags, {"RAM.RAISE"}, "the upgrade is finalized",
-                       "; restart each named node with the new version and without --hold-level, "
-                       "or evict a member that is gone for good");
-          }};
+      "the error names it. A dead older node blocks it until it is removed (ram evict).");
+  return {app, [flags] { return run_raise(*flags); }};
 }
 
 Verb add_recover(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
   auto dead = std::make_shared<bool>(false);
   CLI::App* app = ram.add_subcommand("recover", "Recover from a loss of quorum");
-  app->add_option("address", flags->address, "Client address (--listen) of any survivor")
-      ->type_name("HOST:PORT")
-      ->capture_default_str();
+  add_address(*app, flags->address, "Client address (--listen) of any survivor");
   app->add_flag("--others-are-dead", *dead,
                 "Confirm that the missing nodes are not running, rather\n"
                 "than just unreachable");

@@ -1,5 +1,6 @@
 #include "cli/admin/shard_attempts.h"
 
+#include <algorithm>
 #include <thread>
 
 #include "base/text.h"
@@ -10,13 +11,27 @@ namespace ram::cli {
 namespace {
 
 constexpr std::chrono::seconds kShardNoteInterval{3};
+// A node listens soon after its start. A wrong address must not cost the whole timeout.
+constexpr std::chrono::nanoseconds kShardStartPatience = std::chrono::seconds(10);
+
+Result<ShardReport> ask_starting_node(const ShardClient& client, std::chrono::nanoseconds timeout) {
+  const auto until = std::chrono::steady_clock::now() + std::min(timeout, kShardStartPatience);
+  while (true) {
+    Result<ShardReport> report = client.ask_node(client.typed());
+    if (reason_of(report.status()) != Reason::kNobodyListens ||
+        std::chrono::steady_clock::now() >= until) {
+      return report;
+    }
+    std::this_thread::sleep_for(kShardPollInterval);  // tidy: sleep: polls a server
+  }
+}
 
 }  // namespace
 
 int drive_shard(const std::string& verb, const ShardClient& client,
                 std::chrono::nanoseconds timeout,
                 FunctionRef<Result<std::string>(const ShardReport&)> attempt) {
-  const Result<ShardReport> first = client.ask_node(client.typed());
+  const Result<ShardReport> first = ask_starting_node(client, timeout);
   if (!first.ok() && first.status().code() != Code::kJoining) {
     return fail(kFailed, verb, first.status().message());
   }

@@ -5,12 +5,15 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <sstream>
 #include <string>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/text.h"
+#include "cli/admin/command_reach.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/admin/shard_definitions.h"
 #include "cli/client/shard_walk.h"
@@ -24,25 +27,38 @@ bool serves_without_split(const FoundShard& shard) {
   return shard.served().state == ShardState::kServing;
 }
 
-bool has_same_server(const FoundShard& shard, const std::vector<FoundShard>& others) {
+// The copies count, because their memory limits and clients do.
+std::set<std::string> addresses_of_nodes(const ShardReport& report) {
+  std::set<std::string> addresses;
+  for (const ShardMember& member : report.own.members) addresses.insert(member.client);
+  for (const ShardCopy& copy : report.copies) addresses.insert(copy.client);
+  addresses.erase("");
+  return addresses;
+}
+
+// With kEveryNode, a node that has joined meanwhile has missed the command.
+bool has_same_server(const FoundShard& shard, const std::vector<FoundShard>& others, Reach reach) {
   return serves_without_split(shard) && std::ranges::any_of(others, [&](const FoundShard& other) {
            return serves_without_split(other) && other.report->cluster == shard.report->cluster &&
-                  other.range == shard.range;
+                  other.range == shard.range &&
+                  (reach != Reach::kEveryNode ||
+                   addresses_of_nodes(*other.report) == addresses_of_nodes(*shard.report));
          });
 }
 
 // `failed` names the shards of `before` in which the change has failed.
 int confirm_in_all_shards(const char* verb, const ShardClient& client, const ShardReport& typed,
-                          const std::vector<FoundShard>& before, std::set<std::string> failed) {
+                          const std::vector<FoundShard>& before, std::set<std::string> failed,
+                          Reach reach = Reach::kShard) {
   const std::vector<FoundShard> after = walk_shards(client, {typed});
   std::vector<FoundShard> confirmed;
-  std::ranges::copy_if(after, std::back_inserter(confirmed), [&before](const FoundShard& shard) {
-    return has_same_server(shard, before);
+  std::ranges::copy_if(after, std::back_inserter(confirmed), [&](const FoundShard& shard) {
+    return has_same_server(shard, before, reach);
   });
   const std::string fault = slot_coverage_fault(confirmed);
   if (failed.empty() && fault.empty()) return kDone;
   for (const FoundShard& shard : after) {
-    if (!has_same_server(shard, before)) failed.insert(shard.name);
+    if (!has_same_server(shard, before, reach)) failed.insert(shard.name);
   }
   return fail(kFailed, verb,
               (failed.empty() ? fault : "these shards have not confirmed: " + comma_list(failed)) +
@@ -63,18 +79,80 @@ void append_reply_lines(const std::string& shard, const RespValue& reply, std::s
   }
 }
 
-Result<RespValue> call_shard_leader(const ShardClient& client, const FoundShard& shard,
-                                    const std::vector<std::string>& command) {
-  if (!shard.report.ok()) return shard.report.status();
-  Result<RespClient> leader = client.connect(leader_address(shard.report->own));
-  if (!leader.ok()) return leader.status();
-  return leader->call({command.begin(), command.end()});
+// One node that gets the command.
+struct Addressee {
+  const FoundShard* shard = nullptr;
+  std::string label;  // precedes each line of its reply
+  std::string address;
+  bool is_leader = false;
+  Result<RespValue> reply = RespValue();
+};
+
+std::vector<Addressee> addressees_in(const std::vector<FoundShard>& shards, Reach reach) {
+  std::vector<Addressee> all;
+  for (const FoundShard& shard : shards) {
+    const std::string leader = shard.report.ok() ? leader_address(shard.report->own) : "";
+    if (reach != Reach::kEveryNode || !shard.report.ok()) {
+      all.push_back({&shard, shard.name, leader, true});
+      continue;
+    }
+    const std::set<std::string> addresses = addresses_of_nodes(*shard.report);
+    if (addresses.size() < shard.report->own.members.size() + shard.report->copies.size()) {
+      all.push_back({&shard, shard.name, "", false,
+                     Status::unavailable("a node has no client address of its own, so it has "
+                                         "missed the command; give each its --advertise-client")});
+    }
+    for (const std::string& address : addresses) {
+      all.push_back({&shard, shard.name + ": " + printable(address), address, address == leader});
+    }
+  }
+  return all;
+}
+
+Result<RespValue> call_addressee(const ShardClient& client, const Addressee& to,
+                                 const std::vector<std::string>& command) {
+  const Result<ShardReport>& shard = to.shard->report;
+  if (!shard.ok()) return shard.status();
+  if (!to.is_leader) {  // another node may have the address of a dead one
+    const Result<ShardReport> there = client.ask_node(to.address);
+    if (!there.ok()) return there.status();
+    if (there->cluster != shard->cluster) {
+      return Status::unavailable("the node at this address is not in the shard; see ram status");
+    }
+  }
+  Result<RespClient> node = client.connect(to.address);
+  if (!node.ok()) return node.status();
+  return node->call({command.begin(), command.end()});
 }
 
 // Whether the same command would get the same error again.
-bool is_final_refusal(const Result<RespValue>& reply) {
-  const Reason reason = reason_of(reply.status());
+bool is_final_refusal(const Addressee& asked) {
+  const Reason reason = reason_of(asked.reply.status());
   return is_plain_error(reason) || reason == Reason::kNoPermission;
+}
+
+// A node answers RAM.RAISE with OK at the highest level that it knows itself.
+Status check_one_release(const ShardClient& client, const std::vector<FoundShard>& shards) {
+  std::map<std::string, std::set<std::string>> shards_by_release;
+  for (const FoundShard& shard : shards) {
+    Result<RespClient> leader = client.connect(leader_address(shard.report->own));
+    const Result<RespValue> members = leader.ok() ? leader->call({"RAM.MEMBERS"}) : leader.status();
+    if (!members.ok()) {
+      return Status::unavailable("cannot check the versions in shard " + shard.name + ": " +
+                                 members.status().message());
+    }
+    for (const RespValue& member : members->items) {
+      const std::string& version = member.field("version").text;
+      const size_t patch = version.find('.', version.find('.') + 1);
+      if (!version.empty()) shards_by_release[version.substr(0, patch)].insert(shard.name);
+    }
+  }
+  if (shards_by_release.size() <= 1) return {};
+  std::string text = "the upgrade is not finalized";
+  for (const auto& [release, names] : shards_by_release) {
+    text.append("; ram ").append(printable(release)).append(" runs in ").append(comma_list(names));
+  }
+  return Status::unavailable(text + "; upgrade all nodes, and run this command again");
 }
 
 // Changes nothing. Adds the shards that cannot be read to `failed`.
@@ -117,28 +195,41 @@ Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
 
 int run_shard_each(const ShardClient& client, const ShardArguments& arguments) {
   constexpr const char* kVerb = "shard each";
+  const Reach reach = reach_of(arguments.command);
+  if (reach == Reach::kRefused) {
+    return fail(kWrongUsage, kVerb,
+                "nothing was sent, because this command would stop a node in every shard; remove "
+                "one node at a time with ram leave ADDRESS, or stop it with SIGTERM");
+  }
   const Result<ShardReport> typed = ask_typed_shard(client);
   if (!typed.ok()) return fail(kFailed, kVerb, typed.status().message());
   const std::vector<FoundShard> shards = walk_shards(client, {*typed});
-  std::vector<Result<RespValue>> replies(shards.size(), RespValue());
-  ask_in_parallel(shards.size(), [&](size_t i) {
-    replies[i] = call_shard_leader(client, shards[i], arguments.command);
+  if (reach == Reach::kEveryNode) {
+    note(kVerb, "this command concerns one node, so it goes to every node of each shard");
+  }
+  std::vector<Addressee> nodes = addressees_in(shards, reach);
+  ask_in_parallel(nodes.size(), [&](size_t i) {
+    if (nodes[i].reply.ok()) nodes[i].reply = call_addressee(client, nodes[i], arguments.command);
   });
   std::string lines;
   std::set<std::string> failed;
-  for (size_t i = 0; i < shards.size(); ++i) {
-    if (replies[i].ok()) {
-      append_reply_lines(shards[i].name, *replies[i], lines);
+  for (const Addressee& node : nodes) {
+    if (node.reply.ok()) {
+      append_reply_lines(node.label, *node.reply, lines);
     } else {
-      lines += shards[i].name + ": (error) " + printable(replies[i].status().message()) + "\n";
-      failed.insert(shards[i].name);
+      lines += node.label + ": (error) " + printable(node.reply.status().message()) + "\n";
+      failed.insert(node.shard->name);
     }
   }
   const int printed = finish(kVerb, lines);
-  if (std::ranges::all_of(replies, is_final_refusal) && slot_coverage_fault(shards).empty()) {
+  if (std::ranges::all_of(nodes, is_final_refusal) && slot_coverage_fault(shards).empty()) {
     return fail(kFailed, kVerb, "all shards have refused the command; their replies say why");
   }
-  return std::max(printed, confirm_in_all_shards(kVerb, client, *typed, shards, failed));
+  if (failed.empty() && is_word(arguments.command.front(), "RAM.RAISE")) {
+    const Status alike = check_one_release(client, shards);
+    if (!alike.ok()) return fail(kFailed, kVerb, alike.message());
+  }
+  return std::max(printed, confirm_in_all_shards(kVerb, client, *typed, shards, failed, reach));
 }
 
 int run_shard_sync(const ShardClient& client, const ShardArguments& arguments) {

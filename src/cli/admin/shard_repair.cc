@@ -11,7 +11,7 @@
 #include "cli/admin/shard_definitions.h"
 #include "cli/common/output.h"
 #include "cli/common/wall_clock.h"
-#include "cli/load/load_places.h"
+#include "cli/load/load_positions.h"
 #include "cli/load/load_target.h"
 
 namespace ram::cli {
@@ -125,10 +125,10 @@ Status forget_restores(const ShardClient& client, const LoadShard& shard) {
   LoadTarget target([&] { return shard.connect(client); }, client.timeout(), [](const auto&) {});
   const std::array<std::string_view, 2> list = {"KEYS", "restore-*"};
   RespValue keys;
-  Status done = target.run(kPlaces, list, keys);
+  Status done = target.run(kPositions, list, keys);
   for (const RespValue& key : keys.items) {
     if (!done.ok() || !shard.self.range.has_key(key.text)) continue;
-    done = run_on_places(client, shard, {"DEL", key.text}).status();
+    done = run_on_positions(client, shard, {"DEL", key.text}).status();
   }
   // A repair needs no right to keys.
   return is_access_error(reason_of(done)) ? Status() : done;

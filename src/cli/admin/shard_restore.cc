@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "access/password.h"
+#include "base/level.h"
 #include "base/text.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/admin/shard_repair.h"
@@ -20,7 +21,8 @@
 #include "cli/common/progress.h"
 #include "cli/load/dumped_shards.h"
 #include "cli/load/load_feed.h"
-#include "cli/load/load_places.h"
+#include "cli/load/load_losses.h"
+#include "cli/load/load_positions.h"
 #include "cli/load/load_shards.h"
 #include "cli/load/load_target.h"
 
@@ -40,8 +42,8 @@ struct RestoreFile {
   Survey survey;
   DumpedShards shards;
 
-  // The key in kPlaces at which a shard stores how much of this file it has.
-  std::string place() const { return "restore-" + survey.fingerprint; }
+  // The key in kPositions at which a shard stores how much of this file it has.
+  std::string position() const { return "restore-" + survey.fingerprint; }
 };
 
 Result<RestoreFile> check_restore_file(const std::string& path) {
@@ -51,9 +53,9 @@ Result<RestoreFile> check_restore_file(const std::string& path) {
     return Status::invalid("it must be read once for each shard; save it to a file");
   }
   DumpedShards shards;
-  CommandPlace place;
+  CommandPlace position;
   Result<Survey> found = survey(*source, [&](const SourceCommand& command) {
-    (void)shards.step(place.step(command.words));
+    (void)shards.step(position.step(command.words));
     return Status();
   });
   if (!found.ok()) return found.status();
@@ -65,6 +67,18 @@ Result<RestoreFile> check_restore_file(const std::string& path) {
                          "repair --accept-loss and then ram load");
 }
 
+// The plan knows only that a shard has no leader. Its nodes may have said why.
+Status with_replies_of_silent(const Status& why, const std::vector<FoundShard>& shards) {
+  if (reason_of(why) != Reason::kShardSilent) return why;
+  std::string text = why.message();
+  for (const FoundShard& shard : shards) {
+    if (shard.report.ok()) continue;
+    text.append(" (").append(shard.name).append(": ");
+    text.append(shard.report.status().message()).append(")");
+  }
+  return reworded(why, text);
+}
+
 class ShardRestore {
  public:
   ShardRestore(const ShardClient& client, const ShardArguments& arguments, const RestoreFile& file)
@@ -74,7 +88,8 @@ class ShardRestore {
         restore_{.all_lost = arguments.all_lost,
                  .dumped = file.shards.rows(),
                  .file = first_hex_word(file.survey.fingerprint),
-                 .random = first_hex_word(access::random_digits(16)) | 1U} {}
+                 .random = first_hex_word(access::random_digits(16)) | 1U,
+                 .floor = file.survey.revision_floor()} {}
 
   Result<std::string> attempt(const ShardReport& typed) {
     if (typed.own.name.empty()) return Status::invalid("this cluster is not sharded; use ram load");
@@ -101,7 +116,7 @@ class ShardRestore {
       if (leader.table.self && writes_.contains(leader.own.name)) restored_.insert(leader.own.name);
     }
     const Result<std::optional<size_t>> next = node::next_to_restore(restore_, leaders, filled);
-    if (!next.ok()) return next.status();
+    if (!next.ok()) return with_replies_of_silent(next.status(), shards);
     if (*next) return fill(leaders[**next]);
     return finish_restore(shards);
   }
@@ -143,10 +158,11 @@ class ShardRestore {
     if (Result<bool> has = has_keys(lost.own); !has.ok() || !*has) return has;
     if (arguments_.no_keys) return true;
     LoadTarget target = target_of(lost.own);
-    if (const Result<uint64_t> from = target.begin_restore(file_.place(), kAllSlots); !from.ok()) {
+    if (const Result<uint64_t> from = target.begin_restore(file_.position(), kAllSlots);
+        !from.ok()) {
       return from.status();
     }
-    return target.place().empty();
+    return target.position().empty();
   }
 
   // Does the next steps for one shard. Never OK, because only the next report shows the effect.
@@ -157,6 +173,9 @@ class ShardRestore {
                                                          notes_, file_.shards.definitions_of(name));
     if (!step.ok()) return step.status();
     if (step->kind == node::RepairStep::Kind::kLoad) {
+      if (Status raised = raise_revision(lost.own, step->request); !raised.ok()) {
+        return about_shard(name, raised);
+      }
       const Result<uint64_t> writes = arguments_.no_keys ? 0 : load_keys(lost.own, step->slots);
       if (!writes.ok()) return about_shard(name, writes.status());
       restore_.loaded_into = lost.cluster;
@@ -166,6 +185,19 @@ class ShardRestore {
     return Status::unavailable("shard " + name + " is being restored");
   }
 
+  // Below level 5, the revision rises only when the shard begins to serve.
+  Status raise_revision(const ShardRow& row, const ShardRequest& request) const {
+    Result<RespClient> leader = client_.connect(leader_address(row));
+    if (!leader.ok()) return leader.status();
+    const Result<RespValue> status = leader->call({"RAM.STATUS"});
+    if (!status.ok()) return classify_shard_error(*leader, status.status());
+    // An earlier run may have raised it further, and the request then has no effect.
+    const bool is_above = static_cast<uint64_t>(status->field("revision").integer) >
+                          request.change.revision_floor.value;
+    if (is_above || status->field("level").integer < static_cast<int64_t>(kLevelFive)) return {};
+    return client_.send(row, request);
+  }
+
   // Returns the number of writes.
   Result<uint64_t> load_keys(const ShardRow& row, SlotRange slots) {
     if (!file_.shards.has_slots(slots)) {
@@ -173,23 +205,27 @@ class ShardRestore {
                              "; use a dump of all shards");
     }
     LoadTarget target = target_of(row);
-    const Result<uint64_t> from = target.begin_restore(file_.place(), slots);
+    const Result<uint64_t> from = target.begin_restore(file_.position(), slots);
     if (!from.ok()) return from.status();
     if (*from > 1) notes_.add("resuming at command " + std::to_string(*from) + " in " + row.name);
-    Feed feed(target, {.survey = &file_.survey, .from = *from, .slots = slots});
+    const Feed::Options fed{.survey = &file_.survey, .from = *from, .slots = slots};
+    Feed feed(target, fed);
+    const EvictionWatch evictions(target);
     Progress progress("ram shard restore");
-    CommandPlace place;
+    CommandPlace position;
     const Result<SourceInfo> read = file_.source.read([&](const SourceCommand& next) {
-      const FileCommand command = place.step(next);
+      const FileCommand command = position.step(next);
       if (progress.due()) {
-        progress.show("shard " + row.name + ": " + std::to_string(place.number()) + " of " +
+        progress.show("shard " + row.name + ": " + std::to_string(position.number()) + " of " +
                       std::to_string(file_.survey.commands) + " commands");
       }
-      return definition_in(command.words) ? Status() : feed.take(command, place.in_dump());
+      return definition_in(command.words) ? Status() : feed.take(command, position.in_dump());
     });
     const Status done = read.ok() ? target.flush() : read.status();
     progress.clear();
     if (!done.ok()) return Status::invalid(done.message() + "; to resume, run this command again");
+    KeyLosses& losses = losses_[row.name] = evictions.losses(file_.source, fed);
+    losses.expired = feed.expired_keys();
     if (target.not_taken().empty()) return target.taken();
     return Status::invalid("not loaded: " + list_counts(target.not_taken()) +
                            "; to serve it without these, run ram shard repair --accept-loss " +
@@ -210,18 +246,19 @@ class ShardRestore {
     for (const FoundShard& shard : shards) {
       if (shard.served().range.empty()) continue;
       const ShardSelf& self = *shard.report->table.self;
-      // The other shards delete the place with the keys that are not theirs.
-      if (!arguments_.no_keys && self.epoch > 0 && self.range.has_key(file_.place())) {
+      // The other shards delete the position with the keys that are not theirs.
+      if (!arguments_.no_keys && self.epoch > 0 && self.range.has_key(file_.position())) {
         const LoadShard owner{self, shard.report->own};
-        const Status deleted = run_on_places(client_, owner, {"DEL", file_.place()}).status();
+        const Status deleted = run_on_positions(client_, owner, {"DEL", file_.position()}).status();
         if (!deleted.ok()) return deleted;
       }
       const auto writes = writes_.find(shard.name);
       if (writes == writes_.end() && self.epoch > 0) advise_load_if_empty(shard.report->own);
-      lines += "shard " + shard.name + " serves slots " + slot_range_text(self.range) +
-               (writes == writes_.end()
-                    ? ", and was left alone\n"
-                    : ", and was restored with " + std::to_string(writes->second) + " writes\n");
+      lines +=
+          "shard " + shard.name + " serves slots " + slot_range_text(self.range) +
+          (writes == writes_.end() ? ", and was left alone\n"
+                                   : ", and was restored with " + std::to_string(writes->second) +
+                                         " writes" + losses_[shard.name].text() + "\n");
     }
     if (writes_.empty() && !arguments_.without.empty()) {
       notes_.add("--without has changed nothing: no shard had to be restored");
@@ -246,6 +283,7 @@ class ShardRestore {
   ShardNotes notes_{kRestoreVerb};
   std::map<std::string, uint64_t> writes_;  // by shard
   std::set<std::string> restored_;          // those of them that have their slots again
+  std::map<std::string, KeyLosses> losses_;
 };
 
 }  // namespace

@@ -20,7 +20,7 @@ namespace {
 
 struct ShardCommandLine {
   ShardArguments arguments;
-  std::string address = "127.0.0.1:6379";
+  std::string address = default_address();
   std::string name;
   std::string first_word;  // of the command of `each`
   bool reads_last_word = false;
@@ -92,7 +92,7 @@ int run_shard_command(const CLI::App& shard, ShardCommandLine& line) {
   if (parsed.ok() && command == "each") parsed = read_each_command(chosen, line);
   const Result<Credentials> credentials = parsed.ok() ? line.credentials[command].read() : parsed;
   if (!credentials.ok()) return fail("shard " + command, credentials.status());
-  // A subcommand that tries again must not spend all its time on one silent shard.
+  // A subcommand that tries again must not spend all its time on one unreachable shard.
   using std::chrono::milliseconds;
   milliseconds wait = std::chrono::ceil<milliseconds>(line.arguments.timeout);
   if (command != "status" && command != "slots") {
@@ -144,6 +144,8 @@ void add_each_arguments(CLI::App& each, ShardCommandLine& line) {
       ->required();
   each.add_flag("-x", line.reads_last_word, "Read the last argument from standard input");
   each.footer(
+      "The command goes to each leader. One that concerns a single node, such as CONFIG SET\n"
+      "maxmemory, CLIENT KILL or SAVE, goes to every node. SHUTDOWN and RAM.LEAVE are refused.\n\n"
       "Exits with 0 only if every shard has replied without an error, and no slot has moved\n"
       "meanwhile. Otherwise it names the shards that have not confirmed.");
 }
@@ -166,7 +168,7 @@ Verb add_shard(CLI::App& ram) {
   CLI::App* status = app->add_subcommand("status", "Show all shards, and what they wait for");
   CLI::App* slots =
       app->add_subcommand("slots", "Show how a shard's keys are spread over its slots");
-  CLI::App* each = app->add_subcommand("each", "Run one command at the leader of every shard");
+  CLI::App* each = app->add_subcommand("each", "Run one command in every shard");
   CLI::App* sync =
       app->add_subcommand("sync", "Give all shards the users, functions and settings of one");
   CLI::App* repair = app->add_subcommand("repair", "Make a shard that is in doubt serve again");
@@ -174,7 +176,7 @@ Verb add_shard(CLI::App& ram) {
 
   init->add_option("names", line->arguments.names,
                    "The shards, and then the client address of a node of the\n"
-                   "first. Default: 127.0.0.1:6379")
+                   "first. Default: RAM_ADDRESS, or else 127.0.0.1:6379")
       ->type_name("NAME")
       ->required();
   split->add_option("name", line->name, "The new shard")->type_name("NAME")->required();
@@ -197,9 +199,7 @@ Verb add_shard(CLI::App& ram) {
         ->capture_default_str();
   }
   for (CLI::App* one : {split, status, slots, sync, repair, restore}) {
-    one->add_option("address", line->address, "Client address (--listen) of a node of the shard")
-        ->type_name("HOST:PORT")
-        ->capture_default_str();
+    add_address(*one, line->address, "Client address (--listen) of a node of the shard");
   }
   for (CLI::App* one : {init, split, status, slots, each, sync, repair, restore}) {
     one->add_option("--timeout", line->timeouts[one->get_name()], "How long to keep trying")

@@ -23,7 +23,7 @@ using std::chrono::seconds;
 using std::chrono::steady_clock;
 
 struct StatusFlags {
-  std::string address = "127.0.0.1:6379";
+  std::string address;
   bool json = false;
   bool check = false;
   bool wait = false;
@@ -85,7 +85,9 @@ Result<StatusReport> ask_node(const StatusFlags& flags, const Credentials& crede
   StatusReport report(*status, *members);
   const bool is_check = flags.check || flags.wait;
   // Counting keys takes the node's thread for each table, so health checks go without.
-  if (!is_check) {
+  // A node that has dropped its data would list no table.
+  if (!is_check &&
+      std::ranges::count(report.codes(), health_code_name(HealthCode::kDataDropped)) == 0) {
     const Result<RespValue> keyspace = client->call({"INFO", "keyspace"});
     if (keyspace.ok()) report.set_tables(TableSizes(keyspace->text));
   }
@@ -123,6 +125,7 @@ int print_check(const StatusFlags& flags, const StatusReport& report) {
   for (const StatusReport::Advice& one : report.advice()) {
     const std::string line = one.code + ": " + one.text;
     if (!one.is_note) advice.push_back(line);
+    advice.insert(advice.end(), one.steps.begin(), one.steps.end());
     if (one.is_note && fails_on(flags, one.code)) out += printable(line) + "\n";
   }
   const int written = finish("status", flags.json ? report.json() : out);
@@ -163,7 +166,8 @@ Result<StatusReport> wait_for_health(const StatusFlags& flags, const Credentials
       note("status", "still waiting: " + report.status().message());
     }
     if (left() <= milliseconds(0)) {
-      const std::string waiting = report.ok() ? report->waiting_for() : "";
+      const bool is_explained = !report.ok() || (!flags.json && report->advice_explains_wait());
+      const std::string waiting = is_explained ? "" : report->waiting_for();
       note("status", "timed out after " + flags.timeout + " (--timeout)" +
                          (waiting.empty() ? "" : "; the node is waiting: " + waiting));
       return report;
@@ -223,9 +227,7 @@ Verb add_status(CLI::App& ram) {
   CLI::App* app =
       ram.add_subcommand("status", "Show the health and status of a node and its cluster");
   auto flags = std::make_shared<StatusFlags>();  // shared: with the function that reads it later
-  app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
-      ->type_name("HOST:PORT")
-      ->capture_default_str();
+  add_address(*app, flags->address, "Client address (--listen) of any node of the cluster");
   app->add_flag("--json", flags->json,
                 "Print one JSON object. The members are the leader's list\n"
                 "if it answers within 250 ms; see \"members_from\"");
@@ -244,8 +246,8 @@ Verb add_status(CLI::App& ram) {
                 "ok, even if the cluster is degraded");
   app->add_flag("--allow-full", flags->allow_full,
                 "With --check or --wait: succeed if the only faults are full\n"
-                "memory, or that the cluster is not durable. Use it in a\n"
-                "rolling restart");
+                "memory, an expired certificate, or that the cluster is not\n"
+                "durable. Use it in a rolling restart");
   app->add_option("--fail-on", flags->fail_on,
                   "With --check or --wait: fail while the node reports one of\n"
                   "these health codes, even a note, whatever else is allowed")
@@ -256,7 +258,7 @@ Verb add_status(CLI::App& ram) {
   add_credentials(*app, flags->credentials);
   app->footer(
       "Examples:\n"
-      "  ram status                      the node that serves clients on 127.0.0.1:6379\n"
+      "  ram status                      the node at RAM_ADDRESS, or at 127.0.0.1:6379\n"
       "  ram status 127.0.0.1:6371       another node\n"
       "  ram status --wait --timeout 5m  after a restart\n"
       "  ram status --json | jq .status.health\n\n"

@@ -69,6 +69,9 @@ std::vector<std::string> parts_of(const std::string& line, std::string_view sepa
   return parts;
 }
 
+// A node without a quorum waits for "a leader: FAULT; STEP; STEP".
+constexpr std::string_view kWaitsForLeader = "a leader: ";
+
 // A code of a later version counts as a fault.
 bool is_note(std::string_view name) {
   const std::optional<HealthCode> code = find_health_code(name);
@@ -187,14 +190,27 @@ std::vector<StatusReport::Advice> StatusReport::advice() const {
       all.back().text.append(resp::kAdviceSeparator).append(part);
     }
   }
+  const std::string waiting = waiting_for();
+  for (Advice& one : all) {
+    if (one.code != "no-quorum" || !one.text.ends_with(waiting)) continue;
+    if (!waiting.starts_with(kWaitsForLeader) || waiting == kWaitsForLeader) continue;
+    one.steps = parts_of(waiting.substr(kWaitsForLeader.size()), "; ");
+    one.text = one.steps.front();
+    one.steps.erase(one.steps.begin());
+  }
   return all;
+}
+
+bool StatusReport::advice_explains_wait() const {
+  return status_.text("health_advice").find("waiting: " + waiting_for()) != std::string::npos;
 }
 
 bool StatusReport::allows_restart() const {
   if (reports_codes()) {
     return health() == Health::kDegraded &&
            std::ranges::all_of(codes(), [](const std::string& code) {
-             return code == "memory-full" || code == "not-durable" || is_note(code);
+             return code == "memory-full" || code == "not-durable" ||
+                    code == "certificate-expired" || is_note(code);
            });
   }
   constexpr std::string_view kMemoryIsFull = "memory is full";
@@ -275,8 +291,17 @@ std::string StatusReport::summary() const {
   row("node", status_.text("name") + ", version " + status_.text("version") + ", up " +
                   duration_of(status_.number("uptime_ms")));
   if (!status_.text("health").empty()) row("health", health_line());
-  for (const Advice& one : advice()) {
+  // What the node waits for appears once: in the reason no-quorum, or else in its own row.
+  std::string waiting = waiting_for();
+  const std::string repeated = "; waiting: " + waiting;
+  for (Advice& one : advice()) {
+    if (const size_t at = one.text.find(repeated); at != std::string::npos) {
+      one.text.erase(at, repeated.size());
+    } else if (one.code == "no-quorum" && advice_explains_wait()) {
+      waiting = "a leader";
+    }
     row(one.is_note ? "note" : "reason", one.code + ": " + one.text);
+    for (const std::string& step : one.steps) row("", step);
   }
   // A node that joins does so in both.
   const std::string state = status_.text("state");
@@ -306,9 +331,10 @@ std::string StatusReport::summary() const {
   }
   if (const std::string own = own_orders(); !own.empty()) {
     const bool has_none = status_.text("level") == "0";
-    row("scans", has_none
-                     ? "must stay on one node until the level has risen and each node has restarted"
-                     : "must stay on one node until these nodes have restarted: " + own);
+    row("scans",
+        has_none
+            ? "must stay on one node until the format level is raised and each node has restarted"
+            : "must stay on one node until these nodes have restarted: " + own);
   }
   if (!status_.text("memory_bytes_max").empty()) row("memory", memory_taken());
   if (uses_disks()) row("disk", disk_line());
@@ -321,9 +347,7 @@ std::string StatusReport::summary() const {
   if (const std::string ends = status_.text("certificate_trouble"); !ends.empty()) {
     row("tls-cert", ends);
   }
-  if (const std::string waiting = status_.text("waiting_for"); !waiting.empty()) {
-    row("waiting", waiting);
-  }
+  if (!waiting.empty()) row("waiting", waiting);
   for (const Fields& member : members_) {
     if (!joins(member)) continue;
     row("joining",

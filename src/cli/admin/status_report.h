@@ -57,9 +57,10 @@ class StatusReport {
     std::string code;
     std::string text;
     bool is_note = false;
+    std::vector<std::string> steps = {};  // further lines
   };
   std::vector<Advice> advice() const;
-  // The only faults are full memory, or that the cluster is not durable.
+  // The only faults are full memory, an expired certificate, or that the cluster is not durable.
   bool allows_restart() const;
   // "ok", or such as "degraded: voter n3 is unreachable".
   std::string health_line() const;
@@ -67,6 +68,8 @@ class StatusReport {
   bool serves() const { return status_.text("state") == "ok"; }
   // Empty: nothing.
   std::string waiting_for() const { return status_.text("waiting_for"); }
+  // Whether advice() contains that text.
+  bool advice_explains_wait() const;
 
   // For how long the node may try to leave its cluster.
   std::chrono::milliseconds leave_timeout() const;

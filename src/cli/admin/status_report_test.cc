@@ -63,7 +63,7 @@ TEST(StatusReport, WhoseKeysHaveAnotherOrderIsNamed) {
   before.items.push_back(text("level"));
   before.items.push_back(number(0));
   EXPECT_THAT(StatusReport(before, array({member("n1", 1), two, three})).table(),
-              HasSubstr("scans    must stay on one node until the level has risen"));
+              HasSubstr("scans    must stay on one node until the format level is raised"));
 }
 
 TEST(StatusReport, TheTableSaysHowTheNodeAndItsClusterAre) {
@@ -307,6 +307,31 @@ TEST(StatusReport, ListsEachReasonAndNoteAsText) {
       array({}));
   EXPECT_THAT(report.table(), HasSubstr("\nreason  copy: /a | b: c\\x1b is a copy; stop\n"
                                         "note    no-join: add it\n"));
+}
+
+StatusReport waiting_report(const std::string& code, const std::string& advice,
+                            const std::string& waiting) {
+  return {
+      array({text("health"), text("down"), text("health_codes"), text(code), text("health_advice"),
+             text(code + ": " + advice), text("waiting_for"), text(waiting)}),
+      array({})};
+}
+
+TEST(StatusReport, GivesTheFaultAndEachStepOfALostQuorumOneLine) {
+  const std::string waiting = "a leader: no answer from n2; start it; or run `ram recover`";
+  const std::string table =
+      waiting_report("no-quorum", "no quorum; waiting: " + waiting, waiting).table();
+  EXPECT_THAT(table, HasSubstr("\nreason   no-quorum: no answer from n2\n"
+                               "         start it\n"
+                               "         or run `ram recover`\n"));
+  EXPECT_THAT(table, HasSubstr("\nwaiting  a leader\n"));
+}
+
+TEST(StatusReport, AReasonDoesNotRepeatWhatTheNodeWaitsFor) {
+  const std::string table =
+      waiting_report("joining", "it is joining; waiting: a; b; see recover.md", "a; b").table();
+  EXPECT_THAT(table, HasSubstr("\nreason   joining: it is joining; see recover.md\n"));
+  EXPECT_THAT(table, HasSubstr("\nwaiting  a; b\n"));
 }
 
 TEST(TableSizes, AreReadFromInfoKeyspace) {

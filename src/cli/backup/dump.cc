@@ -41,7 +41,7 @@ constexpr std::chrono::seconds kDumpTimeout{30};
 constexpr uint64_t kDefaultDatabases = 16;  // in Redis and Valkey
 
 struct DumpFlags {
-  std::string address = "127.0.0.1:6379";
+  std::string address;
   std::string output;  // empty: standard output
   bool stale = false;
   std::string data_dir;  // empty: ask the node at `address`
@@ -152,7 +152,8 @@ Status finish_rdb(RdbExport& rdb, DumpFile& file) {
   }
   std::string list;
   for (const auto& [what, count] : rdb.left_out()) {
-    list += (list.empty() ? "" : ", ") + std::to_string(count) + " " + what;
+    list += (list.empty() ? "" : ", ") + std::to_string(count) + " " +
+            (count == 1 ? what.one : what.many) + what.rest;
   }
   return list.empty() ? Status()
                       : Status::unavailable("the file is written, but it lacks: " + list);
@@ -246,7 +247,7 @@ bool has_login_flags(const CredentialFlags& flags) {
     return !value.empty() && (inherited == nullptr || value != inherited);
   };
   return is_typed(flags.user, "RAM_USER") || is_typed(flags.password_file, "RAM_PASSWORD_FILE") ||
-         !flags.tls.authorities.empty() || !flags.tls.certificate.empty();
+         is_typed(flags.tls.authorities, kCaVariable) || !flags.tls.certificate.empty();
 }
 
 int end_dump(const Status& done) {
@@ -298,9 +299,7 @@ int run_dump(DumpFlags flags, bool has_address) {
 Verb add_dump(CLI::App& ram) {
   CLI::App* app = ram.add_subcommand("dump", "Write a consistent backup of all tables");
   auto flags = std::make_shared<DumpFlags>();  // shared: with the function that reads it later
-  app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
-      ->type_name("HOST:PORT")
-      ->capture_default_str();
+  add_address(*app, flags->address, "Client address (--listen) of any node of the cluster");
   add_credentials(*app, flags->credentials);
   app->add_option("-o,--output", flags->output,
                   "Write to this file instead of standard output. The file\n"

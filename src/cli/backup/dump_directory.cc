@@ -7,6 +7,7 @@
 
 #include "api/frozen_keys.h"
 #include "cli/common/interrupt.h"
+#include "cli/common/wall_clock.h"
 #include "disk/read_only_file_system.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/session/dump_keys.h"
@@ -40,15 +41,19 @@ Status write_frozen_keys(value::FrozenKeys& frozen, resp::DumpRows& rows,
 
 Status dump_frozen_keys(value::FrozenKeys& frozen, node::Rescued& data, const DumpOutput& output) {
   if (std::ranges::count(frozen.tables(), resp::kBootstrapTable) > 0) {
-    data.problems.emplace_back("the cluster had not finished loading its --found-from file");
+    data.problems.emplace_back("the cluster had not finished loading its --bootstrap-from file");
   }
   resp::DumpKeys::Fetched contents;
   resp::DumpKeys::choose_tables(frozen, /*with_users=*/true, contents);
   const ShardSelf shard = contents.shards.self.value_or(ShardSelf{.range = kAllSlots});
-  const resp::DumpRows::Now last_write{data.time, static_cast<int64_t>(data.cluster_time)};
-  resp::DumpRows rows({.has_checksum = data.slot->current().level() >= kLevelThree,
+  const WallMs time = data.stamps.last_write(WallMs{wall_ms()});
+  const resp::DumpRows::Now last_write{time, static_cast<int64_t>(data.cluster_time)};
+  const auto& store = data.slot->current();
+  resp::DumpRows rows({.has_checksum = store.level() >= kLevelThree,
                        .has_more_than_strings = contents.has_more_than_strings,
-                       .time_ms = static_cast<int64_t>(data.time)},
+                       .has_bags = contents.has_bags,
+                       .time_ms = static_cast<int64_t>(time),
+                       .revision = store.level() >= kLevelFive ? store.revision().value : 0},
                       {.slots = shard.range, .now = [last_write] { return last_write; }});
   const auto source = [&](const DumpOutput& part) { return write_frozen_keys(frozen, rows, part); };
   return shard.range == kAllSlots ? source(output) : dump_one_shard(shard, source, output);

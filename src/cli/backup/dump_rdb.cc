@@ -115,9 +115,8 @@ class RdbExport::Collection {
         writer_.hash_field(field, text);
       } else if (!rdb_export::is_before(*deadline, dump_time)) {
         writer_.hash_field(field, text);
-        ++left_out_
-            ["TTL of a hash field (the field is written; --target redis8 or valkey9 keeps its "
-             "TTL)"];
+        ++left_out_[{"TTL of a hash field", "TTLs of hash fields",
+                     " (such a field is written; --target redis8 or valkey9 keeps its TTL)"}];
       }
     }
   }
@@ -135,7 +134,8 @@ class RdbExport::Collection {
       return resp::rdb::PayloadWriter::is_disputed_size(word.size());
     };
     if (target_ == RdbTarget::kAny && std::ranges::any_of(words.subspan(3), is_disputed)) {
-      ++left_out_["stream entry of a size that servers encode differently (any --target keeps it)"];
+      ++left_out_[{"stream entry", "stream entries",
+                   " of a size that servers encode differently (any --target avoids that)"}];
     } else if (words[2] != "MAXLEN") {  // that one only creates an empty stream
       writer_.stream_entry(rdb_export::id_in(words[2]), words.subspan(3));
     }
@@ -157,7 +157,8 @@ class RdbExport::Collection {
       if (std::exchange(opened_, Opened::kReleased) != Opened::kReleased) writer_.stream_released();
       writer_.stream_pending(
           {.id = rdb_export::id_in(words[6]), .deliveries = rdb_export::count_in(words[8])});
-      ++left_out_["release by XNACK (the entry is pending for a consumer named released)"];
+      ++left_out_[{"release", "releases",
+                   " by XNACK (such an entry is pending for a consumer named released)"}];
     } else {
       return false;
     }
@@ -168,7 +169,8 @@ class RdbExport::Collection {
     const std::optional<uint64_t> count = resp::parse_u64(word);
     const bool is_accepted = target_ == RdbTarget::kRedis7 || target_ == RdbTarget::kValkey9;
     if (is_accepted || count.value_or(0) <= entries_added_) return count;
-    ++left_out_["entries-read of a group above entries-added (Redis 8 would refuse the file)"];
+    ++left_out_[{"entries-read counter", "entries-read counters",
+                 " above entries-added (Redis 8 would refuse the file)"}];
     return entries_added_;
   }
 
@@ -247,14 +249,15 @@ bool RdbExport::take_command(resp::Words words) {
   } else if (name == "FUNCTION") {
     return take_library(words.back());
   } else if (name == "RAM.CREATE") {
-    ++left_out_["key order of an ordered table"];
+    ++left_out_[{"key order of an ordered table", "key orders of ordered tables", ""}];
   } else if (name == "ECHO") {
     if (const auto head = resp::parse_dump_head(words[1])) dump_time_ = head->time;
     if (const auto change = parse_definition_echo(words[1]); change && change->second) {
       has_skipped_users_ |= change->first.kind == DefinitionKind::kUser;
       if (change->first.kind == DefinitionKind::kLibrary) {
-        ++left_out_["function " + change->first.text() +
-                    " (it is not as in the first shard; see ram shard sync)"];
+        ++left_out_[{
+            "function ", "versions of the function ",
+            change->first.text() + " (it is not as in the first shard; see ram shard sync)"}];
       }
     }
   } else {
@@ -279,9 +282,10 @@ bool RdbExport::take_library(std::string_view source) {
     bytes_ += static_cast<char>(resp::rdb::kFunction);
     resp::rdb::append_string(bytes_, source);
   } else {
-    ++left_out_["function library " + *name +
-                " (it does not load without Valkey's names, such as `server`; write `redis` "
-                "there, or use --target valkey9)"];
+    ++left_out_[{"function library ", "versions of the function library ",
+                 *name +
+                     " (it does not load without Valkey's names, such as `server`; write `redis` "
+                     "there, or use --target valkey9)"}];
   }
   return true;
 }
@@ -290,12 +294,13 @@ void RdbExport::skip(std::string_view table, std::string_view command) {
   constexpr size_t kLinesMax = 20;
   has_skipped_users_ |= command == "ACL";
   if (command != "SET" && command != "DEL") return;
-  const std::string line = "key in the table " + printable(table) +
-                           " (Redis has only numbered tables; MOVE the keys to one below " +
-                           std::to_string(rdb_export::kDatabasesMax) + ")";
+  const Omission line = {"key", "keys",
+                         " in the table " + printable(table) +
+                             " (Redis has only numbered tables; MOVE the keys to one below " +
+                             std::to_string(rdb_export::kDatabasesMax) + ")"};
   ++left_out_[left_out_.size() < kLinesMax || left_out_.contains(line)
                   ? line
-                  : "key in yet another table"];
+                  : Omission{"key in yet another table", "keys in other tables", ""}];
 }
 
 void RdbExport::begin_key(char type, std::string_view key, std::optional<int64_t> deadline) {

@@ -25,8 +25,14 @@ enum class RdbTarget : uint8_t { kAny, kRedis7, kRedis8, kValkey9 };
 class RdbExport {
  public:
   using Output = std::function<Status(std::string_view bytes)>;
-  // What the file lacks, and how often.
-  using LeftOut = std::map<std::string, uint64_t>;
+  // A kind of item that the file lacks: a noun in both forms, and the text that follows it.
+  struct Omission {
+    std::string one;
+    std::string many;
+    std::string rest;
+    bool operator<(const Omission& other) const { return one + rest < other.one + other.rest; }
+  };
+  using LeftOut = std::map<Omission, uint64_t>;  // with the number of items
 
   RdbExport(RdbTarget target, Output output);
   ~RdbExport();

@@ -43,6 +43,7 @@ class DumpJoiner {
     if (!read.ok()) return read;
     if (!part.has_tail) return unreadable_part();
     if (part.is_first) definitions_ = part.definitions;
+    part.definitions.merge(part.settings);
     for (const auto& [name, value] : said.settings) {
       part.definitions[{DefinitionKind::kSetting, name}] = value;
     }
@@ -60,6 +61,7 @@ class DumpJoiner {
       resp::append_command(command, words);
       append(command);
     }
+    if (revision_ != 0) echo(std::string(resp::kDumpRevision) + std::to_string(revision_));
     echo(resp::dump_tail_text({.keys = keys_, .commands = commands_, .checksum = checksum_}));
     return std::exchange(text_, {});
   }
@@ -71,6 +73,7 @@ class DumpJoiner {
     bool has_title = false;
     bool has_tail = false;
     Definitions definitions = {};
+    Definitions settings = {};
   };
 
   bool take_piece(Part& part, std::span<char> rest) {
@@ -111,6 +114,10 @@ class DumpJoiner {
       write_title(part);
       keys_ += tail->keys;
       part.has_tail = true;
+    } else if (const uint64_t revision = resp::parse_dump_revision(word); revision != 0) {
+      revision_ = std::max(revision_, revision);
+    } else if (const std::optional<DefinitionChange> setting = parse_definition_echo(word)) {
+      part.settings[setting->first] = setting->second.value_or("");
     } else if (part.is_first) {
       echo(word);
     } else if (word == resp::kDumpWithoutUsers) {
@@ -142,6 +149,7 @@ class DumpJoiner {
   uint64_t keys_ = 0;
   uint64_t commands_ = 0;
   uint64_t checksum_ = 0;
+  uint64_t revision_ = 0;  // the highest
   Definitions definitions_;
 };
 
@@ -263,7 +271,7 @@ Status dump_one_shard(const ShardSelf& shard, const DumpSource& source, const Du
   DumpJoiner joiner;
   if (Status added = joiner.add({.self = shard}, source, output); !added.ok()) return added;
   note("dump", "this dump has only shard " + title_of_part(shard) +
-                   ", without its settings; dump a directory of each other shard too");
+                   "; dump a directory of each other shard too");
   return output(joiner.finish());
 }
 

@@ -23,7 +23,7 @@ using namespace std::chrono_literals;
 
 constexpr std::chrono::milliseconds kSetupTimeout = 10s;
 constexpr size_t kFillPipelineMax = 64;
-// Of records on their way at once: no more than a cluster takes in before the first are late.
+// The limit on records in flight. With more, the first ones would time out.
 constexpr size_t kFillBytes = size_t{16} << 20;
 
 using Members = std::vector<std::vector<LoadWorker::Member>>;  // by thread

@@ -53,7 +53,7 @@ std::string right(const std::string& text, size_t width) {
   return std::string(width - std::min(width, text.size()), ' ') + text;
 }
 
-// Of the processor, for a million answers.
+// CPU time for a million replies.
 double cpu_seconds(const BenchResult& result) {
   return std::chrono::duration<double>(*result.cpu).count() * 1e6 /
          static_cast<double>(std::max<uint64_t>(done_in(result), 1));

@@ -114,7 +114,7 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
   const Result<std::string> named = sort_arguments(flags, plan.addresses);
   if (!named.ok()) return named.status();
   const std::string& workload = *named;
-  if (plan.addresses.empty()) plan.addresses.emplace_back("127.0.0.1:6379");
+  if (plan.addresses.empty()) plan.addresses.push_back(default_address());
   for (const std::string& address : plan.addresses) {
     if (Status good = check_client_address(address); !good.ok()) return good;
   }
@@ -181,7 +181,8 @@ Verb add_bench(CLI::App& ram) {
   CLI::App* app = ram.add_subcommand("bench", "Measure the throughput and latency of ram or Redis");
   auto flags = std::make_shared<BenchFlags>();  // shared: with the function that reads it later
   app->add_option("workload", flags->workload, "One of the workloads below. Default: mixed");
-  app->add_option("addresses", flags->addresses, "Servers of one cluster. Default: 127.0.0.1:6379")
+  app->add_option("addresses", flags->addresses,
+                  "Servers of one cluster.\nDefault: RAM_ADDRESS, or else 127.0.0.1:6379")
       ->type_name("HOST:PORT ...");
   app->add_option("--command", flags->command,
                   "Send this command instead of a workload. {key} stands for\n"

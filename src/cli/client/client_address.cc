@@ -1,5 +1,6 @@
 #include "cli/client/client_address.h"
 
+#include <cstdlib>
 #include <string_view>
 
 #include "base/host.h"
@@ -12,15 +13,13 @@ namespace {
 
 constexpr std::string_view kUsualPort = "6379";
 
-// Empty, or what is wrong with `address`, as who is to listen there would say it.
+// What a server would find wrong with `address` as its --listen. Empty if it is valid.
 std::string fault_of(const std::string& address) {
   const Status status = resp::Server::check({.listen = address, .insecure = true});
   return status.ok() ? "" : status.message().substr(std::string_view("--listen: ").size());
 }
 
-}  // namespace
-
-Status check_client_address(const std::string& typed) {
+Status check_address_text(const std::string& typed) {
   const std::string fault = fault_of(typed);
   if (fault.empty() && typed.find(',') == std::string::npos) return {};
   if (fault.empty() || is_several_addresses(typed)) {
@@ -31,9 +30,27 @@ Status check_client_address(const std::string& typed) {
     return Status::invalid(without_advice(fault) +
                            "; write for example 127.0.0.1:" + std::string(kUsualPort));
   }
-  // A URL may have a password in it, which is nobody's to repeat.
+  // A URL may have a password in it, which must not be printed.
   const std::string what = typed.find('@') == std::string::npos ? "'" + typed + "'" : "a URL";
   return Status::invalid(what + " is not HOST:PORT; write " + meant);
+}
+
+}  // namespace
+
+std::string address_in_environment() {
+  const char* const value = std::getenv(kAddressVariable);
+  return value == nullptr ? "" : value;
+}
+
+std::string default_address() {
+  const std::string address = address_in_environment();
+  return address.empty() ? "127.0.0.1:" + std::string(kUsualPort) : address;
+}
+
+Status check_client_address(const std::string& typed) {
+  Status status = check_address_text(typed);
+  if (status.ok() || typed.empty() || typed != address_in_environment()) return status;
+  return Status::invalid(std::string(kAddressVariable) + ": " + status.message());
 }
 
 bool is_here(std::string_view address) {

@@ -1,6 +1,6 @@
-// Checks the client address of a node, as typed for any subcommand.
+// The client address of a node, as typed for any subcommand or set in the environment.
 //
-// Pure functions.
+// Thread-safe.
 #pragma once
 
 #include <string>
@@ -9,6 +9,13 @@
 #include "ram/status.h"
 
 namespace ram::cli {
+
+inline constexpr const char* kAddressVariable = "RAM_ADDRESS";
+
+// The value of RAM_ADDRESS. Empty if it is not set.
+std::string address_in_environment();
+// That, or else the address at which a node listens by default.
+std::string default_address();
 
 // Returns kInvalid, with one line that says what to write, unless `typed` is a HOST:PORT. All
 // subcommands use this rule. Port 0 is valid, because to a listener it means any port.

@@ -67,18 +67,26 @@ Status Connection::shake_hands(const std::string& address, Until until) {
     return with_reason(
         Reason::kClientLimit,
         Status::unavailable(
-            address +
-            " has reached its client limit; close some connections, or raise --max-clients"));
+            address + " has reached its client limit; close some connections, or raise "
+                      "--max-clients; ram reserves a few connections for the node's own machine"));
   }
   const Reason reason = session_->failure_reason();
   if (is_certificate_refusal(reason)) return tls_failure(address);
+  if (reason == Reason::kCertificateName) {
+    return with_reason(
+        reason, Status::unavailable("the TLS handshake with " + address +
+                                    " failed: " + session_->failure() +
+                                    "; use a host that the certificate names, or give the server a "
+                                    "certificate that names this one"));
+  }
   const std::string why = !session_->failure().empty()  ? session_->failure()
                           : progress == Progress::kLate ? "no answer in time"
                                                         : "it closed the connection";
-  return with_reason(reason == Reason::kNone ? Reason::kTlsHandshake : reason,
-                     Status::unavailable("the TLS handshake with " + address + " failed: " + why +
-                                         "; check that this is a node's --tls-listen, and that "
-                                         "--tls-ca is the CA of its certificate"));
+  return with_reason(
+      reason == Reason::kNone ? Reason::kTlsHandshake : reason,
+      Status::unavailable("the TLS handshake with " + address + " failed: " + why +
+                          "; check that this is a node's --tls-listen, and that "
+                          "--tls-ca is the CA of its certificate; renew that if it has expired"));
 }
 
 Status Connection::tls_failure(const std::string& address) const {

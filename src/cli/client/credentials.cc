@@ -35,6 +35,13 @@ Result<Credentials> CredentialFlags::read() const {
   return credentials;
 }
 
+// CLI11's envname() would count the variable as typed, also in subcommands that were not chosen.
+void add_address(CLI::App& app, std::string& address, const std::string& about) {
+  address = default_address();
+  app.add_option("address", address, about + ".\nDefault: RAM_ADDRESS, or else 127.0.0.1:6379")
+      ->type_name("HOST:PORT");
+}
+
 void add_credentials(CLI::App& app, CredentialFlags& flags) {
   app.add_option("--user", flags.user, "The user to log in as. Default: `default`")
       ->check(check_not_empty)
@@ -50,6 +57,7 @@ void add_credentials(CLI::App& app, CredentialFlags& flags) {
                  "Connect with TLS (to a --tls-listen address), and trust\n"
                  "this CA")
       ->check(check_not_empty)
+      ->envname(kCaVariable)
       ->type_name("FILE");
   add_client_certificate(app, "--tls-", "the node", flags.tls);
 }

@@ -1,5 +1,5 @@
 // How a subcommand authenticates to a node, and the node to it: the --tls flags, --user,
-// --password-file, RAM_PASSWORD_FILE and REDISCLI_AUTH. A password is never on the command line,
+// --password-file, their variables and REDISCLI_AUTH. A password is never on the command line,
 // where every user of the machine can see it.
 #pragma once
 
@@ -14,6 +14,10 @@ class App;
 }
 
 namespace ram::cli {
+
+// Not RAM_TLS_CA, which is an option of `ram serve`. A node may have that for its peers and still
+// serve clients without TLS.
+inline constexpr const char* kCaVariable = "RAM_CA_FILE";
 
 struct Credentials {
   std::string user;  // empty: `default`
@@ -35,6 +39,9 @@ struct CredentialFlags {
   // Reads the password from the file, or from the environment. kInvalid: the file is not valid.
   Result<Credentials> read() const;
 };
+
+// The optional argument `address`. Its help begins with `about`.
+void add_address(CLI::App& app, std::string& address, const std::string& about);
 
 void add_credentials(CLI::App& app, CredentialFlags& flags);
 

@@ -79,6 +79,7 @@ bool is_worth_retry(Reason reason, Task task) {
     case Reason::kTlsNotSpoken:
     case Reason::kCertificateRefused:
     case Reason::kCertificateCaUnknown:
+    case Reason::kCertificateName:
       return false;
     default:
       return task == Task::kAskShard && !is_plain_error(reason);

@@ -14,7 +14,8 @@ Status explain_rejection(const std::string& address, Reason reason) {
   const char* const why = reason == Reason::kTlsRequired
                               ? " requires TLS; pass its CA with --tls-ca FILE"
                               : " has reached its client limit; close some connections, raise "
-                                "--max-clients (maxclients in Redis), or use another node";
+                                "--max-clients (maxclients in Redis), or use another node; ram "
+                                "reserves a few connections for the node's own machine";
   return with_reason(reason, Status::unavailable(address + why));
 }
 

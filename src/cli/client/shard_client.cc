@@ -147,7 +147,9 @@ Result<ShardReport> ShardClient::ask_all(const std::string& shard,
     return with_reason(Reason::kShardEmpty,
                        Status::unavailable("its nodes have no data, and are in no cluster; if the "
                                            "shard of their --split-from has lost its data too, "
-                                           "repair or restore that first; see ram status " +
+                                           "repair or restore that first. If it has moved, restart "
+                                           "them with the address of any running shard there; see "
+                                           "ram status " +
                                            leaderless));
   }
   return with_reason(

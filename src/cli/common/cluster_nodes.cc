@@ -20,7 +20,7 @@ std::string cluster_node_address(std::string field) {
   return "[" + field.substr(0, colon) + "]" + field.substr(colon);
 }
 
-// `word` is SLOT or FIRST-LAST. A slot on its way to or from another node is in brackets.
+// `word` is SLOT or FIRST-LAST. A slot that is being migrated is in brackets.
 void add_node_slots(std::string_view word, ClusterNode& node) {
   node.is_resharding |= word.starts_with('[');
   const size_t dash = word.find('-');

@@ -93,6 +93,7 @@ std::string explain_extra_word(const std::string& word, const CLI::App& app) {
     if (app.get_option_no_throw("--output") != nullptr) return what + "; write --output " + word;
     if (app.get_option_no_throw("--to") != nullptr)
       return what + "; write --to before a node's name";
+    if (app.get_name() == "leave") return what + "; write only the client address of the node";
     return what;
   }
   const std::string what = "'" + word + "' belongs to no flag; ";
@@ -122,7 +123,7 @@ std::string explain_unknown(const std::vector<std::string>& words, const CLI::Ap
     value = *(flag + 1);
   } else if (const CLI::Option* address = app.get_option_no_throw("address");
              address != nullptr && address->count() > 0) {
-    value = address->results().front();  // which was not meant as one
+    value = address->results().front();  // the value was parsed as the address
   }
   const std::string instead = instead_of(name, value, app);
   std::string what = name + ": there is no such flag";
@@ -175,7 +176,7 @@ std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
     what = "a subcommand is missing";
   }
   std::ranges::replace(what, '\n', ' ');
-  // Where a line says what to do it needs no more.
+  // A line that has its own advice needs no pointer to --help.
   if (what.find("; ") != std::string::npos) return what;
   return what + "; " + typed_command(app) + " --help shows the usage";
 }

@@ -24,6 +24,7 @@ Verb add_recover(CLI::App& ram);
 Verb add_dump(CLI::App& ram);
 Verb add_load(CLI::App& ram);
 Verb add_shard(CLI::App& ram);
+Verb add_watch(CLI::App& ram);
 Verb add_bench(CLI::App& ram);
 Verb add_version(CLI::App& ram);
 

@@ -18,7 +18,7 @@ namespace aborting {
 Status end_import_mode(LoadTarget& target) {
   RespValue reply;
   const std::array<std::string_view, 2> end = {"RAM.IMPORT", "END"};
-  if (Status ended = target.run(kImportPlaces, end, reply); !ended.ok()) return ended;
+  if (Status ended = target.run(kImportPositions, end, reply); !ended.ok()) return ended;
   return reply.kind == RespValue::Kind::kError ? Status::unavailable(reply.text) : Status();
 }
 
@@ -100,9 +100,9 @@ int abort_migration(const MigrationOptions& options) {
       position.source.empty()
           ? "the cluster has no migration to abort, and no table is in import mode now"
           : "the migration is aborted; " + aborting::describe_copy(migration, position);
-  const std::vector<Fence> remaining = migration.fence.lift(position.fences);
+  const std::vector<Fence> remaining = migration.fence.lift(position.fences, position);
   Status ended;
-  if (holds_position) ended = migration.forget({{kImportPlaces, {"RAM.IMPORT", "END"}}});
+  if (holds_position) ended = migration.forget({{kImportPositions, {"RAM.IMPORT", "END"}}});
   if (!holds_position || reason_of(ended) == Reason::kMemoryFull) {
     ended = aborting::end_import_mode(migration.target);
     if (ended.ok()) ended = migration.target.end();
@@ -114,13 +114,15 @@ int abort_migration(const MigrationOptions& options) {
 
   const int told = finish("load", outcome + "\n");
   if (!remaining.empty()) {
-    return fail(kFailed, "load",
-                "a fence may remain; unless the server is gone, " + lifting_commands(remaining));
+    return fail(
+        kFailed, "load",
+        "writes may still be blocked; unless the server is gone, " + lifting_commands(remaining));
   }
   if (migration.source_state.ok() && migration.is_source_fenced().value_or(false)) {
-    return fail(kFailed, "load",
-                "the source still refuses writes, and its earlier settings are not known; to lift "
-                "the fence, run CONFIG SET min-replicas-to-write 0 on it and its replicas");
+    return fail(
+        kFailed, "load",
+        "the source still refuses writes, and its earlier settings are not known; to unblock "
+        "them, run CONFIG SET min-replicas-to-write 0 on it and its replicas");
   }
   return told;
 }

@@ -2,7 +2,6 @@
 #include "cli/follow/follow.h"
 
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,21 +15,19 @@
 #include "cli/common/output.h"
 #include "cli/follow/follower.h"
 #include "cli/follow/hand_over.h"
+#include "cli/follow/left_behind.h"
 #include "cli/follow/migration.h"
 
 namespace ram::cli {
 namespace {
 namespace follow_verb {
 
-// For the first login to a replica. The backlog must outlast the wait, and Ctrl-C does not end it.
-constexpr std::chrono::seconds kProbeTimeout{3};
-
 // The fence comes first, because RAM.DROP discards the settings that it has replaced.
 std::string advise_new_migration(const ImportPosition& done) {
   return "To start a new migration, " +
          (done.fences.empty()
               ? ""
-              : "first lift the fence: " + lifting_commands(done.fences) + "; then ") +
+              : "first unblock writes: " + lifting_commands(done.fences) + "; then ") +
          Migration::flush_advice(done) +
          ", which deletes what clients have written there since the cut-over; then run RAM.DROP "
          "ram.import in ram";
@@ -44,9 +41,30 @@ bool source_takes_writes(Migration& migration, const ImportPosition& done) {
   return !done.fences.empty() || state->id != done.id || state->offset != done.offset;
 }
 
+// This command's source is a master that a failover replaced before the cut-over.
+int report_done_elsewhere(const Migration& migration, const ImportPosition& done,
+                          const std::string& summary, bool takes_writes) {
+  const MigrationOptions& options = migration.options;
+  const std::string text = summary + "; its source was " + printable(done.source) +
+                           ", which has replaced " + options.source;
+  if (takes_writes) {
+    return fail(kFailed, "load",
+                text +
+                    ". The former master still takes writes, which ram lacks; stop it, and move "
+                    "all clients to " +
+                    options.address);
+  }
+  return finish("load", text + ". Move all clients to " + options.address +
+                            ", then stop both servers and their replicas\n");
+}
+
 int report_done(Migration& migration, const ImportPosition& done, const std::string& summary,
                 bool takes_writes) {
   const MigrationOptions& options = migration.options;
+  if (done.former_masters.contains(options.source) && migration.source_state.ok() &&
+      migration.source_state->run_id != done.run_id) {
+    return report_done_elsewhere(migration, done, summary, takes_writes);
+  }
   if (!takes_writes && migration.members.slots() != kAllSlots) {
     return finish("load", summary + "; when all masters are cut over, move all clients to " +
                               options.address + ", then stop the Redis Cluster\n");
@@ -57,7 +75,7 @@ int report_done(Migration& migration, const ImportPosition& done, const std::str
   }
   // A supervisor would restart a --follow that fails.
   return fail(options.cuts_over ? kFailed : kDone, "load",
-              summary + ", but the source is not fenced, and ram lacks any writes that it has " +
+              summary + ", but the source is not blocked, and ram lacks any writes that it has " +
                   "taken since. To stay on ram, stop " + options.source + " and its replicas. " +
                   advise_new_migration(done));
 }
@@ -78,13 +96,13 @@ int report_done_earlier(Migration& migration, const ImportPosition& done) {
 }
 
 std::string advise_resuming(const Migration& migration) {
-  const std::string& master = migration.source.master();
+  const std::string& master = migration.new_master();
   return (master.empty() ? ". To resume, run this command again"
                          : ". To resume: " + migration.options.command_after_failover(master)) +
          "; to undo: " + migration.options.abort_command;
 }
 
-// What ends the command before it changes anything. Empty: it may go on.
+// The checks that end the command before it changes anything. Empty if it may continue.
 std::optional<int> refuse(Migration& migration, const std::optional<ImportPosition>& stored) {
   const MigrationOptions& options = migration.options;
   const ImportPosition position = stored.value_or(ImportPosition());
@@ -99,8 +117,9 @@ std::optional<int> refuse(Migration& migration, const std::optional<ImportPositi
   const bool is_fencing = position.state == MigrationState::kFencing;
   if (const Status& why = migration.source_state.status(); !why.ok()) {
     if (position.tables.empty() || !migration.is_of_source(position)) return fail("load", why);
+    if (migration.source.master().empty()) (void)migration.check_not_replaced(position);
     const std::string advice =
-        migration.source.master().empty()
+        migration.new_master().empty()
             ? ". After a failover, give the new master's address. To end the migration: " +
                   options.abort_command
             : advise_resuming(migration);
@@ -120,11 +139,22 @@ std::optional<int> refuse(Migration& migration, const std::optional<ImportPositi
   return std::nullopt;
 }
 
+// Managed services refuse it. They refuse CONFIG too, whose advice would then lead nowhere.
+Status check_may_replicate(const Migration& migration) {
+  const Status allowed = migration.source.connect_as_replica().status();
+  if (allowed.code() != Code::kInvalid) return {};
+  return Status::invalid(allowed.message() + "; allow it, or stop the writes and " +
+                         (migration.members.shard().empty()
+                              ? "copy without --follow: " + migration.options.copy_command
+                              : "load the source's RDB file"));
+}
+
 // Finds what would make the migration fail later, while any running loader still runs.
 Status check_ahead(Migration& migration) {
   const MigrationOptions& options = migration.options;
   const ImportPosition position = migration.stored().value_or(ImportPosition());
   if (position.tables.empty()) {
+    if (Status allowed = check_may_replicate(migration); !allowed.ok()) return allowed;
     Result<LoadTarget::Counts> sizes = migration.target.table_sizes();
     if (!sizes.ok()) return Migration::with_rights(sizes.status());
     for (const auto& [database, keys] : migration.source_state->keys) {
@@ -134,16 +164,10 @@ Status check_ahead(Migration& migration) {
     }
   }
   // In the state "fencing", a failure must also lift the fences, so it has to come later.
-  if (options.writers_stopped || position.state == MigrationState::kFencing) return {};
-  for (const std::string& address : position.seen_replicas) {
-    if (options.replicas || address == options.source ||
-        std::ranges::count(migration.source_state->replicas, address) > 0) {
-      continue;
-    }
-    note("load", "warning: the replica " + printable(address) +
-                     " has disconnected, so the cut-over will not fence it; keep it stopped");
-  }
-  Status probed = migration.fence.probe(kProbeTimeout);
+  if (position.state == MigrationState::kFencing) return {};
+  if (Status same = migration.check_not_replaced(position); !same.ok()) return same;
+  if (options.writers_stopped) return {};
+  Status probed = migration.fence.probe(position, migration.successors.silent(), kProbeTimeout);
   if (probed.ok() || options.cuts_over) return probed;
   note("load", "warning: --cut-over would fail, because " + probed.message());
   return {};
@@ -152,7 +176,7 @@ Status check_ahead(Migration& migration) {
 // Lifts the fences, and goes back to "following" unless the source keeps its fence. Requires that
 // this process holds the position, so that no cut-over can complete.
 void lift_fences(Migration& migration, ImportPosition& position) {
-  position.fences = migration.fence.lift(std::move(position.fences));
+  position.fences = migration.fence.lift(position.fences, position);
   if (std::ranges::count(position.fences, migration.options.source, &Fence::address) == 0 ||
       !migration.is_source_fenced().value_or(true)) {
     position.state = MigrationState::kFollowing;
@@ -171,10 +195,10 @@ std::vector<Fence> withdraw(Migration& migration) {
   if (position.state == MigrationState::kFencing) {
     // A commit of "done" may be in doubt, or another cut-over may have taken over. After this
     // commit, neither can complete. It reads the position even if memory is full.
-    const Status held = target.transact({}, target.place());
+    const Status held = target.transact({}, target.position());
     if (!held.ok() && reason_of(held) != Reason::kMemoryFull) return position.fences;
     lift_fences(migration, position);
-    if (position.fences.empty()) note("load", "the fence is lifted; the source takes writes");
+    if (position.fences.empty()) note("load", "the source is unblocked, and takes writes");
   }
   position.cuts_over = false;
   (void)target.transact({}, position.encode());
@@ -185,10 +209,10 @@ int report_failure(const Migration& migration, const std::string& why,
                    const std::vector<Fence>& fences) {
   std::string text = why;
   if (!fences.empty()) {
-    text += ". A fence may remain; to lift it by hand, " + lifting_commands(fences) +
+    text += ". Writes may still be blocked; to unblock them by hand, " + lifting_commands(fences) +
             ", unless ram status shows that the migration is done";
   }
-  if (migration.stored()) text += advise_resuming(migration);
+  if (migration.stored() || !migration.new_master().empty()) text += advise_resuming(migration);
   (void)fail(kFailed, "load", text);
   if (interrupt_signal() != 0) exit_by_interrupt();
   return kFailed;
@@ -213,13 +237,13 @@ int report_replacement(Migration& migration) {
                     "; to undo the migration: " + migration.options.abort_command);
   }
   // This process may have set a fence just after the other one had lifted it.
-  if (!position.cuts_over) fences = migration.fence.lift(std::move(fences));
+  if (!position.cuts_over) fences = migration.fence.lift(std::move(fences), own);
   return fail(kFailed, "load",
               (position.source.empty() ? "the migration was aborted, or its position was deleted"
                                        : "another ram load has taken over") +
                   (fences.empty() || position.cuts_over
                        ? ""
-                       : "; a fence may remain, so " + lifting_commands(fences)));
+                       : "; writes may still be blocked, so " + lifting_commands(fences)));
 }
 
 // Stores that this process holds the position. A new migration has no tables until its snapshot.
@@ -236,8 +260,11 @@ std::optional<int> attempt(const MigrationOptions& options) {
   if (Status opened = migration.open(); !opened.ok()) return fail("load", opened);
   if (const std::optional<int> code = refuse(migration, migration.stored())) return code;
   if (Status good = check_ahead(migration); !good.ok()) {
-    return fail(kFailed, "load", good.message() + ". Nothing was changed");
+    return fail(kFailed, "load",
+                good.message() + ". Nothing was changed" +
+                    (migration.new_master().empty() ? "" : advise_resuming(migration)));
   }
+  report_left_behind(options, migration.source, migration.target);
   std::unique_ptr<ReplicaLink> link = overlap_running_loader(migration.source, migration.target);
   if (interrupt_signal() != 0) exit_by_interrupt();
   // That took time, and a --follow must not stop a cut-over that has begun meanwhile.
@@ -255,13 +282,16 @@ std::optional<int> attempt(const MigrationOptions& options) {
   position.source = options.source;
   position.cuts_over = options.cuts_over;
   position.replicas = migration.options.replicas;
-  const std::vector<std::string>& listed = migration.source_state->replicas;
-  position.seen_replicas.insert(listed.begin(), listed.end());
+  position.see_replicas(migration.source_state->replicas);
+  position.former_masters.erase(options.source);
+  for (const auto& [address, run_id] : position.former_masters)
+    position.seen_replicas.insert(address);
+  position.seen_replicas.erase(options.source);
   for (const auto& [database, keys] : migration.source_state->keys)
     position.tables.insert(database);
   if (position.tables.empty()) position.tables.insert("0");
   Importer importer(migration.target, std::move(position), migration.members.slots());
-  Follower follower(options, migration.source, migration.fence, migration.target, importer);
+  Follower follower(migration, importer);
   Status stopped = begin(migration, importer);
   const bool has_begun = stopped.ok();
   if (has_begun) {
@@ -283,7 +313,8 @@ std::optional<int> attempt(const MigrationOptions& options) {
   if (follower.has_spared_copy()) {
     return fail(
         kFailed, "load",
-        stopped.message() + ", so nothing was deleted. Run " + options.abort_command +
+        stopped.message() + ", so nothing was deleted. After a failover, run this command at " +
+            "the new master. Otherwise run " + options.abort_command +
             ". Then either keep the copy: stop the source, whose newer writes are lost, and "
             "move all clients to ram. Or start over: " +
             Migration::flush_advice(importer.position()) + ", and run this command again");

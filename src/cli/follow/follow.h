@@ -31,6 +31,8 @@ struct MigrationOptions {
   // For the user to type.
   std::string cut_over_command;
   std::string abort_command;
+  std::string copy_command;   // without --follow
+  std::string users_command;  // loads the users of a file named FILE
   std::function<std::string(const std::string& master)> command_after_failover;
 };
 

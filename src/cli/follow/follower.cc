@@ -9,6 +9,7 @@
 #include "base/reason.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/output.h"
+#include "cli/follow/hand_over.h"
 
 namespace ram::cli {
 namespace {
@@ -34,6 +35,19 @@ Status fatal(const Status& status) {
   return status.ok() ? status : with_reason(reason_of(status), Status::invalid(status.message()));
 }
 
+// Why a source with a new replication id cannot continue the copy.
+std::string describe_fork(const Result<SourceState>& source, const ImportPosition& position) {
+  if (!source.ok() || source->previous_id != position.id) {
+    return "the source has restarted or failed over, and no longer has the copy's history";
+  }
+  if (source->fork_offset < position.offset) {
+    return "the copy has " + std::to_string(position.offset - source->fork_offset) +
+           " bytes of the old master's stream (writes or pings) that the new master lacks";
+  }
+  return position.writes > 0 ? "the new master may lack the transaction that was being loaded"
+                             : "the new master's backlog does not reach back to the copy";
+}
+
 Status shutting_down() {
   return Status::unavailable("the source is shutting down");
 }
@@ -46,12 +60,16 @@ Status Follower::run(std::unique_ptr<ReplicaLink> link) {
   if (link != nullptr && (link->id() != position.id || link->offset() > position.offset)) {
     link.reset();
   }
+  run_id_ = position.run_id;
   while (interrupt_signal() == 0) {
     const Time next_try = std::chrono::steady_clock::now() + following::kReconnectEvery;
     Status ended = follow(std::exchange(link, nullptr));
     if (is_in(MigrationState::kDone)) return {};
     if (ended.code() != Code::kUnavailable || is_in(MigrationState::kFencing)) return ended;
-    if (Status held = hold_position(); !held.ok()) return held;
+    if (Status committed = commit(); !committed.ok()) return committed;
+    const Result<bool> is_taken = seems_taken_over(target_);
+    if (!is_taken.ok()) return following::fatal(is_taken.status());
+    if (Status held = *is_taken ? hold_position() : Status(); !held.ok()) return held;
     note("load", ended.message() + "; connecting again");
     std::this_thread::sleep_until(next_try);  // tidy: sleep: the source is unreachable
   }
@@ -69,13 +87,19 @@ Result<SourceState> Follower::source_state() {
 Result<std::unique_ptr<ReplicaLink>> Follower::connect() {
   const ImportPosition& position = importer_.position();
   const Result<SourceState> state = source_state();
+  if (state.status().code() == Code::kUnavailable || (state.ok() && state->id != position.id)) {
+    if (Status same = successors_.check(state, position); !same.ok()) return same;
+  }
   if (!state.ok()) return state.status();
   if (state->is_shutting_down) return following::shutting_down();
   if (state->is_loading) return Status::unavailable("the source is loading its data");
-  if (!position.id.empty() && !state->has_history(position.id)) {
+  const bool may_resume = state->id == position.id || (state->previous_id == position.id &&
+                                                       state->fork_offset >= position.offset);
+  if (!position.id.empty() && !may_resume) {
     // PSYNC would only make the source fork for a snapshot.
     if (Status allowed = may_replace_copy(state->id); !allowed.ok()) return allowed;
   }
+  run_id_ = state->run_id;
   Result<Connection> connection = source_.connect_as_replica();
   if (!connection.ok()) return connection.status();
   return std::make_unique<ReplicaLink>(std::move(*connection), position.id, position.offset);
@@ -86,6 +110,7 @@ Status Follower::follow(std::unique_ptr<ReplicaLink> link) {
   phase_ = position.id.empty() ? Phase::kAwaitingSnapshot : Phase::kConnecting;
   samples_.clear();
   lag_.reset();
+  has_searched_ = false;
   if (link == nullptr) {
     Result<std::unique_ptr<ReplicaLink>> connected = connect();
     if (!connected.ok()) return connected.status();
@@ -131,30 +156,43 @@ Result<uint64_t> Follower::synchronize(ReplicationReader& reader, uint64_t asked
   } else {
     note("load", "resuming at offset " + std::to_string(position.offset));
   }
-  const Status begun = importer_.begin_stream(id, reply.snapshot_offset.value_or(position.offset));
+  const Status begun =
+      importer_.begin_stream(id, run_id_, reply.snapshot_offset.value_or(position.offset));
   if (!begun.ok()) return following::fatal(begun);
   return reply.snapshot_offset.value_or(asked_offset);
 }
 
-// A source that restarts without persistence is empty, and the copy is then the only one.
 Status Follower::may_replace_copy(const std::string& new_id) {
   const ImportPosition& position = importer_.position();
   if (is_in(MigrationState::kFencing)) return Status::unavailable("the copy must start over");
-  if (position.id.empty() || position.id == new_id) return {};
+  if (position.id.empty()) return {};
   const Result<SourceState> state = source_state();
   if (!state.ok()) return state.status();
+  if (Status same = successors_.check(state, position); !same.ok()) return same;
+  return position.id == new_id ? Status() : check_not_older(*state);
+}
+
+// A source that restarts has lost the writes after its last RDB file, or all without one. The copy
+// may then be the only one that has them. A promoted replica may lack some too, but its clients
+// have moved on.
+Status Follower::check_not_older(const SourceState& state) {
+  const ImportPosition& position = importer_.position();
   if (Status committed = commit(); !committed.ok()) return committed;
   Result<LoadTarget::Counts> sizes = target_.table_sizes();
   if (!sizes.ok()) return following::fatal(sizes.status());
   uint64_t theirs = 0;
-  for (const auto& [database, keys] : state->keys) theirs += keys;
+  for (const auto& [database, keys] : state.keys) theirs += keys;
   uint64_t ours = 0;
   for (const std::string& table : position.tables) ours += (*sizes)[table];
-  has_spared_copy_ = 2 * theirs < ours;
+  const bool has_restarted =
+      !position.run_id.empty() && state.run_id != position.run_id && !state.was_replica;
+  const bool has_all = state.previous_id == position.id && state.fork_offset >= position.offset;
+  has_spared_copy_ = 2 * theirs < ours || (has_restarted && !state.has_aof && !has_all && ours > 0);
   if (!has_spared_copy_) return {};
   return Status::invalid("the source has " + std::to_string(theirs) +
                          " keys and a new replication id, but the copy has " +
-                         std::to_string(ours) + " keys; the source may have lost its data");
+                         std::to_string(ours) + " keys; the source may have lost " +
+                         (2 * theirs < ours ? "its data" : "writes when it restarted"));
 }
 
 // It also begins import mode, so a source that refuses PSYNC leaves the tables writable.
@@ -162,8 +200,10 @@ Status Follower::start_over(const std::string& new_id) {
   if (Status allowed = may_replace_copy(new_id); !allowed.ok()) return allowed;
   const std::string& id = importer_.position().id;
   if (!id.empty()) {
-    note("load", id == new_id ? "starting over, because the source's repl-backlog-size is too small"
-                              : "starting over, because the source has restarted or failed over");
+    note("load",
+         "starting over, because " +
+             (id == new_id ? "the source's repl-backlog-size is too small"
+                           : following::describe_fork(source_.state(), importer_.position())));
   }
   return following::fatal(importer_.begin_snapshot());
 }
@@ -202,7 +242,7 @@ Status Follower::hold_position() {
   if (now < next_hold_) return {};
   next_hold_ = now + following::kHoldEvery;
   if (Status committed = commit(); !committed.ok()) return committed;
-  return following::fatal(target_.transact({}, target_.place()));
+  return following::fatal(target_.transact({}, target_.position()));
 }
 
 Status Follower::check_complete() const {
@@ -240,6 +280,9 @@ Status Follower::take_sample(bool is_last) {
     lag_.reset();
     return state.status();
   }
+  if (Status seen = importer_.see_replicas(state->replicas); !seen.ok()) {
+    return following::fatal(seen);
+  }
   if (is_last) samples_.clear();
   if (samples_.size() < following::kSamplesMax) samples_.push_back({now, *state, is_last});
   return {};
@@ -256,6 +299,11 @@ Status Follower::pass_samples() {
     if (sample.state.is_shutting_down) return following::shutting_down();
     if (Status whole = check_damaged_keys(); !whole.ok()) return whole;
     if (sample.is_last) return finish_cut_over();
+    // Each replica that is gone may cost a timeout. That adds to the lag, and so not to the pause.
+    if (options_.cuts_over && following::since(sample.taken) <= options_.max_lag &&
+        !std::exchange(has_searched_, true)) {
+      if (Status same = successors_.check(sample.state, position); !same.ok()) return same;
+    }
     const std::chrono::milliseconds lag = following::since(sample.taken);
     lag_ = lag;
     if (!options_.cuts_over || lag > options_.max_lag) continue;
@@ -283,8 +331,11 @@ Status Follower::compare_key_counts(const SourceState& state) {
 
 Status Follower::fence() {
   std::vector<Fence> fences = importer_.position().fences;
+  Status same = successors_.check_quickly(source_state(), importer_.position());
+  if (!same.ok()) return same;
   if (!options_.writers_stopped) {
-    if (Status probed = fence_.probe(); !probed.ok()) return probed;
+    Status probed = fence_.probe(importer_.position(), successors_.silent());
+    if (!probed.ok()) return probed;
     fences = fence_.add_to(std::move(fences));
   }
   // Also if it is stored already: this commit fails if the migration was aborted meanwhile.
@@ -298,10 +349,11 @@ Status Follower::fence() {
     std::this_thread::sleep_for(following::kWritersSilence);  // tidy: sleep: it looks for writers
     return {};
   }
-  note("load", "fencing the source" +
-                   (fences.empty() ? "" : "; to lift that by hand, " + lifting_commands(fences)));
+  note("load",
+       "blocking writes to the source" +
+           (fences.empty() ? "" : "; to unblock them by hand, " + lifting_commands(fences)));
   // The replicas take no writes, so the pause begins only after them.
-  if (Status fenced = fence_.fence_replicas(); !fenced.ok()) return fenced;
+  if (Status fenced = fence_.block_replicas(); !fenced.ok()) return fenced;
   fenced_at_ = std::chrono::steady_clock::now();
   return fence_.fence_source();
 }
@@ -310,13 +362,14 @@ Status Follower::check_fence() {
   if (!options_.writers_stopped) {
     const Result<WriteSettings> settings = source_.settings();
     if (!settings.ok()) return settings.status();
-    if (!settings->is_fence()) return Status::invalid("the fence was lifted during the cut-over");
+    if (!settings->is_fence()) return Status::invalid("writes were unblocked during the cut-over");
   }
   const Result<SourceState> state = source_state();
   if (!state.ok()) return state.status();
   if (state->id != importer_.position().id) {
     return Status::unavailable("the source has a new replication id");
   }
+  if (Status same = successors_.check_again(*state); !same.ok()) return same;
   // Such a master still has its role and its slots, and no longer lists the promoted replica.
   if (!options_.partial && is_in_minority(state->cluster)) {
     return Status::invalid(

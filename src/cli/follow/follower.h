@@ -4,9 +4,11 @@
 // cluster has committed the stream up to a sample. A cut-over has these steps:
 //
 // 1. Reach a sample with little lag, and compare the numbers of keys there.
-// 2. Store the state "fencing" with each server's settings, and fence the servers.
+// 2. Check that no failover has replaced the source. Store the state "fencing" with each server's
+//    settings, and fence the servers.
 // 3. Take the last sample, and reach it.
-// 4. Check that the fence has held. End import mode, and store the state "done".
+// 4. Check that the fence has held, and that no replica was promoted before it was fenced. End
+//    import mode, and store the state "done".
 //
 // Main thread only.
 #pragma once
@@ -23,10 +25,12 @@
 
 #include "cli/follow/follow.h"
 #include "cli/follow/importer.h"
+#include "cli/follow/migration.h"
 #include "cli/follow/replica_link.h"
 #include "cli/follow/replication_reader.h"
 #include "cli/follow/source_control.h"
 #include "cli/follow/source_fence.h"
+#include "cli/follow/successor_search.h"
 #include "cli/load/load_target.h"
 #include "ram/status.h"
 
@@ -34,9 +38,13 @@ namespace ram::cli {
 
 class Follower {
  public:
-  Follower(const MigrationOptions& options, SourceControl& source, SourceFence& fence,
-           LoadTarget& target, Importer& importer)
-      : options_(options), source_(source), fence_(fence), target_(target), importer_(importer) {}
+  Follower(Migration& migration, Importer& importer)
+      : options_(migration.options),
+        source_(migration.source),
+        fence_(migration.fence),
+        successors_(migration.successors),
+        target_(migration.target),
+        importer_(importer) {}
 
   // Returns OK only after a cut-over. In the state "fencing" it does not reconnect, because writes
   // must not wait for that: it fails with kUnavailable, and the caller must lift the fences.
@@ -46,7 +54,7 @@ class Follower {
   void report_damaged_keys();
   // From the fence to the end of import mode.
   std::chrono::milliseconds pause() const { return pause_; }
-  // Whether run() has failed because a new snapshot would replace a much larger copy.
+  // Whether run() has failed because a new snapshot would replace a newer or much larger copy.
   bool has_spared_copy() const { return has_spared_copy_; }
 
  private:
@@ -64,6 +72,7 @@ class Follower {
   Status follow(std::unique_ptr<ReplicaLink> link);
   Result<uint64_t> synchronize(ReplicationReader& reader, uint64_t asked_offset);
   Status may_replace_copy(const std::string& new_id);
+  Status check_not_older(const SourceState& state);
   Status start_over(const std::string& new_id);
   Result<size_t> next_bytes(ReplicaLink& link, std::span<char> to);
   Status commit();
@@ -81,11 +90,13 @@ class Follower {
   const MigrationOptions& options_;
   SourceControl& source_;
   SourceFence& fence_;
+  SuccessorSearch& successors_;
   LoadTarget& target_;
   Importer& importer_;
 
   enum class Phase : uint8_t { kConnecting, kAwaitingSnapshot, kLoadingSnapshot, kStreaming };
   Phase phase_ = Phase::kConnecting;
+  std::string run_id_;                      // of the source, when the link was made
   std::vector<std::string> reported_keys_;  // sorted
   std::deque<Sample> samples_;              // not reached yet, the oldest first
   Time next_sample_;
@@ -95,6 +106,7 @@ class Follower {
   Time fenced_at_;
   uint64_t unsaved_writes_ = 0;  // of the source, when its writers were taken to be stopped
   std::chrono::milliseconds pause_{};
+  bool has_searched_ = false;  // for a successor, since the link was made
   bool has_spared_copy_ = false;
 };
 

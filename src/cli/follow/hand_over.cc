@@ -22,11 +22,13 @@ class PositionWatch {
   Result<std::optional<ImportPosition>> read() {
     RespValue reply;
     const std::array<std::string_view, 2> get = {"GET", target_.key()};
-    if (Status asked = target_.run(kImportPlaces, get, reply); !asked.ok()) return asked;
+    if (Status asked = target_.run(kImportPositions, get, reply); !asked.ok()) return asked;
     if (reply.text != mark_) changed_ = Clock::now();
     mark_ = std::move(reply.text);
-    return ImportPosition::decode(std::string_view(mark_).substr(0, mark_.find(' ')));
+    return ImportPosition::decode(encoded());
   }
+
+  std::string_view encoded() const { return std::string_view(mark_).substr(0, mark_.find(' ')); }
 
   // A process has run LoadTarget::take_over(), and has stored nothing since.
   bool is_changing_hands() const { return mark_.ends_with('\n'); }
@@ -61,6 +63,13 @@ class PositionWatch {
 
 Result<std::optional<ImportPosition>> read_position(LoadTarget& target) {
   return PositionWatch(target, "").read();
+}
+
+Result<bool> seems_taken_over(LoadTarget& target) {
+  PositionWatch watch(target, "");
+  const Result<std::optional<ImportPosition>> stored = watch.read();
+  if (!stored.ok()) return stored.status();
+  return watch.is_changing_hands() || watch.encoded() != target.position();
 }
 
 std::unique_ptr<ReplicaLink> overlap_running_loader(SourceControl& source, LoadTarget& target) {

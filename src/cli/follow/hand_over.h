@@ -1,7 +1,8 @@
 // How one loader takes a live migration over from another.
 //
 // A running loader rewrites the stored position twice a second, and only if it is unchanged. So it
-// soon notices that it was replaced, and others can see that it runs.
+// soon notices that it was replaced, and others can see that it runs. While it cannot reach its
+// source it only reads the position, so that the nodes report that the copy is aging.
 //
 // Blocking; main thread only.
 #pragma once
@@ -19,6 +20,9 @@ namespace ram::cli {
 
 // The position that is stored now, whoever holds it. Empty: there is none.
 Result<std::optional<ImportPosition>> read_position(LoadTarget& target);
+
+// Whether another process seems to hold the position. Only a commit can tell for certain.
+Result<bool> seems_taken_over(LoadTarget& target);
 
 // Call this before taking over. A running loader may be further behind than the source's backlog
 // reaches. So this opens a link within the backlog, and waits until the stored position has

@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <cstddef>
+#include <iterator>
 #include <utility>
 
 #include "resp/protocol/numbers.h"
@@ -76,6 +77,15 @@ std::optional<MigrationState> decode_state(std::string_view word) {
 }  // namespace position_text
 }  // namespace
 
+void ImportPosition::see_replicas(const std::vector<std::string>& listed) {
+  constexpr size_t kUnlistedMax = 32;
+  seen_replicas.insert(listed.begin(), listed.end());
+  for (auto each = seen_replicas.begin();
+       each != seen_replicas.end() && seen_replicas.size() > listed.size() + kUnlistedMax;) {
+    each = std::ranges::count(listed, *each) > 0 ? std::next(each) : seen_replicas.erase(each);
+  }
+}
+
 std::string ImportPosition::encode() const {
   std::string text;
   text.reserve(128);
@@ -96,6 +106,10 @@ std::string ImportPosition::encode() const {
     for (const std::string& address : *replicas) text += position_text::escape(address) + "/";
   }
   for (const std::string& address : seen_replicas) add("seen=" + position_text::escape(address));
+  for (const auto& [address, run] : former_masters) {
+    add("former=" + position_text::escape(address) + "/" + position_text::escape(run));
+  }
+  if (!run_id.empty()) add("run=" + position_text::escape(run_id));
   return text;
 }
 
@@ -132,6 +146,11 @@ std::optional<ImportPosition> ImportPosition::decode(std::string_view text) {
     if (name == "loader") position.cuts_over = value == "cut-over";
     if (name == "fence") position.fences.push_back(position_text::decode_fence(value));
     if (name == "seen") position.seen_replicas.insert(position_text::unescape(value));
+    if (name == "former") {
+      const std::string address = position_text::unescape(position_text::take(value, '/'));
+      position.former_masters[address] = position_text::unescape(value);
+    }
+    if (name == "run") position.run_id = position_text::unescape(value);
     if (name == "replicas") position.replicas = position_text::decode_addresses(value);
   }
   if (!can_resume) position.id.clear();

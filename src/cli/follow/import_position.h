@@ -1,8 +1,9 @@
-// The state and progress of a live migration. The cluster stores it with each batch, as the place
-// of a LoadTarget.
+// The state and progress of a live migration. The cluster stores it with each batch, as the
+// position of a LoadTarget.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -38,8 +39,14 @@ struct ImportPosition {
   std::set<std::string> tables;  // in import mode
   bool cuts_over = false;        // the loader that stores the position is a --cut-over
   std::vector<Fence> fences;
-  std::optional<std::vector<std::string>> replicas;  // the last --fence-replicas that was given
-  std::set<std::string> seen_replicas;  // that the source has listed when a loader started
+  std::optional<std::vector<std::string>> replicas;  // the last --block-replicas that was given
+  std::set<std::string> seen_replicas;               // that the source has listed at any time
+  std::string run_id = {};  // of the process that has sent `id`; empty: unknown
+  // The earlier values of `source`, each with its `run_id`.
+  std::map<std::string, std::string> former_masters = {};
+
+  // Adds to `seen_replicas`. Replicas that are no longer listed are dropped once there are many.
+  void see_replicas(const std::vector<std::string>& listed);
 
   // One word, with commas between its fields: the first six members, two fields that only version
   // 0.4 filled, the tables, and NAME=VALUE for the other members. Nodes read the first three.

@@ -52,6 +52,15 @@ TEST(ImportPosition, HasTheGoldenTextOfVersion05) {
   EXPECT_EQ(ImportPosition{.state = MigrationState::kDone}.encode(), "done,,,0,0,0,,");
 }
 
+TEST(ImportPosition, KeepsTheRunIdAndABoundedNumberOfReplicas) {
+  ImportPosition position{.run_id = "abc"};
+  for (int port = 100; port > 0; --port) position.see_replicas({"h:" + std::to_string(port)});
+  const ImportPosition read = decoded_position(position.encode());
+  EXPECT_EQ(read.run_id, "abc");
+  EXPECT_EQ(read.seen_replicas.size(), 33U);
+  EXPECT_TRUE(read.seen_replicas.contains("h:1"));
+}
+
 TEST(ImportPosition, ResumesWithinACommandOnlyIfThisVersionHasSplitIt) {
   EXPECT_EQ(decoded_position("following,10.0.0.9:6379,abc,700,0,2,,,0").id, "");
   EXPECT_EQ(decoded_position(ImportPosition{.id = "abc", .writes = 2}.encode()).id, "abc");

@@ -63,10 +63,10 @@ Status Importer::begin() {
 
 Status Importer::begin_tables(bool flushes) {
   // The position's table is in import mode too, so that nothing evicts or flushes it.
-  std::vector<std::string_view> words = {"RAM.IMPORT", "BEGIN", kImportPlaces};
+  std::vector<std::string_view> words = {"RAM.IMPORT", "BEGIN", kImportPositions};
   words.insert(words.end(), position_.tables.begin(), position_.tables.end());
-  std::vector<LoadTarget::TableCommand> commands = {{kImportPlaces, {"DEL", target_.key()}},
-                                                    {kImportPlaces, words}};
+  std::vector<LoadTarget::TableCommand> commands = {{kImportPositions, {"DEL", target_.key()}},
+                                                    {kImportPositions, words}};
   for (const std::string& table : position_.tables) {
     if (flushes) commands.push_back({table, {"FLUSHDB"}});
   }
@@ -85,16 +85,24 @@ Status Importer::begin_snapshot() {
 Status Importer::take_from_snapshot(const SourceCommand& command) {
   if (Status taken = take(command); !taken.ok()) return taken;
   position_.writes = writes_ = 0;
-  return target_.end_group(place());
+  return target_.end_group(lazy_position());
 }
 
-Status Importer::begin_stream(std::string id, uint64_t offset) {
+Status Importer::see_replicas(const std::vector<std::string>& listed) {
+  const auto is_seen = [this](const auto& one) { return position_.seen_replicas.contains(one); };
+  if (std::ranges::all_of(listed, is_seen)) return {};
+  position_.see_replicas(listed);
+  return is_in_transaction() ? Status() : target_.end_group(lazy_position());
+}
+
+Status Importer::begin_stream(std::string id, std::string run_id, uint64_t offset) {
   position_.id = std::move(id);
+  position_.run_id = std::move(run_id);
   position_.offset = offset;
   selected_ = position_.database;
   in_multi_ = false;
   writes_ = 0;
-  return is_in_transaction() ? Status() : target_.end_group(place());
+  return is_in_transaction() ? Status() : target_.end_group(lazy_position());
 }
 
 Status Importer::take_from_stream(const SourceCommand& command, uint64_t offset) {
@@ -105,7 +113,7 @@ Status Importer::take_from_stream(const SourceCommand& command, uint64_t offset)
   position_.offset = offset;
   position_.database = selected_;
   position_.writes = writes_ = 0;
-  return target_.end_group(place());
+  return target_.end_group(lazy_position());
 }
 
 Status Importer::take(const SourceCommand& command) {
@@ -225,7 +233,8 @@ Status Importer::enqueue(resp::Words words, std::optional<Refusal> refusal) {
     if (usable.ok() && other != 0) usable = use_table(words[other]);
     if (!usable.ok()) return usable;
   }
-  return is_new() ? target_.import_write(selected_, words, place(), std::move(refusal)) : Status();
+  return is_new() ? target_.import_write(selected_, words, lazy_position(), std::move(refusal))
+                  : Status();
 }
 
 Status Importer::use_table(std::string_view table) {
@@ -233,14 +242,14 @@ Status Importer::use_table(std::string_view table) {
   if (Status valid = check_database(table); !valid.ok()) return valid;
   position_.tables.emplace(table);
   // This goes ahead of the waiting writes, which may end within a transaction of the source.
-  return target_.transact({{kImportPlaces, {"RAM.IMPORT", "BEGIN", table}}}, target_.place());
+  return target_.transact({{kImportPositions, {"RAM.IMPORT", "BEGIN", table}}}, target_.position());
 }
 
 void Importer::leave_out(const std::string& what) {
-  if (is_new()) target_.import_loss(what, place());
+  if (is_new()) target_.import_loss(what, lazy_position());
 }
 
-LoadTarget::LazyPlace Importer::place() const {
+LoadTarget::LazyPosition Importer::lazy_position() const {
   return [this, id = position_.id, offset = position_.offset, database = position_.database,
           writes = position_.writes] {
     ImportPosition then = position_;
@@ -264,7 +273,7 @@ Status Importer::set_state(MigrationState state, std::vector<Fence> fences) {
   next.state = state;
   next.fences = std::move(fences);
   std::vector<LoadTarget::TableCommand> commands;
-  if (state == MigrationState::kDone) commands.push_back({kImportPlaces, {"RAM.IMPORT", "END"}});
+  if (state == MigrationState::kDone) commands.push_back({kImportPositions, {"RAM.IMPORT", "END"}});
   Status stored = target_.transact(commands, next.encode());
   if (stored.ok()) position_ = std::move(next);
   return stored;

@@ -41,7 +41,9 @@ class Importer {
   Status begin_snapshot();
   Status take_from_snapshot(const SourceCommand& command);
   // The stream follows from here: after the snapshot, or again from position().
-  Status begin_stream(std::string id, uint64_t offset);
+  Status begin_stream(std::string id, std::string run_id, uint64_t offset);
+  // The next commit between two transactions stores them.
+  Status see_replicas(const std::vector<std::string>& listed);
   // `offset` is that of the command's end. If the position has no id afterwards, the command cannot
   // be replayed, and a new snapshot is needed.
   Status take_from_stream(const SourceCommand& command, uint64_t offset);
@@ -65,7 +67,7 @@ class Importer {
   // Counts a write. Returns false if the target has it from an earlier connection.
   bool is_new();
   // The position as it is now, at a cost that does not depend on its tables. It refers to this.
-  LoadTarget::LazyPlace place() const;
+  LoadTarget::LazyPosition lazy_position() const;
 
   LoadTarget& target_;
   ImportPosition position_;

@@ -1,5 +1,6 @@
 #include "cli/follow/migration.h"
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -23,6 +24,7 @@ Migration::Migration(MigrationOptions migration_options)
     : options(std::move(migration_options)),
       source(options.source, options.connect_to_source),
       fence(options, source),
+      successors(options),
       members(options.address, options.credentials),
       target([this] { return connect_to_target(); }, kClusterPatience,
              [](const std::string& why) { note("load", why + "; trying again"); }) {}
@@ -48,7 +50,7 @@ Status Migration::open() {
     return {};
   }
   note("load",
-       "warning: the source refuses writes, because it has the fence of an earlier cut-over; if no "
+       "warning: the source refuses writes, because an earlier cut-over has blocked them; if no "
        "other cluster has its data now, run CONFIG SET min-replicas-to-write 0 on it and its "
        "replicas");
   return {};
@@ -60,24 +62,29 @@ Status Migration::take_over() {
 }
 
 Status Migration::inherit_position() {
-  inherited_place_ = target.place();
-  if (inherited_place_.empty() || was_in_import_mode_) return {};
+  inherited_position_ = target.position();
+  if (inherited_position_.empty() || was_in_import_mode_) return {};
   RespValue reply;
   const std::string absent = target.key() + " is no such key";  // with the same hash tag
   const std::array<std::string_view, 2> write = {"DEL", absent};
-  Status asked = target.run(kImportPlaces, write, reply);
+  Status asked = target.run(kImportPositions, write, reply);
   was_in_import_mode_ = asked.ok() && reply.kind == RespValue::Kind::kError;
   return asked;
 }
 
 std::optional<ImportPosition> Migration::stored() const {
-  std::optional<ImportPosition> position = ImportPosition::decode(target.place());
-  if (position && position->state != MigrationState::kDone && !was_in_import_mode_ &&
-      target.place() == inherited_place_) {
+  std::optional<ImportPosition> position = ImportPosition::decode(target.position());
+  if (!position || position->state == MigrationState::kDone) return position;
+  if (position->source != options.source && !position->tables.empty()) {
+    position->former_masters[position->source] = position->run_id;
+  }
+  if (!was_in_import_mode_ && target.position() == inherited_position_) {
     // The source's password would go to these addresses.
     std::erase_if(position->fences,
                   [&](const Fence& one) { return one.address != options.source; });
     if (position->replicas) position->replicas->clear();
+    position->seen_replicas.clear();
+    position->former_masters.clear();
   }
   return position;
 }
@@ -92,6 +99,9 @@ Status Migration::forget(const std::vector<LoadTarget::TableCommand>& commands) 
 bool Migration::is_of_source(const ImportPosition& position) const {
   if (position.source == options.source) return true;
   if (!source_state.ok()) return false;
+  // A master knows only its last two replication ids, and an incomplete copy has none.
+  if (position.seen_replicas.contains(options.source) && source_state->was_replica) return true;
+  if (std::ranges::count(source_state->replicas, position.source) > 0) return true;
   for (const Fence& one : position.fences) {
     if (!one.run_id.empty() && one.run_id == source_state->run_id) return true;
   }
@@ -104,6 +114,17 @@ Status Migration::check_source(const ImportPosition& position) const {
   return Status::invalid("the cluster is importing from " + other +
                          "; end that migration first: run --cut-over or --abort with redis://" +
                          other);
+}
+
+Status Migration::check_not_replaced(const ImportPosition& position) {
+  ImportPosition known = position;
+  // The migration may have moved on from this server to the one that has replaced it.
+  if (known.seen_replicas.contains(options.source)) known.seen_replicas.insert(position.source);
+  return successors.check(source_state, known);
+}
+
+const std::string& Migration::new_master() const {
+  return source.master().empty() ? successors.found() : source.master();
 }
 
 Status Migration::check_slots() const {

@@ -1,4 +1,4 @@
-// What the three verbs of a live migration share: the connections, the stored position, and the
+// What the three commands of a live migration share: the connections, the stored position, and the
 // reports about its state.
 //
 // Blocking; main thread only.
@@ -13,6 +13,7 @@
 #include "cli/follow/import_position.h"
 #include "cli/follow/source_control.h"
 #include "cli/follow/source_fence.h"
+#include "cli/follow/successor_search.h"
 #include "cli/load/load_target.h"
 #include "ram/status.h"
 
@@ -31,7 +32,8 @@ class Migration {
   // Deletes the position, after it has committed `commands`. Requires: take_over().
   Status forget(const std::vector<LoadTarget::TableCommand>& commands);
 
-  // As this process has last read or committed it. Empty: there is none.
+  // As this process has last read or committed it. Empty: there is none. If it is unfinished and
+  // has another source, that one counts as a former master.
   std::optional<ImportPosition> stored() const;
   // The source may have a new address after a failover.
   bool is_of_source(const ImportPosition& position) const;
@@ -39,6 +41,10 @@ class Migration {
   Status check_source(const ImportPosition& position) const;
   // Fails unless the source and the target have the same slots. Requires: source_state is OK.
   Status check_slots() const;
+  // Fails if a failover has replaced the source, as of open().
+  Status check_not_replaced(const ImportPosition& position);
+  // HOST:PORT of the master that has replaced the source, if that is known. Otherwise empty.
+  const std::string& new_master() const;
   // Empty if the source cannot be asked, or is no master.
   std::optional<bool> is_source_fenced();
 
@@ -52,6 +58,7 @@ class Migration {
   MigrationOptions options;
   SourceControl source;
   SourceFence fence;
+  SuccessorSearch successors;
   AnyMember members;
   LoadTarget target;
   Result<SourceState> source_state = Status::unavailable("the source was not asked");  // by open()
@@ -62,7 +69,7 @@ class Migration {
 
   // Outside import mode, any client may have written the position.
   bool was_in_import_mode_ = false;
-  std::string inherited_place_;
+  std::string inherited_position_;
 };
 
 }  // namespace ram::cli

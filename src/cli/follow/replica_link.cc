@@ -79,7 +79,7 @@ Status ReplicaLink::receive_all(const std::string& request, const std::stop_toke
       start.scan(bytes);
       if (!bytes.empty()) spool(bytes);
       if (progress == Connection::Progress::kDone) heard = now;
-      if (now - heard > kSourceSilenceMax) return Status::unavailable("the source is silent");
+      if (now - heard > kSourceSilenceMax) return Status::unavailable("the source is unreachable");
     }
   }
   return Status::unavailable("the source closed the replication connection");

@@ -61,13 +61,21 @@ Result<SourceState> parse_source_state(const std::string& info) {
       .run_id = std::string(field("run_id")),
       .id = std::string(field("master_replid")),
       .previous_id = std::string(field("master_replid2")),
+      .fork_offset = resp::parse_u64(field("second_repl_offset")).value_or(1) - 1,
       .offset = *offset,
       .backlog_bytes = resp::parse_u64(field("repl_backlog_size")).value_or(0),
       .unsaved_writes = resp::parse_u64(field("rdb_changes_since_last_save")).value_or(0),
       .is_replica = field("role") == "slave",
+      .was_replica = resp::parse_u64(field("total_net_repl_input_bytes")).value_or(0) > 0,
+      .has_aof = field("aof_enabled") == "1",
       .has_master_link = field("master_link_status") == "up",
       .is_loading = field("loading") == "1",
       .is_shutting_down = !field("shutdown_in_milliseconds").empty()};
+  if (state.previous_id.find_first_not_of('0') == std::string::npos) state.previous_id.clear();
+  if (state.is_replica) {
+    state.master =
+        join_address(std::string(field("master_host")), std::string(field("master_port")));
+  }
   std::istringstream lines(info);
   for (std::string line; std::getline(lines, line);) {
     const std::string_view name = std::string_view(line).substr(0, line.find(':'));

@@ -26,14 +26,18 @@ namespace ram::cli {
 struct SourceState {
   std::string run_id;  // of the process
   std::string id;
-  std::string previous_id;  // before its promotion
+  std::string previous_id;   // before its promotion or restart; empty: it has none
+  uint64_t fork_offset = 0;  // it has the history of `previous_id` up to here
   uint64_t offset = 0;
   uint64_t backlog_bytes = 0;
   uint64_t unsaved_writes = 0;  // of clients: expiry does not count
   bool is_replica = false;
+  bool was_replica = false;  // this process has received data from a master
+  bool has_aof = false;
   bool has_master_link = false;
   bool is_loading = false;  // so its id and its keys are not final
   bool is_shutting_down = false;
+  std::string master;                    // HOST:PORT, if it is a replica
   std::vector<std::string> replicas;     // HOST:PORT, as each one announces itself
   size_t loaders = 0;                    // replicas without a port: ram load, or another tool
   std::map<std::string, uint64_t> keys;  // of each database that has some
@@ -41,7 +45,9 @@ struct SourceState {
 
   // Fails unless the server has exactly these slots, and is moving none.
   Status check_slots(SlotRange expected) const;
-  bool has_history(const std::string& other) const { return other == id || other == previous_id; }
+  bool has_history(const std::string& other) const {
+    return !other.empty() && (other == id || other == previous_id);
+  }
 };
 
 class SourceControl {
@@ -65,10 +71,10 @@ class SourceControl {
 
   Result<WriteSettings> settings();
   Status configure(const WriteSettings& settings);
-
- private:
+  // Requires: the command may be sent twice.
   Result<RespValue> call(const std::vector<std::string_view>& words);
 
+ private:
   std::string address_;
   Connect connect_;
   std::chrono::milliseconds timeout_;

@@ -5,6 +5,8 @@
 #pragma once
 
 #include <chrono>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,11 @@
 
 namespace ram::cli {
 
+// For a server that may be gone. The backlog must outlast the wait, and Ctrl-C does not end it.
+inline constexpr std::chrono::seconds kProbeTimeout{3};
+
+// Fails unless the source's password may go to that address.
+Status check_may_log_in(const MigrationOptions& options, const std::string& address);
 // The entry for that server, or null.
 const Fence* find_fence(const std::vector<Fence>& fences, const std::string& address,
                         const std::string& run_id);
@@ -27,19 +34,21 @@ class SourceFence {
       : options_(options), source_(source) {}
 
   // Logs in to each server and reads its settings. Prints the replicas, unless it has done so
-  // before. Changes nothing.
-  Status probe(std::chrono::milliseconds timeout = SourceControl::kTimeout);
+  // before. Changes nothing. The former masters of `position`, and its replicas that have
+  // disconnected, are fenced if they answer; those of `silent` are not asked.
+  Status probe(const ImportPosition& position, const std::set<std::string>& silent,
+               std::chrono::milliseconds timeout = SourceControl::kTimeout);
 
   // These three require a successful probe().
   //
   // `fences` with an entry for each server that is about to be fenced.
   std::vector<Fence> add_to(std::vector<Fence> fences) const;
-  Status fence_replicas();
+  Status block_replicas();
   Status fence_source();
 
   // Restores the settings of each server of `fences` that is fenced. Returns the entries of those
   // where that has failed, and prints why.
-  std::vector<Fence> lift(std::vector<Fence> fences);
+  std::vector<Fence> lift(std::vector<Fence> fences, const ImportPosition& position);
 
  private:
   struct Server {
@@ -50,6 +59,9 @@ class SourceFence {
 
   Result<Server> inspect(const std::string& address, std::chrono::milliseconds timeout) const;
   Status probe_replicas(std::chrono::milliseconds timeout);
+  void probe_disconnected(const std::set<std::string>& seen, const std::set<std::string>& silent);
+  void probe_former_masters(const std::set<std::string>& silent);
+  bool will_fence(const std::string& run_id) const;
   Result<std::string> lift_at(const std::string& address, const std::vector<Fence>& fences) const;
   void report_unfenced(const std::vector<std::string>& listed);
   void print_once(const std::string& line);
@@ -58,7 +70,8 @@ class SourceFence {
   SourceControl& source_;
   SourceState state_;  // of the source, at the last probe
   WriteSettings settings_;
-  std::vector<Server> replicas_;
+  std::map<std::string, std::string> former_masters_;  // as in ImportPosition
+  std::vector<Server> replicas_;                       // and former masters
   std::vector<std::string> printed_;
 };
 

@@ -11,7 +11,8 @@
 namespace ram::cli {
 namespace {
 
-constexpr std::string_view kDumpSets = "ram dump sets ";
+using resp::kDumpSets;
+
 constexpr std::string_view kDumpLacks = "ram dump lacks ";
 
 // Removes the text up to the first `separator` from `text`, and returns it without that.
@@ -64,7 +65,11 @@ resp::Words DumpedShards::step(resp::Words words, const std::string& shard) {
   lacks_users_ |= words[1] == resp::kDumpWithoutUsers;
   if (words[1].starts_with(resp::kDumpShard)) add_row(words[1].substr(resp::kDumpShard.size()));
   const std::optional<DefinitionChange> change = parse_definition_echo(words[1]);
-  if (!change || rows_.empty()) return words;
+  if (!change) return words;
+  if (rows_.empty()) {  // a setting of an unsharded cluster
+    first_[change->first] = change->second.value_or("");
+    return words;
+  }
   changes_[rows_.back().name][change->first] = change->second;
   // A load deletes nothing, and changes no setting.
   if (rows_.back().name != shard || !change->second ||

@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "cli/common/output.h"
+#include "cli/common/wall_clock.h"
 #include "cli/load/load_commands.h"
 #include "cli/load/load_tables.h"
 #include "resp/data/expiry_args.h"
@@ -74,12 +75,13 @@ std::optional<std::string> real_deadline(int64_t stored) {
 }
 
 Status apply_deadlines(LoadSink& target, const std::string& table,
-                       const std::vector<std::string_view>& keys) {
+                       const std::vector<std::string_view>& keys, uint64_t& expired) {
   const Result<std::vector<int64_t>> deadlines = target.deadlines(table, keys);
   if (!deadlines.ok()) return deadlines.status();
   for (size_t i = 0; i < keys.size(); ++i) {
     const std::optional<std::string> time = real_deadline((*deadlines)[i]);
     if (!time) continue;
+    if ((*deadlines)[i] - kDeadlineOffsetMs <= wall_ms()) ++expired;
     // XX: a client may have replaced the key since its deadline was read.
     const std::array<std::string_view, 4> words = {"PEXPIREAT", keys[i], *time, "XX"};
     if (Status written = target.amend(table, words); !written.ok()) return written;
@@ -179,7 +181,7 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   return words_;
 }
 
-Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) const {
+Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) {
   if (Status written = target_.flush(); !written.ok()) return written;
   uint64_t offset = 0;
   CommandReader earlier([this, &offset](std::span<char> to) {
@@ -196,13 +198,15 @@ Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) const {
   return apply_to(keys_, proceed);
 }
 
-Status PostponedDeadlines::apply_to(const Tables& tables, FunctionRef<Status()> proceed) const {
+Status PostponedDeadlines::apply_to(const Tables& tables, FunctionRef<Status()> proceed) {
   for (const auto& [table, keys] : tables) {
     for (auto next = keys.begin(); next != keys.end();) {
       if (Status wanted = proceed(); !wanted.ok()) return wanted;
       std::vector<std::string_view> some;
       while (next != keys.end() && some.size() < kDeadlinesAtOnce) some.emplace_back(*next++);
-      if (Status applied = apply_deadlines(target_, table, some); !applied.ok()) return applied;
+      if (Status applied = apply_deadlines(target_, table, some, expired_keys_); !applied.ok()) {
+        return applied;
+      }
       if (!has_fields_) continue;
       if (Status applied = apply_field_deadlines(target_, table, some, proceed); !applied.ok()) {
         return applied;

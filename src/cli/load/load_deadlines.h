@@ -37,7 +37,8 @@ class PostponedDeadlines {
   resp::Words postpone(std::string_view table, resp::Words words);
   // Flushes the target, then gives each key its real deadline, which erases the keys that have
   // expired. `proceed` is called periodically; an error from it stops the work.
-  Status apply(FunctionRef<Status()> proceed) const;
+  Status apply(FunctionRef<Status()> proceed);
+  uint64_t expired_keys() const { return expired_keys_; }  // that apply() has erased
 
   bool empty() const { return keys_.empty() && earlier_.size() == 0; }
 
@@ -49,7 +50,7 @@ class PostponedDeadlines {
   void follow(std::string_view table, resp::Words words);
   bool may_have(std::string_view table, std::string_view key) const;
   void add(std::string_view table, std::string_view key);
-  Status apply_to(const Tables& tables, FunctionRef<Status()> proceed) const;
+  Status apply_to(const Tables& tables, FunctionRef<Status()> proceed);
 
   LoadSink& target_;
   std::optional<bool> allowed_;  // asked at the first TTL
@@ -62,6 +63,7 @@ class PostponedDeadlines {
   std::vector<std::string_view> words_;
   std::string time_;
   std::string payload_;
+  uint64_t expired_keys_ = 0;
 };
 
 }  // namespace ram::cli

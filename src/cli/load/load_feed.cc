@@ -10,11 +10,13 @@
 #include "base/load_table.h"
 #include "base/saved_text.h"
 #include "base/text.h"
+#include "cli/common/wall_clock.h"
 #include "cli/load/load_logged.h"
 #include "cli/load/load_rules.h"
 #include "cli/load/load_shards.h"
 #include "cli/load/load_split.h"
 #include "cli/load/load_tables.h"
+#include "resp/protocol/numbers.h"
 #include "resp/registry/command_table.h"
 
 namespace ram::cli {
@@ -34,6 +36,10 @@ bool outlasts_its_table(const FileCommand& command, const TableHistory& tables) 
   if (is("ACL") || is("USER") || is("FUNCTION")) return true;
   // A script can select any table.
   return (is("EVAL") || is("EVALSHA") || is("FCALL")) && command.number > tables.last_flush_all();
+}
+
+bool is_past_deadline(std::string_view time) {
+  return resp::parse_i64(time).value_or(INT64_MAX) <= wall_ms();
 }
 
 // The line and the key of a typed command, or the key of a value in an RDB file. No other argument
@@ -143,10 +149,29 @@ Status Feed::send(const FileCommand& command, bool in_dump, uint64_t next) {
     return {};
   }
   if (command.number < options_.from) return {};
+  if (why.empty() && (in_dump || is_snapshot_)) count_keys(words);
   if (why.empty())
     return sink_.write(command.table, words, std::to_string(next), origin_of(command));
   sink_.leave_out(why, 1, std::to_string(next), origin_of(command));
   return {};
+}
+
+void Feed::count_keys(resp::Words words) {
+  constexpr int64_t kWordsBeforeFields = 5;
+  if (begins_key(words)) {
+    ++keys_;
+    if (has_expired_) ++expired_keys_;
+    has_expired_ = words.size() == 5 && words[3] == "PXAT" && is_past_deadline(words[4]);
+    live_fields_ = 0;
+  } else if (words[0] == "PEXPIREAT") {
+    has_expired_ |= is_past_deadline(words[2]);
+  } else if (words[0] == "HSET") {
+    live_fields_ += std::ssize(words) / 2 - 1;
+    has_expired_ = false;
+  } else if (words[0] == "HPEXPIREAT" && is_past_deadline(words[2])) {
+    live_fields_ -= std::ssize(words) - kWordsBeforeFields;
+    has_expired_ = live_fields_ == 0;  // a hash goes with its last field
+  }
 }
 
 Status Feed::flush_temporary_tables(uint64_t number) {

@@ -41,9 +41,15 @@ class Feed {
   Status take(FileCommand command, bool in_dump);
 
   // Call it after the last command. Errors: those of the sink, and of `proceed`.
-  Status apply_deadlines(FunctionRef<Status()> proceed) const { return deadlines_.apply(proceed); }
+  Status apply_deadlines(FunctionRef<Status()> proceed) { return deadlines_.apply(proceed); }
   bool postpones_deadlines() const { return !deadlines_.empty(); }
   uint64_t skipped_users() const { return skipped_users_; }
+  // The keys of a dump or an RDB file that were sent.
+  uint64_t keys() const { return keys_; }
+  // The keys, also of a log, whose deadline had passed when it was sent.
+  uint64_t expired_keys() const {
+    return expired_keys_ + (has_expired_ ? 1 : 0) + deadlines_.expired_keys();
+  }
 
  private:
   // `command` has its table in the cluster by now.
@@ -51,6 +57,8 @@ class Feed {
   // `next`: the number of the command with which a load resumes after this one.
   Status send_logged(FileCommand command, bool in_dump, uint64_t next);
   Status send(const FileCommand& command, bool in_dump, uint64_t next);
+  // Requires: `words` are of a dump or an RDB file (resp/rdb/key_commands.h).
+  void count_keys(resp::Words words);
   Status flush_temporary_tables(uint64_t number);
 
   LoadSink& sink_;
@@ -58,6 +66,10 @@ class Feed {
   const bool is_snapshot_;  // no command changes a key that an earlier one has finished
   PostponedDeadlines deadlines_;
   uint64_t skipped_users_ = 0;
+  uint64_t keys_ = 0;
+  uint64_t expired_keys_ = 0;  // before the last key, which these two describe
+  bool has_expired_ = false;
+  int64_t live_fields_ = 0;
 };
 
 }  // namespace ram::cli

@@ -40,8 +40,9 @@ uint64_t number_in(std::string_view text, std::string_view before) {
   return number;
 }
 
-// How a place names a table. The tables of ram may have any bytes in their names; a place may not.
-std::string table_in_place(const std::string& table) {
+// How a position names a table. The tables of ram may have any bytes in their names; a position may
+// not.
+std::string table_in_position(const std::string& table) {
   return resp::parse_u64(table) ? table : access::hash_of(table).substr(0, 16);
 }
 
@@ -65,7 +66,7 @@ Result<std::string> source_password(const std::string& path) {
 Result<std::string> system_authorities() {
   const char* const named = std::getenv("SSL_CERT_FILE");
   if (named != nullptr && *named != '\0') return std::string(named);
-  // Those of Debian, Red Hat and Alpine.
+  // The CA bundles of Debian, Red Hat and Alpine.
   for (const char* const bundle : {"/etc/ssl/certs/ca-certificates.crt",
                                    "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"}) {
     if (::access(bundle, R_OK) == 0) return std::string(bundle);
@@ -78,6 +79,7 @@ Status of_source(const Status& failure) {
   std::string why = failure.message();
   switch (reason_of(failure)) {
     case Reason::kClientLimit:
+    case Reason::kCertificateName:
       break;
     case Reason::kTlsFile:
     case Reason::kCertificateRefused:
@@ -103,6 +105,15 @@ Result<RedisUrl> parse_redis_url(std::string_view url) {
   RedisUrl parsed;
   parsed.uses_tls = url.starts_with(kRedisTlsScheme);
   url.remove_prefix((parsed.uses_tls ? kRedisTlsScheme : kRedisScheme).size());
+  // The options are not quoted, because one may be a password. A table of ram may contain a '?'.
+  if (const size_t query = url.find('?');
+      query != std::string_view::npos && (query < url.find('/') || url.ends_with('?') ||
+                                          url.find('=', query) != std::string_view::npos)) {
+    return Status::invalid(
+        "the source's URL takes no options, so remove the '?' and what follows it. For a password, "
+        "add --source-password-file FILE. For TLS, write rediss://; the certificate is always "
+        "verified, against --source-tls-ca FILE or the system's CAs");
+  }
   if (const size_t at = url.rfind('@'); at != std::string_view::npos) {
     parsed.user = url.substr(0, at);
     url.remove_prefix(at + 1);
@@ -180,17 +191,18 @@ Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis) 
 }
 
 Status RedisCopy::run(const std::string& table, const std::function<Status()>& seen) {
-  const std::string place = target_.place() == kFirstRedisPlace ? "" : target_.place();
+  const std::string position = target_.position() == kFirstRedisPosition ? "" : target_.position();
   Result<std::vector<std::string>> all = tables();
   if (!table.empty()) all = std::vector{table};
   if (!all.ok()) return all.status();
-  std::string from = place.substr(0, place.find(':'));
-  std::string cursor = place.empty() ? "0" : place.substr(std::min(from.size() + 1, place.size()));
+  std::string from = position.substr(0, position.find(':'));
+  std::string cursor =
+      position.empty() ? "0" : position.substr(std::min(from.size() + 1, position.size()));
   auto next = all->begin();
-  if (!place.empty()) {
-    next = std::ranges::find(*all, from, table_in_place);
+  if (!position.empty()) {
+    next = std::ranges::find(*all, from, table_in_position);
     if (next == all->end() || cursor.empty()) {
-      return Status::invalid("--from: '" + place + "' is not a position in this Redis");
+      return Status::invalid("--from: '" + position + "' is not a position in this Redis");
     }
   }
   for (; next != all->end(); ++next) {
@@ -214,7 +226,7 @@ Result<std::vector<std::string>> RedisCopy::tables() {
   for (const RespValue& table : listed->items) {
     const std::vector<RespValue>& fields = table.items;  // "name", that, "size", that
     if (fields.size() < 4) return unexpected("RAM.TABLES");
-    if (fields[1].text == kPlaces || fields[1].text == kImportPlaces) continue;
+    if (fields[1].text == kPositions || fields[1].text == kImportPositions) continue;
     tables.push_back(fields[1].text);
     if (fields.size() >= 6 && fields[4].text == "ordered") ordered_.insert(fields[1].text);
     all_ += static_cast<uint64_t>(fields[3].integer);
@@ -260,14 +272,14 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
   table_ = table;
   if (ordered_.contains(table)) {
     const std::array<std::string_view, 3> create = {"RAM.CREATE", table, "ORDERED"};
-    const std::string place = table_in_place(table) + ":" + cursor;
-    if (Status created = target_.write(table, create, place, ""); !created.ok()) return created;
+    const std::string position = table_in_position(table) + ":" + cursor;
+    if (Status created = target_.write(table, create, position, ""); !created.ok()) return created;
   }
   do {
-    place_ = table_in_place(table) + ":" + cursor;
-    // No sooner: who goes on from the place before would count them again.
+    position_ = table_in_position(table) + ":" + cursor;
+    // Not earlier, because a load that resumes from the previous position counts them again.
     for (const auto& [what, count] : std::exchange(left_out_, {})) {
-      target_.leave_out(what, count, place_, "");
+      target_.leave_out(what, count, position_, "");
     }
     const Result<RespValue> scanned = redis_.call({"SCAN", cursor, "COUNT", kScanCount});
     if (!scanned.ok()) return scanned.status();
@@ -382,7 +394,7 @@ Status RedisCopy::copy_functions() {
 void RedisCopy::command(resp::Words words) {
   const auto fits = [](std::string_view word) { return word.size() <= kValueBytesMax; };
   if (!std::ranges::all_of(words, fits)) return left_out(resp::rdb::kTooLarge);
-  if (written_.ok()) written_ = target_.write(table_, words, place_, "");
+  if (written_.ok()) written_ = target_.write(table_, words, position_, "");
 }
 
 }  // namespace ram::cli

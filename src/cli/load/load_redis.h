@@ -50,7 +50,7 @@ struct RedisName {
 };
 Result<RedisName> name_of_redis(RespClient& redis, const std::string& url);
 // The resume position that restarts a copy from the beginning.
-inline constexpr std::string_view kFirstRedisPlace = "start";
+inline constexpr std::string_view kFirstRedisPosition = "start";
 
 // The server's users, each as the words of an ACL SETUSER that replaces it.
 Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis);
@@ -90,7 +90,7 @@ class RedisCopy final : private resp::rdb::CommandSink {
   std::set<std::string> ordered_;  // the ordered tables of a source that is ram
   std::string table_ = "0";
   bool has_end_times_ = true;  // the server has PEXPIRETIME (Redis 7)
-  std::string place_;          // "TABLE:CURSOR" of the current keys
+  std::string position_;       // "TABLE:CURSOR" of the current keys
   uint64_t keys_ = 0;
   uint64_t all_ = 0;
   std::map<std::string, uint64_t> left_out_;

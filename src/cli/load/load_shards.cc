@@ -55,7 +55,7 @@ Result<bool> runs_as_shard(RespClient& node) {
   }
   // For a user without that right: only a shard refuses keys of two slots. This needs a quorum.
   std::string requests;
-  resp::append_command(requests, {"SELECT", kPlaces});
+  resp::append_command(requests, {"SELECT", kPositions});
   resp::append_command(requests, {"WATCH", "0", "1"});
   resp::append_command(requests, {"MULTI"});
   resp::append_command(requests, {"EXEC"});  // ends the watch

@@ -19,14 +19,14 @@ class LoadSink {
  public:
   using Counts = std::map<std::string, uint64_t>;
 
-  // `place` is where to resume once this is written. `origin` tells the user where to find the
+  // `position` is where to resume once this is written. `origin` tells the user where to find the
   // command in the input; it may be empty. Requires: `words` are a known command.
-  virtual Status write(std::string_view table, resp::Words words, std::string place,
+  virtual Status write(std::string_view table, resp::Words words, std::string position,
                        std::string origin) = 0;
   // Like write(), but records `count` items of kind `what` that cannot be loaded.
-  virtual void leave_out(const std::string& what, uint64_t count, std::string place,
+  virtual void leave_out(const std::string& what, uint64_t count, std::string position,
                          std::string_view origin) = 0;
-  // A write that corrects earlier ones: it leaves the place as it is, and is not counted.
+  // A write that corrects earlier ones: it leaves the position as it is, and is not counted.
   virtual Status amend(std::string_view table, resp::Words words) = 0;
   virtual Status flush() = 0;
 

@@ -1,4 +1,4 @@
-// The input of `ram load` or --found-from, as one sequence of commands. It is one of:
+// The input of `ram load` or --bootstrap-from, as one sequence of commands. It is one of:
 //
 // - a file of commands: a dump, a plain append-only file, or typed text;
 // - an RDB file, which commands may follow (an append-only file with a preamble);

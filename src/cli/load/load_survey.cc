@@ -1,10 +1,15 @@
 #include "cli/load/load_survey.h"
 
+#include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "access/password.h"
 #include "base/ascii.h"
+#include "base/level.h"
 #include "base/load_table.h"
+#include "base/revision_floor.h"
+#include "cli/common/wall_clock.h"
 #include "resp/rdb/key_commands.h"
 #include "resp/rdb/rdb_output.h"
 
@@ -45,18 +50,37 @@ bool is_user(resp::Words words) {
   return words.size() > 2 && is_word(words[0], "ACL") && is_word(words[1], "SETUSER");
 }
 
-bool Survey::counts(const CommandPlace& place) const {
-  if (place.number() >= until) return false;
-  const auto next = discarded.lower_bound(place.number());
-  return next == discarded.end() || next->second > place.number();
+bool begins_key(resp::Words words) {
+  return words.size() > 1 && (is_word(words[0], "SET") || is_word(words[0], "DEL"));
 }
 
-Status DumpCheck::step(const CommandPlace& place, resp::Words command, resp::Words words) {
+Revision Survey::revision_floor() const {
+  std::tm parts{};
+  const bool has_time = strptime(time.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) != nullptr;
+  const WallMs now{wall_ms()};
+  const WallMs dumped = has_time ? WallMs{int64_t{timegm(&parts)} * 1'000} : now;
+  return restored_revision_floor({Revision(revision), dumped}, now);
+}
+
+bool Survey::counts(const CommandPlace& position) const {
+  if (position.number() >= until) return false;
+  const auto next = discarded.lower_bound(position.number());
+  return next == discarded.end() || next->second > position.number();
+}
+
+Status check_level_for_bags(uint64_t level) {
+  if (level >= static_cast<uint64_t>(kLevelFive)) return {};
+  return Status::invalid(
+      "this dump has a bag of ram_ets, which needs cluster level 5, and the cluster has level " +
+      std::to_string(level) + "; first run ram 0.6 or later on all nodes, without --hold-level");
+}
+
+Status DumpCheck::step(const CommandPlace& position, resp::Words command, resp::Words words) {
   const std::string_view echo = is_word(words[0], "ECHO") && words.size() == 2 ? words[1] : "";
   if (const std::optional<resp::DumpHead> head = resp::parse_dump_head(echo)) {
     if (!time_.empty()) {
-      return Status::invalid("a second dump begins with command " + std::to_string(place.number()) +
-                             "; load each one separately");
+      return Status::invalid("a second dump begins with command " +
+                             std::to_string(position.number()) + "; load each one separately");
     }
     if (head->version > resp::kDumpVersion) {
       return Status::invalid("this dump is from a newer ram (format " +
@@ -70,14 +94,14 @@ Status DumpCheck::step(const CommandPlace& place, resp::Words command, resp::Wor
     if (tail && tail->checksum) damage_ = Status::invalid("this dump has lost its beginning");
   } else if (has_tail_) {
     // A file of commands may have a dump in its middle. One that begins as a dump is only that.
-    if (damage_.ok() && place.number() == commands_ + 2) {
+    if (damage_.ok() && position.number() == commands_ + 2) {
       damage_ = Status::invalid("text follows the end of the dump");
     }
   } else if (tail) {
     has_tail_ = true;
     damage_ = compare(*tail);
   } else {
-    count(place.table(), command, words);
+    count(position.table(), command, words);
   }
   return {};
 }
@@ -118,6 +142,7 @@ Status DumpCheck::compare(const resp::DumpTail& tail) const {
 Status Surveyor::add(resp::Words command) {
   constexpr size_t kHashedAtOnce = size_t{1} << 20;
   if (command[0] == "ECHO" && command.size() > 1) {
+    survey_.revision = std::max(survey_.revision, resp::parse_dump_revision(command[1]));
     // Stored positions have the fingerprint, so it must not depend on how a loss is reported.
     const bool is_too_large = command[1] == resp::rdb::kTooLarge;
     resp::append_command(
@@ -126,16 +151,17 @@ Status Surveyor::add(resp::Words command) {
     resp::append_command(text_, command);
   }
   if (text_.size() > kHashedAtOnce) text_ = access::hash_of(text_);
-  const uint64_t transaction = place_.transaction();
-  const resp::Words words = place_.step(command);
-  if (Status known = dump_.step(place_, command, words); !known.ok()) return known;
-  if (std::optional<TableEvent> event = TableEvent::of(place_.number(), place_.table(), words)) {
+  const uint64_t transaction = position_.transaction();
+  const resp::Words words = position_.step(command);
+  if (Status known = dump_.step(position_, command, words); !known.ok()) return known;
+  if (std::optional<TableEvent> event =
+          TableEvent::of(position_.number(), position_.table(), words)) {
     events_.push_back(std::move(*event));
   } else if (is_word(command[0], "DISCARD") && transaction != 0) {
-    survey_.discarded[place_.number()] = transaction;
+    survey_.discarded[position_.number()] = transaction;
     events_.clear();
   }
-  if (place_.in_transaction()) return {};
+  if (position_.in_transaction()) return {};
   for (const TableEvent& event : events_) survey_.tables.record(event);
   events_.clear();
   return {};
@@ -143,12 +169,13 @@ Status Surveyor::add(resp::Words command) {
 
 Survey Surveyor::finish(const SourceInfo& source) {
   survey_.source = source;
-  survey_.commands = place_.number();
+  survey_.commands = position_.number();
   survey_.fingerprint = access::hash_of(text_);
   survey_.tables.finish("ram.load." + survey_.fingerprint.substr(0, 16) + ".");
-  if (place_.in_transaction()) survey_.until = place_.transaction();
+  if (position_.in_transaction()) survey_.until = position_.transaction();
   survey_.time = dump_.time();
   survey_.whole = dump_.is_whole() && !source.is_cut;
+  survey_.has_bags = dump_.has_bags();
   survey_.damage = dump_.end().message();
   return std::move(survey_);
 }

@@ -15,6 +15,7 @@
 
 #include "base/function_ref.h"
 #include "base/hash_slot.h"
+#include "base/ids.h"
 #include "cli/load/load_source.h"
 #include "cli/load/load_tables.h"
 #include "ram/status.h"
@@ -58,6 +59,8 @@ class CommandPlace {
 
 // Whether the command is ACL SETUSER, which defines a user and writes no key.
 bool is_user(resp::Words words);
+// In a dump or an RDB file, a string is one SET, and a collection begins with a DEL.
+bool begins_key(resp::Words words);
 
 struct Survey {
   static constexpr uint64_t kNone = std::numeric_limits<uint64_t>::max();
@@ -73,26 +76,36 @@ struct Survey {
   // Set if the file is a dump of ram.
   std::string time;  // empty: not a dump
   bool whole = false;
+  bool has_bags = false;
+  uint64_t revision = 0;  // 0: it has none
   // What is wrong with a file that can be read to its end all the same. Empty: nothing.
   std::string damage;
 
   bool is_truncated() const { return source.is_cut || until != kNone; }
-  // False if the command at `place` is in a transaction that is never executed.
-  bool counts(const CommandPlace& place) const;
+  // True for a dump and an RDB file, and false for a log of commands.
+  bool has_each_key_once() const { return whole || !source.has_log; }
+  // The revision above which a cluster continues if it is restored from this file now.
+  Revision revision_floor() const;
+  // False if the command at `position` is in a transaction that is never executed.
+  bool counts(const CommandPlace& position) const;
 };
+
+// Returns kInvalid if a cluster at `level` may have members that would misread Erlang's bags.
+Status check_level_for_bags(uint64_t level);
 
 // Checks, one command at a time, whether the input is a dump and matches its header and trailer.
 class DumpCheck {
  public:
   // `words` is the result of CommandPlace::step() for `command`. Returns kInvalid for a dump of a
   // later format, or for a second dump after the first.
-  Status step(const CommandPlace& place, resp::Words command, resp::Words words);
+  Status step(const CommandPlace& position, resp::Words command, resp::Words words);
   // Call it after the last command. Returns kInvalid if the dump does not match its trailer, or if
   // something follows that.
   Status end() const { return damage_; }
 
   const std::string& time() const { return time_; }  // empty: not a dump
   bool is_whole() const { return has_tail_; }
+  bool has_bags() const { return version_ == resp::kDumpVersionOfBags; }
   // The number of keys without a TTL in each table of the dump.
   const std::map<std::string, uint64_t>& lasting_keys() const { return lasting_keys_; }
   // Makes lasting_keys() count only those of `slots`.
@@ -123,7 +136,7 @@ class Surveyor {
 
  private:
   Survey survey_;
-  CommandPlace place_;
+  CommandPlace position_;
   DumpCheck dump_;
   std::vector<TableEvent> events_;  // of the open transaction: they count only with its EXEC
   std::string text_;                // the hash of earlier commands, and some later ones

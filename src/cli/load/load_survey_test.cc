@@ -34,11 +34,12 @@ class LoadSurvey : public testing::Test {
     const Result<Survey> found = survey_of(bytes);
     if (!found.ok()) return found.status().message();
     std::string keys;
-    CommandPlace place;
+    CommandPlace position;
     (void)LoadSource::open(write("file", bytes))->read([&](const SourceCommand& command) {
-      const resp::Words words = place.step(command.words);
-      const bool is_needed = found->tables.destination(place.table(), place.number()).has_value();
-      if (words[0] == "set" && found->counts(place) && is_needed) keys += words[1];
+      const resp::Words words = position.step(command.words);
+      const bool is_needed =
+          found->tables.destination(position.table(), position.number()).has_value();
+      if (words[0] == "set" && found->counts(position) && is_needed) keys += words[1];
       return Status();
     });
     return keys;
@@ -81,7 +82,7 @@ TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
   EXPECT_TRUE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\n")->whole);
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->damage.empty());
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n")->damage.empty());
-  EXPECT_FALSE(survey_of("ECHO 'ram dump 5 of 2027'\n").ok());
+  EXPECT_FALSE(survey_of("ECHO 'ram dump 6 of 2027'\n").ok());
   EXPECT_FALSE(survey_of("SET a 1\n")->whole);
 }
 

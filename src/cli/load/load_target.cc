@@ -43,8 +43,8 @@ bool goes_alone(const resp::Command& command, size_t bytes) {
   return !command.is_data_command() || bytes > kTransactionBytesMax - 2 * kBytesAtOnce;
 }
 
-LoadTarget::LazyPlace fixed_place(std::string place) {
-  return [place = std::move(place)] { return place; };
+LoadTarget::LazyPosition fixed_position(std::string position) {
+  return [position = std::move(position)] { return position; };
 }
 
 // The inverse of resp::append_command().
@@ -61,7 +61,7 @@ std::vector<std::string_view> words_of_request(std::string_view bytes) {
 
 }  // namespace
 
-std::string place_key(SlotRange range, const std::string& source) {
+std::string position_key(SlotRange range, const std::string& source) {
   if (range == kAllSlots) return source;
   uint32_t tag = 0;
   while (slot_of(std::to_string(tag)) != range.first) ++tag;
@@ -149,25 +149,25 @@ Status LoadTarget::reconnect() {
 }
 
 Status LoadTarget::read_mark(RespValue& found) {
-  // An address where nobody is may be wrong, and is not waited for.
+  // An address that has never answered may be wrong, so the load does not wait for it.
   if (Status connected = reconnect(); !connected.ok()) return connected;
   const std::array<std::string_view, 2> get = {"GET", key_};
-  return run(places_, get, found);
+  return run(positions_, get, found);
 }
 
 Status LoadTarget::begin(const std::string& source, const std::string& from,
                          const std::string& first) {
-  key_ = place_key(shard_.value_or(kAllSlots), source);
+  key_ = position_key(shard_.value_or(kAllSlots), source);
   RespValue found;
   if (Status asked = read_mark(found); !asked.ok()) return asked;
   if (from.empty() && found.kind == Kind::kText) {
     go_on_from(std::move(found.text));
     return {};
   }
-  reached_ = fixed_place(from.empty() ? first : from);
+  reached_ = fixed_position(from.empty() ? first : from);
   mark_ = new_mark();
   const std::array<std::string_view, 3> set = {"SET", key_, mark_};
-  if (Status asked = run(kPlaces, set, found); !asked.ok()) return asked;
+  if (Status asked = run(kPositions, set, found); !asked.ok()) return asked;
   return found.kind == Kind::kError ? why_ : Status();
 }
 
@@ -179,7 +179,7 @@ Result<uint64_t> LoadTarget::begin_restore(const std::string& source, SlotRange 
   if (found.kind == Kind::kError) return why_;
   go_on_from(std::move(found.text));
   if (mark_.substr(0, mark_.find('\n')).ends_with("/" + std::to_string(slots.end))) {
-    return resp::parse_u64(place()).value_or(1);
+    return resp::parse_u64(position()).value_or(1);
   }
   start_over();  // an earlier run has loaded other slots
   return 1;
@@ -199,12 +199,12 @@ Status LoadTarget::drop_unknown_force(std::string_view table, resp::Words& words
   return {};
 }
 
-Status LoadTarget::write(std::string_view table, resp::Words words, std::string place,
+Status LoadTarget::write(std::string_view table, resp::Words words, std::string position,
                          std::string origin) {
-  return add_write(table, words, fixed_place(std::move(place)), std::move(origin));
+  return add_write(table, words, fixed_position(std::move(position)), std::move(origin));
 }
 
-Status LoadTarget::add_write(std::string_view table, resp::Words words, LazyPlace place,
+Status LoadTarget::add_write(std::string_view table, resp::Words words, LazyPosition position,
                              std::string origin) {
   if (Status asked = drop_unknown_force(table, words); !asked.ok()) return asked;
   const resp::Command& command = *resp::find_command(words);
@@ -220,10 +220,10 @@ Status LoadTarget::add_write(std::string_view table, resp::Words words, LazyPlac
     if (Status done = run(table, words, reply); !done.ok()) return done;
     // An earlier try may have deleted it.
     if (!imports_ || reply.reason != Reason::kNoSuchLibrary) count(write, reply);
-    reached_ = std::move(place);
+    reached_ = std::move(position);
     return imports_ ? flush() : Status();
   }
-  reached_ = std::move(place);
+  reached_ = std::move(position);
   return enqueue(std::move(write));
 }
 
@@ -240,7 +240,7 @@ Status LoadTarget::amend(std::string_view table, resp::Words words) {
 Status LoadTarget::enqueue(Write write) {
   waiting_bytes_ += write.bytes.size();
   waiting_words_ += write.words;
-  write.place = reached_;
+  write.position = reached_;
   waiting_.push_back(std::move(write));
   const bool must_split = waiting_bytes_ >= kGroupBytesMax || waiting_.size() >= kGroupWritesMax;
   return (imports_ ? must_split : is_full()) ? flush() : Status();
@@ -251,15 +251,15 @@ bool LoadTarget::is_full() const {
          waiting_words_ >= kWordsAtOnce;
 }
 
-void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place,
+void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string position,
                            std::string_view origin) {
   count_not_taken(what, count, origin);
-  reached_ = fixed_place(std::move(place));
+  reached_ = fixed_position(std::move(position));
 }
 
 Status LoadTarget::flush() {
   // What the node refuses is known only afterwards: a transaction without writes says it then.
-  for (bool is_due = !waiting_.empty() || (imports_ && reached_() != place()); is_due;) {
+  for (bool is_due = !waiting_.empty() || (imports_ && reached_() != position()); is_due;) {
     Counts counted_before = not_taken_;
     DamagedKeys damaged_before = damaged_;
     Status done = imports_ ? follow_damage() : Status();
@@ -272,7 +272,7 @@ Status LoadTarget::flush() {
       return std::exchange(is_refused_, false) && !waiting_.empty() ? flush_in_halves() : done;
     }
     mark_ = next_mark;
-    reached_ = fixed_place(place());
+    reached_ = fixed_position(position());
     waiting_.clear();
     waiting_bytes_ = 0;
     waiting_words_ = 0;
@@ -318,7 +318,7 @@ Status LoadTarget::flush_in_halves() {
   std::vector<Write> later(std::make_move_iterator(middle),
                            std::make_move_iterator(waiting_.end()));
   waiting_.erase(middle, waiting_.end());
-  LazyPlace reached = std::exchange(reached_, waiting_.back().place);
+  LazyPosition reached = std::exchange(reached_, waiting_.back().position);
   if (Status done = flush(); !done.ok()) return done;
   reached_ = std::move(reached);
   waiting_ = std::move(later);
@@ -329,13 +329,13 @@ Status LoadTarget::end() {
   if (Status done = flush(); !done.ok()) return done;
   RespValue reply;
   const std::array<std::string_view, 2> forget = {"DEL", key_};
-  return run(places_, forget, reply);
+  return run(positions_, forget, reply);
 }
 
 Result<LoadTarget::Counts> LoadTarget::table_sizes() {
   RespValue reply;
   const std::array<std::string_view, 1> tables = {"RAM.TABLES"};
-  if (Status asked = run(kPlaces, tables, reply); !asked.ok()) return asked;
+  if (Status asked = run(kPositions, tables, reply); !asked.ok()) return asked;
   if (reply.kind == Kind::kError) return why_;
   Counts sizes;
   for (const RespValue& table : reply.items) {
@@ -388,12 +388,12 @@ Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const R
 
 Status LoadTarget::begin_import() {
   imports_ = true;
-  places_ = kImportPlaces;
+  positions_ = kImportPositions;
   if (Status connected = reconnect(); !connected.ok()) return connected;  // it may set the shard
-  key_ = place_key(shard_.value_or(kAllSlots), std::string(kImportPlaceKey));
+  key_ = position_key(shard_.value_or(kAllSlots), std::string(kImportPositionKey));
   RespValue found;
   const std::array<std::string_view, 2> get = {"GET", key_};
-  if (Status asked = run(places_, get, found); !asked.ok()) return asked;
+  if (Status asked = run(positions_, get, found); !asked.ok()) return asked;
   if (found.kind == Kind::kError) return why_;
   go_on_from(std::move(found.text));
   return {};
@@ -402,7 +402,7 @@ Status LoadTarget::begin_import() {
 Status LoadTarget::take_over() {
   // A compare-and-set could lose to a busy loader for ever. An empty line in a mark means nothing.
   std::string requests;
-  resp::append_command(requests, {"SELECT", places_});
+  resp::append_command(requests, {"SELECT", positions_});
   resp::append_command(requests, {"MULTI"});
   resp::append_command(requests, {"RAM.IMPORT", "WRITE"});
   resp::append_command(requests, {"APPEND", key_, "\n"});
@@ -421,9 +421,9 @@ Status LoadTarget::take_over() {
   });
 }
 
-Status LoadTarget::import_write(std::string_view table, resp::Words words, LazyPlace place,
+Status LoadTarget::import_write(std::string_view table, resp::Words words, LazyPosition position,
                                 std::optional<Refusal> refusal) {
-  if (!refusal) return add_write(table, words, std::move(place), "");
+  if (!refusal) return add_write(table, words, std::move(position), "");
   Write write{.table = std::string(table),
               .name = {},
               .bytes = {},
@@ -431,25 +431,26 @@ Status LoadTarget::import_write(std::string_view table, resp::Words words, LazyP
               .words = words.size(),
               .refusal = std::move(refusal)};
   resp::append_command(write.bytes, words);
-  reached_ = std::move(place);
+  reached_ = std::move(position);
   return enqueue(std::move(write));
 }
 
-void LoadTarget::import_loss(const std::string& what, LazyPlace place) {
+void LoadTarget::import_loss(const std::string& what, LazyPosition position) {
   count_not_taken(what, 1, "");
-  reached_ = std::move(place);
+  reached_ = std::move(position);
 }
 
-Status LoadTarget::end_group(LazyPlace place) {
-  reached_ = std::move(place);
+Status LoadTarget::end_group(LazyPosition position) {
+  reached_ = std::move(position);
   if (!waiting_.empty()) waiting_.back().ends_group = true;
   return is_full() ? flush() : Status();
 }
 
-Status LoadTarget::transact(const std::vector<TableCommand>& commands, const std::string& place) {
+Status LoadTarget::transact(const std::vector<TableCommand>& commands,
+                            const std::string& position) {
   std::vector<Write> later = std::exchange(waiting_, {});
-  const bool stays = place == this->place();
-  LazyPlace reached = std::exchange(reached_, fixed_place(place));
+  const bool stays = position == this->position();
+  LazyPosition reached = std::exchange(reached_, fixed_position(position));
   for (const TableCommand& command : commands) {
     Write& write = waiting_.emplace_back();
     write.table = command.table;
@@ -469,7 +470,7 @@ Status LoadTarget::transact(const std::vector<TableCommand>& commands, const std
 void LoadTarget::start_over() {
   waiting_.clear();
   waiting_bytes_ = waiting_words_ = 0;
-  reached_ = fixed_place(place());
+  reached_ = fixed_position(position());
   not_taken_.clear();
   damaged_ = {};
 }
@@ -491,7 +492,7 @@ std::string LoadTarget::new_mark() const {
 
 void LoadTarget::go_on_from(std::string mark) {
   mark_ = std::move(mark);
-  reached_ = fixed_place(place());
+  reached_ = fixed_position(position());
   not_taken_.clear();
   damaged_ = {};
   std::string_view rest = mark_;
@@ -523,7 +524,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
     resp::append_command(requests, words);
     return sent++;
   };
-  add({"SELECT", places_});
+  add({"SELECT", positions_});
   add({"WATCH", key_});
   const size_t get = add({"GET", key_});
   Replies replies;
@@ -551,8 +552,8 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
   sent = 0;
   add({"MULTI"});
   if (imports_) add({"RAM.IMPORT", "WRITE"});
-  std::string_view table = places_;
-  std::vector<size_t> places;  // of the writes, among the replies
+  std::string_view table = positions_;
+  std::vector<size_t> positions;  // of the writes, among the replies
   const auto select = [&](std::string_view next) {
     if (std::exchange(table, next) != next) add({"SELECT", next});
   };
@@ -560,7 +561,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
     if (!write.instead) {
       select(write.table);
       requests += write.bytes;
-      places.push_back(sent++);
+      positions.push_back(sent++);
       continue;
     }
     for (const DamagedKeys::Write& other : *write.instead) {
@@ -569,28 +570,28 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
       ++sent;
     }
   }
-  add({"SELECT", places_});
+  add({"SELECT", positions_});
   add({"SET", key_, next_mark});
   const size_t exec = add({"EXEC"});
   if (const Verdict verdict = send(requests, sent, replies); verdict != Verdict::kDone) {
     return verdict;
   }
   const std::vector<RespValue>& answers = replies[exec].items;
-  if (answers.size() + 2 != sent) return read_refusal(replies, places);
+  if (answers.size() + 2 != sent) return read_refusal(replies, positions);
   if (imports_) {  // any error would have failed the transaction
     count_all_as_taken();
     return Verdict::kDone;
   }
   // All but MULTI and EXEC have an answer.
-  for (size_t i = 0; i < waiting_.size(); ++i) count(waiting_[i], answers[places[i] - 1]);
+  for (size_t i = 0; i < waiting_.size(); ++i) count(waiting_[i], answers[positions[i] - 1]);
   return Verdict::kDone;
 }
 
-// Nothing was applied, or nobody knows. A command that is refused by itself is left out next time.
+// The batch was not applied, or has an unknown outcome. A refused command is left out next time.
 LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
-                                             const std::vector<size_t>& places) {
+                                             const std::vector<size_t>& positions) {
   const RespValue& exec = replies.back();
-  if (exec.kind != Kind::kError) {  // its place has changed: the next attempt sees how
+  if (exec.kind != Kind::kError) {  // its position has changed: the next attempt sees how
     why_ = Status::unavailable("another process is loading the same source");
     return Verdict::kAgain;
   }
@@ -615,8 +616,8 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
   }
   std::vector<Write> left;
   for (size_t i = 0; i < waiting_.size(); ++i) {
-    if (replies[places[i]].kind == Kind::kError) {
-      count(waiting_[i], replies[places[i]]);
+    if (replies[positions[i]].kind == Kind::kError) {
+      count(waiting_[i], replies[positions[i]]);
     } else {
       left.push_back(std::move(waiting_[i]));
     }

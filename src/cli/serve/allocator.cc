@@ -3,25 +3,42 @@
 #include <malloc.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 // Of jemalloc's interface: null where the process has none.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                              void* new_value, size_t new_bytes);
 
-// jemalloc returns a free range of this size to the system at once, and smaller ones within ten
-// seconds. With the default of 8 MiB, a few adjacent long values make such a range, and the next
-// ones then fault in every page again.
+// - oversize_threshold: a free range of this size returns to the system at once. With the default
+//   of 8 MiB, a few adjacent long values make such a range, and the next ones then fault in every
+//   page again.
+// - decay: other free pages return within twice this time, because jemalloc's thread may sleep for
+//   as long before it sees them.
+// - lg_tcache_max: an idle thread never empties its cache, so that holds no blocks above 16 KiB.
+// - narenas: free pages serve only their own arena. The default is four arenas for each core.
 extern "C" {
-[[gnu::visibility("default")]] const char* malloc_conf = "oversize_threshold:67108864";
+[[gnu::visibility("default")]] const char* malloc_conf =
+    "oversize_threshold:67108864,dirty_decay_ms:5000,muzzy_decay_ms:0,lg_tcache_max:14,narenas:8";
 }
 
 namespace ram::cli {
+namespace {
+
+// The names below have 4096 for MALLCTL_ARENAS_ALL.
+std::optional<size_t> allocator_figure(const char* name) {
+  size_t value = 0;
+  size_t bytes = sizeof value;
+  if (mallctl(name, &value, &bytes, nullptr, 0) != 0) return std::nullopt;
+  return value;
+}
+
+}  // namespace
 
 std::string settle_allocator() {
   if (mallctl != nullptr) {
     // Pages that were freed go back to the system from a thread of jemalloc's own, and go back also
-    // when nobody calls it any more. Should that fail, they go back from ours.
+    // when the process is idle. Should that fail, they go back from ours.
     bool on = true;
     (void)mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
     const char* version = "";
@@ -37,6 +54,21 @@ std::string settle_allocator() {
   (void)mallopt(M_MXFAST, 0);
 #endif
   return "libc";
+}
+
+std::optional<AllocatorPages> allocator_pages() {
+  if (mallctl == nullptr) return std::nullopt;
+  uint64_t epoch = 1;  // any write refreshes the figures
+  (void)mallctl("epoch", nullptr, nullptr, &epoch, sizeof epoch);
+  const std::optional<size_t> page_bytes = allocator_figure("arenas.page");
+  const std::optional<size_t> used = allocator_figure("stats.arenas.4096.pactive");
+  const std::optional<size_t> dirty = allocator_figure("stats.arenas.4096.pdirty");
+  if (!page_bytes || !used || !dirty) return std::nullopt;
+  return AllocatorPages{.used_bytes = *used * *page_bytes, .dirty_bytes = *dirty * *page_bytes};
+}
+
+void purge_allocator() {
+  if (mallctl != nullptr) (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);
 }
 
 }  // namespace ram::cli

@@ -4,6 +4,8 @@
 // program that embeds a node chooses its own.
 #pragma once
 
+#include <cstddef>
+#include <optional>
 #include <string>
 
 namespace ram::cli {
@@ -11,5 +13,14 @@ namespace ram::cli {
 // Call it on the main thread, before other threads start. Returns the allocator's name as Redis
 // reports it: "jemalloc-5.3.0", "libc".
 std::string settle_allocator();
+
+struct AllocatorPages {
+  size_t used_bytes = 0;
+  size_t dirty_bytes = 0;  // free, but still resident
+};
+// Sums all arenas, in some tens of microseconds. Empty if the allocator has no statistics.
+std::optional<AllocatorPages> allocator_pages();
+// Returns all dirty pages to the system. Other threads can allocate meanwhile.
+void purge_allocator();
 
 }  // namespace ram::cli

@@ -18,11 +18,11 @@ namespace {
 // Loads nothing, and counts what could not be loaded.
 class DryRun final : public LoadSink {
  public:
-  Status write(std::string_view table, resp::Words words, std::string /*place*/,
+  Status write(std::string_view table, resp::Words words, std::string /*position*/,
                std::string /*origin*/) override {
     return amend(table, words);
   }
-  void leave_out(const std::string& what, uint64_t count, std::string /*place*/,
+  void leave_out(const std::string& what, uint64_t count, std::string /*position*/,
                  std::string_view /*origin*/) override {
     (void)count_kind(left_out_, what, count);
   }
@@ -112,35 +112,40 @@ Result<BootstrapFile> check_bootstrap_file(const std::string& path) {
   }
   BootstrapFile file{.path = path, .time = time_of(*found), .survey = std::move(*found)};
   DryRun dry_run;
-  const Status fed = feed_bootstrap_file(file, dry_run, [](const std::string&) {});
-  if (!fed.ok()) return fed;
+  const Result<FedFile> fed = feed_bootstrap_file(file, dry_run, [](const std::string&) {});
+  if (!fed.ok()) return fed.status();
   if (dry_run.left_out().empty()) return file;
   return use_load("not all of it can be loaded: " + list_counts(dry_run.left_out()));
 }
 
-Status feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
-                           FunctionRef<void(const std::string&)> warn) {
+Result<FedFile> feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
+                                    FunctionRef<void(const std::string&)> warn) {
   Status changed =
       Status::invalid("the file changed since this node started, or cannot be read to its end");
   const Result<LoadSource> source = LoadSource::open(file.path);
   if (!source.ok()) return source.status();
   Feed feed(sink, {.survey = &file.survey, .takes_users = true});
-  CommandPlace place;
+  CommandPlace position;
   Surveyor surveyor;
+  DumpedShards dumped;
   Status taken;
   const Result<SourceInfo> read = source->read([&](const SourceCommand& next) {
     if (!surveyor.add(next.words).ok()) return changed;
-    const FileCommand command = place.step(next);
+    const FileCommand command = position.step(next);
+    if (next.words[0] == "ECHO") (void)dumped.step(next.words);
     if (const std::string warning = warning_for(file.path, next.words); !warning.empty()) {
       warn(warning);
     }
-    if (file.survey.counts(place)) taken = feed.take(command, place.in_dump());
+    if (file.survey.counts(position)) taken = feed.take(command, position.in_dump());
     return taken;
   });
   if (!taken.ok()) return taken;
   if (!read.ok()) return changed;
   if (surveyor.finish(*read).fingerprint != file.survey.fingerprint) return changed;
-  return feed.apply_deadlines([] { return Status(); });
+  if (Status applied = feed.apply_deadlines([] { return Status(); }); !applied.ok()) return applied;
+  return FedFile{.keys = file.survey.has_each_key_once() ? feed.keys() : 0,
+                 .expired_keys = feed.expired_keys(),
+                 .settings = dumped.definitions_of("")};
 }
 
 }  // namespace ram::cli

@@ -1,4 +1,4 @@
-// The file of `ram serve --found-from`: a dump of ram, or an RDB or append-only file of Redis.
+// The file of `ram serve --bootstrap-from`: a dump of ram, or an RDB or append-only file of Redis.
 //
 // Blocking; thread-safe.
 #pragma once
@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/function_ref.h"
+#include "cli/client/definitions.h"
 #include "cli/load/load_sink.h"
 #include "cli/load/load_survey.h"
 #include "ram/status.h"
@@ -24,9 +25,15 @@ struct BootstrapFile {
 // Checks that all of `path` can be loaded, which takes two passes. Errors: kInvalid.
 Result<BootstrapFile> check_bootstrap_file(const std::string& path);
 
+struct FedFile {
+  uint64_t keys = 0;  // 0 for an append-only file
+  uint64_t expired_keys = 0;
+  Definitions settings;  // those that CONFIG SET had stored in an unsharded cluster
+};
+
 // Passes the commands to `sink`, which is flushed afterwards. `warn` gets what the operator should
 // know. Errors: those of the sink; kInvalid if the file has changed since its check.
-Status feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
-                           FunctionRef<void(const std::string&)> warn);
+Result<FedFile> feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
+                                    FunctionRef<void(const std::string&)> warn);
 
 }  // namespace ram::cli

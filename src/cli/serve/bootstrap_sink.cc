@@ -108,12 +108,12 @@ BootstrapSink::BootstrapSink(Node& node, uint64_t revision, Commit commit)
   batch_ = guarded();
 }
 
-Status BootstrapSink::write(std::string_view table, resp::Words words, std::string /*place*/,
+Status BootstrapSink::write(std::string_view table, resp::Words words, std::string /*position*/,
                             std::string /*origin*/) {
   return amend(table, words);
 }
 
-void BootstrapSink::leave_out(const std::string& what, uint64_t /*count*/, std::string /*place*/,
+void BootstrapSink::leave_out(const std::string& what, uint64_t /*count*/, std::string /*position*/,
                               std::string_view /*origin*/) {
   failure_ = Status::invalid("it cannot be loaded: " + what);
 }

@@ -1,4 +1,4 @@
-// Runs the commands of a --found-from file on this node, which serves no client yet.
+// Runs the commands of a --bootstrap-from file on this node, which serves no client yet.
 //
 // Each transaction applies only while the bootstrap's key is unchanged (dump_bootstrap.h). It also
 // advances a position in a second key, so a transaction with an unknown outcome can be sent again,
@@ -33,9 +33,9 @@ class BootstrapSink final : public LoadSink {
   // `revision` is that of the bootstrap's key. `node` outlives this.
   BootstrapSink(Node& node, uint64_t revision, Commit commit);
 
-  Status write(std::string_view table, resp::Words words, std::string place,
+  Status write(std::string_view table, resp::Words words, std::string position,
                std::string origin) override;
-  void leave_out(const std::string& what, uint64_t count, std::string place,
+  void leave_out(const std::string& what, uint64_t count, std::string position,
                  std::string_view origin) override;
   Status amend(std::string_view table, resp::Words words) override;
   Status flush() override;

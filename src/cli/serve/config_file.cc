@@ -13,16 +13,21 @@
 #include "base/ascii.h"
 #include "base/saved_text.h"
 #include "base/text.h"
+#include "cli/common/renamed_flags.h"
 #include "options/option_text.h"
 #include "options/spelling.h"
 
 namespace ram::cli {
 namespace {
 
-// All options with a comment each take a tenth of it.
+// A file with all options and a comment for each has a tenth of this size.
 constexpr size_t kFileBytesMax = size_t{64} << 10;
 // The library's stack grows with the names in a line: a.a.a.a = 1.
 constexpr size_t kLineBytesMax = size_t{4} << 10;
+
+const OptionRow* option_of_key(std::string_view key) {
+  return find_option(present_name("serve", key));
+}
 
 std::string assignment(std::string_view name, const std::string& value) {
   std::string line = std::string(name) + " = \"";
@@ -51,7 +56,7 @@ std::string advice_for_unknown(std::string_view name, const std::string& value) 
   return "the option is " + std::string(row->name) + ", but " + wrong;
 }
 
-// ---- what is no TOML ----
+// ---- invalid TOML ----
 
 std::string_view line_of(std::string_view text, size_t number) {
   for (; number > 1; --number) text.remove_prefix(std::min(text.find('\n') + 1, text.size()));
@@ -72,7 +77,7 @@ std::string_view name_in(std::string_view line) {
 // The first line that sets the option of line `number`, if it is another one; or 0.
 size_t line_before(std::string_view text, size_t number) {
   const std::string_view name = name_in(line_of(text, number));
-  if (find_option(name) == nullptr) return 0;
+  if (option_of_key(name) == nullptr) return 0;
   for (size_t other = 1; other < number; ++other) {
     if (name_in(text.substr(0, text.find('\n'))) == name) return other;
     text.remove_prefix(text.find('\n') + 1);
@@ -98,7 +103,7 @@ std::string with_plain_punctuation(std::string text) {
 }
 
 // The value in `rest`, which follows the name in a line, as it would be typed for a flag.
-// Nothing: it is unclear where the value ends.
+// Empty if it is unclear where the value ends.
 std::optional<std::string> value_in(std::string_view rest, bool is_list) {
   rest = trimmed(rest, " \t");
   if (rest.starts_with('=') || rest.starts_with(':')) rest.remove_prefix(1);
@@ -127,7 +132,7 @@ std::string explain_setting(std::string_view typed_line) {
   std::string_view line = trimmed(plain, " \t\r");
   if (line.starts_with("--")) line.remove_prefix(2);
   const std::string name(name_in(line));
-  const OptionRow* const row = find_option(name);
+  const OptionRow* const row = option_of_key(name);
   const bool is_list = row != nullptr && std::holds_alternative<ListField>(row->field);
   std::optional<std::string> value = value_in(line.substr(name.size()), is_list);
   if (row == nullptr) {
@@ -155,7 +160,7 @@ std::string explain(const toml::parse_error& error, std::string_view text, size_
          "; a line is NAME = \"VALUE\"";
 }
 
-// ---- what is TOML, and no option ----
+// ---- unknown options ----
 
 std::string explain_unknown(const std::string& name, const toml::node& node) {
   const std::string what = name + ": there is no such option";
@@ -171,7 +176,7 @@ std::string explain_unknown(const std::string& name, const toml::node& node) {
 
 // ---- values ----
 
-// As it would be typed for a flag. Nothing: a flag cannot say that.
+// The value as it would be typed for a flag. Empty if a flag cannot express it.
 std::optional<std::string> typed(const toml::node& node) {
   if (const auto* text = node.as_string()) return text->get();
   if (const auto* number = node.as_integer()) return std::to_string(number->get());
@@ -220,8 +225,12 @@ Status set_all(const toml::table& table, const std::string& path, OptionSources&
   for (const auto& [key, node] : entries) {
     const std::string at = path + ", line " + std::to_string(key->source().begin.line) + ": ";
     const std::string name(key->str());
-    const OptionRow* row = find_option(name);
+    const OptionRow* row = option_of_key(name);
     if (row == nullptr) return Status::invalid(at + explain_unknown(name, *node));
+    if (name != row->name && table.contains(row->name)) {
+      return Status::invalid(at + name + ": " + std::string(row->name) +
+                             " sets the same option; remove one of them");
+    }
     if (name == "config") {
       return Status::invalid(at + "config: one file cannot include another; remove this line");
     }

@@ -1,12 +1,19 @@
 #include "cli/serve/dump_bootstrap.h"
 
 #include <algorithm>
+#include <future>
+#include <memory>
 #include <utility>
 
 #include "access/users.h"
+#include "api/server_port.h"
+#include "base/level.h"
 #include "base/named_thread.h"
 #include "base/table_name.h"
+#include "base/text.h"
+#include "cli/load/load_losses.h"
 #include "cli/serve/bootstrap_sink.h"
+#include "resp/exec/setting_bootstrap.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/bootstrap.h"
 
@@ -21,6 +28,16 @@ constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
 constexpr auto kNoHurry = 3s;
+constexpr std::string_view kFloorKey = "floor";  // in kBootstrapTable
+
+// Waits for the callback that `ask` passes to the node.
+template <class Answer, class Ask>
+Answer await_answer(const Ask& ask) {
+  const auto answer = std::make_shared<std::promise<Answer>>();  // shared: with the node's thread
+  std::future<Answer> result = answer->get_future();
+  ask([answer](Answer given) { answer->set_value(std::move(given)); });
+  return result.get();
+}
 
 // The part of `text` up to the next blank, which it loses.
 std::string_view take_word(std::string_view& text) {
@@ -43,6 +60,23 @@ uint64_t count_keys(Node& node) {
   uint64_t keys = 0;
   for (const std::string& table : tables) keys += now.size(table);
   return keys;
+}
+
+// The cluster was empty, so whatever it has evicted or lacks is of the file.
+KeyLosses losses_of(Node& node, const FedFile& fed, uint64_t kept_keys) {
+  KeyLosses losses{.expired = fed.expired_keys};
+  const Result<NodeStatus> status = node.status();
+  if (!status.ok()) return losses;
+  const uint64_t explained = kept_keys + fed.expired_keys + status->expired_keys;
+  const uint64_t rest = fed.keys - std::min(fed.keys, explained);
+  // Other nodes evict too, so this node's counter can be too low, or even 0.
+  const bool is_full = status->memory_bytes > status->memory_bytes_max / 8 * 7;
+  if (status->evicted_keys > 0 || is_full) {
+    losses.evicted = fed.keys == 0 ? status->evicted_keys : rest;
+  } else {
+    losses.expired += rest;  // by the cluster's clock
+  }
+  return losses;
 }
 
 // The dump of a full cluster must fit again. That cluster may have been a little over its limit,
@@ -80,7 +114,7 @@ std::optional<BootstrapState> decode_bootstrap_state(std::string_view text) {
   return state;
 }
 
-// ---- who loads ----
+// ---- choosing the loader ----
 
 DumpBootstrap::DumpBootstrap(Node& node, Options options)
     : node_(node),
@@ -144,6 +178,12 @@ DumpBootstrap::Step DumpBootstrap::step() {
         "flag");
     return Step::kOver;
   }
+  const Status fits =
+      options_.file.survey.has_bags ? check_level_for_bags(status->level) : Status();
+  if (!fits.ok()) {
+    options_.give_up(fits.message());
+    return Step::kOver;
+  }
   if (text.empty()) return say_dump({}, 0);
   std::optional<BootstrapState> state = decode_bootstrap_state(text);
   if (!state) {
@@ -151,6 +191,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
         "waiting for another version of ram, which is bootstrapping the cluster from a dump");
     return Step::kAgain;
   }
+  (void)follow_floor();
   if (state->loader != 0) return take_over(std::move(*state), revision, *members);
   if (!state->dumps.contains(self_)) return say_dump(std::move(*state), revision);
   return choose(std::move(*state), revision, *members);
@@ -161,7 +202,8 @@ void DumpBootstrap::check_file() {
   if (file.ok()) {
     options_.file = std::move(*file);
   } else {
-    say(Severity::kError, "--found-from: " + options_.file.path + ": " + file.status().message());
+    say(Severity::kError,
+        "--bootstrap-from: " + options_.file.path + ": " + file.status().message());
   }
 }
 
@@ -194,8 +236,9 @@ DumpBootstrap::Step DumpBootstrap::choose(BootstrapState state, uint64_t revisio
     if (waits_since_ == decltype(waits_since_)()) waits_since_ = now;
     if (now - waits_since_ >= kNoHurry) {
       say(Severity::kWarning,
-          "bootstrapping from " + options_.file.path + " is waiting for nodes that have no dump: " +
-              missing + "; start each of them with --found-from, and check that the file exists");
+          "bootstrapping from " + options_.file.path +
+              " is waiting for nodes that have no dump: " + missing +
+              "; start each of them with --bootstrap-from, and check that the file exists");
     }
     return Step::kAgain;
   }
@@ -211,7 +254,7 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   const auto loads = std::ranges::find(members, state.loader, &Member::id);
   const bool is_there = loads != members.end() && loads->state != MemberState::kSilent;
   if (is_there && state.loader != self_) return Step::kAgain;
-  // It was not known yet that nobody else had written: then nothing is to be cleared.
+  // It was not yet known that no other node had written. In that case nothing must be cleared.
   if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
   if (options_.file.time < state.time && state.loader == self_) {
     // The other members do not take over while this one runs.
@@ -266,20 +309,89 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
 DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
   say(Severity::kInfo,
       "bootstrapping from " + options_.file.path + ", " + describe_dump(options_.file.time));
+  if (const Committed raised = raise_revision(revision); raised != Committed::kDone) {
+    return after(raised);
+  }
   BootstrapSink sink(node_, revision,
                      [this](const Batch& edits) { return commit_until_known(edits); });
-  Status loaded = feed_bootstrap_file(
+  const Result<FedFile> fed = feed_bootstrap_file(
       options_.file, sink, [this](const std::string& line) { say(Severity::kWarning, line); });
+  const Committed set = fed.ok() ? restore_settings(fed->settings, revision) : Committed::kDone;
+  if (set != Committed::kDone) return after(set);
+  await_eviction([this]() -> int64_t {
+    const Result<NodeStatus> status = node_.status();
+    if (!status.ok() || status->memory_bytes <= status->memory_bytes_max) return 0;
+    return static_cast<int64_t>(status->memory_bytes - status->memory_bytes_max);
+  });
   const uint64_t keys = count_keys(node_);
-  if (loaded.ok()) loaded = sink.finish();
+  const KeyLosses losses = fed.ok() ? losses_of(node_, *fed, keys) : KeyLosses();
+  const Status loaded = fed.ok() ? sink.finish() : fed.status();
   if (loaded.code() == Code::kUnavailable) return Step::kAgain;
   if (!loaded.ok()) {
     options_.give_up(loaded.message());
     return Step::kOver;
   }
-  options_.log(Severity::kInfo,
-               "bootstrapped from " + options_.file.path + ": " + std::to_string(keys) + " keys");
+  options_.log(losses.evicted > 0 ? Severity::kWarning : Severity::kInfo,
+               "bootstrapped from " + options_.file.path + ": " + std::to_string(keys) + " keys" +
+                   losses.text());
   return Step::kOver;
+}
+
+DumpBootstrap::Committed DumpBootstrap::raise_revision(uint64_t revision) {
+  if (const Result<NodeStatus> status = node_.status();
+      status.ok() && status->level < static_cast<uint64_t>(kLevelFive)) {
+    say(Severity::kWarning,
+        "revisions and fencing tokens start over, because the cluster is below format level 5; to "
+        "keep "
+        "them rising, restore with ram 0.6 or later on all nodes, and without --hold-level");
+    return Committed::kDone;
+  }
+  Batch ask;
+  ask.put(kBootstrapTable, kFloorKey, std::to_string(options_.file.survey.revision_floor().value));
+  if (const Committed asked = commit(ask, revision); asked != Committed::kDone) return asked;
+  const auto began = std::chrono::steady_clock::now();
+  while (follow_floor()) {
+    if (!pause(kLookEvery)) return Committed::kFailed;
+    if (std::chrono::steady_clock::now() - began < kNoHurry) continue;
+    say(Severity::kWarning, "bootstrapping from " + options_.file.path +
+                                " is waiting for a leader to raise the revision; start all nodes "
+                                "with --bootstrap-from");
+  }
+  Batch away;
+  away.erase(kBootstrapTable, kFloorKey);
+  return commit(away, revision);
+}
+
+bool DumpBootstrap::follow_floor() {
+  ShardRequest request;
+  {
+    const Moment now = node_.moment();
+    const std::optional<Found> asked = now.get(kBootstrapTable, kFloorKey);
+    const uint64_t floor = asked ? resp::parse_u64(asked->value).value_or(0) : 0;
+    if (!asked || now.revision() > floor) return false;
+    request.change.revision_floor = Revision(floor);
+  }
+  const auto report = await_answer<Result<ShardReport>>(
+      [this](const auto& done) { ask_shard_report(node_, done); });
+  if (!report.ok() || report->listened == Duration()) return true;
+  request.cluster = report->cluster;
+  (void)await_answer<Status>([&](const auto& done) { send_shard_request(node_, request, done); });
+  return true;
+}
+
+DumpBootstrap::Committed DumpBootstrap::restore_settings(const Definitions& settings,
+                                                         uint64_t revision) {
+  Batch edits;
+  bool has_any = false;
+  for (const auto& [name, text] : settings) {
+    if (resp::add_cluster_setting(name.name, text, edits)) {
+      has_any = true;
+    } else {
+      say(Severity::kWarning, options_.file.path + " has a " + printable(name.text()) +
+                                  " that this version does not know, so it is left out");
+    }
+  }
+  return has_any ? commit(edits, revision) : Committed::kDone;
 }
 
 DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revision,

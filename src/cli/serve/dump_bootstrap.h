@@ -1,4 +1,4 @@
-// `ram serve --found-from FILE`: a cluster loads a dump, or a file of Redis (bootstrap_file.h),
+// `ram serve --bootstrap-from FILE`: a cluster loads a dump, or a file of Redis (bootstrap_file.h),
 // while it bootstraps and before it serves.
 //
 // Each initial member writes the time of its dump to one key (resp/registry/bootstrap.h). Once all
@@ -11,6 +11,8 @@
 // - If the loader dies, a member with an equally recent dump clears the data and starts over. A
 //   loader that was only partitioned finds the key changed, and its writes no longer apply.
 // - A loader that resumes from its disk finds its own id in the key, and starts over too.
+// - Before it loads, the loader writes a revision floor to another key. Only the leader can raise
+//   the revision, so every member watches that key.
 // - If the key is absent and anything was ever written, the cluster exists and nothing happens.
 //
 // Runs on its own thread until the cluster exists. Thread-safe.
@@ -75,6 +77,10 @@ class DumpBootstrap {
   Step choose(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step take_over(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step load(uint64_t revision);
+  Committed raise_revision(uint64_t revision);
+  // Returns false unless a loader waits for the revision to rise. Raises it if this node leads.
+  bool follow_floor();
+  Committed restore_settings(const Definitions& settings, uint64_t revision);
   // Writes the key if its last change was at `revision`, or if it is absent and `revision` is 0.
   // Sets `written` to the new revision. kChanged: another member changed the key, or the cluster
   // had other writes before.

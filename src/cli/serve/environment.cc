@@ -1,9 +1,13 @@
 #include "cli/serve/environment.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 
 #include "base/ascii.h"
+#include "cli/client/client_address.h"
+#include "cli/client/credentials.h"
+#include "cli/common/renamed_flags.h"
 #include "options/spelling.h"
 
 namespace ram::cli {
@@ -11,15 +15,17 @@ namespace {
 
 constexpr std::string_view kPrefix = "RAM_";
 
-// What the other verbs read, and no option is named like.
-constexpr std::string_view kOfVerbs = "RAM_USER";
+// Read by the other subcommands, and often set in the shell that starts a node.
+bool is_client_setting(std::string_view name) {
+  return name == "RAM_USER" || name == kAddressVariable || name == kCaVariable;
+}
 
 // Read by the build, and often still set in the shell that then starts a node.
 bool is_build_setting(std::string_view name) {
   return name == "RAM_LIBRAFT_SOURCE" || name == "RAM_LUA_SOURCE" || name == "RAM_LIBRAFT_ROOT";
 }
 
-// Kubernetes tells every pod of a Service "ram-clients": RAM_CLIENTS_SERVICE_HOST=10.0.0.7,
+// For a Service "ram-clients", Kubernetes sets in every pod: RAM_CLIENTS_SERVICE_HOST=10.0.0.7,
 // RAM_CLIENTS_PORT=tcp://10.0.0.7:6379, RAM_CLIENTS_PORT_6379_TCP_ADDR=10.0.0.7 and more.
 bool is_of_kubernetes(std::string_view name, std::string_view value) {
   return name.ends_with("_SERVICE_HOST") || name.find("_SERVICE_PORT") != std::string_view::npos ||
@@ -27,27 +33,45 @@ bool is_of_kubernetes(std::string_view name, std::string_view value) {
          (name.ends_with("_PORT") && value.find("://") != std::string_view::npos);
 }
 
-}  // namespace
-
-std::string variable_of(const OptionRow& row) {
-  std::string name = std::string(kPrefix) + to_upper(row.name);
+std::string variable_of_flag(std::string_view flag) {
+  std::string name = std::string(kPrefix) + to_upper(flag);
   std::ranges::replace(name, '-', '_');
   return name;
 }
 
+// The option that the variable sets, by its present or its former name. Null if there is none.
+const OptionRow* option_of_variable(const std::string& name) {
+  for (const RenamedFlag& flag : kRenamedFlags) {
+    if (name == variable_of_flag(flag.former)) return find_option(flag.name);
+  }
+  const auto row = std::ranges::find(option_table(), name, variable_of);
+  return row == option_table().end() ? nullptr : &*row;
+}
+
+}  // namespace
+
+std::string variable_of(const OptionRow& row) {
+  return variable_of_flag(row.name);
+}
+
 Status read_environment(const char* const* variables, OptionSources& sources,
                         std::vector<std::string>& unknown) {
+  std::map<const OptionRow*, std::string> set_by;
   for (; *variables != nullptr; ++variables) {
     const std::string_view variable = *variables;
     if (!variable.starts_with(kPrefix)) continue;
     const std::string name(variable.substr(0, variable.find('=')));
     const std::string value(variable.substr(std::min(name.size() + 1, variable.size())));
-    const auto row = std::ranges::find(option_table(), name, variable_of);
-    if (row != option_table().end()) {
+    if (const OptionRow* const row = option_of_variable(name)) {
+      if (const std::string& first = set_by.try_emplace(row, name).first->second; first != name) {
+        return Status::invalid(std::string(name).append(": ").append(first).append(
+            " sets the same option; unset one of them"));
+      }
       if (Status wrong = sources.set(*row, value, name); !wrong.ok()) return wrong;
       continue;
     }
-    if (is_of_kubernetes(name, value) || name == kOfVerbs || is_build_setting(name)) continue;
+    if (is_of_kubernetes(name, value) || is_client_setting(name) || is_build_setting(name))
+      continue;
     if (const auto secret = meant_by(name.substr(kPrefix.size()), value);
         secret && secret->value == "FILE" && find_option(secret->option) != nullptr) {
       return Status::invalid(name + ": secrets are read from files; set " +

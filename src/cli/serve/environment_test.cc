@@ -44,6 +44,13 @@ TEST(Environment, ASlipOfTheFingerIsNoSilentDefault) {
             "RAM_MAXMEMORY: there is no such variable; write RAM_MAX_MEMORY");
 }
 
+TEST(Environment, AFormerNameSetsItsOptionUnlessBothAreGiven) {
+  EXPECT_EQ(Read({"RAM_BOOTSTRAP_FROM=a"}).sources.options().found_from, "a");
+  EXPECT_EQ(Read({"RAM_FOUND_FROM=a"}).sources.options().found_from, "a");
+  EXPECT_EQ(Read({"RAM_FOUND_FROM=a", "RAM_BOOTSTRAP_FROM=b"}).wrong,
+            "RAM_BOOTSTRAP_FROM: RAM_FOUND_FROM sets the same option; unset one of them");
+}
+
 TEST(Environment, WhatIsMeantForOthersIsLetBe) {
   const Read read({"RAM_PASSWORD_FILE=/dev/null", "RAM_CLIENTS_SERVICE_HOST=10.0.0.7",
                    "RAM_CLIENTS_SERVICE_PORT_CLIENTS=6379", "RAM_PORT=tcp://10.0.0.7:6379",

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "api/server_port.h"
+#include "cli/common/renamed_flags.h"
 #include "cli/serve/log_lines.h"
 #include "cli/serve/machine_limits.h"
 #include "options/option_text.h"
@@ -12,10 +13,10 @@
 namespace ram::cli {
 namespace {
 
-// What may change while the node runs, and who is told.
+// An option that may change while the node runs, and the function that applies it.
 struct Live {
   std::string_view option;
-  void (*tell)(const ServeOptions& options, resp::FrontOptions& front);
+  void (*apply)(const ServeOptions& options, resp::FrontOptions& front);
 };
 
 constexpr Live kLive[] = {
@@ -38,7 +39,8 @@ std::string why_not_live(const std::string& name) {
   constexpr std::string_view kFixed[] = {"failover-after", "owner-timeout", "max-voters", "leases",
                                          "clock-drift"};
   if (std::ranges::count(kFixed, name) == 0) {
-    return "it cannot be changed at run time; restart the node with --" + name;
+    return "it cannot be changed at run time; restart the node with --" +
+           std::string(present_name("serve", name));
   }
   return "it cannot be changed at run time or by a plain restart, because it belongs to the "
          "cluster; see 'Options that are fixed at bootstrap' in docs/operating/deploy.md";
@@ -53,12 +55,17 @@ std::vector<std::pair<std::string, std::string>> LiveOptions::all(const Node& no
   for (const OptionRow& row : option_table()) {
     texts.emplace_back(row.name, option_text(row, in_effect));
   }
+  for (const RenamedFlag& flag : kRenamedFlags) {
+    const OptionRow* const row = find_option(flag.name);
+    if (row != nullptr) texts.emplace_back(flag.former, option_text(*row, in_effect));
+  }
   return texts;
 }
 
 std::string LiveOptions::ignored() const {
-  if (!is_found_from_unused_) return "";
-  return "ignoring --found-from: the cluster already has data; drop the flag at the next start, or "
+  if (!is_bootstrap_file_unused_) return "";
+  return "ignoring --bootstrap-from: the cluster already has data; drop the flag at the next "
+         "start, or "
          "to restore the dump, stop all nodes and start them with empty data directories or none";
 }
 
@@ -82,7 +89,7 @@ Status LiveOptions::change(const std::map<std::string, std::string>& values,
     if (!room.ok()) return Status::invalid("max-clients: " + room.message());
   }
   for (const Live& live : kLive) {
-    if (values.contains(std::string(live.option))) live.tell(changed, front);
+    if (values.contains(std::string(live.option))) live.apply(changed, front);
   }
   options_ = std::move(changed);
   return {};

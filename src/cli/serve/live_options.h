@@ -18,14 +18,14 @@ class LiveOptions final : public resp::ProgramOptions {
 
   std::vector<std::pair<std::string, std::string>> all(const Node& node) const override;
   std::string ignored() const override;
-  // The node has found that it will not load the file of --found-from. Thread-safe.
-  void on_found_from_unused() { is_found_from_unused_ = true; }
+  // The node has found that it will not load the file of --bootstrap-from. Thread-safe.
+  void on_bootstrap_file_unused() { is_bootstrap_file_unused_ = true; }
   Status change(const std::map<std::string, std::string>& values,
                 resp::FrontOptions& front) override;
 
  private:
   ServeOptions options_;
-  std::atomic<bool> is_found_from_unused_ = false;
+  std::atomic<bool> is_bootstrap_file_unused_ = false;
 };
 
 }  // namespace ram::cli

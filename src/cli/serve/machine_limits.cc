@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/limits.h"
+#include "base/memory_shares.h"
 #include "options/units.h"
 #include "server/descriptors.h"
 
@@ -12,6 +13,18 @@ namespace ram::cli {
 namespace {
 
 constexpr size_t kAddressSpaceMin = size_t{68} << 20;
+
+// The smallest room in which a receiver keeps its old data beside a snapshot.
+uint64_t mebibytes_for_two_copies(size_t limit) {
+  uint64_t too_few = least_room(limit) >> 20U;
+  uint64_t enough = (process_bytes(limit) >> 20U) + 1;
+  while (too_few + 1 < enough) {
+    const uint64_t middle = too_few + (enough - too_few) / 2;
+    const MemoryShares shares = MemoryShares::of_server(middle << 20U, limit);
+    (!shares.is_tight() || shares.fits_two_copies() ? enough : too_few) = middle;
+  }
+  return enough;
+}
 
 }  // namespace
 
@@ -37,26 +50,32 @@ Status make_room_for_clients(size_t clients, size_t io_threads) {
 
 size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,
                         const std::function<void(Severity, std::string_view)>& log) {
-  const size_t fits = std::max<size_t>(data_room(room.bytes), kMemoryBytesMin);
-  const size_t limit = chosen ? wanted : std::min(wanted, fits);
-  const uint64_t needed = process_bytes(limit);
-  if (limit == wanted && needed <= room.bytes) return limit;
+  const size_t by_default = std::max<size_t>(data_room(room.bytes), kMemoryBytesMin);
+  const size_t limit = chosen ? wanted : std::min(wanted, by_default);
+  const MemoryShares shares = MemoryShares::of_server(room.bytes, limit);
+  if (limit == wanted && !shares.is_tight()) return limit;
+  // In whole MiB, rounded so that both figures are safe to use.
+  const std::string fits = std::to_string(largest_limit(room.bytes) >> 20U) + " MiB";
+  const std::string needed = std::to_string(((least_room(limit) - 1) >> 20U) + 1) + " MiB";
+  const std::string has = "the process has " + format_size(room.bytes) + " (" + room.whose + ")";
+  if (least_room(limit) > room.bytes) {
+    const bool can_lower = largest_limit(room.bytes) >= kMemoryBytesMin;
+    log(Severity::kWarning,
+        "--max-memory is " + format_size(limit) + ", but only " + fits + " of data fit: " + has +
+            ", and can need " + needed + "; give it that much" +
+            (can_lower ? " or lower --max-memory" : "") + ", or the kernel may kill it");
+    return limit;
+  }
   std::string line = "the memory limit is " + format_size(limit);
   if (limit < wanted) line += " instead of the default " + format_size(wanted);
-  if (limit > fits) {
-    line = "--max-memory is " + format_size(limit) + ", but only " + format_size(fits) +
-           " of data fit";
+  line += ": " + has + ", in which up to " + fits + " of data fit";
+  if (shares.is_tight() && !shares.fits_two_copies()) {
+    line +=
+        "; it has no room for a second copy, so it drops its old data if it must receive a "
+        "snapshot; " +
+        std::to_string(mebibytes_for_two_copies(limit)) + " MiB would be enough for both";
   }
-  line += ": the process has " + format_size(room.bytes) + " (" + room.whose + "), and ";
-  if (needed <= room.bytes) {
-    line += "the Raft log and snapshot transfers need some of it; --max-memory sets another limit";
-  } else {
-    // Rounded up, so that it is enough.
-    line += "can need " + std::to_string(((needed - 1) >> 20U) + 1) +
-            " MiB with the Raft log and snapshot transfers; give it that much or lower "
-            "--max-memory, or the kernel may kill it";
-  }
-  log(Severity::kWarning, line);
+  log(Severity::kInfo, line);
   return limit;
 }
 

@@ -20,8 +20,8 @@ Status check_address_space(const MemoryRoom& room);
 // they do not fit. Any thread.
 Status make_room_for_clients(size_t clients, size_t io_threads);
 
-// The memory limit for data: `wanted`, lowered to what fits unless the operator has `chosen` it.
-// It warns if `room` is less than process_bytes() of that limit.
+// The memory limit for data: `wanted`, lowered to data_room() unless the operator has `chosen` it.
+// It warns if `room` is less than least_room() of that limit.
 size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,
                         const std::function<void(Severity, std::string_view)>& log);
 

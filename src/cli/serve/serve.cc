@@ -14,11 +14,13 @@
 #include <utility>
 #include <vector>
 
+#include "api/server_port.h"
 #include "base/address_list.h"
 #include "base/followed_files.h"
 #include "base/line_writer.h"
 #include "base/log_format.h"
 #include "base/memory_room.h"
+#include "base/memory_shares.h"
 #include "base/reason.h"
 #include "base/stderr_log.h"
 #include "base/timeouts.h"
@@ -33,6 +35,7 @@
 #include "cli/serve/live_options.h"
 #include "cli/serve/log_lines.h"
 #include "cli/serve/machine_limits.h"
+#include "cli/serve/purger.h"
 #include "cli/serve/serve_flags.h"
 #include "cli/serve/stop_signals.h"
 #include "cli/serve/systemd.h"
@@ -81,7 +84,8 @@ Status check(const ServeOptions& options) {
   }
   if (!options.shard.empty() && !options.found_from.empty()) {
     return Status::invalid(
-        "found-from: a shard cannot bootstrap from a file; run ram shard init, and then ram load");
+        "bootstrap-from: a shard cannot bootstrap from a file; run ram shard init, "
+        "and then ram load");
   }
   if (options.data_dir.empty() && (options.rename || options.adopt_options)) {
     return Status::invalid(
@@ -110,6 +114,13 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
   if (options.memory_bytes_max_is_set || !options.non_voting) {
     options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,
                                                 options.memory_bytes_max_is_set, room, options.log);
+    const uint64_t needed = least_room(options.memory_bytes_max);
+    if (sources.is_set("watch-history") && needed <= room.bytes &&
+        options.watch_history_bytes > room.bytes - needed) {
+      options.log(Severity::kWarning,
+                  "--watch-history does not fit beside --max-memory in this node's memory; omit "
+                  "it, so that the history fits itself to that memory, or the kernel may kill it");
+    }
   }
   options.given = {.failover_after = sources.is_set("failover-after"),
                    .owner_timeout = sources.is_set("owner-timeout"),
@@ -156,7 +167,8 @@ Result<BootstrapFile> check_found_from(const ServeOptions& options) {
   }
   Result<BootstrapFile> file = check_bootstrap_file(options.found_from);
   if (file.ok()) return file;
-  const std::string why = "--found-from: " + options.found_from + ": " + file.status().message();
+  const std::string why =
+      "--bootstrap-from: " + options.found_from + ": " + file.status().message();
   if (options.join.empty()) return Status::invalid(why);
   // Found out later, it would keep all founders waiting.
   if (::access(options.found_from.c_str(), F_OK) == 0) {
@@ -185,7 +197,7 @@ std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& o
   return std::make_unique<DumpBootstrap>(
       node, DumpBootstrap::Options{
                 .file = file, .log = options.log, .give_up = tell, .on_unused = [&live] {
-                  live.on_found_from_unused();
+                  live.on_bootstrap_file_unused();
                 }});
 }
 
@@ -271,7 +283,7 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   std::unique_ptr<DumpBootstrap> founding =
       found_from_dump(node, options, file, *live, [&gave_up, &signals] {
         gave_up = true;
-        signals.stop("reason=--found-from");
+        signals.stop("reason=--bootstrap-from");
       });
 
   announce(node, front, options);
@@ -287,12 +299,12 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
   const auto deadline = std::chrono::steady_clock::now() + options.leave_timeout;
-  const Status left = reason == kAskedToLeave ? node.leave() : node.stop();
+  const Status left = reason == kAskedToLeave ? leave_unasked(node) : node.stop();
   // The others still count on the lease of a node that ran out of time, until they get its notice.
   if (left.ok() && std::chrono::steady_clock::now() < deadline) watchdog::dismiss();
   founding.reset();
-  // leave() fails if the node has stopped as a member, because a signal came first.
-  leave_requests.answer(outcome_of_leaving(node.leave(), options));
+  // Leaving fails if the node has stopped as a member, because a signal came first.
+  leave_requests.answer(outcome_of_leaving(leave_unasked(node), options));
   shutdown_requests.answer(left);
   // This sends these answers. The web server stays until the process ends, to report the departure.
   front.stop();
@@ -324,6 +336,13 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   if (!dump.ok()) return fail_to_start(dump.status(), sources);
   Result<server::Plan> plan = plan_of(options, allocator);
   if (!plan.ok()) return fail_to_start(plan.status(), sources);
+  Purger purger;
+  plan->memory = {
+      .room = room.bytes,
+      .is_history_given = sources.is_set("watch-history"),
+      .watch_allocator = [&purger](Instant now, size_t allowed) { purger.look(now, allowed); }};
+  plan->front.limits.memory_room = room.bytes;
+  plan->front.limits.share_memory(plan->front.limits.memory_bytes_max);
   // The node checks its own address, after its other options and before it joins.
   if (const Status missing = check_addresses_are_here(options, is_systemd_service());
       !missing.ok()) {

@@ -81,7 +81,7 @@ void StopSignals::run() {
     int number = 0;
     if (sigwait(&set_, &number) != 0) continue;
     if (ending_) return;
-    // While the terminal is there somebody else sent it, who wants files to be read again.
+    // While the terminal exists, another process has sent it, to have the files reloaded.
     if (number == SIGHUP && (!in_terminal_ || has_terminal())) {
       read_again();
     } else if (!first) {

@@ -49,14 +49,19 @@ void SimulatedFileSystem::lose_power(Keep keep, Random& random) {
     for (const uint64_t sector : file.dirty) {
       if (survives()) copy_sector(file.cached, file.stored, sector);
     }
-    file = {file.stored, file.stored};
+    file.cached = file.stored;
+    file.dirty.clear();
+    file.lost.clear();
   }
   restart();
 }
 
 uint64_t SimulatedFileSystem::used_bytes() const {
   uint64_t total = 0;
-  for (const auto& [name, inode] : cached_names_) total += inodes_.at(inode).cached.size();
+  for (const auto& [name, inode] : cached_names_) {
+    const File& file = inodes_.at(inode);
+    total += file.cached.size() - std::min(file.cached.size(), file.holes.size() * kSectorBytes);
+  }
   return total;
 }
 
@@ -150,6 +155,7 @@ std::error_code SimulatedFileSystem::write(const std::string& name, uint64_t off
   for (uint64_t sector = offset / kSectorBytes; sector * kSectorBytes < end; ++sector) {
     file->dirty.insert(sector);
     file->lost.erase(sector);
+    file->holes.erase(sector);
   }
   written_bytes_ += bytes.size();
   return fails ? simulated_io_error() : std::error_code();
@@ -219,6 +225,18 @@ std::error_code SimulatedFileSystem::reread(const std::string& name, uint64_t of
   return read(name, offset, bytes);
 }
 
+std::error_code SimulatedFileSystem::erase_range(const std::string& name, uint64_t from,
+                                                 uint64_t to) {
+  const std::error_code error = FileSystem::erase_range(name, from, to);
+  File* file = find(name);
+  if (error || !has_holes_ || file == nullptr || replaced_.contains(name)) return error;
+  for (uint64_t sector = (from + kSectorBytes - 1) / kSectorBytes; sector < to / kSectorBytes;
+       ++sector) {
+    file->holes.insert(sector);
+  }
+  return {};
+}
+
 uint64_t SimulatedFileSystem::free_bytes() {
   return capacity_ == kUnlimited ? kUnknownFreeBytes
                                  : capacity_ - std::min(capacity_, used_bytes());
@@ -235,10 +253,11 @@ SimulatedFileSystem::File* SimulatedFileSystem::find(const std::string& name) {
 }
 
 std::error_code SimulatedFileSystem::resize(File& file, uint64_t bytes) const {
-  if (bytes > file.cached.size() && used_bytes() - file.cached.size() + bytes > capacity_) {
+  if (bytes > file.cached.size() && used_bytes() + (bytes - file.cached.size()) > capacity_) {
     return std::make_error_code(std::errc::no_space_on_device);
   }
   file.cached.resize(bytes);
+  file.holes.erase(file.holes.lower_bound(bytes / kSectorBytes), file.holes.end());
   return {};
 }
 

@@ -32,6 +32,8 @@ class SimulatedFileSystem final : public FileSystem {
   void lose_power(Keep keep, Random& random);
 
   void set_capacity(uint64_t bytes) { capacity_ = bytes; }
+  // erase_range() then frees the space of whole sectors.
+  void enable_holes() { has_holes_ = true; }
   uint64_t used_bytes() const;
   // One call fails with EIO, after `count` of its kind have succeeded. A failed sync marks the
   // cached sectors clean, so that they never reach the disk.
@@ -68,6 +70,7 @@ class SimulatedFileSystem final : public FileSystem {
   std::error_code sync_directory() override;
   std::error_code check(const std::string& name, uint64_t& bytes) override;
   std::error_code reread(const std::string& name, uint64_t offset, std::span<char> bytes) override;
+  std::error_code erase_range(const std::string& name, uint64_t from, uint64_t to) override;
   uint64_t free_bytes() override;
 
  private:
@@ -76,6 +79,7 @@ class SimulatedFileSystem final : public FileSystem {
     std::string stored;
     std::set<uint64_t> dirty;  // sectors
     std::set<uint64_t> lost;   // clean, but not stored
+    std::set<uint64_t> holes;  // take no space
   };
   // An atomic change of the directory. A creation has no `from`, a removal no `to`.
   struct Link {
@@ -99,6 +103,7 @@ class SimulatedFileSystem final : public FileSystem {
   Names stored_names_;
   std::vector<Link> unsynced_links_;
   std::set<std::string> replaced_;  // since the process began
+  bool has_holes_ = false;
   uint64_t operations_ = 0;
   uint64_t written_bytes_ = 0;
   uint64_t crash_at_ = kUnlimited;

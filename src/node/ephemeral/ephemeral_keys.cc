@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/reason.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -212,9 +213,12 @@ void EphemeralKeys::propose(std::string transaction, OwnRecords& own,
                             std::function<void(bool is_applied)> then) {
   proposes_ = true;
   own.add(std::move(transaction), kNever,
-          [this, then = std::move(then)](const Status& status, const value::Reply*) {
+          [this, &own, then = std::move(then)](const Status& status, const value::Reply*) {
             proposes_ = false;
-            if (then) then(status.ok());
+            // Full disks refuse an empty write, but it has nothing to wait for in an empty queue.
+            const bool is_needless =
+                reason_of(status) == Reason::kDisksFull && own.in_flight() + own.waiting() == 0;
+            if (then) then(status.ok() || is_needless);
             if (status.ok()) again_();  // else the next pass comes soon enough
           });
 }

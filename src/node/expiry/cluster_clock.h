@@ -13,7 +13,7 @@
 //
 // So what was told is lost to a leader whose predecessor had no time to tell it again, and to one
 // that has just joined. While keys have ends the log is therefore kept near the time: who begins to
-// lead stamps what it was told, and a stamp follows whenever the last is kStampEvery old.
+// lead stamps what it was told, and a stamp follows whenever the last is old (stamp_interval.h).
 //
 // One thread.
 #pragma once
@@ -29,7 +29,6 @@ namespace ram::node {
 
 class ClusterClock {
  public:
-  static constexpr std::chrono::milliseconds kStampEvery = std::chrono::seconds(2);
   // With --count-downtime, a new leader adds a longer gap since the last stamp, by its wall clock.
   static constexpr std::chrono::milliseconds kDowntimeMin = std::chrono::seconds(10);
 

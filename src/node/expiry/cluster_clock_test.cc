@@ -2,10 +2,21 @@
 
 #include <gtest/gtest.h>
 
+#include "node/expiry/stamp_interval.h"
+
 namespace ram::node {
 namespace {
 
 using namespace std::chrono_literals;
+
+TEST(ClusterClock, StampsEveryHundredthOfTheWaitBetweenTwoAndSixtySeconds) {
+  const ElapsedMs now{5'000'000};
+  EXPECT_EQ(stamp_interval(now, ElapsedMs(INT64_MIN)), 2s);
+  EXPECT_EQ(stamp_interval(now, ElapsedMs(5'200'000)), 2s);
+  EXPECT_EQ(stamp_interval(now, ElapsedMs(6'000'000)), 10s);
+  EXPECT_EQ(stamp_interval(now, ElapsedMs(11'000'000)), 60s);
+  EXPECT_EQ(stamp_interval(now, ElapsedMs(INT64_MAX)), 60s);
+}
 
 TEST(ClusterClock, CountsOnFromTheHighestStamp) {
   ClusterClock clock;

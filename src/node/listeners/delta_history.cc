@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/codec.h"
+#include "store/large_value.h"
 #include "value/strings/paged_string.h"
 
 namespace ram::node {
@@ -83,6 +84,7 @@ class DeltaHistory::Value final : public changes::DeferredValue {
 void DeltaHistory::note(Revision revision, std::string_view table, std::string_view key,
                         uint64_t key_hash, std::string_view value, const SharedBytes* stored) {
   if (!history_.keeps_any() || value.size() > value::kContiguousBytesMax) {
+    if (value.size() <= store::LargeValue::kInSlabBytesMax) stored = nullptr;
     if (stored != nullptr) value = stored->view();
     return history_.note(revision, table, key, value, Cause::kPut, stored);
   }

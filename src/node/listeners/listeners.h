@@ -82,8 +82,16 @@ class Listeners final : public machine::ChangeSink {
     paged_.on_moved(table, key, old, moved);
   }
 
-  // Frees so many blocks of changes that nobody needs. True: there are more.
-  bool give_back(size_t blocks) { return watches_.history().give_back(blocks); }
+  // ---- the watch history's memory ----
+
+  // The real bytes that the history holds, with what it pins and what give_back() has yet to free.
+  size_t history_bytes() const { return watches_.history().real_bytes(); }
+  // The part of history_bytes() that is log records, which the log may hold too.
+  size_t history_pinned_record_bytes() const { return watches_.history().pinned_record_bytes(); }
+  // Bounds history_bytes(), at once and until the next call. The newest record's changes stay.
+  void bound_history(size_t real_bytes) { watches_.history().bound(real_bytes); }
+  // Frees at most `count` allocations that the history has released. True: there are more.
+  bool give_back(size_t count) { return watches_.history().give_back(count); }
 
  private:
   void on_published(const value::Operation& message) override;

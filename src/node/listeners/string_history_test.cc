@@ -167,7 +167,6 @@ TEST(StringHistory, KeepsSmallEditsOfContiguousStringsInLittleMemory) {
     if (random.one_in(8)) text.resize(text.size() + random.below(20) - 2, byte);
     for (uint64_t left = random.below(4); left > 0; --left) text[random.below(text.size())] = byte;
     all.push_back(text);
-    history.begin({});
     const SharedBytes stored(text);
     deltas.note(Revision(all.size()), "t", std::to_string(key), key, stored.view(),
                 random.one_in(2) ? &stored : nullptr);

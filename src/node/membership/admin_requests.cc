@@ -19,11 +19,18 @@ std::string what_may_be(const AdminRequests::Pending& pending) {
       return "leadership had not moved, but may still move";
     case AdminKind::kRaise:
       return "the level had not risen, but may still rise, once no membership change is pending";
+    case AdminKind::kLeave:
+      break;
   }
   return {};
 }
 
 Status undone(const AdminRequests::Pending& pending) {
+  if (pending.kind == AdminKind::kLeave) {
+    return Status::invalid(
+        "no leader has confirmed that the others keep a quorum without this node, so it stays; "
+        "check `ram status`, and try again");
+  }
   if (!pending.asked) {
     return Status::unavailable(
         "not done: there is no leader to ask; `ram status` shows the missing nodes");

@@ -1,9 +1,9 @@
 // What operators asked for through this node, until the cluster has done it: to evict a member, to
-// move leadership, or to raise the level.
+// move leadership, to raise the level, or to let this node leave.
 //
 // The leader is asked again and again, so that a new one hears of it too. That it is done is seen
 // in what this node knows anyway, its committed configuration and its leader: no answer can be
-// lost. Only a refusal is a message.
+// lost. Only a refusal is a message, and the permission to leave.
 //
 // One thread.
 #pragma once
@@ -34,6 +34,7 @@ class AdminRequests {
     Instant deadline{};
     Done done;
     bool asked = false;  // somebody may do it yet
+    Instant since{};
   };
 
   void add(Pending pending);

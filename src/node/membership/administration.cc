@@ -16,7 +16,9 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
                                  .level = common_level(node_.replica().latest()),
                                  .target_name = name,
                                  .deadline = deadline,
-                                 .done = std::move(done)};
+                                 .done = std::move(done),
+                                 .since = now};
+  if (kind == AdminKind::kLeave) pending.target = node_.id();
   if (kind == AdminKind::kRaise && pending.level <= node_.machine().level()) {
     const std::string who = level_.what_level_waits_for();
     pending.done(who.empty() ? Status() : Status::invalid("nothing to raise: " + who));
@@ -42,7 +44,10 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
     };
   }
   if (!anybody && !pending.target) {
-    pending.done(Status::invalid("there is no member '" + name + "'; `ram status` lists them"));
+    const std::string& shard = node_.options().shard;
+    pending.done(Status::invalid("there is no member '" + name + "'" +
+                                 (shard.empty() ? "" : " in shard " + shard) +
+                                 "; `ram status` lists them"));
     return false;
   }
   requests_.add(std::move(pending));
@@ -54,8 +59,11 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
 void Administration::ask_leader(Instant now) {
   if (requests_.empty() || !node_.leader()) return;
   requests_.ask(node_.leader(), [&](const AdminRequest& request) {
-    if (node_.leads()) {
-      const std::string refused = decide(now, node_.leader(), request);
+    // An older leader does not know the question, so this node answers it from that one's reports.
+    const bool is_unknown =
+        request.kind == AdminKind::kLeave && node_.machine().level() < kLevelFive;
+    if (node_.leads() || is_unknown) {
+      const std::string refused = decide(now, node_.id(), request);
       if (!refused.empty()) requests_.on_refusal(request.nonce, refused);
     } else {
       node_.peers().post_to(node_.leader(), request);
@@ -63,15 +71,19 @@ void Administration::ask_leader(Instant now) {
   });
 }
 
-void Administration::settle() {
+void Administration::settle(Instant now) {
   requests_.settle([&](const AdminRequests::Pending& pending) {
     if (pending.kind == AdminKind::kEvict) {
       return node_.replica().committed().find(pending.target) == nullptr &&
              node_.replica().latest().find(pending.target) == nullptr;
     }
     if (pending.kind == AdminKind::kRaise) return node_.machine().level() >= pending.level;
-    return node_.leader() && (pending.target ? node_.leader() == pending.target
-                                             : pending.leader && node_.leader() != pending.leader);
+    if (pending.kind == AdminKind::kLeave) return membership_.may_leave(now);
+    // The target may have led until it died, a moment before the request.
+    const bool is_led =
+        node_.leads() || (node_.leader() && node_.replica().leader_heard() >= pending.since);
+    return is_led && (pending.target ? node_.leader() == pending.target
+                                     : pending.leader && node_.leader() != pending.leader);
   });
 }
 
@@ -93,10 +105,13 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
   return reason;
 }
 
-// Requires: we lead. Why it will not be done; empty: it is under way.
+// Requires: we lead, except for kLeave. Why it will not be done; empty: it is under way.
 std::string Administration::undertake(Instant now, const AdminRequest& request) {
   if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
   if (request.kind == AdminKind::kRaise) return level_.raise(now);
+  if (request.kind == AdminKind::kLeave) {
+    return membership_.decide_leave(now, request.target, is_reachable_);
+  }
   return membership_.transfer_to(now, request.target);
 }
 
@@ -104,6 +119,7 @@ void Administration::on_message(Instant now, const Peer& from, const Heading& he
                                 const AdminRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
   if (node_.replica().latest().find(from.id) == nullptr) return;
+  if (request.kind == AdminKind::kLeave && request.target != from.id) return;
   const std::string refused = decide(now, from.id, request);
   if (!refused.empty()) node_.peers().post_to(from.id, AdminRefusal{request.nonce, refused});
 }

@@ -1,11 +1,13 @@
-// Admin requests: evict a member, transfer leadership, raise the cluster level. Any node accepts
-// one and passes it to the leader, which carries it out.
+// Admin requests: evict a member, transfer leadership, raise the cluster level, ask for the
+// permission to leave. Any node accepts one and passes it to the leader, which carries it out.
 //
 // One thread.
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <string>
+#include <utility>
 
 #include "node/local_node.h"
 #include "node/membership/admin_requests.h"
@@ -17,8 +19,12 @@ namespace ram::node {
 class Administration {
  public:
   // The references outlive this object.
-  Administration(LocalNode& node, Membership& membership, ClusterLevel& level)
-      : node_(node), membership_(membership), level_(level) {}
+  Administration(LocalNode& node, Membership& membership, ClusterLevel& level,
+                 std::function<bool(NodeId)> is_reachable)
+      : node_(node),
+        membership_(membership),
+        level_(level),
+        is_reachable_(std::move(is_reachable)) {}
 
   // Requires: a replica. `name` is the member's, or empty. True: the request waits for `deadline`.
   bool add(Instant now, AdminKind kind, const std::string& name, Instant deadline,
@@ -26,7 +32,7 @@ class Administration {
   // With each heartbeat: repeats the open requests.
   void ask_leader(Instant now);
   // In each pass: ends the requests that have taken effect or were refused.
-  void settle();
+  void settle(Instant now);
   // Ends the requests that are past their deadline. Returns the next deadline.
   Instant expire(Instant now) { return requests_.expire(now); }
   void stop() { requests_.stop(); }
@@ -50,6 +56,7 @@ class Administration {
   LocalNode& node_;
   Membership& membership_;
   ClusterLevel& level_;
+  const std::function<bool(NodeId)> is_reachable_;
   AdminRequests requests_;
   std::deque<Refused> refused_;  // oldest first
 };

@@ -56,6 +56,12 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
   return next;
 }
 
+size_t count_voters(const Configuration& members, Admission::IsUp counts) {
+  return static_cast<size_t>(std::ranges::count_if(members.servers, [&](const Server& server) {
+    return server.role == Role::kVoter && counts(server);
+  }));
+}
+
 }  // namespace
 
 void Admission::restart(Instant now) {
@@ -103,6 +109,115 @@ void Admission::leave(Instant now, NodeId node, Leaving when) {
   leaver.when = std::max(leaver.when, when);
 }
 
+// ---- whether a member may go ----
+
+bool Admission::is_being_removed(Instant now, const Server& server) const {
+  const auto found = leaving_.find(server.id);
+  if (found == leaving_.end()) return false;
+  const Leaver& leaver = found->second;
+  // A follower does not forget old requests with each heartbeat.
+  return now - leaver.asked <= rules_.timeouts.membership_request_lifetime &&
+         (leaver.may_leave || leaver.when == Leaving::kNow || !has_disk(server.description));
+}
+
+std::string Admission::why_must_stay(Instant now, const Configuration& members, NodeId member,
+                                     Going how, IsUp is_up) const {
+  if (how == Going::kStops) {
+    const auto is_successor = [&](const Server& server) {
+      return can_succeed(members, server, member) && is_up(server);
+    };
+    const bool vote_can_move =
+        can_spare_vote(members, member) || std::ranges::any_of(members.servers, is_successor);
+    return vote_can_move ? "its vote can move" : "";
+  }
+  Configuration rest = members;
+  std::erase_if(rest.servers, [&](const Server& server) {
+    return server.id == member || (how == Going::kLeaves && is_being_removed(now, server));
+  });
+  const auto is_down = [&](const Server& server) {
+    return server.role == Role::kVoter && !is_up(server);
+  };
+  const auto missing = std::ranges::find_if(rest.servers, is_down);
+  if (missing == rest.servers.end()) return {};
+  size_t up = count_voters(rest, is_up);
+  size_t down = rest.voters() - up;
+  if (how == Going::kLeaves) {
+    // While it waits for its removal, let_go() promotes a successor, and demote() takes votes away.
+    const auto successors = std::ranges::count_if(rest.servers, [&](const Server& server) {
+      return server.role == Role::kStandby && is_up(server) && may_vote(server.description) &&
+             disks_allow_promotion(members, server, level_);
+    });
+    up += std::min(static_cast<size_t>(successors), members.voters() - rest.voters());
+    const auto can_lose_vote = [&](const Server& server) {
+      return is_down(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
+                                                     rules_.disk_voters_kept);
+    };
+    if (level_ >= kLevelTwo && down >= 2 && std::ranges::any_of(rest.servers, can_lose_vote))
+      --down;
+  }
+  if (up > down) return {};
+  const std::string name = described_name(missing->description);
+  return "the cluster would lose its quorum, because voter " + name +
+         " is unreachable; start that node" +
+         (how == Going::kLeaves ? ", or remove it with `ram evict " + name + "`" : "") +
+         ", and try again";
+}
+
+bool Admission::may_have_to_stay(Instant now, const Configuration& members, NodeId voter) const {
+  const auto may_be_up = [](const Server& /*standby*/) { return true; };
+  return !why_must_stay(now, members, voter, Going::kStops, may_be_up).empty();
+}
+
+bool Admission::release(Instant now, NodeId voter, const Replica& replica) {
+  const auto is_up = [&](const Server& standby) { return could_vote(now, standby); };
+  if (replica.changing()) return false;
+  if (!why_must_stay(now, replica.latest(), voter, Going::kStops, is_up).empty()) return false;
+  if (const auto leaver = leaving_.find(voter); leaver != leaving_.end()) {
+    leaver->second.is_released = true;
+  }
+  return true;
+}
+
+// It is refused for a voter that is known to be down, and permitted for those that were up after
+// the question. So a voter that has just died counts for neither.
+std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
+                                                   const Replica& replica,
+                                                   FunctionRef<bool(NodeId)> is_reachable) {
+  const Timeouts& timeouts = rules_.timeouts;
+  std::erase_if(asks_to_leave_, [&](const auto& asks) {
+    return now - asks.second > timeouts.membership_request_lifetime;
+  });
+  const Instant asked = asks_to_leave_.try_emplace(member, now).first->second;
+  const auto may_be_up = [&](const Server& server) {
+    if (server.id == replica.id()) return true;
+    return replica.is_leader() ? !stalled(now, server.id) : is_reachable(server.id);
+  };
+  const auto has_answered = [&](const Server& server) {
+    if (!may_be_up(server)) return false;
+    if (!replica.is_leader()) return now - asked >= timeouts.silence + timeouts.missed_heartbeats;
+    return server.id == replica.id() ||
+           (was_heard(server.id) && last_heard(server.id) - asked > timeouts.heartbeat);
+  };
+  const auto is_up = [&](const Server& server) {
+    if (!replica.is_leader()) return has_answered(server);
+    return has_answered(server) && !leaving(server.id) &&
+           (server.role == Role::kVoter || keeps_up(server.id, replica));
+  };
+  const Configuration& members = replica.latest();
+  // If this lasts, the member notices that there is no quorum, and then needs no permission.
+  if (count_voters(members, has_answered) < members.majority()) return std::nullopt;
+  std::string why = why_must_stay(now, members, member, Going::kLeaves, may_be_up);
+  if (why.empty()) {
+    if (!why_must_stay(now, members, member, Going::kLeaves, is_up).empty()) return std::nullopt;
+    leave(now, member, Leaving::kSoon);
+    if (const auto leaver = leaving_.find(member); leaver != leaving_.end()) {
+      leaver->second.may_leave = true;
+    }
+  }
+  asks_to_leave_.erase(member);
+  return why;
+}
+
 std::string Admission::evict(Instant now, NodeId member, const Replica& replica) {
   RAM_CHECK(replica.is_leader());
   const Server* server = replica.latest().find(member);
@@ -119,12 +234,14 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
            " ago; `ram leave` at that node removes it";
   }
   // An accepted eviction goes on when the majority is back, so its repeats must not be refused.
-  if (!evicted_.contains(member) && !without(now, member, replica)) {
-    return "the cluster would lose its quorum: a majority of the remaining voters is unreachable";
-  }
+  const auto is_up = [&](const Server& s) { return s.id == replica.id() || answers(now, s.id); };
+  std::string why = why_must_stay(now, replica.latest(), member, Going::kEvicted, is_up);
+  if (!evicted_.contains(member) && !why.empty()) return why;
   evicted_[member] = now;
   return {};
 }
+
+// ---- joiners, and the next change ----
 
 JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& request,
                                  const Replica& replica) {
@@ -148,7 +265,9 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
     return {JoinAnswer::Kind::kRefused, "",
             "the data takes " + std::to_string(memory_bytes_ >> 20) +
                 " MiB, more than --max-memory of this node allows (" +
-                std::to_string(allowed >> 20) + " MiB): start it with as much as the others"};
+                std::to_string(allowed >> 20) +
+                " MiB): start it with as much as the others, or lower their limit with `CONFIG SET "
+                "maxmemory`"};
   }
   const std::string name = described_name(request.description);
   if (const Server* old = find_name(members, name);
@@ -312,13 +431,13 @@ std::optional<Configuration> Admission::without(Instant now, NodeId member,
   return next;
 }
 
+bool Admission::answers(Instant now, NodeId member) const {
+  return was_heard(member) && stalled_for(now, member) <= rules_.timeouts.missed_heartbeats;
+}
+
 bool Admission::has_live_majority(Instant now, const Configuration& members, NodeId leader) const {
-  const auto there = std::ranges::count_if(members.servers, [&](const Server& s) {
-    return s.role == Role::kVoter &&
-           (s.id == leader ||
-            (was_heard(s.id) && stalled_for(now, s.id) <= rules_.timeouts.missed_heartbeats));
-  });
-  return static_cast<size_t>(there) >= members.majority();
+  const auto is_up = [&](const Server& s) { return s.id == leader || answers(now, s.id); };
+  return count_voters(members, is_up) >= members.majority();
 }
 
 // A standby that gets a vote when one is free and it has caught up.
@@ -466,38 +585,19 @@ bool Admission::can_succeed(const Configuration& members, const Server& standby,
          can_spare_vote(with_role(members, standby.id, Role::kVoter), voter);
 }
 
-bool Admission::can_pass_on_vote(Instant now, const Configuration& members, NodeId voter,
-                                 FunctionRef<bool(const Server&)> is_up) const {
-  const auto is_successor = [&](const Server& server) {
-    // A follower does not forget old requests with each heartbeat.
-    const auto leaver = leaving_.find(server.id);
-    const bool stays = leaver == leaving_.end() ||
-                       now - leaver->second.asked > rules_.timeouts.membership_request_lifetime;
-    // The leader may promote a standby before it hears that it stops, and then needs this voter.
-    const bool has_just_stopped =
-        !stays && now - leaver->second.first <= rules_.timeouts.missed_heartbeats;
-    const bool is_there = stays && !has_crashed(server.id) && is_up(server);
-    return (is_there || has_just_stopped) && can_succeed(members, server, voter);
-  };
-  return can_spare_vote(members, voter) || std::ranges::any_of(members.servers, is_successor);
-}
-
 // The voter still answers, so its successor is promoted first. In the other order, a successor that
 // is stopped a moment later would leave the cluster with too few voters.
 std::optional<Configuration> Admission::pass_on_vote(Instant now, const Replica& replica) const {
   if (level_ < kLevelFour) return {};
   const Configuration& members = replica.latest();
-  const auto answers = [&](NodeId id) {
-    return was_heard(id) && stalled_for(now, id) <= rules_.timeouts.missed_heartbeats;
-  };
   for (const auto& [id, leaver] : leaving_) {
     if (id == replica.id() || leaver.when != Leaving::kSoon) continue;
     if (can_spare_vote(members, id)) {
       Configuration next = with_role(members, id, Role::kStandby);
       if (has_live_majority(now, next, replica.id())) return next;
-    } else if (answers(id)) {
+    } else if (answers(now, id) && !leaver.is_released) {
       for (const NodeId standby : current_standbys(now, replica)) {
-        if (answers(standby) && can_succeed(members, *members.find(standby), id)) {
+        if (answers(now, standby) && can_succeed(members, *members.find(standby), id)) {
           return with_role(members, standby, Role::kVoter);
         }
       }

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -88,10 +89,28 @@ class Admission {
   // in any more, whatever it asked for before. Of use to whoever leads next, too.
   void leave(Instant now, NodeId node, Leaving when);
   bool leaving(NodeId node) const { return leaving_.contains(node); }
-  // Whether a leader can take the vote of `voter`, which stops, from `members`. Any member may ask.
-  // `is_up` says whether a standby is reachable.
-  bool can_pass_on_vote(Instant now, const consensus::Configuration& members, NodeId voter,
-                        FunctionRef<bool(const consensus::Server&)> is_up) const;
+
+  enum class Going : uint8_t { kEvicted, kLeaves, kStops };
+  using IsUp = FunctionRef<bool(const consensus::Server&)>;
+  // The rule for a member that is to go: why it must stay in `members`, in one line; empty: it may
+  // go. The others must keep a quorum without it, and a voter that stops must first pass on its
+  // vote if that is possible. `is_up` says which members to count on.
+  std::string why_must_stay(Instant now, const consensus::Configuration& members, NodeId member,
+                            Going how, IsUp is_up) const;
+  // Whether `voter`, which stops, has a vote that a leader might move. It then waits for release().
+  bool may_have_to_stay(Instant now, const consensus::Configuration& members, NodeId voter) const;
+  // Whether `voter`, which stops, may exit. No later promotion then counts on it. Requires:
+  // `replica` leads.
+  bool release(Instant now, NodeId voter, const consensus::Replica& replica);
+  bool stops(NodeId node) const {
+    const auto leaver = leaving_.find(node);
+    return leaver != leaving_.end() && leaver->second.when == Leaving::kSoon;
+  }
+  // Why `member` must not begin to leave; empty: it may. Nothing: it has to ask again. A node that
+  // does not lead judges by `is_reachable`, and waits long enough for that to show a failure.
+  std::optional<std::string> permit_leave(Instant now, NodeId member,
+                                          const consensus::Replica& replica,
+                                          FunctionRef<bool(NodeId)> is_reachable);
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);
@@ -140,6 +159,8 @@ class Admission {
     Instant first;
     Instant asked;
     Leaving when = Leaving::kSoon;
+    bool may_leave = false;  // by permit_leave()
+    bool is_released = false;
   };
 
   void heard_incarnation(Instant now, NodeId member, NodeId incarnation);
@@ -154,6 +175,8 @@ class Admission {
   // `replica`'s configuration without `member`, if a majority of what remains is there.
   std::optional<consensus::Configuration> without(Instant now, NodeId member,
                                                   const consensus::Replica& replica) const;
+  bool answers(Instant now, NodeId member) const;
+  bool is_being_removed(Instant now, const consensus::Server& server) const;
   bool has_live_majority(Instant now, const consensus::Configuration& members, NodeId leader) const;
   bool could_vote(Instant now, const consensus::Server& server) const;
   // Standbys that follow at the speed of writing, stay, and may vote. Those with disks are first.
@@ -185,6 +208,7 @@ class Admission {
   std::map<NodeId, Duration> stalled_for_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
+  std::map<NodeId, Instant> asks_to_leave_;  // since when, without an answer
   std::set<NodeId> crashed_;
   std::set<NodeId> long_silent_;
   std::set<NodeId> dismissed_;  // until the next heartbeat

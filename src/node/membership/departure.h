@@ -38,6 +38,13 @@ class Departure {
   }
   bool begun() const { return begun_; }
 
+  // The leader lets this node leave, or stop as a member. It repeats that while it is asked.
+  void permit(Instant now, const Timeouts& timeouts, bool as_member) {
+    (as_member ? may_stop_until_ : may_leave_until_) = now + timeouts.missed_heartbeats;
+  }
+  bool may_leave(Instant now) const { return now < may_leave_until_; }
+  bool may_stop(Instant now) const { return now < may_stop_until_; }
+
   void close() { closed_ = true; }
   // No writes are taken in any more.
   bool closed() const { return closed_; }
@@ -82,6 +89,8 @@ class Departure {
  private:
   Kind kind_ = Kind::kLeave;
   Instant stop_at_ = kNever;
+  Instant may_leave_until_ = Instant::min();
+  Instant may_stop_until_ = Instant::min();
   bool begun_ = false;
   bool closed_ = false;
   bool over_ = false;

@@ -6,6 +6,7 @@
 
 #include "base/level.h"
 #include "base/limits.h"
+#include "node/memory/memory_limit.h"
 #include "node/peer/peer_message.h"
 #include "node/persistence/persistence.h"
 #include "ram/version.h"
@@ -44,7 +45,7 @@ bool differ_in_incarnation(const consensus::Configuration& one,
 
 }  // namespace
 
-MemberDescription own_description(const LocalNode& node) {
+MemberDescription own_description(const LocalNode& node, NodeId member) {
   const CoreOptions& options = node.options();
   MemberDescription description{
       .name = options.name,
@@ -63,6 +64,11 @@ MemberDescription own_description(const LocalNode& node) {
   if (node.starts() != 0 && node.has_replica()) {
     description.incarnation = node.incarnation();
     description.starts = node.starts();
+  }
+  // The leader has the last word, because this node may lag. One of ram 0.5 takes this as it is.
+  if (node.has_replica()) {
+    choose_limit(description, node.incarnation(), member, node.replica().latest(),
+                 node.slot().current());
   }
   return description;
 }
@@ -93,7 +99,7 @@ void DescriptionChanges::ask(Instant now) {
   const consensus::Replica& replica = node_.replica();
   const consensus::Server* const self = replica.latest().find(node_.id());
   const auto current = self != nullptr ? decode_description(self->description) : std::nullopt;
-  MemberDescription wanted = own_description(node_);
+  MemberDescription wanted = own_description(node_, node_.id());
   wanted.token_hash = hash;
   // The log and the manifest differ if the previous process ended during a rename.
   const bool may_rename = node_.is_described() && node_.machine().level() >= kLevelFour;
@@ -154,15 +160,19 @@ bool DescriptionChanges::replace_incarnation(Instant now) {
   if (!may_change()) return false;
   consensus::Replica& replica = node_.replica();
   lease::LeaderLease& leases = node_.leases().leader();
+  // The memory limit is judged by the data.
+  if (node_.applied() < replica.barrier()) return false;
   for (const auto& [member, description] : requests_) {
-    const consensus::Configuration next = with_description(replica.latest(), member, description);
-    if (!differ_in_incarnation(replica.latest(), next, member)) continue;
+    std::optional<MemberDescription> described = decode_description(description);
+    const NodeId before = incarnation_of(*replica.latest().find(member));
+    if (!described || !described->incarnation || described->incarnation == before) continue;
+    choose_limit(*described, described->incarnation, member, replica.latest(),
+                 node_.slot().current());
+    const consensus::Configuration next =
+        with_description(replica.latest(), member, encode_description(*described));
     if (!leases.may_replace(now, member) || !replica.change(now, next)) continue;
     leases.on_replaced(member);
-    if (const auto described = decode_description(description)) {
-      node_.log().info(described->name + " at " + described->address +
-                       " has resumed from its disk");
-    }
+    node_.log().info(described->name + " at " + described->address + " has resumed from its disk");
     return true;
   }
   return false;
@@ -174,6 +184,12 @@ std::optional<consensus::Configuration> DescriptionChanges::next_addition() {
   for (const auto& [member, description] : requests_) {
     consensus::Configuration next = with_description(latest, member, description);
     if (!differ_in_incarnation(latest, next, member)) return next;
+  }
+  if (node_.applied() < node_.replica().barrier()) return {};
+  for (const consensus::Server& server : latest.servers) {
+    if (const auto lowered = lower_limit(server, latest, node_.slot().current())) {
+      return with_description(latest, server.id, encode_description(*lowered));
+    }
   }
   return {};
 }

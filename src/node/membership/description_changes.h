@@ -23,8 +23,9 @@
 
 namespace ram::node {
 
-// What `node` says of itself, apart from its token's hash.
-MemberDescription own_description(const LocalNode& node);
+// What `node` says of itself, apart from its token's hash. It may keep the memory limit that
+// `member` has in the configuration (memory/memory_limit.h).
+MemberDescription own_description(const LocalNode& node, NodeId member);
 
 class DescriptionChanges {
  public:
@@ -45,7 +46,8 @@ class DescriptionChanges {
   // Describes the new incarnation of one member, if that may be done now; false if not.
   // Requires: this node leads.
   bool replace_incarnation(Instant now);
-  // The latest configuration with one addition to a description, if a change may be made now.
+  // The latest configuration with one addition to a description, or with a lower memory limit that
+  // takes effect, if a change may be made now.
   // Requires: this node leads.
   std::optional<consensus::Configuration> next_addition();
 

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <utility>
 #include <variant>
 
 #include "machine/record.h"
 #include "node/membership/levels.h"
+#include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -27,8 +30,8 @@ bool is_one_of_kinds(const PeerMessage& message) {
 bool is_for_one_incarnation(const PeerMessage& message) {
   return is_one_of_kinds<FenceAnswer, ReservationGrant, SubscribersQuestion, SubscriberAck,
                          AdminRefusal, Standing, StatePiece, StateRefusal, StateComing,
-                         RecoveryAnswer, SurvivorReport, RecoveryRequest, RecoveryResult, Deferral>(
-      message);
+                         RecoveryAnswer, SurvivorReport, RecoveryRequest, RecoveryResult, Deferral,
+                         MayGo>(message);
 }
 
 LeaderNews* leader_news_in(PeerMessage& message) {
@@ -184,6 +187,12 @@ void Incarnations::check_own(Instant now) {
   }
   if (node_.is_described() || self == nullptr || incarnation_of(*self) != node_.incarnation() ||
       node_.applied() < replica.committed_configuration_index()) {
+    return;
+  }
+  const std::string no_room =
+      why_no_room(*self, node_.options().fitting_bytes, replica.latest(), node_.slot().current());
+  if (!no_room.empty()) {
+    if (!std::exchange(has_warned_of_room_, true)) node_.log().warning("waiting: " + no_room);
     return;
   }
   node_.set_described();

@@ -74,6 +74,7 @@ class Incarnations {
   const CrashNotices& crashes_;
   const OnSwitch on_switch_;
   std::map<NodeId, History> histories_;
+  bool has_warned_of_room_ = false;
 };
 
 }  // namespace ram::node

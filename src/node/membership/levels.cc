@@ -9,8 +9,8 @@ namespace ram::node {
 namespace {
 
 // By level.
-constexpr std::array<const char*, 5> kFirstVersions = {"ram 0.1", "ram 0.2", "ram 0.3", "ram 0.4",
-                                                       "ram 0.5"};
+constexpr std::array<const char*, 6> kFirstVersions = {"ram 0.1", "ram 0.2", "ram 0.3",
+                                                       "ram 0.4", "ram 0.5", "ram 0.6"};
 static_assert(kFirstVersions.size() == static_cast<size_t>(kLevelOfThis) + 1);
 
 std::string number_of(Level level) {

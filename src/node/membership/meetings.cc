@@ -169,7 +169,7 @@ void Meetings::ask(const std::set<std::string>& except) {
   Standing standing;
   standing.question = question();
   standing.phase = Phase::kMember;
-  standing.description = encode_description(own_description(node_));
+  standing.description = encode_description(own_description(node_, node_.id()));
   for (const std::string& address : addresses) {
     if (!except.contains(address)) node_.peers().post_as_stranger(address, standing);
   }

@@ -82,6 +82,7 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
     node_.log().info("waiting: " + waiting_for());
   seek_word(now);
   descriptions_.ask(now);
+  shared_options_.beat(now);
 }
 
 bool Membership::turn_disk(Instant now) {
@@ -117,14 +118,16 @@ bool Membership::wants_snapshot(Instant now) const {
 }
 
 std::string Membership::description() const {
-  return encode_description(own_description(node_));
+  // A survivor with a damaged directory has a new id.
+  const NodeId member = restart_.is_survivor() ? node_.persistence()->found().member : node_.id();
+  return encode_description(own_description(node_, member));
 }
 
 Founding::Self Membership::founding_self() const {
   Founding::Self self;
   self.id = node_.id();
   self.address = node_.options().address;
-  MemberDescription founder = own_description(node_);
+  MemberDescription founder = own_description(node_, node_.id());
   founder.disk = node_.options().disk != nullptr;
   self.description = encode_description(founder);
   if (founder.disk) {

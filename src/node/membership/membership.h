@@ -23,6 +23,7 @@
 #include "node/membership/meetings.h"
 #include "node/membership/removal.h"
 #include "node/membership/restart.h"
+#include "node/membership/shared_options.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
@@ -50,6 +51,7 @@ class Membership {
   const Restart& restart() const { return restart_; }
   const JoinList& join_list() const { return list_; }
   Meetings& meetings() { return meetings_; }
+  const SharedOptions& shared_options() const { return shared_options_; }
   // The reasons copy, wrong-cluster, other-cluster, no-join and same-name, with their texts.
   std::vector<std::pair<HealthCode, std::string>> identity_reasons(Instant now) const;
 
@@ -100,6 +102,11 @@ class Membership {
 
   // ---- leaving ----
 
+  // Whether this node has the permission to leave, or needs none. Requires: a replica.
+  bool may_leave(Instant now) const;
+  // Why `member` must not leave. Empty: it gets the permission, now or when it asks again.
+  std::string decide_leave(Instant now, NodeId member, FunctionRef<bool(NodeId)> is_reachable);
+  // These ask for no permission.
   void leave();
   void stop();
   void turn_leaving(Instant now);
@@ -110,6 +117,9 @@ class Membership {
   void on_refused(const std::string& why);
   // Ends this incarnation, and renames its files. The next one finds no data.
   void restart_empty();
+  // Ends this incarnation as a crash would. The next one resumes from the directory.
+  void load_directory_again();
+  bool is_loading_again() const { return is_loading_again_; }
   // This incarnation does nothing more.
   bool spent() const { return founding_.abandoned() || departure_.expelled() || has_closed_disk_; }
   // These also wait for the last write to the disk.
@@ -159,10 +169,17 @@ class Membership {
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const MembershipQuery& query);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Removed& removed);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const MayGo& permission);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const DescriptionRequest& request);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const MemberAddresses& told);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOptions& told) {
+    shared_options_.on_message(now, from, heading, told);
+  }
+  void on_message(Instant now, const Peer& from, const Heading& heading, const OptionsNote& told) {
+    shared_options_.on_message(now, from, heading, told);
+  }
 
  private:
   Founding::Self founding_self() const;
@@ -183,6 +200,8 @@ class Membership {
   void seek_word(Instant now);
   void be_removed();
   void turn_stopping(Instant now);
+  bool may_stop(Instant now);
+  void release_stopping_voters(Instant now);
   bool is_idle() const;
   void release_lease(Instant now);
   void end_as_removed();
@@ -211,12 +230,14 @@ class Membership {
   Joining joining_;
   ParentSearch parent_search_{node_};
   bool has_discarded_ = false;
+  bool is_loading_again_ = false;
   Departure departure_;
   Restart restart_{node_, founding_, joining_, departure_, list_, meetings_};
   bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;
   Removal removal_;
   DescriptionChanges descriptions_{node_, list_};
+  SharedOptions shared_options_{node_, memory_};
   HandOver hand_over_;
   ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };

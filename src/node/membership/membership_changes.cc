@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <vector>
 
 #include "base/check.h"
 #include "machine/record.h"
@@ -14,6 +15,18 @@ namespace ram::node {
 
 using consensus::Role;
 using consensus::Server;
+
+namespace {
+
+bool waits_for_room(const LocalNode& node) {
+  if (node.is_described()) return false;
+  const consensus::Configuration& members = node.replica().committed();
+  const Server* const self = find_incarnation(members, node.incarnation());
+  return self != nullptr &&
+         !why_no_room(*self, node.options().fitting_bytes, members, node.slot().current()).empty();
+}
+
+}  // namespace
 
 void Membership::on_leader_change(Instant now, bool begins) {
   if (begins) admission_.restart(now);
@@ -34,6 +47,11 @@ void Membership::beat_changes(Instant now, Submit submit) {
   mark_silent_nodes(now, submit);
   evict_marked_members(now);
   manage(now);
+  // A leader that waits for room removes no expired or ephemeral keys. Its successor may wait too,
+  // so it is drawn, and the change that could end the wait comes first.
+  if (!waits_for_room(node_)) return;
+  const std::vector<Server>& servers = node_.replica().latest().servers;
+  begin_hand_over(now, servers[node_.draw_random() % servers.size()].id);
 }
 
 std::string Membership::evict(Instant now, NodeId member) {
@@ -61,7 +79,8 @@ void Membership::on_message(Instant /*now*/, const Peer& from, const Heading& he
 
 // What it takes to be let in.
 void Membership::set_entry_terms() {
-  admission_.expect(node_.level_in_log(), std::min(node_.state_bytes(), memory_.limit().bytes));
+  admission_.expect(node_.level_in_log(),
+                    least_acceptable_limit(node_.replica().latest(), node_.slot().current()));
 }
 
 // Makes the next change of the members, if one is due and may be made. Requires: we lead, and the
@@ -73,6 +92,7 @@ void Membership::manage(Instant now) {
     return;
   }
   set_entry_terms();
+  release_stopping_voters(now);
   auto next = admission_.next_change(now, node_.replica());
   if (!next) next = descriptions_.next_addition();
   NodeId removed;
@@ -122,6 +142,9 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
       const auto after = decode_description(then->description);
       if (before && after && before->name != after->name) {
         return who(server) + " is renamed to " + after->name;
+      }
+      if (before && after && before->memory_bytes_max != after->memory_bytes_max) {
+        return who(server) + " applies its own --max-memory";
       }
       const bool adds_disk = has_disk(then->description) && !has_disk(server.description);
       return who(server) + (adds_disk ? " registers its disk" : " registers its watchdog");

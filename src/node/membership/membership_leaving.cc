@@ -1,9 +1,12 @@
 // How a node goes, and how a node learns that it is a member no more.
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
 #include "node/ephemeral/sweep.h"
+#include "node/expiry/stamp_interval.h"
 #include "node/membership/membership.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
@@ -29,6 +32,34 @@ void warn_of_stranded_members(LocalNode& node, const Admission& admission, Insta
 }  // namespace
 
 // ---- leaving ----
+
+bool Membership::may_leave(Instant now) const {
+  const Server* const self = node_.replica().latest().find(node_.id());
+  const bool counts =
+      self != nullptr && (self->role == consensus::Role::kVoter || may_vote(self->description));
+  return !counts || departure_.begun() || node_.no_quorum(now) || departure_.may_leave(now);
+}
+
+std::string Membership::decide_leave(Instant now, NodeId member,
+                                     FunctionRef<bool(NodeId)> is_reachable) {
+  set_entry_terms();
+  const std::optional<std::string> why =
+      admission_.permit_leave(now, member, node_.replica(), is_reachable);
+  if (!why || !why->empty()) return why.value_or("");
+  if (member == node_.id()) {
+    departure_.permit(now, node_.timeouts(), /*as_member=*/false);
+    node_.wake();
+  } else {
+    node_.peers().post_to(member, MayGo{.as_member = false});
+  }
+  return {};
+}
+
+void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
+                            const MayGo& permission) {
+  if (!node_.accepts(heading) || from.id != node_.leader()) return;
+  departure_.permit(now, node_.timeouts(), permission.as_member);
+}
 
 void Membership::leave() {
   if (!departure_.begin(Departure::Kind::kLeave)) return;
@@ -61,16 +92,9 @@ void Membership::turn_stopping(Instant now) {
     departure_.close();
   }
   if (departure_.says_so(now, node_.timeouts())) say_farewell(now, Leaving::kSoon);
-  // The leader may need this node to commit the changes that move its vote, or another's.
-  const auto can_pass_on_vote = [&](const consensus::Configuration& members) {
-    return node_.machine().level() >= kLevelFour &&
-           admission_.can_pass_on_vote(now, members, node_.id(), [&](const Server& standby) {
-             return !silence_marks_.is_marked(incarnation_of(standby));
-           });
-  };
-  const bool is_done = !hands_over && node_.leader() && is_idle() &&
-                       !can_pass_on_vote(node_.replica().latest()) &&
-                       !can_pass_on_vote(node_.replica().committed());
+  if (node_.leads()) release_stopping_voters(now);
+  const bool is_done =
+      !hands_over && node_.leader() && is_idle() && has_recent_stamp(node_) && may_stop(now);
   const bool lacks_leader = node_.silence(now) >= node_.timeouts().silence;
   if (!departure_.is_overdue(now, node_.timeouts()) && !is_done && !lacks_leader) return;
   snapshots_.stop_sending("this node stops");
@@ -79,6 +103,33 @@ void Membership::turn_stopping(Instant now) {
   node_.persistence()->flush();
   has_closed_disk_ = true;
   departure_.end();
+}
+
+// The leader may need this node to commit the changes that move its vote, and only the leader knows
+// whether it will make them. Below level 5 it does not say, so the voter waits for its demotion.
+bool Membership::may_stop(Instant now) {
+  if (node_.machine().level() < kLevelFour) return true;
+  const consensus::Replica& replica = node_.replica();
+  if (!admission_.may_have_to_stay(now, replica.latest(), node_.id()) &&
+      !admission_.may_have_to_stay(now, replica.committed(), node_.id())) {
+    return true;
+  }
+  if (!node_.leads()) return departure_.may_stop(now);
+  // In the pass of its election, a leader still takes all standbys for silent.
+  return node_.leader_watch().leads(replica) && admission_.release(now, node_.id(), replica);
+}
+
+void Membership::release_stopping_voters(Instant now) {
+  const consensus::Replica& replica = node_.replica();
+  if (node_.machine().level() < kLevelFive || !node_.leader_watch().leads(replica)) return;
+  for (const Server& server : replica.latest().servers) {
+    if (server.id != node_.id() && admission_.stops(server.id) &&
+        !admission_.silent(now, server.id) &&
+        admission_.may_have_to_stay(now, replica.latest(), server.id) &&
+        admission_.release(now, server.id, replica)) {
+      node_.peers().post_to(server.id, MayGo{.as_member = true});
+    }
+  }
 }
 
 bool Membership::is_disk_settled() const {
@@ -121,7 +172,8 @@ void Membership::turn_leaving(Instant now) {
   if (node_.leads()) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());
-    } else if (nobody_else_is_there(now)) {
+    } else if (nobody_else_is_there(now) &&
+               (has_recent_stamp(node_) || departure_.is_overdue(now, node_.timeouts()))) {
       warn_of_stranded_members(node_, admission_, now);
       if (node_.has_disk()) {
         node_.log().warning("this node is the last voter, so it keeps its data directory");
@@ -302,6 +354,15 @@ void Membership::restart_empty() {
   departure_.expel();
   has_closed_disk_ = true;
   node_.persistence()->set_files_aside();
+}
+
+void Membership::load_directory_again() {
+  if (spent() || departure_.begun()) return;
+  node_.log().warning("the cluster has no leader, and the snapshot does not arrive; loading " +
+                      node_.persistence()->found().directory +
+                      " again, in case a recovery needs its data");
+  is_loading_again_ = true;
+  departure_.expel();
 }
 
 void Membership::rejoin_at(const std::string& address, ClusterId heir) {

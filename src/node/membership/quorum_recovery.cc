@@ -18,6 +18,11 @@ bool is_cluster_lost(const LocalNode& node, const Membership& membership, Instan
   return node.no_quorum(now) || membership.restart().is_survivor();
 }
 
+// Such a node is no survivor yet: it is about to get its data from a peer or from its directory.
+bool has_data_only_on_disk(const LocalNode& node) {
+  return !node.slot().has_data() && node.has_disk();
+}
+
 }  // namespace
 
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
@@ -34,6 +39,10 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
     done(
         Status::invalid("this node is not in state no-quorum: its cluster is not lost, or not for "
                         "long enough (four election timeouts) to know it"));
+  } else if (has_data_only_on_disk(node_)) {
+    done(
+        Status::invalid("this node has dropped its old data from memory, and is about to load it "
+                        "again; run `ram recover` again when it has started"));
   } else if (recovery_) {
     done(Status::overloaded("a recovery is under way at this node; wait for it"));
   } else {
@@ -90,7 +99,8 @@ Recovery::Self QuorumRecovery::as_survivor(Instant now) const {
           .members = node_.replica().latest(),
           .complete_until = complete == WallMs(0) ? "" : text_of(complete),
           .was_receiving = node_.replica().installing(),
-          .leaving = membership_.departure().begun()};
+          .leaving = membership_.departure().begun(),
+          .has_data = node_.slot().has_data()};
 }
 
 // The members, and the other nodes that this one has heard: they may have joined without its
@@ -143,6 +153,10 @@ void QuorumRecovery::turn(Instant now) {
   if (!is_cluster_lost(node_, membership_, now)) {
     end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
+  }
+  if (has_data_only_on_disk(node_)) {
+    return end_recovery(Status::invalid(
+        "this node is receiving a snapshot from another survivor; run `ram recover` again"));
   }
   if (recovery_->delegate()) {
     if (const Status status = recovery_->check_delegate(now); !status.ok()) end_recovery(status);
@@ -204,6 +218,10 @@ void QuorumRecovery::report_recovery() {
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
                                 const RecoveryQuestion& question) {
   if (!node_.has_replica() || from.id == node_.id() || !question.nonce) return;
+  if (heading.cluster == node_.cluster() && has_data_only_on_disk(node_) &&
+      is_cluster_lost(node_, membership_, now)) {
+    return membership_.restart().answer(from.address, heading, question.nonce);
+  }
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == node_.cluster()) {
     answer.quorum = !is_cluster_lost(node_, membership_, now);

@@ -136,6 +136,13 @@ Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
     }
   }
   const NodeId id = best(self);
+  if (id == self.id && !self.has_data) {
+    return refuse_recovery(
+        self.name +
+        " has dropped its old data to make room for a snapshot, which did not arrive, and no other "
+        "survivor has data. Start a node that has data; otherwise restart all nodes, which then "
+        "start empty, and restore a backup");
+  }
   // The other survivors would discard their data, and then the only copy would exit.
   if (id == self.id ? self.leaving : survivors_.at(id).report.leaving) {
     return refuse_recovery((id == self.id ? self.name : name_of(id, self)) +

@@ -48,6 +48,7 @@ class Recovery {
     std::string complete_until;  // as text; empty: not known
     bool was_receiving = false;  // a snapshot, which did not arrive
     bool leaving = false;
+    bool has_data = true;  // false: it has dropped its data for that snapshot
   };
 
   struct Survivor {

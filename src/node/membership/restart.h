@@ -72,6 +72,9 @@ class Restart {
   // This incarnation calls and answers nobody from now on. Requires: may_be_copy().
   void withhold_copy(const std::string& original);
 
+  // Tells the node at `address` that this one is starting from its directory.
+  void answer(const std::string& address, const Heading& heading, Nonce question);
+
   // These require !is_over().
   // In each pass. True: the caller must start a replica from the loaded data.
   bool turn(Instant now);
@@ -112,7 +115,6 @@ class Restart {
   std::string conflict(Instant now) const;
   void decide(Instant now);
   bool act(Instant now);
-  void answer(const std::string& address, const Heading& heading, Nonce question);
   bool take_answer(Instant now, const std::string& address, const Heading& heading,
                    const Standing& standing);
   void on_recovered(Instant now, const std::string& address, ClusterId heir);

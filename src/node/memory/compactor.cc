@@ -8,8 +8,8 @@ namespace {
 namespace compactor {
 
 // A pass is worthwhile if it frees this share of the data, and this much more. With the rounding of
-// block sizes, the slabs then stay below 1.5 times the data.
-constexpr size_t kSpareOneIn = 6;
+// block sizes, the slabs then stay below 1.2 times the data.
+constexpr size_t kSpareOneIn = 12;
 constexpr size_t kSpareBytesMin = size_t{4} << 20;
 
 // Before a pass, unless the memory grows meanwhile. It doubles while passes do not help.
@@ -37,6 +37,7 @@ void Compactor::beat(Instant now) {
     if (!compaction.is_running()) compaction.start(store::Compaction::Moves::kAll);
     return step(budget);
   }
+  if (ceiling_.wants_pass(node_.slot().held_bytes(), compaction)) return start(now);
   const size_t allowed = store.memory_bytes() / compactor::kSpareOneIn + compactor::kSpareBytesMin;
   if (spare <= allowed) {
     worthwhile_since_ = kNever;
@@ -45,9 +46,9 @@ void Compactor::beat(Instant now) {
   }
   if (worthwhile_since_ == kNever) {
     worthwhile_since_ = now;
-    held_bytes_then_ = compaction.held_bytes();
+    held_bytes_then_ = store.held_bytes();
   }
-  const bool grows = compaction.held_bytes() > held_bytes_then_ + compactor::kSpareBytesMin;
+  const bool grows = store.held_bytes() > held_bytes_then_ + compactor::kSpareBytesMin;
   if (grows || now - worthwhile_since_ >= compactor::kDelay * (1 << passes_in_a_row_)) {
     passes_in_a_row_ = std::min(passes_in_a_row_ + 1, compactor::kDoublingsMax);
     start(now);
@@ -68,10 +69,26 @@ void Compactor::on_time(Instant now) {
   const int64_t intervals = 1 + (now - next_step_) / compactor::kStepInterval;
   step(compactor::kStepBudget *
        static_cast<size_t>(std::min(intervals, compactor::kIntervalsPerStepMax)));
-  // A snapshot may have replaced the store, which ends the pass too.
+  next_step_ = now + compactor::kStepInterval;
+  end_if_finished();
+}
+
+void Compactor::keep_below_ceiling(Instant now) {
+  const size_t held = node_.slot().held_bytes();
+  if (!ceiling_.is_short(held)) return;
+  store::Compaction& compaction = node_.slot().current().compaction();
+  if (!is_running() && ceiling_.wants_pass(held, compaction)) start(now);
+  if (const size_t budget = ceiling_.charge(held, compaction); budget > 0) {
+    step(budget);
+    end_if_finished();
+  }
+}
+
+// A snapshot may have replaced the store, which ends the pass too.
+void Compactor::end_if_finished() {
   const store::Compaction& compaction = node_.slot().current().compaction();
-  next_step_ = compaction.is_running() ? now + compactor::kStepInterval : kNever;
-  if (is_running()) return;
+  if (compaction.is_running()) return;
+  next_step_ = kNever;
   status_.spare_bytes.store(compaction.spare_bytes(), std::memory_order_relaxed);
   status_.is_running.store(false, std::memory_order_relaxed);
 }

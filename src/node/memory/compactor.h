@@ -1,7 +1,8 @@
 // Decides when the store is compacted (store/compaction.h), and paces the steps.
 //
 // A pass starts on MEMORY PURGE, or when it would give back a good part of the memory. It does not
-// start at once, because the holes of a burst of deletes often fill or empty by themselves.
+// start at once, because the holes of a burst of deletes often fill or empty by themselves. Near a
+// ceiling it does, and writes pay for further steps (store/compaction_ceiling.h).
 //
 // Loop thread only.
 #pragma once
@@ -13,6 +14,7 @@
 #include "node/listeners/listeners.h"
 #include "node/local_node.h"
 #include "store/compaction.h"
+#include "store/compaction_ceiling.h"
 
 namespace ram::node {
 
@@ -22,8 +24,15 @@ class Compactor {
   Compactor(LocalNode& node, Listeners& listeners)
       : node_(node), listeners_(listeners), status_(node.slot().compaction_status()) {}
 
+  // The most that StoreSlot::held_bytes() should be; SIZE_MAX: no ceiling. Before each beat().
+  void set_ceiling(size_t held_bytes) { ceiling_.set(held_bytes); }
   // With each heartbeat.
   void beat(Instant now);
+  // Once in each turn, after records were applied. Like a write, it invalidates what Store::find()
+  // has returned.
+  void after_apply(Instant now) {
+    if (ceiling_.is_set()) keep_below_ceiling(now);
+  }
   // A request waits for the end of the running pass, which may have missed some blocks.
   Instant next_deadline() const {
     // relaxed: whoever requests a pass then wakes the loop through its mailbox.
@@ -36,13 +45,16 @@ class Compactor {
  private:
   bool is_running() const { return next_step_ != kNever; }
   void start(Instant now);
+  void keep_below_ceiling(Instant now);
   void step(size_t budget);
+  void end_if_finished();
 
   LocalNode& node_;
   Listeners& listeners_;
   store::CompactionStatus& status_;
+  store::CompactionCeiling ceiling_;
   Instant next_step_ = kNever;
-  // Since when a pass has been worthwhile, and the memory of the slabs then.
+  // Since when a pass has been worthwhile, and the memory of the store then.
   Instant worthwhile_since_ = kNever;
   size_t held_bytes_then_ = 0;
   int passes_in_a_row_ = 0;  // after which another was still worthwhile

@@ -70,6 +70,19 @@ TEST_F(Compacting, DoesNotWaitWhileTheMemoryGrows) {
   EXPECT_TRUE(has_moved());
 }
 
+TEST_F(Compacting, StartsAtATwelfthOfTheData) {
+  for (size_t part = 0; part < 22; ++part) {
+    Transaction edits;
+    for (size_t i = 0; i < 500; ++i) {
+      edits.put(std::to_string(100'000 + part * 500 + i), std::string(2'000, 'v'));
+    }
+    write(edits);
+  }
+  fragment(1'000, 7);
+  village.run(2s);
+  EXPECT_TRUE(has_moved());
+}
+
 TEST_F(Compacting, LeavesLittleFragmentationAloneUntilItIsAsked) {
   fragment(1'000, 3);
   village.run(10s);

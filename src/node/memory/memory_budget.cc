@@ -107,6 +107,7 @@ OldestKeys MemoryBudget::sample(const store::Store& store, size_t bytes) {
 void MemoryBudget::follow(const consensus::Configuration& members, const store::Store& store,
                           Log& log) {
   limits_changed_at_ = limits_changed_at(store);
+  follow_description(members, store, log);
   follow_policy(store, log);
   members_ = std::max<size_t>(members.servers.size(), 1);
   MemoryLimit limit = least_memory(members, store, self_, own_limit(store));
@@ -122,12 +123,25 @@ void MemoryBudget::follow(const consensus::Configuration& members, const store::
   may_have_to_evict_ = true;
 }
 
+void MemoryBudget::follow_description(const consensus::Configuration& members,
+                                      const store::Store& store, Log& log) {
+  const consensus::Server* const server = find_incarnation(members, self_);
+  const auto self = server != nullptr ? decode_description(server->description) : std::nullopt;
+  if (!self || self->level == kLevelZero) return;
+  described_limit_ = self->memory_bytes_max == 0 ? SIZE_MAX : self->memory_bytes_max;
+  if (self->unapplied_limit == 0 || has_warned_of_option_) return;
+  const std::string note = unapplied_limit_note(*server, members, store);
+  has_warned_of_option_ = !note.empty();
+  if (has_warned_of_option_) log.warning(note);
+}
+
 void MemoryBudget::follow_policy(const store::Store& store, Log& log) {
   const store::Table* const settings = store.find_table(value::kSettingsTable);
   if (settings == nullptr) return;
   const store::Entry* const row = store.find(*settings, store.key(kEvictionPolicySetting));
   if (row == nullptr || row->is_tree()) return;
   const std::optional<size_t> policy = find_eviction_policy(row->value());
+  has_cluster_policy_ = policy.has_value();
   if (!policy || static_cast<WhenFull>(*policy) == when_full_) return;
   when_full_ = static_cast<WhenFull>(*policy);
   log.info("the eviction policy is " + std::string(row->value()) +
@@ -162,6 +176,13 @@ void MemoryBudget::report(const consensus::Configuration* members, const store::
                                               table_bytes(store, value::kScriptCacheTable));
 }
 
+// Views stop at the store's share. This is above that, and above one overwritten value.
+void MemoryBudget::set_shares(const MemoryShares& shares) {
+  old_versions_max_ = shares.is_tight() ? std::max(shares.data / 6 + 2 * shares.old_versions,
+                                                   kValueBytesMax + shares.old_versions)
+                                        : SIZE_MAX;
+}
+
 MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const store::Store& store,
                               Log& log) {
   if (limits_changed_at(store) != limits_changed_at_) follow(members, store, log);
@@ -171,7 +192,8 @@ MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const sto
            .when_full = when_full_,
            .may_evict = may_evict_,
            .pinned_bytes = pinned_bytes_,
-           .evicting_bytes = evicting_bytes_}};
+           .evicting_bytes = evicting_bytes_,
+           .old_versions_max = old_versions_max_}};
 }
 
 std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {

@@ -17,6 +17,7 @@
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/log.h"
+#include "base/memory_shares.h"
 #include "base/random.h"
 #include "consensus/configuration.h"
 #include "node/memory/memory_gate.h"
@@ -41,12 +42,14 @@ class MemoryBudget {
 
   // Call with each heartbeat.
   void look(const consensus::Configuration& members, const store::Store& store, Log& log);
+  void set_shares(const MemoryShares& shares);
   const MemoryLimit& limit() const { return limit_; }
   // The one that was set for the cluster at run time, or else the one that this node started with.
   WhenFull policy() const { return when_full_; }
+  bool has_cluster_policy() const { return has_cluster_policy_; }
   // This node's own limit, which may be higher than the cluster's.
   size_t own_limit(const store::Store& store) const {
-    return limit_set_by(self_, store).value_or(started_with_);
+    return limit_set_by(self_, store).value_or(described_limit_);
   }
   // Sets the fields about the limit and about system data. `members` is null before joining.
   void report(const consensus::Configuration* members, const store::Store& store,
@@ -74,6 +77,8 @@ class MemoryBudget {
 
  private:
   void follow(const consensus::Configuration& members, const store::Store& store, Log& log);
+  void follow_description(const consensus::Configuration& members, const store::Store& store,
+                          Log& log);
   void follow_policy(const store::Store& store, Log& log);
   void warn(size_t bytes, Log& log);
   // Samples the store, which also updates pinned_bytes_.
@@ -81,7 +86,10 @@ class MemoryBudget {
 
   const NodeId self_;
   const size_t started_with_;
+  size_t described_limit_ = started_with_;  // higher while that does not apply (memory_limit.h)
+  bool has_warned_of_option_ = false;
   WhenFull when_full_;
+  bool has_cluster_policy_ = false;
   MemoryLimit limit_;
   Revision limits_changed_at_;  // as of limit_
   bool nearly_full_ = false;    // and the log has a warning
@@ -90,6 +98,7 @@ class MemoryBudget {
   size_t evicting_bytes_ = 0;  // that the eviction in flight frees; 0: there is none
   uint64_t evicted_keys_ = 0;
   size_t members_ = 1;
+  size_t old_versions_max_ = SIZE_MAX;
   bool may_evict_ = true;  // nodes of 0.1.0 cannot read an eviction
   // For policies that sample: the data that cannot be evicted, as estimated at that revision.
   size_t pinned_bytes_ = 0;

@@ -81,7 +81,8 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
   const int64_t far_over = most + most / kWindowsDivisor;
   is_far_over_ = data_ > far_over && signed_bytes(data_bytes(store)) > far_over;
   // Snapshot transfers slow the writers before this. A reader that keeps a Moment does not.
-  const int64_t old_max = std::max(most / 4, signed_bytes(kViewKeptBytesMin));
+  const int64_t old_max = std::min(std::max(most / 4, signed_bytes(kViewKeptBytesMin)),
+                                   signed_bytes(rules.old_versions_max));
   has_too_many_old_versions_ = signed_bytes(store.memory_bytes()) > std::max(most, data_) + old_max;
 }
 

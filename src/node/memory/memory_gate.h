@@ -44,9 +44,10 @@ class MemoryGate {
   struct Rules {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
-    bool may_evict = true;      // false: the cluster level is too low
-    size_t pinned_bytes = 0;    // if it samples: the data that cannot be evicted
-    size_t evicting_bytes = 0;  // that this node's eviction in flight frees
+    bool may_evict = true;               // false: the cluster level is too low
+    size_t pinned_bytes = 0;             // if it samples: the data that cannot be evicted
+    size_t evicting_bytes = 0;           // that this node's eviction in flight frees
+    size_t old_versions_max = SIZE_MAX;  // in a tight room
   };
   enum class Action : uint8_t {
     kSend,

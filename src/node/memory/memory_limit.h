@@ -4,6 +4,11 @@
 // the replicated state (value/tables/memory_tables.h), so it survives a failover and reaches new
 // members.
 //
+// No start of a node puts the limit below the data. A joiner with such a limit is refused. A member
+// that resumes keeps the limit that it had, and its description names the option that does not
+// apply. The leader applies those options once every member has been given a lower one. An option
+// that has not changed since CONFIG SET replaced it does not count as given.
+//
 // Loop thread only.
 #pragma once
 
@@ -13,6 +18,7 @@
 
 #include "base/ids.h"
 #include "consensus/configuration.h"
+#include "node/peer/member_description.h"
 #include "store/store.h"
 
 namespace ram::node {
@@ -34,5 +40,26 @@ Revision limits_changed_at(const store::Store& store);
 // `own`: the limit of `self`, this incarnation. Members of level 0 do not announce a limit.
 MemoryLimit least_memory(const consensus::Configuration& members, const store::Store& store,
                          NodeId self, size_t own);
+
+// The rule for a node that joins or resumes: its limit must be at least this. That is the size of
+// the data, or the cluster's limit if the data exceeds it.
+size_t least_acceptable_limit(const consensus::Configuration& members, const store::Store& store);
+
+// Sets the limit in `wanted`, with which `incarnation` is to take the place of `member`. Does
+// nothing if there is no such member.
+void choose_limit(MemberDescription& wanted, NodeId incarnation, NodeId member,
+                  const consensus::Configuration& members, const store::Store& store);
+// The description of `server` with its own option applied, if the time for that has come.
+std::optional<MemberDescription> lower_limit(const consensus::Server& server,
+                                             const consensus::Configuration& members,
+                                             const store::Store& store);
+
+// These are for people, and empty if nothing is wrong. The option of `server` does not apply.
+std::string unapplied_limit_note(const consensus::Server& server,
+                                 const consensus::Configuration& members,
+                                 const store::Store& store);
+// The same, and the data is more than the `fitting_bytes` of its machine, so it must not serve.
+std::string why_no_room(const consensus::Server& server, size_t fitting_bytes,
+                        const consensus::Configuration& members, const store::Store& store);
 
 }  // namespace ram::node

@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "base/table_name.h"
+#include "value/tables/beam_catalog.h"
 #include "value/tables/owned_rows.h"
 
 namespace ram::node {
@@ -16,9 +17,9 @@ namespace key_sampling {
 
 constexpr size_t kSampleMax = kSamplesPerEviction * kExpiredPerRecordMax;
 
-// The definitions of Erlang's tables (docs/formats/beam-key.md). They are older than all objects,
-// which cannot be read without them, so they are never evicted.
-constexpr std::string_view kBeamCatalog = "ram.tables";
+// The definitions of Erlang's tables are older than all objects, which cannot be read without them,
+// so they are never evicted.
+using value::kBeamCatalog;
 
 struct Population {
   std::vector<const store::Table*> tables;  // of clients, with keys

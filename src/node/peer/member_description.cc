@@ -19,6 +19,7 @@ constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemory
 constexpr std::string_view kNonVotingMark = "+non-voting";
 constexpr std::string_view kDiskMark = "+disk";
 constexpr std::string_view kPendingMark = "+pending";
+constexpr std::string_view kOwnLimitMark = "+own.", kNewLimitMark = "+new.";
 constexpr char kShardSeparator = '\x1d';
 constexpr std::string_view kCopyMark = "+copy";
 
@@ -55,6 +56,13 @@ std::string version_text(const MemberDescription& description) {
   text += std::to_string(static_cast<unsigned>(description.level));
   if (description.memory_bytes_max != 0) {
     text += std::string(kMemoryMark) + std::to_string(description.memory_bytes_max);
+  }
+  if (description.unapplied_limit != 0) {
+    const std::string mark = std::string(description.is_limit_new ? kNewLimitMark : kOwnLimitMark) +
+                             std::to_string(description.unapplied_limit);
+    // Without the mark, the member just keeps the higher limit.
+    if (text.size() + mark.size() <= kVersionBytesMax)
+      text.insert(description.version.size(), mark);
   }
   return text;
 }
@@ -148,6 +156,10 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   description.non_voting = take_suffix(kNonVotingMark, description.version);
   description.disk = take_suffix(kDiskMark, description.version);
   description.disk_pending = !description.disk && take_suffix(kPendingMark, description.version);
+  std::optional<uint64_t> unapplied = take_number<uint64_t>(kNewLimitMark, description.version);
+  description.is_limit_new = unapplied.has_value();
+  if (!unapplied) unapplied = take_number<uint64_t>(kOwnLimitMark, description.version);
+  description.unapplied_limit = unapplied.value_or(0);
   description.incarnation = incarnation;
   description.starts = starts;
   description.shard = std::move(shard);

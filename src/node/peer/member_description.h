@@ -6,6 +6,8 @@
 // of level 0 say nothing, and take what others say for text. A non-voting node says so before its
 // level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`. Before
 // that comes `+disk`, if the member's id is on its disk, or `+pending` if it is not there yet.
+// Before those comes `+own.16777216` or `+new.16777216`, if the member's own memory limit does not
+// apply.
 //
 // Values; pure functions.
 #pragma once
@@ -43,6 +45,10 @@ struct MemberDescription {
   // Its --shard, and whether it only copies this cluster. Only nodes of level 3 parse them.
   std::string shard = {};
   bool is_copy = false;
+  // Its --max-memory, if that is below the data. `memory_bytes_max` is then the limit that it had
+  // before its restart (memory/memory_limit.h). 0: the option applies.
+  size_t unapplied_limit = 0;
+  bool is_limit_new = false;  // the operator has changed that option since it last set the limit
 
   bool operator==(const MemberDescription&) const = default;
 };

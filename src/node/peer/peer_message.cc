@@ -1,6 +1,7 @@
 #include "node/peer/peer_message.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 #include "base/crash_notice.h"
@@ -50,7 +51,7 @@ class BodyReader : public FieldReader {
   void padding(uint64_t size) { in_.raw(size); }
 
  private:
-  SharedBytes take_rest() { return {frame_.block(), in_.raw(in_.rest().size())}; }
+  SharedBytes take_rest() { return frame_.part(in_.raw(in_.rest().size())); }
 
   const SharedBytes& frame_;
 };
@@ -103,7 +104,17 @@ void fields(auto /*io*/, std::monostate /*no_news*/) {}
 
 [[gnu::flatten]] void fields(auto io, Is<LeaderNews> auto& m) {
   io(m.sent, m.round, m.stable);
-  if (!io.has(m.grant)) return;
+  constexpr uint8_t kHasGrant = 1;
+  constexpr uint8_t kHasFloor = 2;
+  auto parts = static_cast<uint8_t>((m.grant ? kHasGrant : 0) | (m.floor ? kHasFloor : 0));
+  io(parts);
+  io.check(parts <= (kHasGrant | kHasFloor));
+  if ((parts & kHasFloor) != 0) {
+    io(m.floor);
+    io.check(static_cast<bool>(m.floor));
+  }
+  if ((parts & kHasGrant) == 0) return;
+  if constexpr (std::is_base_of_v<FieldReader, decltype(io)>) m.grant.emplace();
   io(m.grant->member_time);
   fields(io, m.grant->length);
   io(m.grant->epoch);
@@ -255,7 +266,7 @@ void fields(auto io, Is<Removed> auto& m) {
 
 void fields(auto io, Is<AdminRequest> auto& m) {
   io(m.nonce);
-  io.choice(m.kind, AdminKind::kRaise);
+  io.choice(m.kind, AdminKind::kLeave);
   io(m.target);
 }
 
@@ -496,6 +507,23 @@ void fields(auto io, Is<SubscriberUpdate> auto& m) {
 void fields(auto io, Is<SubscriberAck> auto& m) {
   io(m.question);
   fields(io, m.position);
+}
+
+void fields(auto io, Is<DataDropped> auto& m) {
+  io(m.term);
+}
+
+void fields(auto io, Is<MayGo> auto& m) {
+  io(m.as_member);
+}
+
+void fields(auto io, Is<OwnOptions> auto& m) {
+  io.choice(m.when_full, WhenFull::kVolatileLfu);
+  io(m.count_downtime, m.keep_voters);
+}
+
+void fields(auto io, Is<OptionsNote> auto& m) {
+  printable_field(io, m.text, kReasonBytesMax);
 }
 
 // ---- the frame ----

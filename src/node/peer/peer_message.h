@@ -38,6 +38,7 @@
 #include "node/peer/shard_messages.h"
 #include "node/peer/status_report.h"
 #include "node/report/resource_report.h"
+#include "ram/options.h"
 #include "store/key_usage.h"
 
 namespace ram::node {
@@ -65,6 +66,7 @@ struct LeaderNews {
   Round round;
   LogIndex stable;
   std::optional<lease::Grant> grant;
+  LogIndex floor = {};  // snapshots/log_floor.h; none if it is not known, and below level 5
 };
 
 // What a member says to its leader with each AppendEntriesResult and Pong.
@@ -530,6 +532,36 @@ struct SubscriberAck {
   channels::CountPosition position;
 };
 
+// To the leader, with heartbeats: the sender has dropped its data, and serves nothing until it has
+// the snapshot. From level 5 on.
+struct DataDropped {
+  static constexpr uint8_t kKind = 64;
+  Term term;
+};
+
+// From the leader: the receiver may begin to leave, as it has asked with kind 18. With `as_member`,
+// the receiver stops, and no change waits for its vote. From level 5 on.
+struct MayGo {
+  static constexpr uint8_t kKind = 65;
+  bool as_member = false;
+};
+
+// To the leader: the sender's options that must be the same on all members. From level 5 on.
+struct OwnOptions {
+  static constexpr uint8_t kKind = 66;
+  WhenFull when_full = WhenFull::kRefuse;
+  bool count_downtime = false;
+  uint64_t keep_voters = 3;
+  bool operator==(const OwnOptions&) const = default;
+};
+
+// From the leader: in which of them the members differ; empty: in none. It also asks for kind 66.
+// From level 5 on.
+struct OptionsNote {
+  static constexpr uint8_t kKind = 67;
+  std::string text;
+};
+
 // In the order of their kinds.
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
@@ -541,7 +573,8 @@ using PeerMessage = std::variant<
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
     RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
     SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand,
-    ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck>;
+    ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck, DataDropped, MayGo,
+    OwnOptions, OptionsNote>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

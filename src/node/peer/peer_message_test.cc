@@ -178,7 +178,26 @@ std::vector<PeerMessage> all_kinds() {
                                                  .begins_transfer = true,
                                                  .counts = {{{ChannelKind::kPlain, "a"}, 2},
                                                             {{ChannelKind::kPattern, "n*"}, 0}}}},
-          SubscriberAck{Nonce(5), {300, {{ChannelKind::kSharded, "b"}}}}};
+          SubscriberAck{Nonce(5), {300, {{ChannelKind::kSharded, "b"}}}},
+          DataDropped{Term(3)},
+          MayGo{true},
+          OwnOptions{WhenFull::kAllKeysLru, true, 5},
+          OptionsNote{"hi"}};
+}
+
+TEST(PeerMessage, TheFloorOfLevelFiveFollowsItsFlag) {
+  const Ping ping{
+      Term(3), false, {Instant(Duration(1)), Round(2), LogIndex(4), std::nullopt, LogIndex(300)}};
+  const SharedBytes bytes = flat(encode_frame(kHeading, ping));
+  EXPECT_TRUE(hex(bytes.view())
+                  .ends_with("020300"            // kind, term, answer
+                             "0100000000000000"  // sent
+                             "0204"              // round, stable
+                             "02ac02"));         // parts, floor
+  const std::optional<Frame> frame = decode_frame(bytes);
+  ASSERT_TRUE(frame);
+  EXPECT_EQ(std::get<Ping>(frame->message).news.floor, LogIndex(300));
+  EXPECT_FALSE(std::get<Ping>(frame->message).news.grant);
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -332,7 +351,11 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "3d" + id + row + "05 0161 01 0700000000000000 ac02 01 0178 01 016e 0163 0168 0176 01 01",
       "3e 05 00",
       "3e 05 01 03 00 ac02 01 02 0162 01 02 00 0161 02 01 026e2a 00",
-      "3f 05 ac02 01 02 0162"};
+      "3f 05 ac02 01 02 0162",
+      "40 03",
+      "41 01",
+      "42 03 01 05",
+      "43 026869"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
   EXPECT_EQ(kinds.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";
@@ -342,6 +365,24 @@ template <class... Enumerators>
 bool count_from_zero(Enumerators... enumerators) {
   int next = 0;
   return ((static_cast<int>(enumerators) == next++) && ...);
+}
+
+TEST(PeerMessage, AnUnappliedLimitIsPartOfTheVersionForOlderNodes) {
+  MemberDescription member{.name = "n",
+                           .address = "a",
+                           .client = "",
+                           .version = "0.6.0",
+                           .level = kLevelFive,
+                           .memory_bytes_max = 64,
+                           .disk = true,
+                           .unapplied_limit = 16};
+  EXPECT_TRUE(encode_description(member).ends_with("0.6.0+own.16+disk+level.5.memory.64"));
+  EXPECT_EQ(decode_description(encode_description(member)), member);
+  member.is_limit_new = true;
+  EXPECT_TRUE(encode_description(member).ends_with("0.6.0+new.16+disk+level.5.memory.64"));
+  EXPECT_EQ(decode_description(encode_description(member)), member);
+  member.unapplied_limit = member.memory_bytes_max = SIZE_MAX / 2;
+  EXPECT_TRUE(decode_description(encode_description(member))) << "the version is too long";
 }
 
 TEST(PeerMessage, GoldenNumbersOfLevelThree) {

@@ -199,7 +199,6 @@ void Persistence::log_space() {
   if (is_full() == was_full_) return;
   was_full_ = is_full();
   if (!was_full_) return node_.log().info("the disk has room again");
-  log_bytes_when_full_ = disk.log_bytes;
   node_.log().error(
       "the disk of " + found_.directory + " is full; " +
       snapshots_.advice_for(snapshots_.lacks_room() ? snapshots_.shortage() : disk.shortage) +
@@ -342,20 +341,19 @@ bool Persistence::is_full() const {
 
 uint64_t Persistence::room_for_deletes() const {
   const uint64_t room = snapshots_.schedule().log_bytes_left();
-  return directory_.is_full() ? std::min(room, usable_log_bytes()) : room;
+  const bool can_grow =
+      !directory_.is_full() && directory_.summary().free_bytes >= directory_.sizes().segment_bytes;
+  return can_grow ? room : std::min(room, usable_log_bytes());
+}
+
+uint64_t Persistence::room_on_volume() const {
+  return usable_log_bytes() + (directory_.is_full() ? 0 : directory_.summary().free_bytes);
 }
 
 bool Persistence::is_nearly_blocked() const {
   const disk::Sizes& sizes = directory_.sizes();
   return is_full() &&
          room_for_deletes() < std::max(sizes.segment_bytes / 8, kLargeDeletes * sizes.page_bytes);
-}
-
-// Deleting takes room in the log too.
-std::optional<int64_t> Persistence::bytes_to_free(size_t write_bytes) const {
-  if (is_blocked() || write_bytes > room_for_deletes() / 2) return std::nullopt;
-  const uint64_t segment = directory_.sizes().segment_bytes;
-  return directory_.summary().log_bytes > log_bytes_when_full_ + segment / 2 ? 1 : 0;
 }
 
 std::string Persistence::low_space() const {

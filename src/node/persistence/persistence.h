@@ -37,6 +37,8 @@ class Persistence final : public consensus::Storage {
 
   void load();
   bool is_loading() const { return stage_ == Stage::kLoading; }
+  // What the store of the load holds, until it is taken or discarded.
+  size_t loaded_bytes() const { return replay_ ? replay_->held_bytes() : 0; }
   const Found& found() const { return found_; }
   // Takes on the stored id, and raises the start counter.
   void resume();
@@ -97,9 +99,10 @@ class Persistence final : public consensus::Storage {
   bool is_full() const;
   // The disk is full, and the last room in its log is kept for writes that delete much.
   bool is_nearly_blocked() const;
-  // While this disk is full: how many bytes of data a write of this size must free to be admitted.
-  // Nothing: it cannot be.
-  std::optional<int64_t> bytes_to_free(size_t write_bytes) const;
+  // How much more the log of this full disk can take.
+  uint64_t room_for_deletes() const;
+  // How much more the log could take if it got all free space.
+  uint64_t room_on_volume() const;
   // The text of the note disk-low; empty if there is room.
   std::string low_space() const;
   // The full disk has made the replica drop entries.
@@ -129,7 +132,6 @@ class Persistence final : public consensus::Storage {
   void record_applied();
   void ask_for_dropped_entries();
   uint64_t usable_log_bytes() const;
-  uint64_t room_for_deletes() const;
   void log_space();
   void log_damage();
 
@@ -152,7 +154,6 @@ class Persistence final : public consensus::Storage {
   mutable size_t refused_entries_ = 0;
   mutable size_t refused_bytes_ = 0;
   bool was_full_ = false;
-  uint64_t log_bytes_when_full_ = 0;
   bool was_low_ = false;
   bool has_judged_volume_ = false;
   bool was_damaged_ = false;

@@ -84,6 +84,7 @@ void Replay::turn(disk::Directory& directory) {
   while (const size_t more = work < kReplayedBytesPerTurn ? apply_next() : 0) work += more;
   if (work > 0) {
     state_.machine->give_back(kReplayFreedPerTurn);
+    state_.raft.log.give_back(kReplayFreedPerTurn);
     state_.store->tick(kReplayFreedPerTurn);
   } else if (has_read_all_) {
     finish();
@@ -156,7 +157,7 @@ void Replay::set_machine(std::unique_ptr<machine::Machine> machine) {
     return on_damage(snapshot_file_, "it is older than its log position");
   }
   is_too_new_ |= machine->level() > node_.options().level;
-  found_.last_write = std::max(found_.last_write, machine->time());
+  found_.last_write = machine->stamps().last;
   snapshot_revision_ = machine->revision();
   state_.machine = std::move(machine);
 }
@@ -185,7 +186,7 @@ bool Replay::check(const consensus::LogEntry& entry) {
     return entry.kind == consensus::EntryKind::kBarrier;
   const machine::RecordHeader header = machine::RecordReader(entry.payload.view()).header();
   is_too_new_ |= is_of_later_version(entry.payload.view(), node_.options().level);
-  found_.last_write = std::max(found_.last_write, header.time);
+  if (header.time != WallMs(0)) found_.last_write = header.time;
   return !is_too_new_;
 }
 

@@ -52,6 +52,7 @@ class Replay {
   bool is_done() const { return is_done_; }
   // The data is of a cluster level that this node does not understand.
   bool is_too_new() const { return is_too_new_; }
+  size_t held_bytes() const { return state_.store->held_bytes(); }
   uint64_t starts() const { return starts_; }
   Revision snapshot_revision() const { return snapshot_revision_; }
   // Requires: is_done() and Found::has_state; once.

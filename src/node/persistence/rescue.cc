@@ -162,7 +162,7 @@ class Rescue {
                              " was written by a newer version of ram; run that version");
     }
     if (!has_data_) return Status::invalid(why_no_data());
-    Rescued rescued{.time = machine_->time(), .cluster_time = machine_->elapsed()};
+    Rescued rescued{.stamps = machine_->stamps(), .cluster_time = machine_->elapsed()};
     rescued.problems = problems();
     machine_.reset();
     rescued.slot = std::make_unique<store::StoreSlot>(std::move(store_));
@@ -214,7 +214,7 @@ class Rescue {
     const uint64_t missing = is_start_unknown ? 0 : stored.index - last_ - 1;
     if (missing > 0 || (follows_damage && term_ && stored.term != term_) ||
         (!cautious_ && machine_->applied() != last_)) {
-      if (!first_gap_) first_gap_ = machine_->time();
+      if (!first_gap_) first_gap_ = machine_->stamps().last;
       missing_entries_ += missing;
       (cautious_ ? *cautious_ : cautious_.emplace(*machine_)).on_gap();
     }
@@ -277,7 +277,8 @@ class Rescue {
                       " of its entries, the first " + after(*first_gap_) +
                       "; the keys that they changed or deleted may have older values");
     }
-    if (is_log_damaged) lines.push_back("the log may lack its writes " + after(machine_->time()));
+    if (is_log_damaged)
+      lines.push_back("the log may lack its writes " + after(machine_->stamps().last));
     if (cautious_) cautious_->report(lines);
     return lines;
   }

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/cluster_time.h"
 #include "disk/file_system.h"
+#include "machine/wall_stamps.h"
 #include "ram/status.h"
 #include "store/store_slot.h"
 
@@ -22,9 +23,8 @@ namespace ram::node {
 
 struct Rescued {
   std::unique_ptr<store::StoreSlot> slot;
-  // Of the last write.
-  WallMs time{0};
-  ElapsedMs cluster_time{0};
+  machine::WallStamps stamps;
+  ElapsedMs cluster_time{0};  // of the last write
   // What is damaged and what is missing, a line each. Empty: the data is whole.
   std::vector<std::string> problems;
 };

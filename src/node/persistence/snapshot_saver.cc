@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "disk/io_errors.h"
 #include "disk/segment.h"
+#include "node/memory/bounds.h"
 #include "node/persistence/stored_values.h"
 
 namespace ram::node {
@@ -16,7 +17,6 @@ namespace {
 
 constexpr size_t kSavedPiecesQueuedMax = 32;
 constexpr size_t kReceivedPiecesQueuedMax = 256;
-constexpr size_t kOldVersionsShare = 4;  // of the state, as in a snapshot transfer
 // The pause before a repair doubles while files keep getting lost.
 constexpr Duration kRepairPauseMin = std::chrono::seconds(1);
 constexpr Duration kRepairPauseMax = std::chrono::minutes(5);
@@ -99,9 +99,17 @@ void SnapshotSaver::on_piece(const StatePiece& piece) {
   if (piece.number == 0) begin(Stage::kReceiving, *install_, piece.origin.term);
   if (stage_ != Stage::kReceiving) return;
   const size_t queued_max = kReceivedPiecesQueuedMax * node_.options().limits.state_piece_bytes;
-  if (directory_.unwritten_snapshot_bytes() > queued_max) return abort();
+  // The pieces may also take the place of the log, which a receiver does not have.
+  const MemoryShares& shares = node_.shares();
+  const size_t room = shares.is_tight() ? shares.disk_queue + shares.log : MemoryShares::kAny;
+  if (directory_.unwritten_snapshot_bytes() > std::min(queued_max, room)) return abort();
   piece_bytes_ += piece.bytes.size();
   directory_.add_piece(piece.bytes);
+}
+
+bool SnapshotSaver::is_crowded() const {
+  return stage_ == Stage::kReceiving &&
+         directory_.unwritten_snapshot_bytes() > node_.shares().disk_queue;
 }
 
 // ---- the node's own state ----
@@ -115,9 +123,9 @@ bool SnapshotSaver::is_behind() const {
       directory_.summary().free_bytes < kTightSegments * directory_.sizes().segment_bytes) {
     return true;
   }
-  return view_ &&
-         view_->kept_bytes() + view_->kept_reply_bytes() >
-             std::max(node_.options().limits.kept_bytes, node_.state_bytes() / kOldVersionsShare);
+  if (!view_) return false;
+  const size_t kept = view_->kept_bytes() + view_->kept_reply_bytes();
+  return kept > old_versions_max(node_, kept);
 }
 
 void SnapshotSaver::turn(Instant now, bool is_needed) {
@@ -167,8 +175,14 @@ bool SnapshotSaver::has_reached(const Goal& goal, Instant now) const {
 }
 
 void SnapshotSaver::begin_if_due(Instant now, bool is_needed) {
+  if (directory_.is_releasing()) return;
+  // The free space may still read as none, as when root has used the file system's reserve.
+  if (std::exchange(has_room_from_log_, false)) return begin_reading();
   // The caller may have freed space a moment ago, or know that the file system compresses.
-  if (goal_ && goal_->requests > 0) return begin_reading();
+  if (goal_ && goal_->requests > 0) {
+    if (!take_room_from_log(now)) begin_reading();
+    return;
+  }
   if (!directory_.is_measured()) return;
   const bool is_due = goal_ || is_needed || install_ || lacks_room() || schedule_.is_due(now);
   const bool is_low = schedule_.is_low();
@@ -177,9 +191,21 @@ void SnapshotSaver::begin_if_due(Instant now, bool is_needed) {
     begin_reading();
   } else if ((is_due && !lacks_room()) || (is_low && schedule_.is_estimate_old())) {
     begin_measuring(is_due);
-  } else {
+  } else if (!lacks_room() || !take_room_from_log(now)) {
     goal_.reset();
   }
+}
+
+bool SnapshotSaver::take_room_from_log(Instant now) {
+  const uint64_t missing = schedule_.missing_bytes();
+  const uint64_t most = directory_.releasable_bytes();
+  if (missing == 0 || missing > most || !schedule_.may_release_room(now)) return false;
+  // File systems need some space of their own to create a file.
+  directory_.release_room(std::min(most, missing + directory_.sizes().reserve_bytes));
+  schedule_.on_room_released(now);
+  has_room_from_log_ = true;
+  node_.wake();
+  return true;
 }
 
 void SnapshotSaver::begin_measuring(bool is_due) {
@@ -235,7 +261,8 @@ void SnapshotSaver::begin_reading() {
 
 void SnapshotSaver::read_piece() {
   const size_t queued_max = kSavedPiecesQueuedMax * node_.options().limits.state_piece_bytes;
-  if (directory_.unwritten_snapshot_bytes() >= queued_max) return;
+  if (directory_.unwritten_snapshot_bytes() >= std::min(queued_max, node_.shares().disk_queue))
+    return;
   std::string piece;
   if (!view_->next_piece(piece)) return commit();
   piece_bytes_ += piece.size();
@@ -249,6 +276,7 @@ void SnapshotSaver::begin(Stage stage, const consensus::SnapshotToken& token, Te
   directory_.begin_snapshot(
       {token.index, token.term, encode_stored(SnapshotHead{token, applied_term})});
   stage_ = stage;
+  has_room_from_log_ = false;
   index_ = token.index;
   is_for_install_ = install_.has_value();
   piece_bytes_ = 0;

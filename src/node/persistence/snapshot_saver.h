@@ -5,6 +5,7 @@
 // has installed the snapshot.
 //
 // If the disk may lack room, the node first reads the state without writing it, to learn its size.
+// If it does lack room, the log gives up a part of its preallocated space, if that is enough.
 //
 // One thread.
 #pragma once
@@ -52,6 +53,8 @@ class SnapshotSaver {
   // The replica's log was replaced. It installs `token` when a state for it is saved.
   void on_install(const consensus::SnapshotToken& token);
   void on_piece(const StatePiece& piece);
+  // More pieces wait for the disk than their share of the memory, so the sender should wait.
+  bool is_crowded() const;
   // Takes in what the disk has finished. True: a snapshot was saved.
   bool poll(Instant now);
   // Begins or continues a snapshot. `is_needed`: whatever the size of the log.
@@ -83,6 +86,7 @@ class SnapshotSaver {
   void set_goal(Instant now);
   bool has_reached(const Goal& goal, Instant now) const;
   void begin_if_due(Instant now, bool is_needed);
+  bool take_room_from_log(Instant now);
   void begin_measuring(bool is_due);
   void measure_piece();
   std::optional<consensus::SnapshotToken> own_token() const;
@@ -111,6 +115,7 @@ class SnapshotSaver {
 
   bool keeps_old_files_ = false;
   std::error_code shortage_;
+  bool has_room_from_log_ = false;  // for the next snapshot
   bool is_low_ = false;
   Instant repair_at_{};
   Instant repaired_at_ = Instant::min();

@@ -8,6 +8,7 @@ namespace {
 
 constexpr Duration kSnapshotPauseMin = std::chrono::seconds(1);
 constexpr Duration kSnapshotPauseMax = std::chrono::minutes(1);
+constexpr Duration kReleasePauseMax = std::chrono::hours(1);
 // Snapshots that fail write at most a megabyte a second, up to that pause.
 constexpr Duration kPausePerWastedByte = std::chrono::microseconds(1);
 // A restart may spend this long on replaying the log. A byte takes a few nanoseconds to save.
@@ -45,7 +46,18 @@ void SnapshotSchedule::on_saved(Instant now) {
   apply_time_ = {};
   applied_ = begun_applied_;
   saved_at_ = now;
-  failed_at_ = Instant::min();
+  failed_at_ = next_release_ = Instant::min();
+  release_pause_ = {};
+}
+
+bool SnapshotSchedule::may_release_room(Instant now) const {
+  return now >= next_release_ || expected_bytes() < released_for_bytes_ / 2;
+}
+
+void SnapshotSchedule::on_room_released(Instant now) {
+  release_pause_ = std::min(4 * std::max(release_pause_, kSnapshotPauseMin), kReleasePauseMax);
+  next_release_ = now + release_pause_;
+  released_for_bytes_ = expected_bytes();
 }
 
 void SnapshotSchedule::on_no_room(Instant now, uint64_t wasted_bytes) {

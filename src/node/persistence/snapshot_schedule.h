@@ -40,6 +40,11 @@ class SnapshotSchedule {
 
   uint64_t expected_bytes() const;
   bool fits() const { return spare_bytes() >= 0; }
+  uint64_t missing_bytes() const { return fits() ? 0 : static_cast<uint64_t>(-spare_bytes()); }
+  // The log gives some of its room to the next snapshot. If another program takes that space
+  // first, further attempts come after longer and longer pauses, or when the data has halved.
+  bool may_release_room(Instant now) const;
+  void on_room_released(Instant now);
   // The data may double until the next snapshot is due.
   bool is_low() const;
   // The data's size has changed too much for the estimate to be trusted.
@@ -69,6 +74,10 @@ class SnapshotSchedule {
   Instant failed_at_ = Instant::min();
   uint64_t wasted_bytes_ = 0;
   int64_t failed_spare_ = 0;
+
+  Instant next_release_ = Instant::min();
+  Duration release_pause_{};
+  uint64_t released_for_bytes_ = 0;  // the expected size
 };
 
 }  // namespace ram::node

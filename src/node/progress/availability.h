@@ -81,6 +81,7 @@ class Availability {
                   const ProgressAnswer& answer);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ImpairmentReport& told);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const DataDropped& told);
 
  private:
   struct Watched {
@@ -114,6 +115,7 @@ class Availability {
     Probe probe;
     std::map<NodeId, RecentDelay> backpressure;
     std::set<NodeId> outpaced;
+    std::set<NodeId> without_data;  // members that have dropped theirs, until they have caught up
 
     LogIndex silent_after;  // the last entry that was sent; none: the leader is not silent
     // A silent leader tries once more when a link is back.
@@ -146,6 +148,10 @@ class Availability {
   // Of a member or a joiner; empty: it is neither.
   std::string description_of(NodeId id) const;
   std::string name_of(NodeId id) const;
+  // Whether writers wait for `receiver`, however long it takes.
+  bool must_catch_up(Instant now, NodeId receiver) const {
+    return led_.without_data.contains(receiver) || restores_a_voter(now, receiver);
+  }
   bool restores_a_voter(Instant now, NodeId receiver) const;
 
   void send_padding();

@@ -113,12 +113,15 @@ void Availability::watch_backpressure(Instant now, Duration elapsed) {
     const Duration delay = next->second.since(now - timeouts.delay_window);
     next = delay == Duration() ? led_.backpressure.erase(next) : std::next(next);
     if (delay < timeouts.member_delay_max || description_of(receiver).empty()) continue;
-    if (restores_a_voter(now, receiver) || !led_.outpaced.insert(receiver).second) continue;
+    if (must_catch_up(now, receiver) || !led_.outpaced.insert(receiver).second) continue;
     node_.log().warning("the link to " + name_of(receiver) +
                         " is slower than the writes; it can catch up only when there are fewer");
   }
+  std::erase_if(led_.without_data, [&](NodeId member) {
+    return description_of(member).empty() || node_.replica().match(member) >= node_.stable();
+  });
   std::erase_if(led_.outpaced, [&](NodeId receiver) {
-    const bool is_over = description_of(receiver).empty() || restores_a_voter(now, receiver) ||
+    const bool is_over = description_of(receiver).empty() || must_catch_up(now, receiver) ||
                          node_.replica().match(receiver) >= node_.stable();
     if (is_over) led_.backpressure.erase(receiver);
     return is_over;
@@ -157,6 +160,12 @@ bool Availability::restores_a_voter(Instant now, NodeId receiver) const {
                            std::ranges::none_of(node_.replica().latest().servers, is_missing);
   return !is_complete && may_vote(description_of(receiver)) &&
          std::cmp_less(working, node_.machine().parameters().voters_max);
+}
+
+void Availability::on_message(Instant /*now*/, const Peer& from, const Heading& heading,
+                              const DataDropped& told) {
+  if (!node_.accepts_from_member(from, heading) || !leads() || told.term != led_.term) return;
+  led_.without_data.insert(from.id);
 }
 
 }  // namespace ram::node

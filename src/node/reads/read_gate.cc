@@ -44,6 +44,7 @@ void ReadGate::lower_to(LogIndex last) {
   for (std::atomic<uint64_t>& cell : table_cells_) lower(cell);
   lower(all_);
   lower(newest_);
+  records_.clear(pending_of_all());
 }
 
 }  // namespace ram::node

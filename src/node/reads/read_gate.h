@@ -26,10 +26,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "node/reads/pending_records.h"
 
 namespace ram::node {
 
@@ -72,6 +75,16 @@ class ReadGate {
     return LogIndex(applied_.load(std::memory_order_acquire));
   }
 
+  // In place of steps 2 and 3, as PendingRecords::list(). Also empty while an entry is pending for
+  // all keys, and while one is pending that came before request_records().
+  std::optional<PendingRecords::List> pending_records(uint64_t after) const {
+    // acquire: applied() is read after it.
+    const LogIndex all(all_.load(std::memory_order_acquire));
+    const LogIndex visible = applied();
+    return all > visible ? std::nullopt : records_.list(after, visible);
+  }
+  void request_records() const { records_.request(); }
+
   // Counts reads that were answered here, for people. Each thread has a line of its own, as far as
   // they suffice.
   void count_local(uint64_t reads = 1) const {
@@ -100,12 +113,14 @@ class ReadGate {
     all_.store(index.value, std::memory_order_release);
     newest_.store(index.value, std::memory_order_release);
   }
+  void add_record(LogIndex index, const SharedBytes& record) { records_.add(index, record); }
   // Entries above `last` are not in the log any more. Cost: 16 384 cells, 5 us.
   void lower_to(LogIndex last);
   // All up to `index` is in the store, and published there.
   void publish_applied(LogIndex index) {
     // release: pairs with applied().
     applied_.store(index.value, std::memory_order_release);
+    records_.drop_up_to(index);
   }
   // Whose log the indexes are of. Outlives a core: the next one of this process must not show
   // readers less of the same cluster than the last one did.
@@ -143,6 +158,7 @@ class ReadGate {
   std::array<std::atomic<uint64_t>, kCells>& cells_;
   alignas(kLine) std::array<std::atomic<uint64_t>, kTableCells> table_cells_{};
   mutable std::array<Stripe, kStripes> counts_;
+  mutable PendingRecords records_;
 };
 
 }  // namespace ram::node

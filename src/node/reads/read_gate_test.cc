@@ -8,6 +8,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -59,6 +60,43 @@ void stay_on(int processor) {
   CPU_ZERO(&only);
   CPU_SET(processor, &only);
   (void)pthread_setaffinity_np(pthread_self(), sizeof only, &only);
+}
+
+TEST(ReadGate, ListsThePendingRecordsOnlyIfItHasAllOfThem) {
+  ReadGate gate;
+  const auto add = [&gate](uint64_t index) {
+    gate.add_record(LogIndex(index), SharedBytes(std::to_string(index)));
+    gate.touch(key(index), LogIndex(index));
+  };
+  const auto listed = [&gate](uint64_t after) -> std::string {
+    const auto list = gate.pending_records(after);
+    if (!list) return "unknown";
+    std::string text = std::to_string(list->first) + "-" + std::to_string(list->last) + ":";
+    for (const SharedBytes& record : list->newest) text.append(" ").append(record.view());
+    return text;
+  };
+  add(5);
+  gate.request_records();
+  add(6);
+  add(8);
+  EXPECT_EQ(listed(0), "unknown");
+  gate.publish_applied(LogIndex(5));
+  EXPECT_EQ(listed(0), "1-2: 6 8");
+  EXPECT_EQ(listed(1), "1-2: 8");
+  gate.publish_applied(LogIndex(6));
+  EXPECT_EQ(listed(0), "2-2: 8");
+
+  add(9);
+  gate.lower_to(LogIndex(8));
+  add(9);
+  EXPECT_EQ(listed(0), "unknown");
+  gate.publish_applied(LogIndex(8));
+  EXPECT_EQ(listed(3), "4-4: 9") << "a replaced entry has a new number";
+
+  gate.touch_all(LogIndex(9));
+  EXPECT_EQ(listed(0), "unknown");
+  gate.publish_applied(LogIndex(9));
+  EXPECT_EQ(listed(0), "5-4:");
 }
 
 // Of a message that leaves after barrier() and a reader, one is first: a reader that had not begun

@@ -33,6 +33,7 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
                                                        const consensus::LogEntry& entry,
                                                        const store::Store& store) {
   if (entry.kind != consensus::EntryKind::kRecord) return true;
+  gate_.add_record(index, entry.payload);
   std::optional<std::string_view> last_table;
   std::array<uint64_t, kTouchedAtOnce> hashes{};
   size_t count = 0;

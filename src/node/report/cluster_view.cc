@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "node/peer/member_description.h"
+
 namespace ram::node {
 
 bool answers_leader(const PeerMessage& message) {
@@ -19,10 +21,18 @@ bool answers_leader(const PeerMessage& message) {
 // ---- what arrives ----
 
 void ClusterView::on_contact(const Context& context, NodeId from, const PeerMessage& message) {
-  if (context.replica.is_leader() && !answers_leader(message)) return;
+  const auto* const query = std::get_if<MembershipQuery>(&message);
+  const bool is_farewell = query != nullptr && query->leaving != Leaving::kNo;
+  const bool is_sign_of_life = !context.replica.is_leader() || answers_leader(message);
+  if (!is_farewell && !is_sign_of_life) return;
   const auto found = members_.find(from);
   if (found == members_.end()) return;
   Known& known = found->second;
+  if (is_farewell) {
+    const consensus::Server* const server = context.replica.latest().find(from);
+    if (server != nullptr) known.stopped_as = incarnation_of(*server);
+  }
+  if (!is_sign_of_life) return;
   known.quiet_since = context.now;
   known.heard = true;
   if (context.now >= leaders_report_until_ || from == context.replica.leader()) {
@@ -90,6 +100,12 @@ void ClusterView::update(const Context& context, Duration silence, bool no_quoru
       known.heard = known.from_leader = false;
     }
   }
+  expect_answers(context, no_quorum);
+  warn_of_absences(context);
+}
+
+void ClusterView::expect_answers(const Context& context, bool no_quorum) {
+  const consensus::Replica& replica = context.replica;
   // Only a member's probes are answered.
   const bool probes = no_quorum && replica.latest().find(replica.id()) != nullptr;
   if (!replica.is_leader() && !probes) return;
@@ -97,6 +113,24 @@ void ClusterView::update(const Context& context, Duration silence, bool no_quoru
   const Duration patience =
       replica.is_leader() ? context.timeouts.silence : context.timeouts.leaderless_silence;
   for (auto& [id, known] : members_) expect(context.now, patience, known);
+}
+
+void ClusterView::warn_of_absences(const Context& context) {
+  const consensus::Configuration& latest = context.replica.latest();
+  for (auto& [id, known] : members_) {
+    const bool is_absent = known.unreachable_since.has_value();
+    // A crash has a warning of its own.
+    if (std::exchange(known.is_absence_noted, is_absent) || !is_absent || known.has_crashed)
+      continue;
+    const consensus::Server& server = *latest.find(id);
+    const auto described = decode_description(server.description);
+    // The members stop talking to a node that has left.
+    const bool is_member = latest.find(context.replica.id()) != nullptr;
+    if (!described || !is_member || known.stopped_as == incarnation_of(server)) continue;
+    context.log.warning(described->name + " at " + described->address +
+                        " is unreachable, and did not announce a stop; check that node and the "
+                        "network");
+  }
 }
 
 void ClusterView::follow_members(const Context& context) {

@@ -9,7 +9,8 @@
 //   - a node without a leader probes all members, and expects answers once it has no quorum.
 //
 // It stays unreachable, also across elections, until it is heard or the leader reports it as up.
-// Time during which this node did not run counts against nobody.
+// Time during which this node did not run counts against nobody. The log warns once of each such
+// absence, unless the member has said that it stops.
 //
 // One thread.
 #pragma once
@@ -65,11 +66,15 @@ class ClusterView {
     std::optional<Instant> unreachable_since;
     std::optional<MemberStatus> status;
     bool has_crashed = false;
+    bool is_absence_noted = false;
+    NodeId stopped_as{};  // the incarnation that has said that it stops or leaves
   };
 
   void follow_members(const Context& context);
   void discount_pause(const Context& context);
   void watch_leader(const Context& context, Duration silence);
+  void expect_answers(const Context& context, bool no_quorum);
+  void warn_of_absences(const Context& context);
   // Marks `known` as unreachable if it has been quiet for `patience`.
   static void expect(Instant now, Duration patience, Known& known);
   void send_to_all(const Context& context, const StatusReport& report) const;

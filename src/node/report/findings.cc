@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "node/membership/fixed_options.h"
+#include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
 #include "node/persistence/persistence.h"
@@ -108,6 +109,12 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   find_disk_trouble(node_, now, status.durable, found);
   find_few_voters(node_, membership_.join_list().entries(), found);
   add_finding(found, HealthCode::kOptionsIgnored, ignored_options_note(node_));
+  add_finding(found, HealthCode::kOptionsDiffer, membership_.shared_options().note(now));
+  const consensus::Configuration& members = node_.replica().latest();
+  for (const consensus::Server& server : members.servers) {
+    add_finding(found, HealthCode::kLimitTooLow,
+                unapplied_limit_note(server, members, node_.slot().current()));
+  }
   // The server finds every other state of a shard in its table, which this one has lost.
   const bool is_known_to_parent =
       !node_.options().split_from.empty() && membership_.may_bootstrap();

@@ -60,7 +60,15 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
 
 NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
   NodeStatus status = figures(now);
-  judge(status, findings(now, status, is_called_as_shard));
+  std::vector<Finding> found = findings(now, status, is_called_as_shard);
+  if (!node_.slot().has_data()) {
+    found.push_back({HealthCode::kDataDropped,
+                     "this node has dropped its old data to make room for a snapshot",
+                     "it answers LOADING until that is complete; more memory would avoid this "
+                     "(docs/operating/plan.md)"});
+  }
+  if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
+  judge(status, found);
   return status;
 }
 
@@ -78,6 +86,7 @@ NodeStatus Reporter::figures(Instant now) const {
   status.reads_asked = reads_.counts().asked;
   status.reads_refused = reads_.counts().refused;
   status.writes = writes_done_;
+  status.unplanned_elections = elections_.total();
   report_disks(node_, now, status);
   status.lease_reason = why_no_lease(now);
   if (!node_.has_replica()) {
@@ -187,7 +196,12 @@ NodeStatus Reporter::figures(Instant now) const {
                          std::to_string(node_.leader_watch().missed_up_to() - node_.applied()) +
                          " entries of the log";
   } else if (!node_.is_described()) {
-    status.waiting_for = "the leader to register this node's restart";
+    if (incarnation_of(*self) == node_.incarnation()) {
+      status.waiting_for =
+          why_no_room(*self, node_.options().fitting_bytes, members, node_.slot().current());
+    }
+    if (status.waiting_for.empty())
+      status.waiting_for = "the leader to register this node's restart";
   } else {
     status.state = NodeState::kOk;
     status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
@@ -338,7 +352,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
       voters == 1 ? "the only voter cannot be reached"
                   : "no majority of the " + std::to_string(voters) + " voters can be reached";
   if (!missing.empty()) line += ", no answer from " + missing;
-  if (node_.replica().installing()) {
+  if (node_.replica().installing() && node_.slot().has_data()) {
     line += "; this node was receiving a snapshot, and has only its older data";
   }
   if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
@@ -368,6 +382,7 @@ void Reporter::look_at_members(Instant now) {
     }
     states.emplace(server.id, state_of(now, server));
   }
+  look_for_server_notes(now);
   if (resources_.take_turn(now)) share_resources(now);
   const bool changed = state_times_.look(now, states);
   if (node_.leader_watch().leads(node_.replica())) {

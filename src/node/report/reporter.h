@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "node/local_node.h"
@@ -13,10 +14,12 @@
 #include "node/progress/availability.h"
 #include "node/reads/waiting_reads.h"
 #include "node/report/cluster_view.h"
+#include "node/report/election_count.h"
 #include "node/report/memory_pressure.h"
 #include "node/report/resource_view.h"
 #include "node/report/state_times.h"
 #include "node/report/verdict.h"
+#include "node/report/write_delays.h"
 #include "node/writes/reservation_grants.h"
 
 namespace ram::node {
@@ -54,6 +57,7 @@ class Reporter {
   // Sees each message of this cluster.
   void on_contact(Instant now, NodeId from, const PeerMessage& message) {
     view_.on_contact(node_.context(now), from, message);
+    if (const auto* raft = std::get_if<RaftMessage>(&message)) elections_.on_message(raft->message);
   }
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const StatusReport& report);
@@ -65,6 +69,9 @@ class Reporter {
   NodeStatus figures(Instant now) const;
   std::vector<Finding> findings(Instant now, const NodeStatus& status,
                                 bool is_called_as_shard) const;
+  // Both require a replica (server_notes.cc).
+  void look_for_server_notes(Instant now);
+  void add_server_notes(Instant now, const NodeStatus& status, std::vector<Finding>& found) const;
   void share_resources(Instant now);
   void add_candidates(Instant now, std::vector<Member>& members) const;
   NoLease why_no_lease(Instant now) const;
@@ -92,6 +99,10 @@ class Reporter {
   ClusterView view_;
   MemoryPressure memory_pressure_;
   ResourceView resources_;
+  ElectionCount elections_;
+  WriteDelays write_delays_;
+  uint64_t damaged_files_ = 0;  // at the last look
+  Instant damage_noted_until_ = Instant::min();
   Instant started_{};
   uint64_t writes_done_ = 0;
   // This node has been a member with no promotion to wait for. It stays `ok` during a later one.

@@ -8,6 +8,7 @@ void ParentSearch::ask(Instant now, const std::vector<std::string>& list) {
   std::erase_if(answers_, [&](const auto& answer) {
     return now - answer.second.at > node_.timeouts().silence;
   });
+  if (calls_ && (node_.has_replica() || now - calls_->last > kShardCallLifetime)) calls_.reset();
   for (const std::string& name : list) {
     for (const std::string& address : resolved_.try_emplace(name, 1, name).first->second) {
       node_.peers().post(address, NodeId(), ShardProbe{node_.options().shard});
@@ -16,6 +17,8 @@ void ParentSearch::ask(Instant now, const std::vector<std::string>& list) {
 }
 
 bool ParentSearch::has_shard_started() const {
+  // The calls may be meant for an earlier node at this address, so the parent gets time to answer.
+  if (answers_.empty()) return calls_ && calls_->last - calls_->first >= kShardListenTime;
   return std::ranges::any_of(answers_,
                              [](const auto& answer) { return answer.second.has_started; });
 }
@@ -45,6 +48,13 @@ void ParentSearch::on_message(Instant now, const Peer& from, const Heading& head
   if (heading.destination != node_.id()) return;
   if (answer.name != node_.options().shard || answers_.size() >= kPeerLinksMax) return;
   answers_[from.address] = {now, answer.has_started};
+}
+
+// A shard that serves names only its parent and the shards of its map, which have all started.
+void ParentSearch::on_call(Instant now, const ShardCall& call) {
+  if (node_.has_replica() || call.state != ShardState::kServing) return;
+  if (call.called.empty() || call.called != node_.options().shard) return;
+  calls_ = Calls{calls_ ? calls_->first : now, now};
 }
 
 }  // namespace ram::node

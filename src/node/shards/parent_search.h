@@ -4,9 +4,11 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "base/shard_admin.h"
 #include "node/local_node.h"
 
 namespace ram::node {
@@ -21,6 +23,7 @@ class ParentSearch {
   }
   // Probes the addresses of `list`, and forgets old answers.
   void ask(Instant now, const std::vector<std::string>& list);
+  // By the answers. Without any, as when the parent has moved, by the calls of other shards.
   bool has_shard_started() const;
   // The addresses at which this node can ask to become a copy.
   std::vector<std::string> parents() const;
@@ -28,6 +31,7 @@ class ParentSearch {
   void on_message(Instant now, const Peer& from, const Heading& heading, const ShardProbe& probe);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ShardProbeAnswer& answer);
+  void on_call(Instant now, const ShardCall& call);
 
  private:
   struct Answer {
@@ -35,9 +39,16 @@ class ParentSearch {
     bool has_started = false;
   };
 
+  // Of shards that serve, and that name this node's shard.
+  struct Calls {
+    Instant first;
+    Instant last;
+  };
+
   LocalNode& node_;
   std::map<std::string, std::vector<std::string>> resolved_;
   std::map<std::string, Answer> answers_;  // by address
+  std::optional<Calls> calls_;
 };
 
 }  // namespace ram::node

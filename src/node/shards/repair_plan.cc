@@ -46,7 +46,9 @@ class RepairPlanner {
     if (Status rival = check_no_rival(*self); !rival.ok()) return rival;
     if (!self_ && !input_.has_definitions) return define();
     if (input_.restore && !has_loaded(self->range)) {
-      return RepairStep{.kind = Kind::kLoad, .slots = self->range};
+      const ShardRequest raise{.cluster = input_.own.cluster,
+                               .change = {.revision_floor = revision_floor()}};
+      return RepairStep{.kind = Kind::kLoad, .request = raise, .slots = self->range};
     }
     // A new revision of its row voids any grant that is on its way to a child or grandchild.
     for (const ShardReport* other : others_) {
@@ -291,11 +293,28 @@ class RepairPlanner {
                      .split_id = known->split_id};
   }
 
+  bool has_never_served() const {
+    return is_all_lost() && find_shard(started_, name_)->members.empty();
+  }
+
+  Revision revision_floor() const {
+    // A restore raises the empty shard's own revision, and the jumps must not add up. Neither must
+    // those of the shards after a total loss.
+    if (has_never_served()) return input_.restore->floor;
+    Revision highest = input_.restore ? Revision() : input_.own.own.version.revision;
+    for (const ShardReport* other : others_) {
+      highest = std::max(highest, other->own.version.revision);
+    }
+    for (const ShardRow& row : started_) highest = std::max(highest, row.version.revision);
+    const Revision floor = highest + kRepairRevisionJump;
+    return input_.restore ? std::max(floor, input_.restore->floor) : floor;
+  }
+
   // A dump may have users that were deleted since. So it counts only for a shard that has never
   // served in this deployment.
   RepairStep define() const {
     RepairStep step{.kind = Kind::kDefine};
-    if (is_all_lost() && find_shard(started_, name_)->members.empty()) return step;
+    if (has_never_served()) return step;
     for (const ShardReport* other : others_) {
       if (other->table.self) step.sources.push_back(other->own);
     }
@@ -305,21 +324,14 @@ class RepairPlanner {
   RepairStep repair(ShardSelf self) const {
     uint64_t epoch =
         std::max(self.epoch + 1, static_cast<uint64_t>(std::max(input_.time, WallMs())));
-    Revision highest = input_.own.own.version.revision;
-    for (const ShardReport* other : others_) {
-      highest = std::max(highest, other->own.version.revision);
-      epoch = std::max(epoch, other->own.epoch + 1);
-    }
-    for (const ShardRow& row : started_) {
-      highest = std::max(highest, row.version.revision);
-      epoch = std::max(epoch, row.epoch + 1);
-    }
+    for (const ShardReport* other : others_) epoch = std::max(epoch, other->own.epoch + 1);
+    for (const ShardRow& row : started_) epoch = std::max(epoch, row.epoch + 1);
     if (self.state == ShardState::kServing) self.epoch = epoch;
     self.cluster = input_.own.cluster;
     self.unswept = true;
     RepairStep step = rewrite(Kind::kSend, input_.own, self);
     step.request.change.rows = started_;
-    step.request.change.revision_floor = highest + kRepairRevisionJump;
+    step.request.change.revision_floor = revision_floor();
     return step;
   }
 

@@ -49,8 +49,9 @@ struct RepairStep {
     // Make its definitions equal to what all `sources` have alike, also by deleting. Without
     // sources, take those of the dump. Then set `has_definitions`.
     kDefine,
-    // Load the dump's keys of `slots`, set `loaded_into` and `loaded` in the Restore, and start
-    // over.
+    // From level 5 on, send `request` to the own leader, so that no key gets a revision that a
+    // client may have kept. Load the dump's keys of `slots`, set `loaded_into` and `loaded` in the
+    // Restore, and start over.
     kLoad,
   };
   Kind kind = Kind::kDone;

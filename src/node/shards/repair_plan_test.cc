@@ -326,6 +326,32 @@ TEST_F(RestorePlan, LoadsAgainIntoAnotherClusterOrRange) {
   EXPECT_EQ(outcome(input, {a_, c_}), "done");
 }
 
+TEST_F(RestorePlan, RaisesTheRevisionBeforeItLoadsAndWhenItServes) {
+  finish_splits();
+  const auto floors = [](const ShardReport& own, const Restore& restore, SlotRange slots,
+                         const std::vector<ShardReport>& running) {
+    const Revision early =
+        plan({.own = own, .restore = restore}, running)->request.change.revision_floor;
+    RepairInput input = loaded(own, restore, slots);
+    input.own.own.version.revision = early.next();
+    EXPECT_EQ(plan(input, running)->request.change.revision_floor, early);
+    return early;
+  };
+  const Revision high(uint64_t{1} << 45U);
+  EXPECT_EQ(floors(emptied(b_), {.floor = high, .survivors = {a_.own}}, {100, 200}, {a_, c_}),
+            high);
+  EXPECT_EQ(floors(emptied(b_), {.survivors = {a_.own}}, {100, 200}, {a_, c_}),
+            c_.own.version.revision + (uint64_t{1} << 40U));
+
+  Restore restore = restore_of_all();
+  restore.floor = high;
+  EXPECT_EQ(floors(emptied(a_), restore, {0, 100}, {}), high);
+  ShardReport first = repaired(loaded(emptied(a_), restore, {0, 100}), {});
+  first.own.version.revision = high.next();
+  restore.survivors = {first.own};
+  EXPECT_EQ(floors(emptied(b_), restore, {100, 200}, {first}), high);
+}
+
 TEST_F(RestorePlan, FillsOnlyEmptyShardsInSlotOrder) {
   finish_splits();
   EXPECT_EQ(next_shard({}, {a_, b_, c_}), "done");

@@ -30,8 +30,9 @@ Status why_slot_is_unserved(uint16_t slot, const ShardMap& map,
   return with_reason(Reason::kShardSilent,
                      Status::unavailable("shard " + name +
                                          " has no leader; start its nodes, without --no-bootstrap "
-                                         "if they have lost their data, or name one with --also if "
-                                         "it has moved"));
+                                         "if they have lost their data, and with a --split-from "
+                                         "that leads to a running shard. If it has moved, name one "
+                                         "of its nodes with --also"));
 }
 
 // Whether the leader that made `call` has ended, because a node of `empty` has its address.

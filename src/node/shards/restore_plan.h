@@ -20,6 +20,7 @@ struct Restore {
   ShardMap dumped;      // the name, first slot and end of each shard; empty for an unsharded dump
   uint64_t file = 0;    // the same for each run with this dump
   uint64_t random = 0;  // drawn once, and not 0
+  Revision floor;       // base/revision_floor.h
   ShardMap survivors;   // the shards that have data, as next_to_restore() has last found them
   // The last load that has ended.
   ClusterId loaded_into;

@@ -59,13 +59,16 @@ void Backpressure::turn(const Context& context, const LogClaims::Surroundings& s
                    window * context.replica.latest().servers.size() < kRecordsInFlightMax;
   if (slowed_ ? window >= kRecordsInFlightMax : few) {
     slowed_ = !slowed_;
-    context.log.warning(slowed_ ? "writes are slowed to the pace of the node at " +
-                                      context.peers.address_of(claims_.slowest()) +
-                                      ", which is receiving a snapshot or catching up after one"
-                                : "writes are no longer slowed");
+    if (slowed_) {
+      context.log.warning("writes are slowed to the pace of the node at " +
+                          context.peers.address_of(claims_.slowest()) +
+                          ", which is receiving a snapshot or catching up after one");
+    } else {
+      context.log.info("writes are no longer slowed");
+    }
   }
-  // At once where it begins or ends that nobody may send anything.
-  if ((window == 0) != (told_window_ == 0)) beat(context);
+  // At once if the window has opened, or has halved: what is in flight must fit into the log.
+  if (told_window_ == 0 ? window > 0 : window <= told_window_ / 2) beat(context);
 }
 
 void Backpressure::beat(const Context& context) {

@@ -24,6 +24,7 @@ class Backpressure {
 
   // This node is a member by another log from now on.
   void enter(LogClaims::Rules rules) { claims_ = LogClaims(rules); }
+  void set_limits(const CoreLimits& limits) { claims_.set_limits(limits); }
   // Somebody else leads, or nobody, or we do. `led`: this node did until now; `begins`: it does
   // from now on.
   void on_leadership(const Context& context, bool led, bool begins);
@@ -55,7 +56,8 @@ class Backpressure {
   void on_pace(const Context& context, const Pace& pace);
   // Records of our own that may be on their way.
   size_t window(const Context& context) const;
-  // A closed window still lets a record through now and then, so that no write times out.
+  // A closed window still lets a record through now and then, so that no write times out. With a
+  // short transfer log it does so only for little, and large records wait.
   bool may_trickle(Instant now) const { return now >= next_trickle_; }
   void on_trickle(const Context& context, size_t bytes);
   // Beyond the usual, the log is to be kept from this entry on; LogClaims::kNobody: it is not.

@@ -27,7 +27,19 @@ size_t ceiling(size_t usual, size_t extra, uint64_t done, size_t passed) {
   return std::max(usual / 2, without(most, passed / 2));
 }
 
+// One of the largest recent records from each member.
+size_t round_bytes(const Replica& replica) {
+  return replica.latest().servers.size() * replica.log().largest_payload();
+}
+
 }  // namespace
+
+size_t LogClaims::claimed_bytes_max(const CoreLimits& limits, const Replica& replica) {
+  const size_t round = round_bytes(replica);
+  const size_t closed_at = ceiling(limits.log_bytes, limits.transfer_log_bytes, kAll, 0);
+  return std::max(limits.log_bytes + limits.transfer_log_bytes,
+                  std::max(closed_at, 2 * round) + round + replica.log().largest_payload());
+}
 
 LogClaims::Claim* LogClaims::claim_of(const Key& key) {
   if (claims_.size() >= kLogClaimsMax && !claims_.contains(key)) return nullptr;
@@ -100,7 +112,7 @@ void LogClaims::turn(Instant now, const Replica& replica, const Surroundings& su
     const bool follows = claim.done == kAll && replica.match(key.receiver) >= claim.index;
     if (follows && !surroundings.silent(key.receiver)) claim.said = now;
     if (is_over(now, claim, replica)) continue;
-    const Room room = room_of(claim, replica.log());
+    const Room room = room_of(claim, replica);
     const bool gone =
         (surroundings.silent(key.receiver) && now - claim.moved >= rules_.timeouts.silence) ||
         (surroundings.outpaced != nullptr && surroundings.outpaced->contains(key.receiver));
@@ -132,23 +144,26 @@ bool LogClaims::is_over(Instant now, const Claim& claim, const Replica& replica)
   // Who goes on from an entry that is not known here gets another token. But while a source keeps
   // old versions for it, what they take matters.
   if (!replica.term_at(claim.index)) return !claim.confirmed || claim.done == kAll;
-  // Within half of the log: that is kept in any case, also after what writers held back for it.
+  // Within half of the log: a member's floor keeps that, also after what writers held back for it.
   const CoreLimits& limits = rules_.limits;
   return claim.passed_entries > 0 &&
          claim.index >= replica.log().start_of_newest(limits.log_entries / 2, limits.log_bytes / 2);
 }
 
-LogClaims::Room LogClaims::room_of(const Claim& claim, const EntryLog& log) const {
+LogClaims::Room LogClaims::room_of(const Claim& claim, const Replica& replica) const {
   const CoreLimits& limits = rules_.limits;
+  const EntryLog& log = replica.log();
   if (claim.index < log.offset() || claim.index > log.last()) {
     return {limits.transfer_log_entries, limits.transfer_log_bytes};
   }
-  return {
-      without(ceiling(limits.log_entries, limits.transfer_log_entries, claim.done,
-                      claim.passed_entries),
-              log.last() - claim.index),
-      without(ceiling(limits.log_bytes, limits.transfer_log_bytes, claim.done, claim.passed_bytes),
-              log.bytes_after(claim.index))};
+  size_t bytes =
+      ceiling(limits.log_bytes, limits.transfer_log_bytes, claim.done, claim.passed_bytes);
+  // Otherwise large records could end every transfer before its first piece has arrived.
+  if (!claim.confirmed) bytes = std::max(bytes, 2 * round_bytes(replica));
+  return {without(ceiling(limits.log_entries, limits.transfer_log_entries, claim.done,
+                          claim.passed_entries),
+                  log.last() - claim.index),
+          without(bytes, log.bytes_after(claim.index))};
 }
 
 bool LogClaims::is_stuck(Instant now, bool gone, Claim& claim, Room room, const Replica& replica,

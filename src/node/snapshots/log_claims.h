@@ -49,6 +49,10 @@ class LogClaims {
   };
 
   explicit LogClaims(Rules rules) : rules_(rules) {}
+  void set_limits(const CoreLimits& limits) { rules_.limits = limits; }
+
+  // The most that a node keeps for claims. Writers stop in time, even if each sends a large record.
+  static size_t claimed_bytes_max(const CoreLimits& limits, const consensus::Replica& replica);
 
   // We lead since now, and the log was kept from `keep_from` on: for members that catch up, who
   // will be heard, and for joiners, of whom their sources will say, or they themselves. Until then
@@ -115,7 +119,7 @@ class LogClaims {
   // True: nobody needs it any more.
   bool is_over(Instant now, const Claim& claim, const consensus::Replica& replica) const;
   // As much as ever, if the log that it needs is forgotten already.
-  Room room_of(const Claim& claim, const consensus::EntryLog& log) const;
+  Room room_of(const Claim& claim, const consensus::Replica& replica) const;
   // True: whoever waits for it waits in vain.
   bool is_stuck(Instant now, bool gone, Claim& claim, Room room, const consensus::Replica& replica,
                 size_t state_bytes) const;

@@ -105,6 +105,20 @@ TEST_F(LogClaimsTest, KeepsTheLogFromTheLowestStateOnItsWay) {
   EXPECT_EQ(claims.window(), 79u) << "100 and an eighth of 800, less 42: for two";
 }
 
+TEST_F(LogClaimsTest, LargeRecordsDoNotEndATransferBeforeItsFirstPiece) {
+  CoreLimits small = limits();
+  small.log_bytes = small.transfer_log_bytes = 1'000;
+  claims.set_limits(small);
+  const LogIndex index = last();
+  ASSERT_TRUE(report(index, 0));
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(leader.replica.submit(now, SharedBytes(std::string(5'000, 'x'))));
+  }
+  leader.replica.flush(now);
+  turn();
+  EXPECT_TRUE(report(index, 0)) << "the transfer starts again";
+}
+
 TEST_F(LogClaimsTest, ForgetsWhatNobodySpokeOfForAWhile) {
   report(LogIndex(2), 0);
   turn(4 * kFailover - 1ms);

@@ -36,11 +36,23 @@ bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& pi
     log_.error("the snapshot from " + from.address + " is bad: " + status.message());
     return false;
   }
-  if (ask || complete()) {
+  if (ask) last_piece_at_ = now;
+  if (ask && !complete() && delay_ > Duration()) {
+    fetch_->delayed_since = std::min(fetch_->delayed_since, now);
+  } else if (ask || complete()) {
+    fetch_->delayed_since = kNever;
     fetch_->receiver.on_asked(now);
     peers_.post(from.address, from.id, fetch_->receiver.request(/*again=*/false));
   }
   return true;
+}
+
+void SnapshotFetch::pace(Instant now, Duration delay) {
+  delay_ = delay;
+  if (!fetch_ || fetch_->delayed_since == kNever || now - fetch_->delayed_since < delay) return;
+  fetch_->delayed_since = kNever;
+  fetch_->receiver.on_asked(now);
+  peers_.post(fetch_->source, NodeId(), fetch_->receiver.request(/*again=*/false));
 }
 
 void SnapshotFetch::on_word(Instant now, Nonce transfer) {

@@ -58,6 +58,12 @@ class SnapshotFetch {
   // With each heartbeat. False: it does not come, and is to be given up.
   bool beat(Instant now, const Timeouts& timeouts);
 
+  // From now on, a request for more pieces leaves only after `delay`. Sends one that is due.
+  void pace(Instant now, Duration delay);
+  size_t held_bytes() const { return fetch_ ? fetch_->store->held_bytes() : 0; }
+  // Of any transfer.
+  Instant last_piece_at() const { return last_piece_at_; }
+
   // ---- its end ----
 
   // All of it is here.
@@ -79,6 +85,7 @@ class SnapshotFetch {
     std::string source;  // its address
     std::unique_ptr<store::Store> store;
     std::unique_ptr<machine::StateLoader> loader;
+    Instant delayed_since = kNever;  // a request; kNever: none is delayed
   };
 
   const size_t window_bytes_;  // in flight
@@ -89,6 +96,8 @@ class SnapshotFetch {
   std::optional<Wanted> wanted_;
   std::optional<Fetch> fetch_;
   uint64_t sources_tried_ = 0;
+  Duration delay_{};
+  Instant last_piece_at_{};
 };
 
 }  // namespace ram::node

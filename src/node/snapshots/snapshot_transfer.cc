@@ -8,6 +8,7 @@
 #include "base/slowest_link.h"
 #include "consensus/entry_log.h"
 #include "consensus/message_codec.h"
+#include "node/memory/bounds.h"
 #include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
@@ -93,6 +94,7 @@ void SnapshotTransfer::turn_fetching(Instant now) {
 }
 
 void SnapshotTransfer::finish_install(Instant now) {
+  RAM_CHECK(node_.slot().has_data());
   if (node_.persistence() != nullptr && node_.persistence()->is_logging()) {
     give_up_fetching();
   } else {
@@ -210,6 +212,7 @@ void SnapshotTransfer::keep_sending(Instant now) {
   if (const auto limit = limit_set_by(node_.incarnation(), node_.slot().current())) {
     source_.set_memory_limit(*limit);
   }
+  source_.set_room(old_versions_max(node_, source_.kept_bytes()));
   source_.on_time(now, node_.state_bytes(), to_receivers());
   report_transfers(now);
   backpressure_.beat(node_.context(now));

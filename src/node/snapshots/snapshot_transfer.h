@@ -59,6 +59,12 @@ class SnapshotTransfer {
   void keep_fetching(Instant now);
   bool is_fetching() const { return fetch_.under_way(); }
   std::string describe_fetch() const { return fetch_.describe(); }
+  size_t arriving_bytes() const { return fetch_.held_bytes(); }
+  Instant last_piece_at() const { return fetch_.last_piece_at(); }
+  // In each pass. While `must_wait`, each request for more pieces is delayed.
+  void pace_fetch(Instant now, bool must_wait) {
+    fetch_.pace(now, must_wait ? node_.timeouts().election : Duration());
+  }
   bool has_arrived() const { return fetch_.complete(); }
   // Requires: has_arrived(). Returns nothing if it is invalid, too old or not `wanted`.
   std::optional<Snapshot> take(bool wanted);

@@ -73,6 +73,9 @@ class StateSource {
   // Gives up what is to be given up; with each heartbeat. `bytes`: what the state takes now.
   void on_time(Instant now, size_t bytes, const Send& send);
   void set_memory_limit(size_t bytes) { rules_.memory_bytes_max = bytes; }
+  // The most old versions that the node has room for.
+  void set_room(size_t bytes) { room_bytes_ = bytes; }
+  size_t kept_bytes() const;
   std::vector<Standing> standings() const;
   bool gives(NodeId receiver, Nonce transfer) const;
   // It would be in vain.
@@ -112,10 +115,10 @@ class StateSource {
   // Tells those who wait for what `fails`.
   void drop_if(const std::function<bool(const Transfer&)>& fails, const std::string& reason,
                const Send& send);
-  size_t kept_bytes() const;
   size_t bound_of(size_t bytes) const;
 
   Rules rules_;
+  size_t room_bytes_ = std::numeric_limits<size_t>::max();
   size_t kept_bytes_max_ = 0;
   std::map<NodeId, Transfer> transfers_;  // by receiver
 };

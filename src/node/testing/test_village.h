@@ -440,6 +440,18 @@ class NodeCoreMembers : public ::testing::Test {
   }
   NodeStatus status(size_t at) { return village.core(at).status(village.now()); }
   size_t follower() { return (village.leader() + 1) % 3; }
+  // Starts again with nodes that keep their 3,000 entries, as they would for a lagging member.
+  void write_long_logs() {
+    village.configure(
+        [](size_t, CoreOptions& options) { options.limits.short_log_entries = kLogEntriesMax; });
+    for (size_t at = 0; at < 3; ++at) village.kill(at);
+    for (size_t at = 0; at < 3; ++at) village.start(at);
+    SetUp();
+    for (int i = 0; i < 3'000; ++i) {
+      village.write(village.leader(), put("k", "v"));
+      village.run(1ms);
+    }
+  }
   using Ended = std::shared_ptr<std::optional<Status>>;
   template <class Start>
   Ended operate(Start start) {

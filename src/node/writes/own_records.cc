@@ -16,6 +16,17 @@
 #include "value/answer.h"
 
 namespace ram::node {
+namespace {
+
+// Work includes the answers, which every node keeps until their origin has them. So a small room,
+// which lowers the bytes in flight, lowers this too.
+size_t work_in_flight_max(const CoreLimits& limits) {
+  constexpr size_t kLeast = size_t{1} << 20U;
+  return std::clamp(2 * std::min(limits.bytes_in_flight, kWorkInFlightMax), kLeast,
+                    kWorkInFlightMax);
+}
+
+}  // namespace
 
 void OwnRecords::Run::fail(const Status& why) const {
   for (uint32_t index = begin; index < end; ++index) group->on_failure(index, why);
@@ -91,7 +102,7 @@ bool OwnRecords::has_room(size_t records_max) const {
   const size_t bytes_max = std::min(
       limits_.bytes_in_flight, std::min(records_max, kRecordsInFlightMax) * kRecordBytesWanted);
   return records_.size() < std::min(limits_.records_in_flight, records_max) &&
-         record_bytes_ < bytes_max && work_ < kWorkInFlightMax &&
+         record_bytes_ < bytes_max && work_ < work_in_flight_max(limits_) &&
          in_flight_ < limits_.transactions_in_flight;
 }
 
@@ -169,11 +180,12 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
   size_t bytes = 0;
   size_t work = 0;
   uint64_t last_series = 0;
+  const size_t work_wanted = std::min(kRecordWorkWanted, work_in_flight_max(limits_) / 2);
   do {
     const Waiting& run = waiting_.front();
     const Next next = peek_next();
     const bool fits = writer.bytes() + bytes + next.bytes <= limits_.record_bytes &&
-                      work + run.survey.work <= kRecordWorkWanted &&
+                      work + run.survey.work <= work_wanted &&
                       in_flight_ < limits_.transactions_in_flight;
     if (count > 0 && !fits) break;
     if (count == 0 || unanswered_.back().group != run.group ||
@@ -369,25 +381,29 @@ void OwnRecords::fail_waiting(const Status& status) {
   for (const Run& run : take_waiting([](const Waiting&) { return true; })) run.fail(status);
 }
 
-void OwnRecords::fail_waiting(const Status& status, FunctionRef<bool(std::string_view)> passes) {
+void OwnRecords::fail_waiting(const Status& status, Judge judge) {
   merge_ahead();
-  std::deque<Waiting> kept;
-  std::vector<Run> refused;
+  std::vector<Waiting> writes;
+  std::vector<std::string_view> transactions;
   while (!waiting_.empty()) {
     const Next next = peek_next();
-    Waiting one = waiting_.front();
+    Waiting& one = writes.emplace_back(waiting_.front());
     one.end = one.begin + 1;
     one.bytes = one.bytes.substr(0, next.bytes);
+    transactions.push_back(next.transaction);
     pop_next(next);
-    if (passes(next.transaction)) {
-      kept.push_back(std::move(one));
+  }
+  const std::vector<bool> stays = judge(transactions);
+  std::vector<Run> refused;
+  for (size_t i = 0; i < writes.size(); ++i) {
+    if (stays[i]) {
+      ++waiting_count_;
+      waiting_bytes_ += writes[i].bytes.size();
+      waiting_.push_back(std::move(writes[i]));
     } else {
-      refused.push_back({one.group, one.begin, one.end});
+      refused.push_back({writes[i].group, writes[i].begin, writes[i].end});
     }
   }
-  waiting_ = std::move(kept);
-  waiting_count_ = waiting_.size();
-  for (const Waiting& one : waiting_) waiting_bytes_ += one.bytes.size();
   for (const Run& run : refused) run.fail(status);
 }
 

@@ -47,6 +47,7 @@ class OwnRecords {
   using Send = std::function<void(SharedBytes& record)>;
 
   OwnRecords(NodeId self, const CoreLimits& limits) : self_(self), limits_(limits) {}
+  void set_limits(const CoreLimits& limits) { limits_ = limits; }
 
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
@@ -111,8 +112,10 @@ class OwnRecords {
   Instant expire(Instant now);
   // Ends everything that still waits, as not applied.
   void fail_waiting(const Status& status);
-  // The same, except for the transactions that `passes` accepts. It gets them in order.
-  void fail_waiting(const Status& status, FunctionRef<bool(std::string_view)> passes);
+  // The same, except for some transactions. `judge` gets all in order, and says of each whether it
+  // stays.
+  using Judge = FunctionRef<std::vector<bool>(std::span<const std::string_view> transactions)>;
+  void fail_waiting(const Status& status, Judge judge);
   // Ends everything: what waits with `status`, what was sent as kUnknownOutcome.
   void fail_all(const Status& status);
 
@@ -192,7 +195,7 @@ class OwnRecords {
   void on_applied(const value::Reply* reply);
 
   const NodeId self_;
-  const CoreLimits limits_;
+  CoreLimits limits_;
   Level level_ = kLevelZero;
   std::deque<Waiting> waiting_;  // the reserved ones, those that go ahead, and the ordinary ones
   std::vector<Waiting> ahead_;  // collected, because each insertion into waiting_ takes linear time

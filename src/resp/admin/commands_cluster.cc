@@ -57,7 +57,9 @@ void leave(ControlCall& call, Reply& error) {
   if (!options.leave) {
     return error.error("ERR this node is stopped by the program it is part of");
   }
-  options.leave(answer_status(call.later()));
+  ask_to_leave(call.node(),
+               [stop = options.leave, answer = answer_status(call.later())](
+                   const Status& permitted) { permitted.ok() ? stop(answer) : answer(permitted); });
 }
 
 void allow_cross_slot(ControlCall& call, Reply& reply) {
@@ -116,8 +118,10 @@ const Command kRows[] = {
     row("ram.leave", "", 1, kByOperators, {}, "O(1)",
         "Makes this node leave the cluster and stop, as SIGTERM does. Other nodes take over first, "
         "so no client has to wait. Unlike SIGTERM, it also removes a node with `--data-dir`, and "
-        "deletes its files unless it is the last voter.",
-        "OK once the node has left, or an error if it could not leave in time. Either way it "
+        "deletes its files unless it is the last voter. It is refused if the others would lose "
+        "their quorum.",
+        "OK once the node has left, or an error if it could not leave in time. Unless it was "
+        "refused, the node "
         "stops, and the connection closes",
         leave),
     row("ram.raise", "", 1, kByOperators | kAsksOthers, {}, "O(1)",

@@ -9,6 +9,7 @@
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/parser.h"
 #include "resp/registry/bootstrap.h"
+#include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
 
 namespace ram::resp {
@@ -39,7 +40,7 @@ class Dump : public FrontTest {
       for (const Span word : parser.words()) {
         command.append(command.empty() ? "" : " ").append(rest.data() + word.offset, word.size);
       }
-      commands.push_back(command);
+      if (!command.starts_with("ECHO " + std::string(kDumpRevision))) commands.push_back(command);
       rest = rest.subspan(parser.size());
       parser.accept();
     }
@@ -161,16 +162,28 @@ TEST_F(Dump, OfTwoThatBeginAtOnceOneDoes) {
 
 TEST_F(Dump, IsGivenUpWhereTheNodeKeepsTooMuchForIt) {
   ask("SET a 1");
-  fake_node().status.memory_bytes = 100;
-  fake_node().status.memory_bytes_max = 200;
   ask("RAM.DUMP START");
-  for (const uint64_t bytes : {100U, 150U, 151U}) {
-    fake_node().status.memory_bytes = bytes;
+  fake_node().cluster().slot().end_views([](size_t) { return Status::unavailable("no room"); });
+  for (int i = 0; i < 2; ++i) {
     front_->sweep();
     settle();
   }
-  front_->sweep();
-  EXPECT_TRUE(ask("RAM.DUMP NEXT").starts_with("-ERR the dump was given up: what is written"));
+  EXPECT_EQ(ask(connect(), "RAM.DUMP START\r\n"), "+OK\r\n") << "its place is free";
+  EXPECT_EQ(ask("RAM.DUMP NEXT"), "-ERR the dump was given up: no room\r\n");
+}
+
+// A request may pass its read barrier just before the node drops its data.
+TEST_F(Dump, NothingIsReadFromANodeThatHasDroppedItsData) {
+  fake_node().lease = true;
+  fake_node().cluster().slot().current().set_has_no_data();
+  for (const char* read :
+       {"GET a", "MGET a b", "EXISTS a", "HGETALL a", "SCAN 0", "KEYS *", "RAM.TABLES"}) {
+    EXPECT_TRUE(ask(read).starts_with("-LOADING")) << read << ": " << ask(read);
+  }
+  ask("MULTI");
+  ask("GET a");
+  const std::string exec = ask("EXEC");
+  EXPECT_NE(exec.find("-LOADING"), std::string::npos) << exec;
 }
 
 TEST_F(Dump, InWritesToATableByName) {

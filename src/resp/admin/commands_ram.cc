@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/server_port.h"
 #include "base/ascii.h"
 #include "resp/admin/metrics.h"
 #include "resp/data/expiry_args.h"
@@ -105,10 +106,16 @@ void digest(ControlCall& call, Reply&) {
 }
 
 void tables(ControlCall& call, Reply&) {
-  call.node().tables(answer_with(
-      call.later(), [node = &call.node()](const std::vector<TableInfo>& with_keys, Reply& reply) {
+  Node* const node = &call.node();
+  const auto answer =
+      answer_with(call.later(), [node](const std::vector<TableInfo>& with_keys, Reply& reply) {
         write_tables(with_keys, node->moment(), reply);
-      }));
+      });
+  node->tables([node, answer](Result<std::vector<TableInfo>> with_keys) {
+    // On the node's thread, so this is the store that was listed.
+    if (with_keys.ok() && !has_data(node->moment())) with_keys = no_data_status();
+    answer(std::move(with_keys));
+  });
 }
 
 void getrev(ReadCall& call, Reply& reply) {

@@ -1,11 +1,16 @@
-// RAM.WATCH and RAM.UNWATCH.
+// RAM.CHANGES, RAM.WATCH and RAM.UNWATCH.
+#include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/ascii.h"
+#include "resp/admin/changes_call.h"
+#include "resp/protocol/args.h"
 #include "resp/protocol/words.h"
+#include "resp/push/change_reply.h"
 #include "resp/push/completions.h"
 #include "resp/push/watchers.h"
 #include "resp/registry/command_table.h"
@@ -40,14 +45,6 @@ std::optional<Options> read_options(Words words) {
   return options;
 }
 
-void answer_watch(const Result<Place>& begun, Reply& reply) {
-  if (begun.ok()) return reply.bulk(begun->text());
-  const Status& why = begun.status();
-  if (why.code() == Code::kInvalid) return reply.error("GONE " + why.message());
-  // Not TRYAGAIN: the node has too many watches, and waiting does not help.
-  why.code() == Code::kOverloaded ? reply.error("ERR " + why.message()) : reply.error(why);
-}
-
 // First this node gets what is acknowledged by now: so a place that another one told is known here,
 // if any node knows it.
 void watch(ControlCall& call, Reply& now) {
@@ -78,12 +75,42 @@ void watch(ControlCall& call, Reply& now) {
       // In this order, because the node ends only the watches that exist when a slot leaves.
       if (front->options().shard.empty() || watched.is_prefix ||
           serves_slots(front->node().moment(), slots_of_key(watched.key))) {
-        return answer_watch(begun, reply);
+        return begun.ok() ? reply.bulk(begun->text()) : write_watch_error(begun.status(), reply);
       }
       front->watchers().end(connection, watched);
       reply.error(kNotServedLine);
     });
   });
+}
+
+void changes(ControlCall& call, Reply& error) {
+  constexpr int64_t kCenturyMs = int64_t{100} * 365 * 86'400'000;
+  if (!call.may_wait()) return error.error("ERR RAM.CHANGES is not allowed inside MULTI");
+  ChangesRequest request;
+  Args args(call.words, error, 2);
+  while (args.more()) {
+    if (args.flag("PREFIX")) {
+      request.is_prefix = true;
+    } else if (args.option("AFTER")) {
+      request.after = Place::of(args.next());
+      args.require(request.after.has_value(),
+                   "ERR invalid watch position; use one from a reply to RAM.CHANGES, or leave out "
+                   "AFTER to start from now");
+    } else if (args.option("COUNT")) {
+      request.count =
+          static_cast<size_t>(args.integer_in(1, INT64_MAX, "ERR COUNT must be positive"));
+    } else if (args.option("BLOCK")) {
+      const int64_t ms = args.integer("ERR timeout is not an integer or out of range");
+      args.require(ms >= 0, "ERR timeout is negative");
+      request.blocks_until = kNever;
+      if (ms > 0 && ms < kCenturyMs) {
+        request.blocks_until = call.front().clock().now() + std::chrono::milliseconds(ms);
+      }
+    } else {
+      args.fail();
+    }
+  }
+  if (args.finish()) start_changes_call(call, request);
 }
 
 void unwatch(ControlCall& call, Reply& reply) {
@@ -104,6 +131,17 @@ AccessNeeds needs_of_watch(Words words) {
 }
 
 const Command kRows[] = {
+    row("ram.changes", "key [PREFIX] [AFTER position] [COUNT count] [BLOCK milliseconds]", -2,
+        kReadonly | kAsksOthers | kBlocks, one_key(use::kRead),
+        "O(n), n: changes since the position",
+        "Returns the changes of a key after a position, in order, or starts from now. With PREFIX "
+        "it covers all keys with that prefix. Each call may go to another node. A reply ends after "
+        "COUNT changes (1,000) or about 1 MiB, even inside a transaction. BLOCK waits for a change "
+        "(0: no limit). Changes and `GONE` are as in RAM.WATCH. Not allowed in MULTI or scripts.",
+        "array: the position to pass next, and an array of changes, which may be empty before the "
+        "timeout",
+        changes, "0.6.0")
+        .inspected_by(needs_of_watch),
     row("ram.unwatch", "[key [PREFIX]]", -1, kLoading | kStale | kListening | kUnqueued, "O(1)",
         "Ends the RAM.WATCH of a key or prefix, or all watches if none is given.",
         "integer: how many watches ended", unwatch, "0.2.0"),

@@ -53,7 +53,9 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"DENIED", "the node has no password, so it serves only its own machine, at 127.0.0.1 or ::1"},
     {"EXECABORT", "a command was refused between `MULTI` and `EXEC`"},
     {"GONE",
-     "the position given to `RAM.WATCH` is too old, or from another cluster; watch without it"},
+     "a watch position is too old for this node, or from another cluster; try other nodes, or "
+     "watch "
+     "without it and then read the data"},
     {"INVALIDOBJ", "the key holds a corrupt HyperLogLog"},
     {"MOVED",
      "another shard has the key, or the node is leaving and has "

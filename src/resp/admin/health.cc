@@ -39,6 +39,9 @@ Status why_unwell(const NodeStatus& status) {
   if (has_reason(status, HealthCode::kLeaving)) {
     return Status::unavailable("this node is leaving the cluster" + why);
   }
+  const auto dropped =
+      std::ranges::find(status.reasons, HealthCode::kDataDropped, &HealthReason::code);
+  if (dropped != status.reasons.end()) return Status::joining(dropped->summary + why);
   return Status::joining("this node is joining the cluster" + why);
 }
 

@@ -110,19 +110,31 @@ Value memory_peak(const MetricSource& source) {
   return std::max(memory.peak(), source.node.memory_bytes);
 }
 
-// As Redis writes it. The data and their index are what counts as used. The program, the log and
-// replies under way are in the rss alone; without the program an empty table would look fragmented
-// beyond all measure.
+// Resident memory that no figure explains is fragmentation. Without the program, an empty node
+// would look fragmented beyond all measure.
+uint64_t explained_bytes(const MetricSource& source) {
+  return source.node.memory_bytes + source.node.memory_log_bytes +
+         source.node.memory_history_bytes + source.clients.unread_bytes +
+         source.front.server().resident_at_start();
+}
+
+// As Redis writes it.
 Value fragmentation(const MetricSource& source) {
-  const uint64_t used = source.node.memory_bytes + source.front.server().resident_at_start();
+  const uint64_t used = explained_bytes(source);
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
   return with_two_decimals(ratio);
 }
 
 Value fragmentation_bytes(const MetricSource& source) {
-  const uint64_t used = source.node.memory_bytes + source.front.server().resident_at_start();
+  const uint64_t used = explained_bytes(source);
   return std::max(resident_bytes(), used) - used;
+}
+
+// A server inside a program shares the room with that program.
+Value room_bytes(const MetricSource& source) {
+  const uint64_t own = source.front.options().memory_room;
+  return own != 0 ? own : memory_room().bytes;
 }
 
 template <auto kField>
@@ -286,6 +298,22 @@ constexpr Metric kMetrics[] = {
      .prometheus = "system_memory_bytes", .measure = Measure::kBytes,
      .help = "Memory of the machine.",
      .of_server = [](const MetricSource&) -> Value { return system_memory_bytes(); }},
+    {.name = "memory_room_bytes", .section = Section::kMemory, .redis = "memory_room",
+     .measure = Measure::kBytes,
+     .help = "The memory that the process may use: that of its machine, cgroup or ulimit.",
+     .of_server = room_bytes},
+    {.name = "memory_data_bytes", .section = Section::kMemory, .redis = "mem_data",
+     .help = "What the data really takes, with holes and an arriving snapshot.",
+     .of_node = field<&NodeStatus::memory_data_bytes>},
+    {.name = "memory_log_bytes", .section = Section::kMemory, .redis = "mem_replication_backlog",
+     .help = "The Raft log in memory. It grows while a member lags.",
+     .of_node = field<&NodeStatus::memory_log_bytes>},
+    {.name = "memory_history_bytes", .section = Section::kMemory, .redis = "mem_watch_history",
+     .help = "The recent changes that are kept for watches.",
+     .of_node = field<&NodeStatus::memory_history_bytes>},
+    {.section = Section::kMemory, .redis = "mem_unread_replies",
+     .help = "Bytes of replies that clients have not read.",
+     .of_server = reported<&FrontReport::unread_bytes>},
     {.name = "memory_bytes_max", .section = Section::kMemory,
      .prometheus = "memory_max_bytes", .measure = Measure::kBytes,
      .help = "The memory limit: the lowest `--max-memory` of all members.",
@@ -322,10 +350,11 @@ constexpr Metric kMetrics[] = {
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText,
-     .help = "Resident memory, divided by the sum of used memory and what was resident at start.",
+     .help = "Resident memory, divided by the sum of used memory, log, history, replies and "
+             "the program.",
      .of_server = fragmentation},
     {.section = Section::kMemory, .redis = "mem_fragmentation_bytes",
-     .help = "Resident memory beyond used memory and the program. It includes the log.",
+     .help = "Resident memory beyond that sum.",
      .of_server = fragmentation_bytes},
     {.section = Section::kMemory, .redis = "allocator_frag_ratio", .measure = Measure::kText,
      .help = "Used memory plus allocator_frag_bytes, divided by used memory.",
@@ -385,7 +414,7 @@ constexpr Metric kMetrics[] = {
     {.name = "reserved_ms", .measure = Measure::kCount,
      .help = "How long the reservations that this node has granted have held back other writes.",
      .of_node = field<&NodeStatus::reserved_ms>},
-    {.name = "level", .help = "The cluster version: 0 for ram 0.1, up to 4 for ram 0.5.",
+    {.name = "level", .help = "The cluster version: 0 for ram 0.1, up to 5 for ram 0.6.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
      .help = "What holds the cluster version back; empty: nothing.",
@@ -432,6 +461,9 @@ constexpr Metric kMetrics[] = {
     {.name = "unreachable_voters", .help = "Voters that are unreachable.",
      .of_node =
          [](const NodeStatus& node) -> Value { return uint64_t{node.unreachable_voters.size()}; }},
+    {.name = "unplanned_elections", .measure = Measure::kCount,
+     .help = "Elections that this node has seen as a voter, apart from leadership transfers.",
+     .of_node = field<&NodeStatus::unplanned_elections>},
     {.name = "memory_full", .help = "1: memory is full, and writes that need more are refused.",
      .of_node = field<&NodeStatus::memory_full>},
 

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/ascii.h"
+#include "base/check.h"
 #include "resp/admin/error_reference.h"
 #include "resp/admin/metric_families.h"
 #include "resp/admin/metrics.h"
@@ -38,8 +39,10 @@ See also the [unsupported commands](unsupported.md), the [errors](../errors.md) 
 constexpr std::string_view kIndexTail = R"(
 ## Replies and flags
 
-The pages give replies in RESP3 terms. In RESP2 a map is a flat array. The flags are those that
-`COMMAND INFO` shows:
+The pages give replies in RESP3 terms. In RESP2 a map is a flat array. An entry's last line has the
+command's cost, the version of ram that added it, and its flags. "Optimistic" there means that it
+[runs again](../../programming/transactions.md#optimistic-transactions-and-conflicts) after a
+conflict with another write. The flags are those that `COMMAND INFO` shows:
 
 | flag | meaning |
 |---|---|
@@ -55,6 +58,19 @@ The pages give replies in RESP3 terms. In RESP2 a map is a flat array. The flags
 | `no_auth` | works before authentication |
 | `movablekeys` | the positions of its keys depend on its arguments |
 | `no_mandatory_keys` | may have no keys |
+
+## ACL categories
+
+A command is in the ACL category that the top of its page names, in any that its entry lists after
+"ACL:", and in those that follow from its flags. So `GET` is in `@string`, `@read` and `@fast`.
+
+| flag | categories |
+|---|---|
+| `readonly` | `@read`, unless the command has `admin` or is in `@scripting` |
+| `write` | `@write`, unless the command has `admin` |
+| `admin` | `@admin` `@dangerous` |
+| `pubsub` | `@pubsub` |
+| `fast` | `@fast`; without this flag, `@slow` |
 )";
 
 constexpr std::string_view kStringIntro = R"(
@@ -244,17 +260,35 @@ std::string anchor_of(const Command& command) {
   return anchor;
 }
 
-// Appends a list item, unless `text` is empty.
-void append_item(std::string_view label, std::string_view text, std::string& out) {
-  if (!text.empty()) out.append("- ").append(label).append(": ").append(text).append("\n");
+// The categories of a command, without those that follow from its page and flags (kIndexTail).
+std::vector<std::string_view> other_categories(const Command& command) {
+  std::vector<std::string_view> categories = categories_of(command);
+  const auto omit = [&categories](std::string_view category, bool follows) {
+    if (!follows) return;
+    const size_t omitted = std::erase(categories, category);
+    RAM_CHECK(omitted == 1);  // or the index claims a category that the command lacks
+  };
+  const std::string_view of_page = group_info(command.group).category;
+  const bool is_admin = command.has(kAdmin);
+  omit(of_page, !of_page.empty());
+  omit("read", command.has(kReadonly) && !is_admin && of_page != "scripting");
+  omit("write", command.has(kWrite) && !is_admin);
+  omit("admin", is_admin);
+  omit("dangerous", is_admin);
+  omit("pubsub", command.has(kPubsub));
+  omit(command.has(kFast) ? "fast" : "slow", true);
+  return categories;
 }
 
-std::string joined(const std::vector<std::string_view>& names, std::string_view prefix) {
-  std::string text;
+// Appends a sentence that lists `names`, unless there are none.
+void append_names(std::string_view label, const std::vector<std::string_view>& names,
+                  std::string_view prefix, std::string& out) {
+  if (names.empty()) return;
+  out.append(" ").append(label).append(":");
   for (const std::string_view name : names) {
-    text.append(text.empty() ? "`" : " `").append(prefix).append(name).append("`");
+    out.append(" `").append(prefix).append(name).append("`");
   }
-  return text;
+  out += ".";
 }
 
 void append_command(const Command& command, std::string& out) {
@@ -262,16 +296,13 @@ void append_command(const Command& command, std::string& out) {
   out.append("\n\n`").append(typed(command.name));
   if (!command.syntax.empty()) out.append(" ").append(command.syntax);
   out.append("`\n\n").append(command.summary).append("\n\n");
-  append_item("Reply", command.reply, out);
-  if (command.is<UpdateHandler>()) {
-    append_item("Optimistic", "runs again after a conflict with another write", out);
-  }
-  append_item("Cost", command.complexity, out);
-  append_item("Since", command.since, out);
-  append_item("Flags", joined(flags_of(command), ""), out);
-  if (!command.is<std::monostate>()) {
-    append_item("ACL categories", joined(categories_of(command), "@"), out);
-  }
+  if (!command.reply.empty()) out.append("Reply: ").append(command.reply).append("\n\n");
+  if (!command.complexity.empty()) out.append("Cost: ").append(command.complexity).append(". ");
+  if (command.is<UpdateHandler>()) out += "Optimistic. ";
+  out.append("Since ").append(command.since).append(".");
+  append_names("Flags", flags_of(command), "", out);
+  if (!command.is<std::monostate>()) append_names("ACL", other_categories(command), "@", out);
+  out += "\n";
 }
 
 // Returns the group's page, and appends its row to the index.
@@ -281,8 +312,11 @@ ReferencePage group_page(std::span<const Command> commands, std::string& index) 
   const std::string file = std::string(about.name) + ".md";
   std::string text(kGenerated);
   text.append("# ").append(about.title).append("\n\n");
-  text.append("Part of the [command reference](README.md).\n");
-  text.append(intro_of(group));
+  text.append("Part of the [command reference](README.md).");
+  if (!about.category.empty()) {
+    text.append(" [ACL category](README.md#acl-categories): `@").append(about.category) += "`.";
+  }
+  text.append("\n").append(intro_of(group));
   index.append("| [").append(about.title).append("](").append(file).append(") |");
   for (const Command& command : commands) {
     append_command(command, text);
@@ -299,7 +333,7 @@ ReferencePage unsupported_page() {
   text += R"(# Unsupported Redis commands
 
 These commands fail with `ERR unknown command` or `ERR unknown subcommand`. The error ends with the
-reason. Every other command of Redis 8.8 and Valkey 9.1 is in the [command reference](README.md).
+reason. Every other command of Redis 8.10 and Valkey 9.1 is in the [command reference](README.md).
 Check the syntax there if you use options that are newer than Redis 7.0.
 
 | commands | reason |
@@ -327,7 +361,8 @@ constexpr std::string_view kListedMetrics =
 
 // The fields that only INFO has, and whose meaning is not that of Redis.
 constexpr std::string_view kDescribedInfoFields =
-    " mem_fragmentation_ratio mem_fragmentation_bytes active_defrag_longest_step_usec ";
+    " mem_unread_replies mem_fragmentation_ratio mem_fragmentation_bytes"
+    " active_defrag_longest_step_usec ";
 
 bool is_among(std::string_view names, std::string_view name) {
   return names.find(" " + std::string(name) + " ") != std::string_view::npos;

@@ -47,11 +47,14 @@ Combination::Combination(Plan plan, size_t bytes_max)
   for (size_t i = 0; i < sources_to_visit_; ++i) {
     value::Views::keep_copies_in(plan_.sources[i].view, copies_);
   }
-  // Growing would move all members in one slice. Memory that is never written costs nothing.
+  // Growing would move all members in one slice.
   uint64_t most = 0;
   for (size_t i = 0; i < sources_to_visit_; ++i) most += plan_.sources[i].view.size();
   most = std::min<uint64_t>(most, bytes_max / kEmptyBulkBytes + 1);
-  if (plan_.of == Of::kUnion) seen_.reserve(most);
+  if (plan_.of == Of::kUnion) {
+    seen_ = std::pmr::polymorphic_allocator<>(&seen_arena_).new_object<Seen>();
+    seen_->reserve(most);
+  }
   if (plan_.has_scores) gathered_.reserve(most);
   if (plan_.of != Of::kUnion && !plan_.has_scores) walk_in_hash_order();
 }
@@ -110,7 +113,7 @@ bool Combination::visit(const Element& element, Emit emit) {
 // Whether a member of the source that is being visited is a new member of the result.
 bool Combination::is_in_result(std::string_view member, double& score) {
   if (plan_.of == Of::kUnion) {
-    const auto [seen, is_new] = seen_.try_emplace(member, gathered_.size());
+    const auto [seen, is_new] = seen_->try_emplace(member, gathered_.size());
     if (!is_new && plan_.has_scores) {
       double& so_far = gathered_[seen->second].score;
       so_far = aggregated(so_far, score);

@@ -4,11 +4,11 @@
 #pragma once
 
 #include <algorithm>
-#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <memory_resource>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -79,8 +79,11 @@ class Combination {
 
   // One for each source, if all are walked in the order of their hashes.
   std::vector<value::AscendingLookup> walks_;
-  // A union's members, with their places in `gathered_`.
-  boost::unordered_flat_map<std::string_view, size_t, std::hash<std::string_view>> seen_;
+  // A union's members, with their places in `gathered_`. The map is freed with its arena and never
+  // destroyed, because its destructor would visit all members in one slice.
+  using Seen = std::pmr::unordered_map<std::string_view, size_t>;
+  std::pmr::monotonic_buffer_resource seen_arena_{std::pmr::new_delete_resource()};
+  Seen* seen_ = nullptr;
   // Sorted by way of a heap, which can pause after any element.
   std::vector<Scored> gathered_;
   size_t heap_size_ = 0;

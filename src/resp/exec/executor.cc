@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/server_port.h"
 #include "base/check.h"
 #include "ram/detail.h"
 #include "resp/exec/capture.h"
@@ -265,6 +266,10 @@ bool Executor::await_fence() {
 bool Executor::run_attempt(Budget budget) {
   if (attempt_ == nullptr) {
     attempt_.reset(new Attempt(context_.node->attempt()));  // make_unique would need a move
+    if (!ram::has_data(*attempt_)) {
+      refuse_unless_shared(error_line(no_data_status()));
+      return stage_ == Stage::kFinished;
+    }
     const bool notes_looks = context_.events.have_misses() || options_.tracks_rows;
     run_.emplace(context_, *attempt_, *transaction_, replies_, notes_looks ? &looked_ : nullptr);
     run_->call().is_on_loop = true;

@@ -57,6 +57,13 @@ size_t prefetch_declared_keys(std::span<const ScriptJob> jobs, const Moment& mom
 }  // namespace
 
 void ScriptGroup::run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later) {
+  if (!has_data(attempt)) {
+    for (ScriptJob& job : std::exchange(jobs, {})) {
+      job.refuse(error_line(no_data_status()));
+      job.answer();
+    }
+    return;
+  }
   for (bool is_first = true; !run_once(jobs, attempt, tries, later, is_first); is_first = false) {
     attempt.undo();
     if (tries.awaits_pops) return;

@@ -309,8 +309,20 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
   const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs),
                                                        [&] { pass_on_readers(jobs, later); });
   if (done.ok()) on_progress(jobs, tries);
-  if (policy_.on_prepared(done) == Step::kGiveUp) {
-    work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
+  if (policy_.on_prepared(done) != Step::kGiveUp) return;
+  if (reason_of(done) != Reason::kDisksFull) {
+    return work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
+  }
+  // Only the jobs that have met an expired key fail, also if they only read.
+  const bool is_alone = jobs.size() == 1;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    if (is_alone) {
+      refuse_job(job, error_line(done));
+    } else {
+      Jobs alone;
+      alone.push_back(std::move(job));
+      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
+    }
   }
 }
 

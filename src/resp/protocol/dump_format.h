@@ -15,8 +15,9 @@
 
 namespace ram::resp {
 
-// The latest version. An unsharded cluster writes an older one.
-inline constexpr uint64_t kDumpVersion = 4;
+// The latest version. A cluster writes an older one if that can hold its data.
+inline constexpr uint64_t kDumpVersion = 5;
+inline constexpr uint64_t kDumpVersionOfBags = 5;
 inline constexpr uint64_t kDumpVersionOfShards = 4;
 inline constexpr uint64_t kFirstDumpVersionWithChecksum = 3;
 inline constexpr std::string_view kDumpHead = "ram dump ";
@@ -24,6 +25,9 @@ inline constexpr std::string_view kDumpHeadTime = " of ";
 // The word of an ECHO that follows the head if the cluster has users and the dump leaves them out.
 inline constexpr std::string_view kDumpWithoutUsers = "ram dump without users";
 inline constexpr std::string_view kDumpShard = "ram dump of shard ";
+// The words of ECHOs that earlier versions skip: "REVISION", and "KIND NAME TEXT".
+inline constexpr std::string_view kDumpRevision = "ram dump at revision ";
+inline constexpr std::string_view kDumpSets = "ram dump sets ";
 inline constexpr std::string_view kDumpTail = "ram dump whole, keys: ";
 inline constexpr std::string_view kDumpTailCommands = ", commands: ";
 inline constexpr std::string_view kDumpTailChecksum = ", crc64: ";
@@ -60,6 +64,15 @@ inline std::optional<DumpHead> parse_dump_head(std::string_view word) {
   if (error != std::errc() || !word.starts_with(kDumpHeadTime)) return std::nullopt;
   head.time = word.substr(kDumpHeadTime.size());
   return head;
+}
+
+// 0 if `word`, the argument of an ECHO, names no revision.
+inline uint64_t parse_dump_revision(std::string_view word) {
+  uint64_t revision = 0;
+  if (word.starts_with(kDumpRevision)) {
+    std::from_chars(word.data() + kDumpRevision.size(), word.data() + word.size(), revision);
+  }
+  return revision;
 }
 
 struct DumpTail {

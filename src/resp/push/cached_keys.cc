@@ -40,6 +40,12 @@ void CachedKeys::note(std::string_view table, std::string_view key, uint64_t cli
   if (clients.size() > kReadersMax) entries_.splice(entries_.begin(), entries_, found->second);
 }
 
+std::span<const uint64_t> CachedKeys::readers(std::string_view table, std::string_view key) {
+  if (entries_.empty()) return {};
+  const auto found = by_name_.find(name_of(table, key));
+  return found == by_name_.end() ? std::span<const uint64_t>() : found->second->clients;
+}
+
 std::vector<uint64_t> CachedKeys::take(std::string_view table, std::string_view key) {
   if (entries_.empty()) return {};
   const auto found = by_name_.find(name_of(table, key));

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -30,6 +31,8 @@ class CachedKeys {
 
   // Records that `client` reads the key. This may exceed the limits, until evict() is called.
   void note(std::string_view table, std::string_view key, uint64_t client);
+  // The clients that have read the key. Valid until the next call.
+  std::span<const uint64_t> readers(std::string_view table, std::string_view key);
   // Removes the key, and returns the clients that have read it.
   std::vector<uint64_t> take(std::string_view table, std::string_view key);
   // Removes one key if a limit is exceeded.

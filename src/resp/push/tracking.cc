@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "api/server_port.h"
 #include "base/bytes.h"
 #include "base/prefixes.h"
 #include "resp/protocol/reply.h"
@@ -90,6 +91,8 @@ Status Tracking::begin(Subscriber& subscriber, TrackingState tracked) {
   clients_.insert(client.id);
   client.tracked = std::make_unique<TrackingState>(std::move(tracked));
   client.has_cache = true;
+  scanned_ = 0;  // an earlier scan did not look for this client
+  (void)scan_pending(Reads::kLocal);
   return {};
 }
 
@@ -111,15 +114,24 @@ void Tracking::end(Subscriber& subscriber) {
 
 void Tracking::note(Subscriber& subscriber, const Command& command, Words words,
                     std::string_view table) {
-  for_each_key(command, words,
-               [&](std::string_view key) { keys_.note(table, key, subscriber.state().id); });
+  for_each_key(command, words, [&](std::string_view key) { note_key(subscriber, table, key); });
+}
+
+// A write of the key may have been scanned while the read was under way, or the read was stale.
+void Tracking::note_key(Subscriber& subscriber, std::string_view table, std::string_view key) {
+  SubscriberState& client = subscriber.state();
+  keys_.note(table, key, client.id);
+  if (scanned_ >= first_pending_ &&
+      !node_.may_read(table, key, {.reads = Reads::kLocal, .timeout = std::nullopt})) {
+    client.tracked->awaited_record = scanned_;
+  }
 }
 
 void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
   if (known.size() > kTrackedLooksMax) return tell(subscriber, everything());
   const Moment now = node_.moment();
   for (const Looked& each : known) {
-    keys_.note(each.table, each.key, subscriber.state().id);
+    note_key(subscriber, each.table, each.key);
     const View found = now.peek(each.table, each.key);
     if ((found.exists() ? std::optional(found.revision()) : std::nullopt) == each.revision)
       continue;
@@ -129,6 +141,52 @@ void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
     }
     tell(subscriber, invalidation_of(each.table, each.key));
   }
+}
+
+// ---- writes that are not applied yet ----
+
+// Each record is scanned once, however many clients ask. Returns false if the keys are not known.
+bool Tracking::scan_pending(Reads reads) {
+  size_t marked = 0;
+  const auto mark = [&](const auto& clients, bool broadcasts, uint64_t record) {
+    marked += clients.size();
+    if (marked > kInvalidationsAtOnceMax) {
+      awaited_by_all_ = record;
+      return;
+    }
+    for (const uint64_t client : clients) {
+      if (Subscriber* const subscriber = find_tracking(client, broadcasts)) {
+        subscriber->state().tracked->awaited_record = record;
+      }
+    }
+  };
+  const std::optional<PendingRange> pending = list_pending_keys(
+      node_, reads, scanned_, [&](uint64_t record, std::string_view table, std::string_view key) {
+        mark(keys_.readers(table, key), /*broadcasts=*/false, record);
+        for_each_prefix(broadcasts_, key, [&](const std::set<uint64_t>& clients) {
+          mark(clients, /*broadcasts=*/true, record);
+        });
+      });
+  if (!pending) return false;
+  first_pending_ = pending->first;
+  scanned_ = pending->last;
+  return true;
+}
+
+bool Tracking::awaits_write(uint64_t client, Reads reads) {
+  auto source = redirects_.lower_bound({client, 0});
+  const auto is_source = [&] { return source != redirects_.end() && source->first == client; };
+  if (!clients_.contains(client) && !is_source()) return false;
+  if (!scan_pending(reads) || awaited_by_all_ >= first_pending_) return true;
+  const auto awaits = [this](uint64_t id) {
+    Subscriber* const subscriber = find(id);
+    return subscriber != nullptr && subscriber->state().tracked != nullptr &&
+           subscriber->state().tracked->awaited_record >= first_pending_;
+  };
+  for (; is_source(); ++source) {
+    if (awaits(source->second)) return true;
+  }
+  return awaits(client);
 }
 
 // ---- turns ----

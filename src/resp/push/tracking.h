@@ -5,7 +5,8 @@
 // - An invalidation follows every reply that may be older than its change. It is delayed while the
 //   client has such commands under way. With NOLOOP the change may also come from one of them.
 // - It precedes the replies to all commands that begin after its change was read. A request begins
-//   only when every change that was acknowledged before it has been read (tracking_barrier.h).
+//   only when every change of the client's keys that was acknowledged before it has been read
+//   (tracking_barrier.h).
 // - The invalidation for a client's own write directly follows that write's reply.
 //
 // Loop thread only.
@@ -28,6 +29,7 @@
 #include "base/clock.h"
 #include "ram/change.h"
 #include "ram/node.h"
+#include "ram/options.h"
 #include "ram/status.h"
 #include "resp/push/cached_keys.h"
 #include "resp/push/change_feed.h"
@@ -70,6 +72,9 @@ class Tracking {
   // caller must try again in the next turn, with a new Moment: a change reaches the history just
   // after it becomes visible.
   bool catch_up(uint64_t revision);
+  // Whether this node may have yet to apply an acknowledged write that invalidates something of
+  // `client`, or of a client of this front that redirects to it. Requires: `reads` is not kStale.
+  bool awaits_write(uint64_t client, Reads reads);
   // Whether changes are being read. If not, no cache can be trusted.
   bool has_history() const { return feed_.is_open(); }
   // Sends the invalidations that were delayed for the replies so far. Call it after each reply to a
@@ -97,6 +102,8 @@ class Tracking {
   const CachedKeys& keys() const { return keys_; }
 
  private:
+  void note_key(Subscriber& subscriber, std::string_view table, std::string_view key);
+  bool scan_pending(Reads reads);
   Status open();
   void start_over();
   void read_to_end();
@@ -118,6 +125,10 @@ class Tracking {
   CachedKeys keys_;
   ChangeFeed feed_;  // closed: no client tracks, or the node has no history
   Place place_;      // all changes up to here have been read
+  // Numbers of records, as in PendingRange.
+  uint64_t first_pending_ = 1;   // as of the last scan
+  uint64_t scanned_ = 0;         // up to here, each client has its awaited_record
+  uint64_t awaited_by_all_ = 0;  // it concerned too many clients
   // The read barrier of a sweep has failed. Shared, because the node may answer when this is gone.
   const std::shared_ptr<std::atomic<bool>> was_cut_off_ = std::make_shared<std::atomic<bool>>();
 };

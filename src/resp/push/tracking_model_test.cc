@@ -1,6 +1,7 @@
 // Clients that keep what they read, and forget what CLIENT TRACKING says. Whatever the order in
 // which things happen between them, the server and the node: in the end nobody has an old value,
-// and no reply overtakes the invalidation for a write that was acknowledged before its request.
+// and no reply overtakes the invalidation for a write that was acknowledged before its request. A
+// write of a key that nobody caches delays nobody.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -23,6 +24,7 @@ namespace {
 
 constexpr uint64_t kKeys = 4;
 constexpr std::string_view kNone = "none";
+constexpr std::string_view kUnrelated = "unrelated";
 
 // Adds the words of the first reply to `words`; returns its type.
 char take_reply(std::string_view& bytes, std::vector<std::string>& words) {
@@ -64,6 +66,7 @@ struct Observation {
 struct Verdict {
   std::string old_value;
   std::string late_invalidation;
+  std::string needless_wait;
 };
 
 class TrackingModelTest : public FrontTest {
@@ -102,6 +105,7 @@ class TrackingModelTest : public FrontTest {
 
     TestClient& client;
     bool opts_in = false;
+    bool opts_out = false;
     bool broadcasts = false;
     bool no_loop = false;
     std::deque<Asked> asked = {};
@@ -120,6 +124,10 @@ class TrackingModelTest : public FrontTest {
 
   void act(Cache& cache, Random& random) {
     if (cache.opts_in) send(cache, {"CLIENT", "CACHING", "YES"});
+    if (cache.opts_out && random.one_in(4)) {
+      send(cache, {"CLIENT", "CACHING", "NO"});
+      return send(cache, {"GET", std::string(kUnrelated)});
+    }
     const std::string a = any_key(random), b = any_key(random), c = any_key(random);
     const std::string value = std::to_string(++last_value_);
     switch (random.below(9)) {
@@ -139,7 +147,8 @@ class TrackingModelTest : public FrontTest {
       case 4:
         return send(cache, {"SET", a, value}, {.written = a, .value = value});
       case 5:
-        return send(cache, {"PING"});
+        // PING asks the node for its status while a write is pending, and ECHO does not.
+        return random.one_in(2) ? send(cache, {"PING"}) : send(cache, {"ECHO", "x"});
       default:
         return send(cache, {"GET", a}, {.read = {a}});
     }
@@ -178,8 +187,10 @@ class TrackingModelTest : public FrontTest {
 
   // Another node has acknowledged it.
   void write_elsewhere(Random& random) {
-    unapplied_.emplace_back(any_key(random), std::to_string(++last_value_));
-    fake_node().pending_key = "";  // which stands for a read of all keys
+    const std::string key = random.one_in(3) ? std::string(kUnrelated) : any_key(random);
+    unapplied_.emplace_back(key, std::to_string(++last_value_));
+    fake_node().unapplied_keys.push_back(key);
+    if (random.one_in(10)) fake_node().pending_key = "";  // the node cannot list the keys
   }
 
   void apply_log() {
@@ -188,6 +199,8 @@ class TrackingModelTest : public FrontTest {
       batch.put("0", key, value);
       ASSERT_TRUE(fake_node().cluster().commit(std::move(batch)).ok());
       record_state();
+      fake_node().unapplied_keys.pop_front();
+      ++fake_node().applied_records;
     }
     fake_node().pending_key.reset();
   }
@@ -244,9 +257,11 @@ class TrackingModelTest : public FrontTest {
     fake_node().lease = !random.one_in(3);
     TestClient& writer = connect();
     std::vector<Cache> caches;
-    for (const std::string_view how : {"", " NOLOOP", " OPTIN", " BCAST", " BCAST NOLOOP"}) {
+    for (const std::string_view how :
+         {"", " NOLOOP", " OPTIN", " OPTOUT", " BCAST PREFIX k", " BCAST PREFIX k NOLOOP"}) {
       caches.push_back({.client = connect(),
                         .opts_in = how == " OPTIN",
+                        .opts_out = how == " OPTOUT",
                         .broadcasts = how.starts_with(" BCAST"),
                         .no_loop = how.ends_with("NOLOOP")});
       ask(caches.back().client, "HELLO 3\r\nCLIENT TRACKING ON" + std::string(how) + "\r\n");
@@ -263,7 +278,22 @@ class TrackingModelTest : public FrontTest {
       hear_changes();
       goes_on = run_write() || fake_node().run_fences() + fake_node().run_calls() + wakes_ > 0;
     }
-    return {old_value(caches, writer), late_invalidation(caches)};
+    return {old_value(caches, writer), late_invalidation(caches), needless_wait(caches, random)};
+  }
+
+  // Requires: no request is under way, and the node has applied its log.
+  std::string needless_wait(std::vector<Cache>& caches, Random& random) {
+    fake_node().lease = true;
+    fake_node().unapplied_keys.emplace_back(kUnrelated);
+    for (size_t at = 0; at < caches.size(); ++at) {
+      send(caches[at], {"GET", any_key(random)});
+      for (int turns = 0; turns < 3; ++turns) front_->turn();
+      caches[at].hear();
+      if (!caches[at].asked.empty()) return "client " + std::to_string(at) + " waits";
+    }
+    fake_node().unapplied_keys.clear();
+    ++fake_node().applied_records;
+    return {};
   }
 
   // After a reply, each cached value must have been current at some time since the request.
@@ -330,6 +360,12 @@ TEST_F(TrackingModelTest, NobodyKeepsAnOldValue) {
 TEST_F(TrackingModelTest, NoReplyOvertakesAnInvalidation) {
   for (uint64_t seed = kSeeds; seed < 2 * kSeeds; ++seed) {
     ASSERT_EQ(run(seed).late_invalidation, "") << "seed " << seed;
+  }
+}
+
+TEST_F(TrackingModelTest, AnUnrelatedWriteDelaysNobody) {
+  for (uint64_t seed = 0; seed < kSeeds / 4; ++seed) {
+    ASSERT_EQ(run(seed).needless_wait, "") << "seed " << seed;
   }
 }
 

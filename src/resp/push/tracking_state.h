@@ -54,7 +54,8 @@ struct TrackingState {
     uint64_t behind;
   };
   std::deque<Late> late;
-  uint64_t last_block = 0;  // the number of its last pipelined MULTI block with tracked reads
+  uint64_t last_block = 0;      // the number of its last pipelined MULTI block with tracked reads
+  uint64_t awaited_record = 0;  // the last one known to change a key of its own (PendingRange)
 };
 
 }  // namespace ram::resp

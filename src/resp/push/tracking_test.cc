@@ -23,6 +23,25 @@ class TrackingTest : public FrontTest {
     batch.put("0", key, "new");
     ASSERT_TRUE(fake_node().cluster().commit(std::move(batch)).ok());
   }
+  // The same in two steps, between which the node knows the key.
+  static void receive(std::string_view key) { fake_node().unapplied_keys.emplace_back(key); }
+  static void apply_received() {
+    for (const std::string& key : std::exchange(fake_node().unapplied_keys, {})) {
+      apply(key);
+      ++fake_node().applied_records;
+    }
+  }
+  // The replies that need no answer from the node.
+  std::string at_once(TestClient& client, std::string_view line) {
+    client.type(std::string(line) + "\r\n");
+    front_->turn();
+    return client.replies();
+  }
+  std::string after_applying(TestClient& client) {
+    apply_received();
+    settle();
+    return client.replies();
+  }
   void begin(std::string_view options) {
     fake_node().lease = true;
     say(one, "HELLO 3");
@@ -106,6 +125,9 @@ TEST_F(TrackingTest, ClientsChooseWhatIsFollowed) {
   say(one, "GET a\r\nGET b");
   say(two, "MSET a 1 b 1");
   EXPECT_EQ(one.replies(), stale("b"));
+  say(one, "CLIENT CACHING NO\r\nGET\r\nGET a");
+  say(two, "SET a 2");
+  EXPECT_EQ(one.replies(), stale("a")) << "a refused command counts as the next one";
 }
 
 TEST_F(TrackingTest, WhoBroadcastsIsToldOfAllThatBeginsSo) {
@@ -277,6 +299,71 @@ TEST_F(TrackingTest, EveryReplyWaitsUntilALaggingNodeHasCaughtUp) {
     say(two, "DEL other");
     one.replies();
   }
+}
+
+TEST_F(TrackingTest, OnlyAWriteOfACachedKeyDelaysARequest) {
+  for (const char* mode : {"", " NOLOOP", " OPTIN", " OPTOUT", " BCAST PREFIX a"}) {
+    begin(mode);
+    if (mode == std::string_view(" OPTIN")) say(one, "CLIENT CACHING YES");
+    say(one, "GET a");
+    const size_t fences = fake_node().fences;
+    receive("other");
+    EXPECT_EQ(at_once(one, "GET miss"), "_\r\n") << mode;
+    EXPECT_EQ(say(one, "SET own 1"), "+OK\r\n") << mode;
+    EXPECT_EQ(fake_node().fences, fences) << mode;
+    receive("a");
+    EXPECT_EQ(at_once(one, "ECHO x"), "") << mode;
+    EXPECT_EQ(after_applying(one), stale("a") + "$1\r\nx\r\n") << mode;
+    say(one, "CLIENT TRACKING OFF");
+  }
+}
+
+TEST_F(TrackingTest, TheCachedKeysOfOtherClientsAndTablesDelayNoRequest) {
+  begin("");
+  say(one, "SELECT 1\r\nGET a");
+  say(two, "HELLO 3\r\nCLIENT TRACKING ON\r\nGET a");
+  receive("a");
+  EXPECT_EQ(at_once(two, "ECHO x"), "");
+  EXPECT_EQ(at_once(one, "GET miss"), "_\r\n");
+  EXPECT_EQ(after_applying(two), stale("a") + "$1\r\nx\r\n");
+}
+
+TEST_F(TrackingTest, AKeyThatIsCachedWhileItsWriteIsPendingIsAwaited) {
+  begin("");
+  receive("a");
+  EXPECT_EQ(at_once(one, "RAM.READS stale\r\nGET a\r\nRAM.READS local"), "+OK\r\n_\r\n+OK\r\n");
+  EXPECT_EQ(at_once(one, "ECHO x"), "") << "it has not waited";
+  EXPECT_EQ(after_applying(one), stale("a") + "$1\r\nx\r\n");
+}
+
+TEST_F(TrackingTest, ANewPrefixIsAwaited) {
+  begin(" BCAST PREFIX b");
+  receive("a");
+  EXPECT_EQ(at_once(one, "CLIENT TRACKING ON BCAST PREFIX a"), "+OK\r\n");
+  EXPECT_EQ(at_once(one, "ECHO x"), "");
+  EXPECT_EQ(after_applying(one), stale("a") + "$1\r\nx\r\n");
+}
+
+TEST_F(TrackingTest, TheKeyOfAQueuedReadIsAwaited) {
+  begin("");
+  EXPECT_EQ(at_once(one, "SET own 1\r\nGET a"), "");
+  receive("a");
+  EXPECT_EQ(at_once(one, "ECHO x"), "");
+  fake_node().run_writes();
+  front_->turn();
+  EXPECT_EQ(one.replies(), "+OK\r\n_\r\n");
+  EXPECT_EQ(after_applying(one), stale("a") + "$1\r\nx\r\n");
+}
+
+TEST_F(TrackingTest, ARedirectTargetAwaitsOnlyTheKeysOfItsSources) {
+  say(two, "HELLO 3");
+  begin(" REDIRECT " + std::to_string(two.connection.client().id));
+  say(one, "GET a");
+  receive("other");
+  EXPECT_EQ(at_once(two, "GET miss"), "_\r\n");
+  receive("a");
+  EXPECT_EQ(at_once(two, "ECHO x"), "");
+  EXPECT_EQ(after_applying(two), stale("a") + "$1\r\nx\r\n");
 }
 
 TEST_F(TrackingTest, APipelineSharesOneWait) {

@@ -9,6 +9,7 @@
 #include "base/listener_limit.h"
 #include "ram/detail.h"
 #include "resp/protocol/reply.h"
+#include "resp/push/change_reply.h"
 
 namespace ram::resp {
 namespace {
@@ -243,29 +244,26 @@ bool Watchers::advance(WatchCohort& cohort, size_t bytes) {
   return has_more;
 }
 
-// "ram.change", the name that is watched, and the change. A key that is gone has no value.
+// "ram.change", the name that is watched, and the change.
 // Empty if the history no longer has the value.
 SharedBytes Watchers::encode(const Change& change, const std::string& name, Version version) {
   Encoded& last = encoded_[version == Version::k3 ? 1 : 0];
   if (last.place == change.place && last.name == name) {
     if (auto block = last.block.lock()) return {std::move(block), last.bytes};
   }
+  Change whole = change;
   std::optional<std::string> deferred;
   if (Detail::is_deferred(change)) {
     deferred = Detail::read_deferred(change);
     if (!deferred) return {};
+    whole.value = *deferred;
   }
   std::string bytes;
   Reply reply(bytes, version);
   reply.push(3);
   reply.bulk("ram.change");
   reply.bulk(name);
-  reply.array(change.value ? 5 : 4);
-  reply.bulk(change.place.text());
-  reply.bulk(cause_name(change.cause));
-  reply.bulk(change.table);
-  reply.bulk(change.key);
-  if (change.value) reply.bulk(deferred ? *deferred : *change.value);
+  write_change(whole, reply);
   SharedBytes message = channels_.share(std::move(bytes));
   last = {.place = change.place, .name = name, .block = message.block(), .bytes = message.view()};
   return message;

@@ -15,13 +15,14 @@ namespace {
 using TwoWords = std::array<std::string_view, 2>;
 
 uint64_t dump_version(const DumpText::Head& head) {
+  if (head.has_bags) return kDumpVersionOfBags;
   if (head.has_checksum) return kFirstDumpVersionWithChecksum;
   return head.has_more_than_strings ? 2 : 1;
 }
 
 }  // namespace
 
-DumpText::DumpText(const Head& head) : version_(dump_version(head)) {
+DumpText::DumpText(const Head& head) : version_(dump_version(head)), revision_(head.revision) {
   append(TwoWords{"ECHO", std::string(kDumpHead) + std::to_string(version_) +
                               std::string(kDumpHeadTime) + dump_time(head.time_ms)});
   if (head.omits_users) append(TwoWords{"ECHO", kDumpWithoutUsers});
@@ -53,6 +54,12 @@ void DumpText::end_collection(Deadline deadline) {
   keys_.end(deadline);
 }
 
+void DumpText::setting(std::string_view name, std::string_view text) {
+  if (revision_ == 0) return;
+  append(TwoWords{"ECHO",
+                  std::string(kDumpSets).append("setting ").append(name).append(" ").append(text)});
+}
+
 void DumpText::function_library(std::string_view source) {
   RAM_CHECK(version_ > 1);
   append(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", source});
@@ -69,6 +76,9 @@ void DumpText::user(std::string_view name, std::string_view rules) {
 }
 
 void DumpText::tail() {
+  if (revision_ != 0) {
+    append(TwoWords{"ECHO", std::string(kDumpRevision) + std::to_string(revision_)});
+  }
   DumpTail counts{.keys = key_count_, .commands = std::nullopt, .checksum = std::nullopt};
   if (version_ > 1) counts.commands = command_count_;
   if (version_ >= kFirstDumpVersionWithChecksum) counts.checksum = checksum_;

@@ -21,8 +21,12 @@ class DumpText final : private rdb::CommandSink {
     bool has_checksum = false;
     // The dump will have a collection, an ordered table or a function, and so cannot be version 1.
     bool has_more_than_strings = false;
+    // Version 5, which a ram that would misread Erlang's bags refuses.
+    bool has_bags = false;
     bool omits_users = false;
     int64_t time_ms = 0;  // since 1970
+    // At least that of the data. 0: the dump has neither a revision nor settings, as below level 5.
+    uint64_t revision = 0;
   };
   using Deadline = rdb::KeyCommands::Deadline;
 
@@ -38,6 +42,7 @@ class DumpText final : private rdb::CommandSink {
   // The result takes the elements, until end_collection().
   rdb::ElementSink& begin_collection(std::string_view key);
   void end_collection(Deadline deadline);
+  void setting(std::string_view name, std::string_view text);
   void function_library(std::string_view source);
   // `rules` are separated by blanks.
   void user(std::string_view name, std::string_view rules);
@@ -53,6 +58,7 @@ class DumpText final : private rdb::CommandSink {
   void append(std::span<const std::string_view> words);
 
   const uint64_t version_;
+  const uint64_t revision_;
   rdb::KeyCommands keys_{*this};
   std::string table_;
   std::string text_;

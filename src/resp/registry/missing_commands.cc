@@ -9,12 +9,18 @@ namespace {
 
 using std::string_view;
 
-// With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1.
+// With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1. The
+// commands that Redis 8.10 has added are those of its release notes.
 constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram: it shows internals of Redis; use RAM.STATUS and INFO)",
      .names = "DEBUG LOLWUT PFDEBUG PFSELFTEST"},
     {.why = "(not supported by ram: RAM.ONCE makes an XADD idempotent)",
      .names = "XCFGSET XIDMPRECORD"},
+    {.why = "(not supported by ram: repeat LMOVE in a script)", .names = "BLMOVEM LMOVEM"},
+    {.why = "(not supported by ram: use SDIFFSTORE or SUNIONSTORE)",
+     .names = "SDIFFCARD SUNIONCARD"},
+    {.why = "(not supported by ram: use HSET)", .names = "HIMPORT"},
+    {.why = "(not supported by ram: use ram dump)", .names = "BACKUP"},
     {.why = "(not supported by ram: use SLOWLOG)", .names = "COMMANDLOG"},
     {.why = "(not supported by ram: use redis-cli --hotkeys with an LFU policy)",
      .names = "HOTKEYS"},

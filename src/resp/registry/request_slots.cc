@@ -9,7 +9,7 @@ namespace {
 SlotRange slots_of_specs(const Command& command, Words words) {
   SlotRange slots;
   // A prefix watch covers the shard that it is sent to.
-  if (command.has(kListening) && command.needs(words).keys_are_prefixes) return slots;
+  if (command.is<ControlHandler>() && command.needs(words).keys_are_prefixes) return slots;
   for (const KeySpec& spec : command.keys) {
     const KeySpec::Positions at = spec.find(words);
     for (size_t i = at.begin; i < at.end; i += at.step) add_slots(slots, slots_of_key(words[i]));

@@ -63,6 +63,17 @@ TEST_F(AccessTest, ThePasswordOfTheNodeRulesOnlyWhereTheUsersAreKnown) {
   EXPECT_TRUE(ask(connect_as("secret"), "ACL SETUSER bob on\r\n").starts_with("-LOADING "));
 }
 
+TEST_F(AccessTest, ANodeThatMayLackTheUsersCallsNoPasswordWrong) {
+  fake_node().lease = false;
+  fake_node().fence_status = [] { return Status::joining("no state"); };
+  for (const char* login : {"AUTH bob pw", "HELLO 3 AUTH bob pw", "AUTH pw"}) {
+    EXPECT_EQ(ask(login), "-LOADING no state\r\n") << login;
+  }
+  EXPECT_EQ(ask("ACL LOG"), "*0\r\n");
+  fake_node().fence_status = nullptr;
+  EXPECT_TRUE(ask("AUTH bob pw").starts_with("-WRONGPASS "));
+}
+
 // Every command, with as many words as it needs.
 std::vector<std::string> words_of(const Command& command) {
   std::vector<std::string> words;

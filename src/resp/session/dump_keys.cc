@@ -11,6 +11,7 @@
 #include "base/table_name.h"
 #include "ram/detail.h"
 #include "resp/protocol/dump_format.h"
+#include "value/keys/key_events.h"
 #include "value/tables/function_tables.h"
 #include "value/tables/ordered_tables.h"
 #include "value/tables/owned_rows.h"
@@ -25,7 +26,7 @@ constexpr size_t kDumpStepsPerVisit = 64;
 constexpr size_t kDumpKeysPerStep = 16;
 
 // The lists of ephemeral keys and of ordered tables; "0" and the others that Redis has too; the
-// rest; functions; users.
+// rest; functions and settings; users.
 auto place_in_dump(const std::string& table) {
   return std::tuple(!value::is_owned_table(table), table != value::kKeyOrdersTable,
                     table == access::kUsersTable, is_system_table(table), !is_redis_table(table),
@@ -42,16 +43,23 @@ void DumpKeys::choose_tables(value::FrozenKeys& frozen, bool with_users, Fetched
   fetched.has_users = has(access::kUsersTable);
   fetched.served = frozen.served_slots();
   fetched.shards = frozen.shard_table();
+  fetched.has_bags = !fetched.shards.self && frozen.has_bags();
   std::erase_if(tables, [&](std::string_view name) {
     if (name == access::kUsersTable) return !with_users;
     return is_system_table(name) && name != value::kLibrariesTable &&
-           name != value::kKeyOrdersTable && !value::is_owned_table(name);
+           name != value::kSettingsTable && name != value::kKeyOrdersTable &&
+           !value::is_owned_table(name);
   });
   std::ranges::sort(tables, {}, place_in_dump);
   frozen.choose(tables);
 }
 
 struct DumpKeys::Shared {
+  // A full mailbox only makes the batch shorter.
+  void note(const Status& status) {
+    if (fetched.status.ok() && status.code() != Code::kOverloaded) fetched.status = status;
+  }
+
   // True: the batch is complete.
   bool read(value::FrozenKeys& frozen) {
     if (visits++ == 0) {
@@ -107,13 +115,21 @@ void DumpKeys::visit(Node& node, const std::shared_ptr<Shared>& shared,
         bool is_complete = true;
         {
           const std::lock_guard lock(shared->mutex);
-          Status& failure = shared->fetched.status;
-          // A full mailbox only makes the batch shorter.
-          if (failure.ok() && status.code() != Code::kOverloaded) failure = status;
-          if (failure.ok() && status.ok()) is_complete = shared->read(*frozen);
+          shared->note(status);
+          if (shared->fetched.status.ok() && status.ok()) is_complete = shared->read(*frozen);
         }
         is_complete ? done() : visit(node, shared, done);
       });
+}
+
+Status DumpKeys::check() {
+  Detail::with_frozen_keys(node_, shared_,
+                           [shared = shared_](const Status& status, value::FrozenKeys* /*frozen*/) {
+                             const std::lock_guard lock(shared->mutex);
+                             shared->note(status);
+                           });
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->fetched.status;
 }
 
 DumpKeys::Fetched DumpKeys::take() {

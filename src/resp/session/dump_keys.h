@@ -25,6 +25,7 @@ class DumpKeys {
     bool is_last = false;
     // Of the whole dump, from the first batch on that has keys or is the last.
     bool has_more_than_strings = false;
+    bool has_bags = false;   // never of a shard, which no Erlang node can join
     bool has_users = false;  // even if they are left out
     ServedSlots served;
     ShardTable shards;
@@ -41,6 +42,8 @@ class DumpKeys {
   // no longer valid. Requires: that batch was taken, and was not the last.
   void fetch(std::function<void()> done);
   Fetched take();
+  // Not OK: the node has ended the dump. It is asked again, for the next call.
+  Status check();
 
  private:
   struct Shared;

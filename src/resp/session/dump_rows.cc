@@ -4,6 +4,7 @@
 
 #include "access/users.h"
 #include "value/collections/views.h"
+#include "value/keys/key_events.h"
 #include "value/tables/function_tables.h"
 #include "value/tables/ordered_tables.h"
 #include "value/tables/owned_rows.h"
@@ -25,6 +26,8 @@ bool DumpRows::write(const value::FrozenKey& row, size_t bytes) {
     text_.declare_ordered(row.key);
   } else if (row.table == value::kLibrariesTable) {
     text_.function_library(row.bytes());
+  } else if (row.table == value::kSettingsTable) {
+    text_.setting(row.key, row.bytes());
   } else if (row.table == access::kUsersTable) {
     text_.user(row.key, rules_of(row));
   } else if (options_.slots.has_key(row.key) && !is_ephemeral(row)) {

@@ -1,7 +1,5 @@
 #include "resp/session/dump_stream.h"
 
-#include <algorithm>
-#include <atomic>
 #include <utility>
 
 #include "base/level.h"
@@ -11,12 +9,6 @@
 #include "resp/session/dump_rows.h"
 
 namespace ram::resp {
-
-// The memory figures that the node's thread reports.
-struct DumpStream::Memory {
-  std::atomic<uint64_t> bytes{0};  // 0: not known yet
-  std::atomic<uint64_t> bytes_max{0};
-};
 
 // Turns the fetched keys into text.
 class DumpStream::Running {
@@ -43,6 +35,7 @@ class DumpStream::Running {
     }
     return batch_.status;
   }
+  Status check() { return keys_.check(); }
   bool is_complete() const { return rows_ && batch_.is_last && written_ == batch_.keys.size(); }
 
   std::string write(size_t bytes) {
@@ -58,12 +51,14 @@ class DumpStream::Running {
       const auto now = [this] {
         return DumpRows::Now{clock_.wall(), Detail::cluster_time_ms(node_.moment())};
       };
-      rows_.emplace(
-          DumpText::Head{.has_checksum = Level{Detail::level(node_.moment())} >= kLevelThree,
-                         .has_more_than_strings = batch_.has_more_than_strings,
-                         .omits_users = batch_.has_users && !options_.with_users,
-                         .time_ms = static_cast<int64_t>(began_)},
-          DumpRows::Options{slots_, options_.has_password_file, now});
+      const Level level{Detail::level(node_.moment())};
+      rows_.emplace(DumpText::Head{.has_checksum = level >= kLevelThree,
+                                   .has_more_than_strings = batch_.has_more_than_strings,
+                                   .has_bags = batch_.has_bags,
+                                   .omits_users = batch_.has_users && !options_.with_users,
+                                   .time_ms = static_cast<int64_t>(began_),
+                                   .revision = level >= kLevelFive ? node_.moment().revision() : 0},
+                    DumpRows::Options{slots_, options_.has_password_file, now});
     }
     DumpText& text = rows_->text();
     while (written_ < batch_.keys.size() && text.bytes() < bytes) {
@@ -90,12 +85,10 @@ class DumpStream::Running {
 
 DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
                        std::shared_ptr<const void> permit)
-    : node_(node),
-      clock_(clock),
+    : clock_(clock),
       options_(std::move(options)),
       running_(std::make_unique<Running>(node, clock, options_, std::move(permit))),
-      asked_at_(clock.now()),
-      memory_(std::make_shared<Memory>()) {}
+      asked_at_(clock.now()) {}
 
 DumpStream::~DumpStream() = default;
 
@@ -126,21 +119,7 @@ void DumpStream::look() {
     return give_up(
         "its client read nothing for 20 s, while the node had to keep old versions of keys for it");
   }
-  const uint64_t bytes = memory_->bytes;
-  if (memory_bound_ == 0 && bytes != 0) {
-    const uint64_t most = memory_->bytes_max;
-    memory_bound_ = bytes + (most - std::min(most, bytes)) / 2;
-  }
-  if (memory_bound_ != 0 && bytes > memory_bound_) {
-    return give_up(
-        "what is written during the dump has used half of the free memory (--max-memory); read "
-        "faster, use a nearby node, or dump when there are fewer writes");
-  }
-  node_.status([memory = memory_](const Result<NodeStatus>& status) {
-    if (!status.ok()) return;
-    memory->bytes_max = status->memory_bytes_max;
-    memory->bytes = status->memory_bytes;
-  });
+  if (const Status status = running_->check(); !status.ok()) give_up(status.message());
 }
 
 }  // namespace ram::resp

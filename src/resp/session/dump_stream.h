@@ -1,8 +1,8 @@
 // Streams a snapshot of all tables, in pieces, as the commands that recreate it.
 //
 // While a dump runs, the node keeps what writers replace of that snapshot, and never slows them. So
-// the dump is aborted if its reader takes nothing for kPatience, or if the node's memory grows too
-// much.
+// the dump is aborted if its reader takes nothing for kPatience, or if the node has no room for
+// more of those old versions.
 //
 // Loop thread only.
 #pragma once
@@ -56,16 +56,12 @@ class DumpStream {
   static constexpr Duration kPatience = std::chrono::seconds(20);
 
   class Running;
-  struct Memory;
 
-  Node& node_;
   const Clock& clock_;
   const Options options_;
   std::unique_ptr<Running> running_;  // null: the dump is over
   std::string why_over_;
   Instant asked_at_;
-  const std::shared_ptr<Memory> memory_;  // shared: the node may answer when this is gone
-  uint64_t memory_bound_ = 0;             // 0: not known yet
 };
 
 }  // namespace ram::resp

@@ -38,6 +38,7 @@ class Execution final : private ExecutorPort {
 
   Executor& executor() { return executor_; }
   bool is_alone() const { return options_.is_alone; }
+  bool tracks_rows() const { return tracks_rows_; }
   // Of its commit; 0 if it has none, or changed nothing.
   uint64_t revision() const { return revision_; }
 

@@ -283,6 +283,16 @@ void Front::sweep() {
   if (server_.fronts()->is_oldest(inbox_)) {
     if (interval > Duration::zero()) record_interval(interval);
     server_.sweep(now);
+    const uint64_t limit = server_.memory()->own_limit();
+    if (options_.memory_room != 0 && options_.memory_shared_for != limit) {
+      if (limit != 0 && least_room(limit) > options_.memory_room) {
+        server_.log().warning("maxmemory is " + std::to_string(limit >> 20U) + " MiB, but only " +
+                              std::to_string(largest_limit(options_.memory_room) >> 20U) +
+                              " MiB of data fit into this node's memory; lower maxmemory, or the "
+                              "kernel may kill it");
+      }
+      change_options([limit](FrontOptions& options) { options.share_memory(limit); });
+    }
   }
   acl_.begin_turn();
   if (!options_.shard.empty()) shard_router_.refresh();
@@ -300,6 +310,10 @@ void Front::sweep() {
   if (quorum_.is_cut_off()) {
     watchers_.dismiss_all(kWhyCutOff);
     channels_.dismiss_all(kWhyCutOff);
+    // A blocked RAM.CHANGES notices this when it runs.
+    for (const auto& [id, connection] : connections_) {
+      if (connection->is_blocked()) again(*connection);
+    }
   }
   quorum_.look();
   channels_.sweep();

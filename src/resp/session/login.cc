@@ -169,12 +169,15 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   const bool is_guess =
       has_rights_unseen(cached) && needs_known_rights(command, client_.reads) && user() != nullptr;
   const bool has_disk = !front_.options().data_dir.empty();
-  const bool needs_disk = has_disk && needs_loaded_data(command, words, client_.reads, cached);
+  // A memory-only node starts empty, which is a state that a stale read may see.
+  const bool needs_data = (has_disk || command.has(kNoAuth)) &&
+                          needs_loaded_data(command, words, client_.reads, cached);
   // A cluster that nobody has written to looks the same as none: a read barrier tells them apart.
-  const bool may_lack_state = (is_guess || needs_disk) && acl_.revision() == 0;
-  // After a restart, the users may be in a part of the directory that is not applied yet.
-  const bool may_be_loading = has_disk && (!acl_.was_current() || acl_.revision() == 0) &&
-                              (needs_disk || command.has(kAdmin) || asks_others(command));
+  const bool may_lack_state = (is_guess || needs_data) && acl_.revision() == 0;
+  // After a restart, the users may be in a part of the directory or log that is not applied yet.
+  const bool may_be_loading = (has_disk || needs_data) &&
+                              (!acl_.was_current() || acl_.revision() == 0) &&
+                              (needs_data || command.has(kAdmin) || asks_others(command));
   const bool needs_barrier = may_lack_state || may_be_loading;
   if (fence_ != 0) {
     const Status* const ended = front_.calls().fence_status(fence_);

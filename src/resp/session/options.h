@@ -2,6 +2,7 @@
 // limits.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -13,6 +14,8 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/memory_room.h"
+#include "base/memory_shares.h"
 #include "base/output_buffer_limits.h"
 #include "ram/options.h"
 #include "ram/status.h"
@@ -45,7 +48,8 @@ struct FrontOptions {
 
   // The limit on connections. A further one gets an error and is closed.
   size_t clients_max = kClientsDefault;
-  // How many rejected connections may stay open to read their error. Further ones are closed
+  // How many connections may be open beyond that. Half of them, up to a few, are reserved for this
+  // machine and are served. The others stay only to read their error, and further ones are closed
   // silently.
   size_t clients_rejected_max = kClientsRejectedMax;
   // The unread replies of one connection. Above this limit, its commands wait.
@@ -128,6 +132,17 @@ struct FrontOptions {
   std::string allocator = "libc";
   // That this node was started with; 0: not known. See MemoryFigures for the current limits.
   size_t memory_bytes_max = 0;
+  // That of the process (base/memory_room.h), if the server has it to itself; otherwise 0.
+  uint64_t memory_room = 0;
+  // Sets the limits on unread replies and waiting writes to their shares of that room, for this
+  // node's own memory limit; 0: it has none.
+  void share_memory(uint64_t limit) {
+    const MemoryShares shares = MemoryShares::of_server(memory_room, limit == 0 ? SIZE_MAX : limit);
+    all_unread_bytes_max = std::min<size_t>(unread_room(memory_room), shares.replies);
+    writing_bytes_max = std::min(kMailboxBytesMax / 2, shares.write_payloads());
+    memory_shared_for = limit;
+  }
+  uint64_t memory_shared_for = 0;
   // For INFO and CONFIG GET.
   WhenFull when_full = WhenFull::kRefuse;
   uint16_t port = 0;
@@ -135,6 +150,10 @@ struct FrontOptions {
   // warning about it.
   uint64_t certificate_until_ms = 0;
   std::string certificate_trouble;
+  // Why the changed TLS files, or the changed password file, could not be loaded; empty: nothing
+  // failed. The function is thread-safe, and may be null.
+  std::string tls_reload_failure;
+  std::function<std::string()> password_reload_failure;
 };
 
 }  // namespace ram::resp

@@ -92,8 +92,13 @@ class Pipeline {
   // As in Subscriber.
   uint64_t under_way() const;
   bool has_answered(uint64_t number) const { return number <= done_; }
+  // Whether a queued read may give the client a value to cache that a pending write replaces.
+  bool may_cache_pending_key();
 
-  // For the handler of a call that may wait without a bound, before it returns.
+  // For the AnswerFunction of a call, which then writes nothing. It is called again whenever the
+  // connection runs.
+  void postpone_answer() { is_answer_postponed_ = true; }
+  // For a call that may wait without a bound, from its handler or from an answer that it postpones.
   void block(std::unique_ptr<BlockedCommand> command);
   // Null: the first command is not blocked.
   BlockedCommand* blocked() { return blocked_.get(); }
@@ -277,6 +282,7 @@ class Pipeline {
   uint64_t parsed_ = 0;  // the stream offset of the request being parsed
   bool held_ = false;    // the parser has a request that waits
   bool expects_long_read_ = false;
+  bool is_answer_postponed_ = false;
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;  // of queued commands that need them, in order; counted from their `begin`

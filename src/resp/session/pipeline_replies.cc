@@ -27,15 +27,19 @@ namespace {
 // The blocks of this many reads fit into the first-level cache.
 constexpr size_t kCollectionReadsPrefetched = 32;
 
-// Whether `read` would still show an expired hash field, whose removal has now begun.
-[[gnu::noinline]] bool awaits_field_expiry(const Node& node, const Client& client,
-                                           const Command& read, Words words, Duration age) {
-  if (client.reads == Reads::kStale || read.first_field == Command::kNoFields) return false;
+// Whether `read` would still show an expired key or hash field, whose removal has now begun.
+[[gnu::noinline]] Result<bool> awaits_expiry(const Node& node, const Client& client,
+                                             const Command& read, Words words, Duration age) {
+  if (client.reads == Reads::kStale) return false;
   std::optional<Words> fields;
-  if (read.first_field != 0) fields = words.subspan(read.first_field);
-  bool awaits = false;
+  if (read.first_field != 0) {
+    fields = read.first_field == Command::kNoFields ? Words() : words.subspan(read.first_field);
+  }
+  Result<bool> awaits = false;
   for_each_key(read, words, [&](std::string_view key) {
-    awaits |= remove_overdue_fields(node, client.table, key, fields, age);
+    if (!awaits.ok()) return;
+    Result<bool> one = await_removal(node, client.table, key, fields, age);
+    if (!one.ok() || *one) awaits = std::move(one);
   });
   return awaits;
 }
@@ -149,15 +153,20 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (read.fence != 0) {
     const Status* fenced = front_.calls().fence_status(read.fence);
     if (fenced == nullptr) return false;
+    Result<bool> awaits = false;
     if (!fenced->ok()) {
+      awaits = *fenced;
+    } else if (slow_ == nullptr) {
+      awaits = awaits_expiry(front_.node(), client_, *read.command, words_of(read),
+                             front_.recent_time() - read.asked);
+    }
+    if (!awaits.ok()) {
       return reply([&](Reply& to) {
-        to.error(*fenced);
+        to.error(awaits.status());
         return true;
       });
     }
-    if (slow_ == nullptr &&
-        awaits_field_expiry(front_.node(), client_, *read.command, words_of(read),
-                            front_.recent_time() - read.asked)) {
+    if (*awaits) {
       const uint64_t next = front_.calls().join_fence(connection_.caller(), client_.reads);
       front_.calls().leave_fence(std::exchange(read.fence, next));
       return false;
@@ -178,6 +187,13 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
+  if (!has_data(state.moment)) [[unlikely]] {
+    slow_.reset();
+    return reply([](Reply& to) {
+      to.error(no_data_status());
+      return true;
+    });
+  }
   if (is_shard_ && !serves_slots(state.moment, read.slots)) return answer_unserved(read);
   if (reads_elements(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
     prefetch_collections(state.moment);
@@ -260,6 +276,7 @@ bool Pipeline::answer_call(Queued& queued) {
   if (!front_.calls().is_done(queued.call) || (is_shard_ && holds_reply(queued))) return false;
   return reply([&](Reply& to) {
     front_.calls().answer(queued.call, to);
+    if (std::exchange(is_answer_postponed_, false)) return false;
     return group_ == nullptr || !group_->restarts || restart_alone(queued, to);
   });
 }

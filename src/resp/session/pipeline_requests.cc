@@ -143,6 +143,7 @@ bool Pipeline::dispatch() {
         return false;
       }
       client_.transaction.reset();
+      if (client_.tracked != nullptr) client_.tracked->caching.reset();
       return true;
     }
     return reject(command == nullptr ? unknown_command(words) : wrong_arity(*command));
@@ -224,7 +225,11 @@ bool Pipeline::dispatch() {
 
 bool Pipeline::refuse(std::string_view error) {
   if (!queue_.empty()) return false;
-  if (client_.in_multi()) client_.transaction->is_refused = true;
+  if (client_.in_multi()) {
+    client_.transaction->is_refused = true;
+  } else if (client_.tracked != nullptr) {
+    client_.tracked->caching.reset();  // CLIENT CACHING was meant for this command
+  }
   return reply([&](Reply& to) {
     to.error(error);
     return true;

@@ -1,11 +1,14 @@
 // Where the invalidations of a caching client go among its replies (push/tracking.h).
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "resp/exec/script_job.h"
 #include "resp/push/tracking.h"
 #include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
 #include "resp/session/connection.h"
+#include "resp/session/execution.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
@@ -20,6 +23,30 @@ uint64_t Pipeline::under_way() const {
   const bool runs_script =
       !queue_.empty() && queue_[0].kind == Kind::kCall && is_script(*queue_[0].command);
   return slow_ != nullptr || execution_ != nullptr || runs_script ? done_ + 1 : 0;
+}
+
+// A queued read has passed the read gate, but its keys are tracked only with its reply. A pipelined
+// MULTI block tracks its keys at its start, except for the rows of a range.
+bool Pipeline::may_cache_pending_key() {
+  if (execution_ != nullptr && execution_->tracks_rows()) return true;
+  for (size_t i = 0; i < blocks_.size(); ++i) {
+    if (blocks_[i].execution->tracks_rows()) return true;
+  }
+  const Node& node = front_.node();
+  const ReadOptions options{.reads = client_.reads, .timeout = std::nullopt};
+  bool is_pending = false;
+  for (size_t i = 0, word = 0; i < queue_.size() && !is_pending; word += queue_[i++].words) {
+    const Queued& read = queue_[i];
+    if (read.kind != Kind::kRead || !read.is_tracked) continue;
+    const Words words = words_at(read.begin, {&words_[word], read.words});
+    if (read.command->needs(words).key_prefix) {
+      is_pending = !node.may_read_table(client_.table, options);
+    }
+    for_each_key(*read.command, words, [&](std::string_view key) {
+      is_pending = is_pending || !node.may_read(client_.table, key, options);
+    });
+  }
+  return is_pending;
 }
 
 [[gnu::noinline]] bool Pipeline::dispatch_tracked() {

@@ -1,18 +1,26 @@
 #include "resp/session/server_state.h"
 
+#include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string_view>
 
 #include "access/users.h"
+#include "api/server_port.h"
 #include "base/check.h"
 #include "resp/exec/script_runner.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/session/redirect.h"
 #include "resp/stats/process_memory.h"
+#include "tls/live_context.h"
+#include "value/tables/import_mode.h"
 
 namespace ram::resp {
 namespace {
+
+// Clients that come and go keep a node near its limit, but not always at it.
+constexpr Duration kClientRefusalLasts = std::chrono::minutes(1);
 
 std::string_view bootstrap_waits_for(const Node& node, bool has_dump, bool has_disk) {
   const Moment now = node.moment();
@@ -25,20 +33,41 @@ std::string_view bootstrap_waits_for(const Node& node, bool has_dump, bool has_d
 }
 
 void add_shard_reason(const ShardView& shard, NodeStatus& status) {
-  constexpr std::string_view kInDoubt = "this shard is in doubt, and serves no keys";
   const Status why = shard.why_unserved();
   if (why.ok()) return;
   if (!shard.table().self) {
-    add_health_reason(status, HealthCode::kShardNew, kInDoubt,
-                      "run `ram shard init` if it is new, or `ram shard repair` if it has lost "
-                      "its data");
+    add_health_reason(status, HealthCode::kShardNew,
+                      "this shard has no slots yet, and serves no keys",
+                      "run `ram shard init` if it is new; if it has lost its data, run "
+                      "`ram shard restore`, or `ram shard repair --accept-loss`");
   } else if (shard.is_in_doubt()) {
-    add_health_reason(status, HealthCode::kShardUnserved, kInDoubt, "run `ram shard repair`");
+    add_health_reason(status, HealthCode::kShardUnserved,
+                      "this shard is in doubt, and serves no keys", "run `ram shard repair`");
   } else {
     add_health_reason(status, HealthCode::kShardCopy, why.message(),
                       shard.is_copy()
                           ? "to copy another shard instead, run `ram leave`, and restart this node"
                           : "if this lasts, run `ram shard status`");
+  }
+}
+
+// The node may follow the same file, and have noted it already.
+void add_reload_failure(NodeStatus& status, const std::string& why) {
+  if (why.empty() || std::ranges::count(status.reasons, why, &HealthReason::summary) > 0) return;
+  add_health_reason(status, HealthCode::kReloadFailed, why, tls::kReloadAdvice);
+}
+
+void add_file_reasons(const FrontOptions& options, WallMs now, NodeStatus& status) {
+  if (const std::string& trouble = options.certificate_trouble; !trouble.empty()) {
+    const bool has_expired = options.certificate_until_ms <= static_cast<uint64_t>(now);
+    add_health_reason(
+        status, has_expired ? HealthCode::kCertificateExpired : HealthCode::kCertificateExpiring,
+        "the certificate of " + status.name + " " + trouble.substr(0, trouble.find("; ")),
+        "replace the file of --tls-cert, which the node reloads");
+  }
+  add_reload_failure(status, options.tls_reload_failure);
+  if (options.password_reload_failure) {
+    add_reload_failure(status, options.password_reload_failure());
   }
 }
 
@@ -108,6 +137,23 @@ size_t ServerState::client_count() const {
   return clients_.size();
 }
 
+void ServerState::on_client_refused(size_t clients_max) {
+  const std::lock_guard lock(mutex_);
+  refusal_noted_until_ = clock_.now() + kClientRefusalLasts;
+  refused_at_limit_ = clients_max;
+}
+
+void ServerState::add_client_reason(size_t clients_max, NodeStatus& status) const {
+  const std::lock_guard lock(mutex_);
+  const bool has_refused = clients_max <= refused_at_limit_ && clock_.now() < refusal_noted_until_;
+  if (!has_refused && clients_.size() < clients_max) return;
+  add_health_reason(status, HealthCode::kClientsRefused,
+                    "this node has reached its limit of " + std::to_string(clients_max) +
+                        " clients within the last minute",
+                    "from its own machine, close some with `CLIENT KILL`, or raise the limit with "
+                    "`CONFIG SET maxclients`");
+}
+
 void ServerState::with_inbox_of(uint64_t id, FunctionRef<void(FrontInbox&)> post) {
   const std::lock_guard lock(mutex_);
   if (const auto found = clients_.find(id); found != clients_.end()) post(*found->second);
@@ -125,7 +171,19 @@ bool ServerState::look_up_serves() const {
 
 NodeStatus ServerState::as_served(NodeStatus status) const {
   if (status.health != Health::kDown) add_shard_reason(shard_view(), status);
-  if (const std::shared_ptr<ProgramOptions> program = options()->program) {
+  const std::shared_ptr<const FrontOptions> current = options();
+  add_file_reasons(*current, clock_.wall(), status);
+  add_client_reason(current->clients_max, status);
+  if (known_table_size(node_.moment(), value::kImportsTable).value_or(0) > 0) {
+    const ImportStatus import_state = ImportStatus::of(node_);
+    const bool has_migration = !import_state.migration.empty() && import_state.migration != "done";
+    add_health_reason(status, HealthCode::kImportMode,
+                      "tables in import mode refuse writes, and eviction is off",
+                      has_migration ? "end the migration with `ram load --cut-over` or `--abort`"
+                                    : "no migration needs this, so run `RAM.IMPORT END`");
+  }
+  import_log_.add_health_reasons(status);
+  if (const std::shared_ptr<ProgramOptions>& program = current->program) {
     const std::string ignored = program->ignored();
     if (!ignored.empty()) add_health_reason(status, HealthCode::kOptionsIgnored, ignored, "");
   }
@@ -152,7 +210,7 @@ void ServerState::sweep(Instant now) {
   if (current->on_sweep) current->on_sweep(totals_.commands_per_second.get(), client_count());
   acl_log_.sweep(now);
   memory_->refresh(node_);
-  import_log_.update(node_);
+  import_log_.update(node_, now);
 }
 
 }  // namespace ram::resp

@@ -94,6 +94,8 @@ class ServerState {
   void remove_client(uint64_t id);
   bool has_client(uint64_t id) const;
   size_t client_count() const;
+  // A connection has been refused, because of the limit `clients_max`.
+  void on_client_refused(size_t clients_max);
 
   // Calls `post` under a lock with the inbox of the front that has client `id`, if any has.
   void with_inbox_of(uint64_t id, FunctionRef<void(FrontInbox&)> post);
@@ -118,6 +120,7 @@ class ServerState {
 
  private:
   bool look_up_serves() const;
+  void add_client_reason(size_t clients_max, NodeStatus& status) const;
 
   Totals totals_;
   Node& node_;
@@ -141,10 +144,12 @@ class ServerState {
   std::atomic<size_t> watch_bytes_ = 0;
   std::atomic<uint64_t> next_client_id_;
 
-  mutable std::mutex mutex_;  // for the next three
+  mutable std::mutex mutex_;  // for the next five
   std::shared_ptr<const FrontOptions> options_;
   std::map<uint64_t, FrontInbox*> clients_;
   std::weak_ptr<const uint64_t> dump_;
+  Instant refusal_noted_until_ = Instant::min();
+  size_t refused_at_limit_ = 0;
 
   const std::unique_ptr<ScriptRunner> scripts_;  // last, because its threads use the rest
 };

@@ -1,5 +1,6 @@
 #include "resp/session/tracking_barrier.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -27,14 +28,23 @@ bool TrackingBarrier::admits(uint64_t end, uint64_t received) {
   return true;
 }
 
-// With RAM.READS stale, the node is always up to date enough.
 void TrackingBarrier::begin(uint64_t received) {
   received_ = received;
   reads_ = connection_.client().reads;
   status_ = {};
-  const bool is_current = front_.node().may_read_all({.reads = reads_, .timeout = std::nullopt});
-  stage_ = is_current ? Stage::kHistory : Stage::kFence;
-  if (!is_current) fence_ = front_.calls().join_fence(connection_.caller(), reads_);
+  stage_ = Stage::kHistory;
+  covers_all_keys_ = reads_ == Reads::kStale ||
+                     front_.node().may_read_all({.reads = reads_, .timeout = std::nullopt});
+  const bool is_current =
+      covers_all_keys_ || (!front_.tracking().awaits_write(connection_.client().id, reads_) &&
+                           !connection_.pipeline().may_cache_pending_key());
+  if (!is_current) join_fence();
+}
+
+void TrackingBarrier::join_fence() {
+  stage_ = Stage::kFence;
+  covers_all_keys_ = true;
+  fence_ = front_.calls().join_fence(connection_.caller(), reads_);
 }
 
 void TrackingBarrier::await_fence() {
@@ -59,26 +69,34 @@ void TrackingBarrier::read_history() {
   if (front_.server().front_count() > 1) ask_other_threads();
 }
 
-// The answer comes through the inbox, behind the invalidations that the others have posted.
+// The answer comes through the inbox, behind the invalidations that the others have posted. If a
+// source on another thread awaits a write, they are asked again after a read barrier.
 void TrackingBarrier::ask_other_threads() {
   stage_ = Stage::kOtherThreads;
   const uint64_t client = connection_.client().id;
   // A barrier lives as long as its connection, and the id of a client is never reused.
-  const auto pass = [this, client](Front& here) {
+  const auto pass = [this, client](Front& here, bool must_wait) {
     Connection* const connection = here.find(client);
     if (connection == nullptr) return;
+    if (must_wait) return join_fence();
     stage_ = Stage::kPassed;
     here.mark(*connection);
   };
   front_.server().fronts()->ask<bool>(
       &front_,
-      [client](Front& other) {
+      [client, reads = reads_, is_covered = covers_all_keys_](Front& other) {
+        Tracking& tracking = other.tracking();
+        const bool must_wait =
+            !is_covered && (tracking.awaits_write(client, reads) ||
+                            !tracking.catch_up(other.node().moment().revision()));
         other.flush_redirected(client);
-        return true;
+        return must_wait;
       },
-      [fronts = front_.server().fronts(), here = &front_, pass](const std::vector<bool>&) {
+      [fronts = front_.server().fronts(), here = &front_, pass](const std::vector<bool>& answers) {
+        const bool must_wait = std::ranges::count(answers, true) > 0;
         fronts->for_each(nullptr, [&](FrontInbox& inbox) {
-          if (inbox.belongs_to(here)) inbox.post(pass);
+          if (!inbox.belongs_to(here)) return;
+          inbox.post([pass, must_wait](Front& front) { pass(front, must_wait); });
         });
       });
 }

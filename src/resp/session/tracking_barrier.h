@@ -1,9 +1,9 @@
 // Keeps the replies to a caching client from overtaking its invalidations.
 //
 // A write may be acknowledged by another node before this one has applied it. So each request, even
-// PING, first waits as a read of all keys would, and then the history is read (push/tracking.h).
-// The requests that have arrived together share one wait. A target of REDIRECT also waits until
-// every I/O thread has passed on its invalidations.
+// PING, first waits as a read of the client's cached keys would, and then the history is read
+// (push/tracking.h). The requests that have arrived together share one wait. A target of REDIRECT
+// waits for the keys of its sources, and until every I/O thread has passed on its invalidations.
 //
 // If the read barrier fails, the client is told to drop its whole cache, and its requests go on.
 //
@@ -41,6 +41,7 @@ class TrackingBarrier {
   enum class Stage : uint8_t { kIdle, kFence, kHistory, kOtherThreads, kPassed };
 
   void begin(uint64_t received);
+  void join_fence();
   void await_fence();
   void read_history();
   void ask_other_threads();
@@ -48,7 +49,8 @@ class TrackingBarrier {
   Front& front_;
   Connection& connection_;
   Stage stage_ = Stage::kIdle;
-  Reads reads_ = Reads::kLocal;  // the client's setting at begin()
+  Reads reads_ = Reads::kLocal;   // the client's setting at begin()
+  bool covers_all_keys_ = false;  // the node has all writes that were acknowledged at begin()
   uint64_t fence_ = 0;
   uint64_t received_ = 0;  // the end of the input at begin()
   uint64_t admitted_ = 0;

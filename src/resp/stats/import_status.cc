@@ -18,6 +18,7 @@ namespace import_status {
 constexpr size_t kScannedTablesMax = 1'024;
 constexpr size_t kListedTablesMax = 20;
 constexpr size_t kSourceBytesMax = 300;
+constexpr std::chrono::seconds kStallReported{5};
 
 std::string_view next_field(std::string_view& text) {
   const std::string_view field = text.substr(0, text.find(','));
@@ -46,6 +47,7 @@ void read_migration(const Moment& now, ImportStatus& status) {
   const auto* const known = std::ranges::find(kMigrationStates, state);
   if (known == std::ranges::end(kMigrationStates)) return;
   status.migration = *known;
+  status.revision = position.revision();
   status.source = printable(next_field(fields).substr(0, kSourceBytesMax));
 }
 
@@ -92,7 +94,7 @@ ImportStatus ImportStatus::of(Node& node) {
   return status;
 }
 
-void ImportLog::update(Node& node) {
+void ImportLog::update(Node& node, Instant time) {
   const std::lock_guard lock(mutex_);
   ImportStatus now = ImportStatus::of(node);
   if (now.migration != logged_.migration || now.source != logged_.source) {
@@ -106,7 +108,21 @@ void ImportLog::update(Node& node) {
                   : "import mode: eviction is off, and these tables refuse writes: " +
                         now.table_names);
   }
+  const bool needs_loader = !now.migration.empty() && now.migration != "done";
+  if (!needs_loader || now.revision != logged_.revision) advanced_at_ = time;
+  stalled_for_ = std::chrono::floor<std::chrono::seconds>(time - advanced_at_);
   logged_ = std::move(now);
+}
+
+void ImportLog::add_health_reasons(NodeStatus& status) const {
+  const std::chrono::seconds stalled = stalled_for_;
+  // A node that is down may not see what the loader writes.
+  if (stalled < import_status::kStallReported || status.health == Health::kDown) return;
+  add_health_reason(status, HealthCode::kMigrationStalled,
+                    "the migration's loader is gone, or has lost its source (last contact " +
+                        std::to_string(stalled.count()) + " s ago)",
+                    "the copy is aging, so run `ram load --follow` again (after a failover of "
+                    "the source, it prints the command for the new master), or `ram load --abort`");
 }
 
 }  // namespace ram::resp

@@ -1,5 +1,6 @@
 #include "resp/testing/fake_node.h"
 
+#include <algorithm>
 #include <future>
 #include <iterator>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "api/write_grouper.h"
 #include "base/check.h"
 #include "base/shard_admin.h"
+#include "changes/page.h"
 #include "node/report/verdict.h"
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
@@ -201,11 +203,15 @@ void ask_shard_report(const Node&, const std::function<void(Result<ShardReport>)
   done(ShardReport());
 }
 
+void ask_to_leave(const Node& /*node*/, const std::function<void(Status)>& done) {
+  done(Status());
+}
+
 void send_shard_request(const Node&, const ShardRequest&, const std::function<void(Status)>& done) {
   done(Status::invalid("a fake node does not split"));
 }
 
-bool remove_overdue_fields(const Node&, std::string_view, std::string_view,
+Result<bool> await_removal(const Node&, std::string_view, std::string_view,
                            std::optional<std::span<const std::string_view>>, Duration) {
   return false;
 }
@@ -233,17 +239,34 @@ void look_up_leased(const Node& node, std::string_view table,
 bool Node::may_read(std::string_view, std::string_view key, ReadOptions options) const {
   const FakeNode& fake = inside_->fake;
   return options.reads == Reads::kStale ||
-         (options.reads == Reads::kLocal && fake.lease && fake.pending_key != key);
+         (options.reads == Reads::kLocal && fake.lease && fake.pending_key != key &&
+          std::ranges::count(fake.unapplied_keys, key) == 0);
 }
-bool Node::may_read(std::string_view, std::span<const std::string_view>,
+bool Node::may_read(std::string_view, std::span<const std::string_view> keys,
                     ReadOptions options) const {
-  return may_read_all(options) || (options.reads == Reads::kLocal && inside_->fake.key_lease);
+  const FakeNode& fake = inside_->fake;
+  if (options.reads == Reads::kStale) return true;
+  if (std::ranges::find_first_of(keys, fake.unapplied_keys) != keys.end()) return false;
+  return may_read({}, std::string_view(), options) ||
+         (options.reads == Reads::kLocal && fake.key_lease);
 }
 bool Node::may_read_table(std::string_view, ReadOptions options) const {
   return may_read_all(options);
 }
 bool Node::may_read_all(ReadOptions options) const {
-  return may_read({}, std::string_view(), options);
+  return may_read({}, std::string_view(), options) &&
+         (options.reads == Reads::kStale || inside_->fake.unapplied_keys.empty());
+}
+
+std::optional<PendingRange> list_pending_keys(const Node& node, Reads reads, uint64_t after,
+                                              EachPendingKey each) {
+  if (!node.may_read({}, std::string_view(), {.reads = reads, .timeout = {}})) return std::nullopt;
+  const FakeNode& fake = fake_node();
+  uint64_t number = fake.applied_records;
+  for (const std::string& key : fake.unapplied_keys) {
+    if (++number > after) each(number, "0", key);
+  }
+  return PendingRange{.first = fake.applied_records + 1, .last = number};
 }
 
 std::string_view reads_name(Reads reads) {
@@ -485,6 +508,10 @@ Result<Watch> Node::watch(Callback<Result<Change>> listener, WatchOptions option
 }
 Place Node::place() const {
   return inside_->fake.cluster().watches().history().now();
+}
+Status read_changes(const Node&, ChangePage& page, size_t skipped_max,
+                    FunctionRef<void(const Change&)> add) {
+  return changes::fill_page(fake_node().cluster().watches().history(), page, skipped_max, add);
 }
 Result<Watch> Table::watch(std::string_view key, Callback<Result<Change>> listener,
                            WatchOptions options) const {

@@ -68,6 +68,9 @@ class FakeNode {
   std::atomic<bool> lease = false;         // reads may be answered at once,
   std::atomic<bool> key_lease = false;     // or those that name their keys
   std::optional<std::string> pending_key;  // a read of only this key waits in spite of the lease
+  // The keys of table 0 that the records which are not applied yet change, one for each record.
+  std::deque<std::string> unapplied_keys;
+  uint64_t applied_records = 0;  // that were in `unapplied_keys` before
   size_t copies = 2;
   const std::shared_ptr<owners::Owners> owners =
       std::make_shared<owners::Owners>([] { return Instant(); }, [] {});

@@ -5,7 +5,7 @@
 #
 # It sets no C++ standard, as ram::ram has to bring its own.
 
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(consumer LANGUAGES CXX)
 
 # Sets `out` to the settings of this project that ram could change.
@@ -48,8 +48,8 @@ if(NOT before STREQUAL after)
   message(FATAL_ERROR "ram changed this project's settings from\n${before}to\n${after}")
 endif()
 # This project may want its own copy of a library that ram uses.
-add_library(own_spdlog INTERFACE)
-add_library(spdlog::spdlog ALIAS own_spdlog)
+add_library(own_openssl INTERFACE)
+add_library(OpenSSL::SSL ALIAS own_openssl)
 
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE ram::ram)

@@ -62,11 +62,15 @@ debian_mirror() {
 # Builds the server, the library, the simulator and the unit tests in $work/build, with warnings as
 # errors. The arguments are CMake's.
 build() {
+  configure "$@"
+  step 'build'
+  cmake --build "$work/build" -j "$jobs" --target ram ram_library ram-sim unit_tests -- -k 0
+}
+
+configure() {
   step 'configure'
   cmake --preset release -B "$work/build" -DRAM_WERROR=ON -DRAM_BENCH=OFF \
     -DRAM_HEADER_CHECK=OFF "$@"
-  step 'build'
-  cmake --build "$work/build" -j "$jobs" --target ram ram_library ram-sim unit_tests -- -k 0
 }
 
 # Names a suite of unit tests, $1, that check() is not to run, and says why.

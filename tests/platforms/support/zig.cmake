@@ -1,10 +1,7 @@
 # Declares the libraries whose headers zig.sh has put on the compiler's search path, so that CMake
 # does not find those of the host.
 
-foreach(target IN ITEMS Boost::headers CLI11::CLI11 spdlog::spdlog)
-  add_library(${target} INTERFACE IMPORTED GLOBAL)
-endforeach()
-target_compile_definitions(spdlog::spdlog INTERFACE SPDLOG_FMT_EXTERNAL= FMT_HEADER_ONLY)
+add_library(CLI11::CLI11 INTERFACE IMPORTED GLOBAL)
 if(APPLE)
   add_library(OpenSSL::SSL INTERFACE IMPORTED GLOBAL)
   # zig cannot link a bundle, so the NIF becomes a dynamic library.

@@ -28,9 +28,8 @@ use_zig() {
   command -v micromamba >/dev/null || skip "${0##*/} needs micromamba"
   if [[ ! -x $zig/bin/zig ]]; then
     step 'conda-forge packages'
-    # Debian 12's fmt does not compile with this libc++.
     micromamba create --yes --quiet --prefix "$zig" --override-channels --channel conda-forge \
-      zig=0.15.2 'spdlog>=1.15' fmt
+      zig=0.15.2
   fi
   mkdir -p "$prefix"/{bin,include} "$PKG_CONFIG_LIBDIR"
   local flags=(-target "$1" -g0 -fno-sanitize=undefined -isystem "$prefix/include")
@@ -38,7 +37,7 @@ use_zig() {
   zig_tool c++ c++ "${flags[@]}"
   zig_tool ar ar
   zig_tool ranlib ranlib
-  ln -sf /usr/include/{boost,xxhash.h} "$zig"/include/{spdlog,fmt} "$prefix/include/"
+  ln -sf /usr/include/xxhash.h "$prefix/include/"
   declare_module libxxhash
   # shellcheck disable=SC2034
   cross=(

@@ -18,12 +18,12 @@
 namespace ram::cli {
 
 // Runs a command in the table of positions. Returns the text of the reply; empty for a null.
-Result<std::string> run_on_places(const ShardClient& client, const LoadShard& shard,
-                                  const std::vector<std::string_view>& words);
+Result<std::string> run_on_positions(const ShardClient& client, const LoadShard& shard,
+                                     const std::vector<std::string_view>& words);
 
 // Gives each shard that has split off since a load of `source` stopped a position of its own.
 // Returns the names of the shards in which that load is unfinished. It may be killed and repeated.
-Result<std::vector<std::string>> inherit_places(const ShardClient& client,
-                                                const std::string& source);
+Result<std::vector<std::string>> inherit_positions(const ShardClient& client,
+                                                   const std::string& source);
 
 }  // namespace ram::cli

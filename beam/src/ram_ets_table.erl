@@ -1,0 +1,135 @@
+%% @private
+%% @doc Creates, opens and describes the tables of `ram_ets'.
+-module(ram_ets_table).
+
+-export([new/2, create/3, find/1, open/1, write/2, info/2, item/3]).
+
+-include("ram.hrl").
+
+%% Older members would take a bag for a set, and its rows for objects.
+-define(LEVEL_OF_BAGS, 5).
+
+-spec new(ram_ets:table(), [ram_ets:option()]) -> ram_ets:table().
+new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
+    {Type, At} = lists:foldl(fun option/2, {set, 1}, Options),
+    ok = ensure(Table, Type, At),
+    _ = lists:member(named_table, Options) orelse warn_of_sharing(Table),
+    Table;
+new(Table, Options) ->
+    ram_error:badarg("expected an atom and a list of options", {Table, Options}).
+
+option({keypos, At}, {Type, _}) when is_integer(At), At > 0 ->
+    {Type, At};
+option(Type, {_, At}) when Type =:= set; Type =:= ordered_set; Type =:= bag;
+                           Type =:= duplicate_bag ->
+    {Type, At};
+option(Option, Chosen) when Option =:= named_table; Option =:= public; Option =:= protected;
+                            Option =:= compressed; Option =:= {heir, none} ->
+    Chosen;
+option({Hint, _}, Chosen) when Hint =:= read_concurrency; Hint =:= write_concurrency;
+                               Hint =:= decentralized_counters ->
+    Chosen;
+option(Option, _) when Option =:= private; element(1, Option) =:= heir ->
+    refuse_ownership(Option);
+option(Option, _) ->
+    ram_error:badarg("not an option of a table", Option).
+
+-spec refuse_ownership(term()) -> no_return().
+refuse_ownership(Culprit) ->
+    ram_error:badarg("no process owns a replicated table; use public and no heir, or keep this "
+                     "table in ets", Culprit).
+
+warn_of_sharing(Table) ->
+    Text = ["the table ", atom_to_binary(Table), " was created without named_table, but all tables "
+            "of ram_ets that have one name are the same table. Pass named_table, and give separate "
+            "tables separate names"],
+    ram_log:warn_once({unnamed_table, Table}, Text).
+
+ensure(Table, Type, At) ->
+    case find(Table) of
+        undefined ->
+            case create(Table, Type, At) of
+                true -> ok;
+                false -> ensure(Table, Type, At)
+            end;
+        Found ->
+            case [{Item, item(Item, Table, Found)} || Item <- [type, keypos]] of
+                [{type, Type}, {keypos, At}] -> ok;
+                Other -> ram_error:badarg("the table exists with another type or keypos", Other)
+            end
+    end.
+
+%% @doc Returns `false' if the table exists.
+-spec create(ram_ets:table(), ram_ets:type(), pos_integer()) -> boolean().
+create(Table, Type, At) ->
+    case ram_catalog:of_type(Type, At, #options{table = ram_options:table_name(Table)}) of
+        #options{bag = false} = Options ->
+            define(Options);
+        Options ->
+            Create = fun() -> find(Table) =:= undefined andalso create_bag(Table, Options) end,
+            ram_transaction:run(Create, ram_deadline:in(?DEFAULT_TIMEOUT_MS))
+    end.
+
+create_bag(Table, Options) ->
+    Level = map_get(level, ram_node:figures()),
+    Level >= ?LEVEL_OF_BAGS orelse
+        ram_error:badarg("a bag needs cluster level 5; first deploy ram 0.6.0 or later to all "
+                         "nodes, without hold_level, and create bags afterwards. The level is",
+                         Level),
+    ram_data:range(ram_range:hashed(), 1, Options) =:= {[], done} orelse
+        ram_error:badarg("a table of that name has keys and is no bag; call ram:clear/1, or use "
+                         "another name", Table),
+    define(Options).
+
+define(Options) ->
+    ram_data:commit(ram_catalog:define(Options), Options) =/= conflict.
+
+-spec find(ram_ets:table()) -> ram_options:t() | undefined.
+find(Table) ->
+    ram_catalog:find(stored_name(Table)).
+
+-spec open(ram_ets:table()) -> ram_options:t().
+open(Table) ->
+    existing(find(Table), Table).
+
+%% @doc Calls `Write' with the open table, and again if its commit finds that the table has changed.
+-spec write(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
+write(Table, Write) ->
+    Name = stored_name(Table),
+    ram_catalog:retry(fun() -> Write(existing(ram_catalog:find_for_write(Name), Table)) end).
+
+stored_name(Table) when is_atom(Table) -> ram_options:table_name(Table);
+stored_name(Other) -> ram_error:badarg("a table is named by an atom", Other).
+
+existing(undefined, Table) ->
+    ram_error:badarg("no such table; create it with ram_ets:new/2", Table);
+existing(Options, _) ->
+    Options.
+
+-spec info(ram_ets:table(), ram_options:t()) -> [{atom(), term()}].
+info(Table, Options) ->
+    [{Item, item(Item, Table, Options)}
+     || Item <- [name, type, keypos, size, named_table, protection, id, node, heir, compressed,
+                 read_concurrency, write_concurrency, decentralized_counters]].
+
+-spec item(term(), ram_ets:table(), ram_options:t()) -> term().
+item(Item, Table, _) when Item =:= name; Item =:= id -> Table;
+item(type, _, Options) -> ram_catalog:type(Options);
+item(keypos, _, #options{keypos = At}) -> At;
+item(size, _, #options{bag = false} = Options) -> ram_data:size(Options);
+item(size, _, Options) ->
+    Add = fun({Key, Row}, Count) -> Count + length(ram_ets_row:decode(Key, Row, Options)) end,
+    ram_data:fold(Add, 0, Options);
+item(memory, _, Options) ->
+    Add = fun({Key, Value}, Bytes) -> Bytes + byte_size(Key) + byte_size(Value) end,
+    ceil(ram_data:fold(Add, 0, Options) / erlang:system_info(wordsize));
+item(named_table, _, _) -> true;
+item(protection, _, _) -> public;
+item(node, _, _) -> node();
+item(heir, _, _) -> none;
+item(Item, _, _) when Item =:= compressed; Item =:= read_concurrency; Item =:= write_concurrency;
+                      Item =:= decentralized_counters; Item =:= fixed; Item =:= safe_fixed;
+                      Item =:= safe_fixed_monotonic_time ->
+    false;
+item(owner, _, _) -> refuse_ownership(owner);
+item(Other, _, _) -> ram_error:badarg("unsupported item", Other).

@@ -1,0 +1,26 @@
+// The revision above which a cluster continues after it is restored from a dump, so that fencing
+// tokens keep rising and no old revision matches a restored key.
+//
+// Pure functions.
+#pragma once
+
+#include <cstdint>
+
+#include "base/clock.h"
+#include "base/ids.h"
+
+namespace ram {
+
+// Lua prints a number with 14 digits, so a script would round a higher revision.
+inline constexpr uint64_t kPrintableRevisionsEnd = 100'000'000'000'000;
+
+struct DumpAge {
+  Revision revision;  // 0: the dump has none
+  WallMs time{};
+};
+
+// The higher of two floors. One is far above the dump's revision, and rises with the dump's age, so
+// a second restore of one dump starts above the first. The other follows from `now` alone.
+Revision restored_revision_floor(DumpAge dump, WallMs now);
+
+}  // namespace ram

@@ -1,0 +1,90 @@
+#include "node/membership/shared_options.h"
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+
+#include "base/eviction_policy.h"
+#include "base/level.h"
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+OwnOptions SharedOptions::own() const {
+  const CoreOptions& options = node_.options();
+  return {.when_full = options.when_full,
+          .count_downtime = options.count_downtime,
+          .keep_voters = options.keep_voters};
+}
+
+void SharedOptions::beat(Instant now) {
+  if (!node_.has_replica() || node_.machine().level() < kLevelFive || now < next_report_) return;
+  next_report_ = now + node_.timeouts().silence;
+  const bool has_defaults = own() == OwnOptions();
+  if (!node_.leads()) {
+    heard_.clear();
+    const bool is_asked = now < note_until_;
+    if (node_.leader() && (is_asked || !has_defaults)) node_.peers().post_to(node_.leader(), own());
+    return;
+  }
+  std::erase_if(heard_, [&](const auto& report) {
+    return now - report.second.first > node_.timeouts().membership_request_lifetime;
+  });
+  const consensus::Configuration& members = node_.replica().latest();
+  std::string text;
+  for (const consensus::Server& server : members.servers) {
+    const auto report = heard_.find(server.id);
+    if (text.empty() && report != heard_.end()) text = difference(server, report->second.second);
+  }
+  // An empty text asks for the members' options, or ends the note.
+  if (has_defaults && text.empty() && note_.empty()) return;
+  take_note(now, text);
+  for (const consensus::Server& server : members.servers) {
+    if (server.id != node_.id()) node_.peers().post_to(server.id, OptionsNote{text});
+  }
+}
+
+std::string SharedOptions::difference(const consensus::Server& server,
+                                      const OwnOptions& options) const {
+  const std::optional<MemberDescription> other = decode_description(server.description);
+  if (!other) return {};
+  const OwnOptions ours = own();
+  const auto compare = [&](std::string_view option, std::string_view theirs,
+                           std::string_view here) {
+    return "the members differ in " + std::string(option) + ", which is " + std::string(theirs) +
+           " at " + other->name + " and " + std::string(here) + " at " + node_.options().name +
+           "; restart the nodes that have the wrong value";
+  };
+  if (options.when_full != ours.when_full && !memory_.has_cluster_policy()) {
+    return compare("--when-full", kEvictionPolicies[static_cast<size_t>(options.when_full)],
+                   kEvictionPolicies[static_cast<size_t>(ours.when_full)]) +
+           ", or set one policy for all with `CONFIG SET maxmemory-policy`. Until then, writes "
+           "through a node that evicts can remove keys from all nodes";
+  }
+  if (!other->disk || !node_.has_disk() || !may_vote(server.description)) return {};
+  if (options.count_downtime != ours.count_downtime) {
+    return compare("--count-downtime", options.count_downtime ? "on" : "off",
+                   ours.count_downtime ? "on" : "off");
+  }
+  if (options.keep_voters == ours.keep_voters) return {};
+  return compare("--keep-voters", std::to_string(options.keep_voters),
+                 std::to_string(ours.keep_voters));
+}
+
+void SharedOptions::take_note(Instant now, const std::string& text) {
+  if (!text.empty() && text != note(now)) node_.log().warning(text);
+  note_ = text;
+  note_until_ = now + node_.timeouts().membership_request_lifetime;
+}
+
+void SharedOptions::on_message(Instant now, const Peer& from, const Heading& heading,
+                               const OwnOptions& options) {
+  if (node_.accepts_from_member(from, heading) && node_.leads()) heard_[from.id] = {now, options};
+}
+
+void SharedOptions::on_message(Instant now, const Peer& from, const Heading& heading,
+                               const OptionsNote& told) {
+  if (node_.accepts(heading) && from.id == node_.leader()) take_note(now, told.text);
+}
+
+}  // namespace ram::node

@@ -1,0 +1,126 @@
+// The notes for the warnings of `ram status` and monitoring/alerts.yml. A node without a server has
+// neither, and reports none of them.
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "node/memory/eviction_rules.h"
+#include "node/memory/growth.h"
+#include "node/peer/member_description.h"
+#include "node/persistence/disk_reports.h"
+#include "node/report/reporter.h"
+#include "value/tables/import_mode.h"
+
+namespace ram::node {
+namespace {
+namespace server_notes {
+
+// As in the alerts RamFilesDamaged and RamMemoryNearlyFull.
+constexpr Duration kDamageLasts = std::chrono::hours(1);
+constexpr size_t kMemoryLowPercent = 90;
+
+// The data that no eviction removes.
+size_t lasting_bytes(const store::Store& store, WhenFull policy) {
+  const size_t all = data_bytes(store);
+  if (policy == WhenFull::kRefuse || table_bytes(store, value::kImportsTable) > 0) return all;
+  return evicts_only_expiring(policy) ? all - std::min(all, store.ending_bytes()) : 0;
+}
+
+void find_low_memory(const store::Store& store, WhenFull policy, const NodeStatus& status,
+                     std::vector<Finding>& found) {
+  const uint64_t percent = status.memory_bytes_max / 100;
+  const size_t lasting = lasting_bytes(store, policy);
+  if (status.memory_full || percent == 0 || lasting <= kMemoryLowPercent * percent) return;
+  found.push_back({HealthCode::kMemoryLow,
+                   "data that is never evicted takes " + std::to_string(lasting / percent) +
+                       " % of the memory limit, at which writes are refused",
+                   "delete keys, or raise the limit with `CONFIG SET maxmemory` at each node"});
+}
+
+void find_missing_voter(const consensus::Configuration& members, std::vector<Finding>& found) {
+  const auto is_no_copy = [](const consensus::Server& server) {
+    const auto described = decode_description(server.description);
+    return described && !described->is_copy;
+  };
+  if (members.voters() > 2 || std::ranges::count_if(members.servers, is_no_copy) < 2 ||
+      std::ranges::count(found, HealthCode::kFewVoters, &Finding::code) > 0) {
+    return;
+  }
+  found.push_back({HealthCode::kNoSpareVoter, "the loss of one voter stops the cluster",
+                   "run three nodes that may vote"});
+}
+
+}  // namespace server_notes
+}  // namespace
+
+void Reporter::look_for_server_notes(Instant now) {
+  const consensus::Configuration& members = node_.replica().latest();
+  const consensus::Server* const self = members.find(node_.id());
+  elections_.look(now,
+                  {.term = node_.replica().term(),
+                   .leader = node_.leader(),
+                   .is_voter = self != nullptr && self->role == consensus::Role::kVoter,
+                   .has_crashed = membership_.admission().has_crashed(elections_.last_leader())});
+  write_delays_.look(now, members,
+                     [this](NodeId member) { return node_.leases().leader().delayed_by(member); });
+  if (!node_.has_disk()) return;
+  const uint64_t damaged = disk_status_of(node_, now).damaged_files;
+  if (damaged > damaged_files_) damage_noted_until_ = now + server_notes::kDamageLasts;
+  damaged_files_ = damaged;
+}
+
+void Reporter::add_server_notes(Instant now, const NodeStatus& status,
+                                std::vector<Finding>& found) const {
+  if (now < damage_noted_until_) {
+    found.push_back({HealthCode::kFilesDamaged,
+                     "files of the data directory were deleted or damaged in the last hour",
+                     "this node saves its data again, and its log names them; find the cause"});
+  }
+  if (elections_.are_many(now)) {
+    found.push_back({HealthCode::kManyElections,
+                     "more than " + std::to_string(ElectionCount::kUsualMax) +
+                         " leaders were lost in a quarter of an hour",
+                     "look for crashes in the logs, and check the CPUs and the network"});
+  }
+  // Beside these, `ram status --allow-full` of 0.5 takes a code that it does not know for a fault,
+  // which would stop the upgrade.
+  const bool may_fail_gate =
+      status.memory_full || std::ranges::count(found, HealthCode::kNotDurable, &Finding::code) > 0;
+  if (!status.level_waits_for.empty() && !may_fail_gate) {
+    found.push_back(
+        {HealthCode::kUpgradePending, "the upgrade is not finalized", status.level_waits_for});
+  } else if (level_.has_own_order(node_.id())) {
+    found.push_back({HealthCode::kUpgradePending, "scans cannot move to or from this node",
+                     "restart it, to finish the upgrade"});
+  }
+  server_notes::find_low_memory(node_.slot().current(), memory_.policy(), status, found);
+
+  // What a node that does not serve knows about the others may be outdated.
+  if (status.state != NodeState::kOk) return;
+  const consensus::Configuration& members = node_.replica().latest();
+  server_notes::find_missing_voter(members, found);
+  if (const std::string link = node_.round_trips().advice(now, members, node_.leases().times());
+      !link.empty()) {
+    found.push_back({HealthCode::kSlowNetwork, "the cluster needs " + link, ""});
+  }
+  for (const consensus::Server& server : members.servers) {
+    const bool is_lost = server.role != consensus::Role::kVoter && !is_reachable(server.id);
+    if (!is_lost && !write_delays_.is_slow(now, server.id)) continue;
+    const auto described = decode_description(server.description);
+    if (!described) continue;
+    if (is_lost) {
+      found.push_back({HealthCode::kStandbyUnreachable,
+                       "standby " + described->name + " is unreachable",
+                       "start it again, or remove it with `ram evict NAME`"});
+    } else {
+      found.push_back({HealthCode::kWritesDelayed,
+                       "writes have waited for " + described->name + " more than " +
+                           std::to_string(WriteDelays::kPercentMax) + " % of the time",
+                       "check that node's CPU and network"});
+    }
+  }
+}
+
+}  // namespace ram::node

@@ -1,0 +1,50 @@
+"""Clusters of version 0.5.0 are upgraded under load."""
+
+import unittest
+
+import light
+import nodes
+import upgrade_steps
+
+
+class Release(unittest.TestCase):
+    RELEASE = "0.5.0"
+    OLD_LEVEL = 4
+
+
+class MemoryOnly(upgrade_steps.MemoryOnly, Release):
+    pass
+
+
+class Durable(upgrade_steps.Durable, Release):
+    pass
+
+
+class DeadOldNode(upgrade_steps.DeadOldNode, Release):
+    pass
+
+
+class Sharded(upgrade_steps.Sharded, Release):
+    pass
+
+
+class SmallRoom(upgrade_steps.ManualSteps, Release):
+    def test_a_new_node_drops_its_data_for_the_snapshot_of_an_old_one(self):
+        limit = 64 * light.MIB
+        bed = self.enterContext(light.Testbed(limit, nodes.ample_room(limit)))
+        *sources, receiver = cluster = bed.cluster(3, program=self.old)
+        data = light.strings(10_000)
+        keys = bed.fill(sources[0], data)
+        receiver.place = light.room_for_one_copy(limit)
+        self.restart(receiver, cluster)
+        self.assertEqual(receiver.status()["level"], self.OLD_LEVEL)
+        bed.leave_behind(receiver, sources)
+        with light.Writes(bed, sources[0], data, keys):
+            light.resume_with_snapshot(receiver)
+        self.assertIn(light.DROPPED, receiver.log())
+        self.check_copies_equal(cluster)
+        light.check_peaks("a snapshot of 0.5.0", {"receiver": [receiver]}, limit)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
