@@ -14,18 +14,14 @@ its checksum after preprocessing.
 
 import argparse
 import concurrent.futures
-import hashlib
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 
-import user_cache
+import clean_marks
 from compile_commands import PLAIN, PROCESSORS, ROOT, Target, read_targets
-
-CLEAN = str(user_cache.FOLDER / "ram-lint")
 
 REMEDY = "rename it, or give its file a namespace of its own"
 
@@ -78,28 +74,19 @@ def check(target: Target, root: str) -> list[str]:
     return sorted(set(findings))
 
 
-def checksum(target: Target, root: str) -> str | None:
-    """Of all that the findings depend on; None if the sources cannot be preprocessed."""
+def check_once(target: Target, root: str, clean: str) -> list[str]:
+    """As check(), but skips a target that the folder `clean` remembers."""
     unit = "".join(f'#include "{os.path.join(root, each)}"\n' for each in target.sources)
     seen = subprocess.run([target.compiler, *target.flags, "-E", "-x", "c++", "-"], cwd=root,
                           input=unit.encode(), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
                           check=False)
-    # The program's real path names its version.
-    program = os.path.realpath(shutil.which("clang-query") or "")
-    key = repr([program, target.flags, query(target.sources)]).encode() + seen.stdout
-    return None if seen.returncode else hashlib.sha256(key.replace(root.encode(), b"")).hexdigest()
-
-
-def check_once(target: Target, root: str, clean: str) -> list[str]:
-    """As check(), but skips a target that the folder `clean` remembers."""
-    name = checksum(target, root)
-    if name is not None and os.path.exists(os.path.join(clean, name)):
+    mark = clean_marks.Mark(clean, root, "clang-query",
+                            repr([target.flags, query(target.sources)]).encode() + seen.stdout)
+    if seen.returncode == 0 and mark.is_set():
         return []
     findings = check(target, root)
-    if name is not None and not findings:
-        os.makedirs(clean, exist_ok=True)
-        with open(os.path.join(clean, name), "w", encoding="utf-8") as file:
-            file.write(target.name + "\n")
+    if not findings:
+        mark.set([target.name])
     return findings
 
 
@@ -155,8 +142,8 @@ def main() -> int:
         targets = [each for each in targets if "_test" not in each.name]
     targets.sort(key=lambda each: len(each.sources), reverse=True)
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
-        findings = [line for lines in pool.map(lambda each: check_once(each, ROOT, CLEAN), targets)
-                    for line in lines]
+        results = pool.map(lambda each: check_once(each, ROOT, clean_marks.FOLDER), targets)
+        findings = [line for lines in results for line in lines]
     print(*findings, f"{len(targets)} targets, {len(findings)} findings", sep="\n")
     return 1 if findings or not targets else 0
 

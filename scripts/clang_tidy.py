@@ -6,12 +6,12 @@ was clean is remembered by its checksum after preprocessing, as ccache does for 
 """
 
 import dataclasses
-import hashlib
 import os
 import re
 import shutil
 import subprocess
 
+import clean_marks
 from compile_commands import Target
 
 # Each batch is one job, and is checked again as a whole when one of its files changes.
@@ -83,23 +83,19 @@ def check(batch: Batch, headers: list[str], root: str, scratch: str, clean: str)
     config = os.path.join(root, ".clang-tidy")
     command = ["clang-tidy", "--quiet", f"--config-file={config}",
                f"--header-filter=(^|/)({'|'.join(map(re.escape, included)) or '/'})$",
-               "--checks=-clang-analyzer-*", unit, "--", *batch.target.flags, *FLAGS]
-    program = shutil.which("clang-tidy")
-    if program is None:
+               unit, "--", *batch.target.flags, *FLAGS]
+    if shutil.which("clang-tidy") is None:
         return "clang-tidy is not installed; scripts/install_packages test\n"
     with open(config, "rb") as settings:
-        # The program's real path names its version.
-        key = repr([os.path.realpath(program), command]).encode() + settings.read() + seen.stdout
-    mark = os.path.join(clean, hashlib.sha256(key.replace(root.encode(), b"")).hexdigest())
-    if seen.returncode == 0 and os.path.exists(mark):
+        mark = clean_marks.Mark(clean, root, "clang-tidy",
+                                repr(command).encode() + settings.read() + seen.stdout)
+    if seen.returncode == 0 and mark.is_set():
         return ""
 
     done = subprocess.run(command, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, check=False)
     if done.returncode == 0:
-        os.makedirs(clean, exist_ok=True)
-        with open(mark, "w", encoding="utf-8") as file:
-            file.write("\n".join(batch.paths) + "\n")
+        mark.set(batch.paths)
         return ""
     said = re.sub(re.escape(unit) + r":(\d+)",
                   lambda match: "{}:{}".format(*origins[min(int(match[1]), len(origins)) - 1]),

@@ -25,12 +25,10 @@ import tempfile
 from typing import Callable, Iterable
 
 import clang_tidy
-import user_cache
+import clean_marks
 from compile_commands import PLAIN, PROCESSORS, ROOT, read_targets
 
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
-
-CLEAN = str(user_cache.FOLDER / "ram-lint")
 
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
@@ -284,7 +282,7 @@ def main() -> int:
         print("\n".join(new))
         return 0
     said = lint({path: tree[path] for path in new}, ROOT, PLAIN,
-                os.path.join(ROOT, "build", "lint"), CLEAN)
+                os.path.join(ROOT, "build", "lint"), clean_marks.FOLDER)
     print(said, end="")
     print(f"{len(new)} files" + (", with findings" if said else ""))
     return 1 if said else 0
