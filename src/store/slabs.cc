@@ -69,6 +69,11 @@ struct Slabs::Slab {
   uint32_t taken = 0;
   uint32_t held_bytes = 0;  // from its beginning
   bool is_closed = false;
+
+  // The block that is handed out next.
+  const char* next_block() const {
+    return released != nullptr ? static_cast<const char*>(released) : fresh;
+  }
 };
 
 struct Slabs::Region {
@@ -143,8 +148,7 @@ void* Slabs::allocate_coarse(size_t bytes) {
   void* const block = take_from_slab(slabs, size.bytes);
   // A large value's reference counts lie at the end of its block, and are written first.
   if (const Slab* const next = slabs.open.first()) {
-    const void* const start = next->released != nullptr ? next->released : next->fresh;
-    prefetch_for_write(static_cast<const char*>(start) + bytes - kPrefetchStride, kPrefetchStride);
+    prefetch_for_write(next->next_block() + bytes - kPrefetchStride, kPrefetchStride);
   }
   return block;
 }
@@ -178,8 +182,7 @@ void Slabs::return_recent() {
     std::memcpy(&slab.released, block, sizeof slab.released);
   }
   if (const Slab* const next = size.open.first()) {
-    prefetch_for_write(next->released != nullptr ? next->released : next->fresh,
-                       std::min(bytes, kPrefetchedBytesMax));
+    prefetch_for_write(next->next_block(), std::min(bytes, kPrefetchedBytesMax));
   }
   return block;
 }

@@ -152,7 +152,7 @@ void MemoryBudget::follow_policy(const store::Store& store, Log& log) {
 
 // Once, and again only if there was room in between. Caches are full as a rule.
 void MemoryBudget::warn(size_t bytes, Log& log) {
-  const size_t hundredth = limit_.bytes / 100;
+  const size_t hundredth = std::max<size_t>(limit_.bytes / 100, 1);
   const bool was = std::exchange(nearly_full_, bytes > (nearly_full_ ? 80U : 90U) * hundredth);
   if (!nearly_full_ || was || when_full_ != WhenFull::kRefuse) return;
   log.warning("the data takes " + std::to_string(bytes / hundredth) +
