@@ -1,5 +1,5 @@
-// The commands that rights are about, as whoever runs them lists them, and the categories that
-// Redis sorts commands into.
+// The commands that ACL rules can name, as listed by the server that runs them, and Redis' ACL
+// categories.
 //
 // Immutable; thread-safe.
 #pragma once
@@ -22,7 +22,7 @@ inline constexpr std::array<std::string_view, 21> kCategories = {
 // A bit for each of kCategories.
 using CategorySet = uint32_t;
 
-// Letters of either case; 0: there is no such category.
+// Ignores case. Returns 0 if there is no such category.
 CategorySet category_of(std::string_view name);
 
 // Whether newer versions of Redis or Valkey have this category, for commands that ram lacks. Rules
@@ -36,13 +36,13 @@ struct CatalogueRow {
 
 class Catalogue {
  public:
-  // `elsewhere` says of a name in lower case whether Redis has a command or subcommand that is
-  // missing here: rights to it can be given and taken, as people bring their rules with them.
+  // `elsewhere` takes a lower-case name, and returns whether Redis has that command or subcommand
+  // while ram lacks it. Rules may grant or revoke such a command, so that existing Redis ACLs load.
   Catalogue(std::vector<CatalogueRow> rows, bool (*elsewhere)(std::string_view name));
 
   size_t size() const { return rows_.size(); }
   const CatalogueRow& row(size_t command) const { return rows_[command]; }
-  // The place of a command; `name` in lower case.
+  // Returns the index of a command. `name` is in lower case.
   std::optional<size_t> find(std::string_view name) const;
   bool is_elsewhere(std::string_view name) const { return elsewhere_(name); }
 

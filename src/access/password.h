@@ -14,10 +14,10 @@ namespace ram::access {
 std::string hash_of(std::string_view password);
 bool is_hash(std::string_view text);
 
-// Whether `hash` is one of `hashes`. How long it takes tells nothing of what is in them.
+// Whether `hash` is one of `hashes`. The running time does not depend on their contents.
 bool is_one_of(std::string_view hash, std::span<const std::string> hashes);
 
-// So many hexadecimal digits that nobody can guess.
+// Returns `count` unguessable hexadecimal digits.
 std::string random_digits(size_t count);
 
 }  // namespace ram::access

@@ -1,6 +1,6 @@
-// Passwords as people save them in a file: a line each, so that a new one can be accepted before
-// the old one is not. Lines of blanks alone count for nothing, nor do comments, which begin with #;
-// else blanks are part of a password.
+// Password files have one password per line, so that a new password can be accepted before the old
+// one is revoked. Blank lines and comments, which begin with #, are ignored. On other lines,
+// whitespace is part of the password.
 #pragma once
 
 #include <string>
@@ -11,11 +11,11 @@
 
 namespace ram::access {
 
-// At least one. Not ok: what is wrong with the file, and what to do. `warning`, if given, is set to
-// doubtful_comment() of the file.
+// Returns at least one password, or an error that says what is wrong with the file and what to do.
+// `warning`, if given, is set to doubtful_comment() of the file.
 Result<std::vector<std::string>> read_passwords(const std::string& path,
                                                 std::string* warning = nullptr);
-// Those of a text with \n between lines; perhaps none.
+// Returns the passwords in `text`, whose lines are separated by \n. There may be none.
 std::vector<std::string> passwords_in(std::string_view text);
 
 }  // namespace ram::access

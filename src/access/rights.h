@@ -1,4 +1,4 @@
-// Rules, made ready to be asked for each command.
+// ACL rules, compiled for the permission check of each command.
 //
 // Immutable; thread-safe.
 #pragma once
@@ -21,17 +21,17 @@ struct KeyUse {
   std::string_view key;
   bool reads = true;
   bool writes = true;
-  bool is_prefix = false;  // all keys that begin so
+  bool is_prefix = false;  // stands for all keys with this prefix
 };
 
-// What somebody wants to do.
+// An operation to authorize.
 struct Request {
-  size_t command = 0;                                 // its place in the catalogue
-  std::string_view first_word;                        // behind the name
-  std::optional<std::string_view> table;              // that it reads or changes
-  std::optional<std::string_view> destination_table;  // a second one, that it writes to
-  bool all_tables = false;                            // it does so with every table
-  bool all_keys = false;                              // it reads them, whatever they are called
+  size_t command = 0;                                 // its index in the catalogue
+  std::string_view first_word;                        // the first argument
+  std::optional<std::string_view> table;              // the table that it reads or changes
+  std::optional<std::string_view> destination_table;  // a second table that it writes to
+  bool all_tables = false;                            // it acts on every table
+  bool all_keys = false;                              // it may read any key
   std::span<const KeyUse> keys;
   std::span<const std::string_view> channels;
   bool channels_are_patterns = false;
@@ -48,13 +48,13 @@ class Rights {
  public:
   Rights(const Rules& rules, const Catalogue& catalogue);
 
-  // Whatever it is: nothing has to be asked.
+  // Whether everything is allowed, so that no request needs a check.
   bool are_all() const { return are_all_; }
   // Whether check() looks at keys. If not, a request may leave them out.
   bool depend_on_keys() const { return depend_on_keys_; }
 
   Verdict check(const Request& request) const;
-  // Whether there may be something to do in that table.
+  // Whether the rules may allow any command in that table.
   bool may_use_table(std::string_view table) const;
   // Whether it may be run with some keys, tables and channels.
   bool may_run(size_t command) const;
@@ -72,7 +72,7 @@ class Rights {
 
     Selector rules;
     std::vector<uint64_t> commands;
-    // Commands that are allowed with this word behind their name alone.
+    // Commands that are allowed only with this first argument.
     std::vector<std::pair<size_t, std::string>> first_words;
   };
 

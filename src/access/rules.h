@@ -1,9 +1,9 @@
-// What a user may do, as people say it: the rules of ACL SETUSER, as Redis has them, and what ACL
-// LIST shows of them.
+// A user's ACL rules: Redis' syntax for ACL SETUSER, and the text that ACL LIST shows.
 //
-// A user has one selector, and may have more, in parentheses; a command must be allowed whole by
-// one of them. Beyond Redis there are tables (Valkey calls them databases): `db=NAME[,NAME...]`,
-// each a pattern, `alldbs`, which is so from the start, and `resetdbs`.
+// A user has one selector, and may have more, in parentheses. A single selector must allow the
+// whole command. Unlike Redis, ram also has rules for tables (Valkey calls them databases):
+// `db=NAME[,NAME...]`, where each name is a pattern, `alldbs`, which is the default, and
+// `resetdbs`.
 //
 // Values.
 #pragma once
@@ -19,8 +19,8 @@
 
 namespace ram::access {
 
-// Of one user; beyond, ACL SETUSER is refused. Each costs time whenever the user asks for
-// something.
+// Limits for one user; ACL SETUSER fails beyond them. Each rule adds time to every request of that
+// user.
 inline constexpr size_t kRulesMax = 1'024;
 inline constexpr size_t kRulesBytesMax = size_t{64} << 10;
 inline constexpr size_t kUserNameBytesMax = 255;
@@ -36,7 +36,7 @@ struct Selector {
   bool all_keys = false;
   bool all_channels = false;
   bool all_tables = true;
-  std::vector<KeyPattern> keys;  // if not all; so are the others
+  std::vector<KeyPattern> keys;  // used unless all keys are allowed; likewise the other lists
   std::vector<std::string> channels;
   std::vector<std::string> tables;
   // "+@all" or "-@all", then what changes it, in order: "+@read", "-get", "+client|list".
@@ -58,17 +58,17 @@ struct Rules {
   std::vector<std::string> passwords;                          // their hashes (access/password.h)
   std::vector<Selector> selectors = std::vector<Selector>(1);  // the first is not in parentheses
 
-  // May do anything, without a password: `default`, as long as nobody changes it.
+  // Rules that allow everything without a password. The user `default` starts with them.
   static Rules of_anybody();
 
-  // Does what `words` of ACL SETUSER say, in order. Not ok: which of them is wrong, in Redis'
-  // words; then *this is not to be used. Sets `bad` if one word is at fault.
+  // Applies the arguments of ACL SETUSER in order. An error names the wrong argument in Redis'
+  // wording, and leaves *this unusable. Sets `bad` if one argument is at fault.
   Status change(std::span<const std::string_view> words, const Catalogue& catalogue,
                 BadRule* bad = nullptr);
 
   // One line, from which read() makes the same rules.
   std::string text() const;
-  // What a node of another version wrote may name commands that are unknown here.
+  // Accepts unknown command names, because a node of another version may have written the text.
   static Result<Rules> read(std::string_view text);
 
   bool operator==(const Rules&) const = default;
@@ -80,7 +80,8 @@ std::string keys_text(const Selector& selector);
 std::string channels_text(const Selector& selector);
 std::string tables_text(const Selector& selector);
 
-// Neither blanks nor zeros: names and patterns stand in lines.
+// Whether `word` has whitespace or a NUL byte. Names and patterns must not, because they are stored
+// in lines of text.
 bool has_blanks(std::string_view word);
 
 }  // namespace ram::access

@@ -1,5 +1,5 @@
-// Who may come in at this node, and what they may do then. One for a node; whatever lets people in
-// asks it: the Redis front, pages, certificates.
+// Authenticates and authorizes users at this node. A node has one instance, which serves every kind
+// of login: the Redis protocol, HTTP pages and client certificates.
 //
 //   std::shared_ptr<const access::User> user = users.log_in(name, password);  // HTTP Basic, say
 //   if (user == nullptr) ...                               // 401: no such pair
@@ -9,13 +9,13 @@
 //   user = users.find(name);                               // whoever proved it otherwise: the
 //                                                          // verified name of a certificate
 //
-// Users are in the log, in a table of the system's own (base/table_name.h): a key is a name, its
-// value what sessions are told apart by and a line of rules. `default` is there without an entry,
-// and may do anything then. To copy users: each line of ACL LIST, "user NAME RULES...", is made
-// again by ACL SETUSER NAME reset RULES...
+// Users are replicated through the log, in a system table (base/table_name.h). The key is the
+// user's name, and the value is a session token and a line of rules. `default` exists without an
+// entry, and may then do anything. To copy users, turn each line of ACL LIST, "user NAME RULES...",
+// into ACL SETUSER NAME reset RULES...
 //
-// Thread-safe. What is asked is answered from this node's memory at once: where it matters that a
-// right is gone everywhere the moment it is taken, ask node.fence() before.
+// Thread-safe. Calls answer at once from this node's memory, which may be stale. If a revocation
+// must take effect on all nodes immediately, call node.fence() first.
 #pragma once
 
 #include <atomic>
@@ -38,10 +38,10 @@ namespace ram::access {
 
 using ram::kUsersTable;
 inline constexpr std::string_view kDefaultUser = "default";
-// Beyond, ACL SETUSER makes no new ones.
+// ACL SETUSER creates no more users than this.
 inline constexpr size_t kUsersMax = 10'000;
 
-// A user that is on, as of one moment.
+// A snapshot of an enabled user.
 struct User {
   User(std::string its_name, std::string its_session, Rules its_rules, const Catalogue& catalogue);
 
@@ -49,8 +49,8 @@ struct User {
   bool may_run(std::string_view command, const Catalogue& catalogue) const;
 
   std::string name;
-  // Another one once the user was away, off, or had to show no password meanwhile: who came in
-  // before has to come in again.
+  // A token that changes if the user was deleted, disabled or needed no password in between.
+  // Clients that authenticated before the change must authenticate again.
   std::string session;
   Rules rules;
   Rights rights;
@@ -70,31 +70,31 @@ class Users {
   // Both outlive this.
   Users(const Node& node, const Catalogue& catalogue) : node_(node), catalogue_(catalogue) {}
 
-  // Null: there is none of that name, or it is off.
+  // Returns null if the user does not exist or is disabled.
   std::shared_ptr<const User> find(std::string_view name) const;
-  // Null: not this password either.
+  // As find(), but also returns null if the password is wrong.
   std::shared_ptr<const User> log_in(std::string_view name, std::string_view password) const;
-  // Whether who says nothing is `default`.
+  // Whether a client that has not authenticated acts as `default`.
   bool lets_anybody_in() const;
 
   // Whether there are fewer than kUsersMax. Cost: O(1) on the node's thread.
   bool has_room() const;
 
-  // From now on these are passwords of `default` at this node, whatever the cluster knows of it;
-  // while there are any, one is asked for. Hashes (access/password.h).
+  // Sets this node's own passwords for `default`, which apply whatever the cluster stores for that
+  // user. While there are any, `default` requires a password. Takes hashes (access/password.h).
   void set_passwords(std::vector<std::string> hashes);
   bool has_passwords() const;
   // Whether `words` of ACL SETUSER default, which result in the rules `after`, ask to revoke one of
   // them. No rule can do that.
   bool would_revoke_password(std::span<const std::string_view> words, const Rules& after) const;
-  // Changes with them.
+  // Changes whenever this node's passwords change.
   uint64_t passwords_version() const { return passwords_version_.load(std::memory_order_acquire); }
 
-  // As of `moment`, with the passwords of this node. Nothing: there is none.
+  // Returns the account as of `moment`, with this node's passwords, or nullopt if there is none.
   std::optional<Account> account(const Moment& moment, std::string_view name) const;
-  // The same of what was found in the table.
+  // The same, from a row that the caller has looked up.
   std::optional<Account> account(std::string_view name, const std::optional<Found>& found) const;
-  // Null if it is off.
+  // Returns null if the user is disabled.
   std::shared_ptr<const User> user(std::string_view name, std::optional<Account> account) const;
 
   const Catalogue& catalogue() const { return catalogue_; }
@@ -112,7 +112,7 @@ class Users {
 // more than it has stored.
 bool are_users_known(const Status& barrier, bool has_state);
 
-// Whether `password` is one of the user's, or any will do.
+// Whether `password` is one of the user's, or the user needs none.
 bool accepts(const User& user, std::string_view password);
 
 }  // namespace ram::access

@@ -1,4 +1,4 @@
-// What is behind a ram::Attempt.
+// The implementation of ram::Attempt.
 //
 // One thread, that of the Attempt.
 #pragma once
@@ -32,7 +32,7 @@ struct Attempt::Edits {
 
   machine::Attempt attempt;
   const channels::Subscriptions& audience;
-  bool too_large = false;  // something was put that is beyond a limit
+  bool too_large = false;  // a put exceeded a limit
   // The owner that writes a portion, by the number of its first edit; 0: none.
   std::map<size_t, uint64_t> writers;
   // Of the last batch that was applied. They are kept for their memory.

@@ -1,6 +1,6 @@
 // Moment::peek() for keys whose hashes are known.
 //
-// The thread of the Moment.
+// Call it on the Moment's thread.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// What is behind a ram::Moment, and behind the one that an Attempt is.
+// The implementation of ram::Moment (a read snapshot), including the Moment of an Attempt.
 //
 // One thread, that of the Moment.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace ram {
 
-// Stands in the Moment's own memory: a read allocates nothing.
+// Stored inside the Moment, so that a read allocates nothing.
 struct Moment::Inside {
   explicit Inside(const store::StoreSlot& node) : reading(std::in_place, node), slot(node) {}
 
@@ -46,10 +46,10 @@ struct Moment::Inside {
     return at != nullptr && !at->is_expiry_paused();
   }
 
-  std::optional<store::Reading> reading;  // none: an attempt needs it no more
+  std::optional<store::Reading> reading;  // empty once an attempt has finished reading
   const store::StoreSlot& slot;
-  machine::Attempt* attempt = nullptr;  // whose edits are on top; null: there are none
-  WallMs began{};                       // that attempt, by the clock of this machine
+  machine::Attempt* attempt = nullptr;  // its edits overlay the snapshot; may be null
+  WallMs began{};                       // the attempt's start, by this machine's clock
   mutable value::StringCopies copies;
 };
 

@@ -165,8 +165,8 @@ class RAM_EXPORT AttemptPortions {
 // The parts of an attempt's large values (value/staged_values.h).
 class RAM_EXPORT StagedParts {
  public:
-  // Whether so much fits into one transaction together with the attempt's edits. `parts`: as
-  // kTransactionParts counts them. Cost: O(edits).
+  // Whether `parts` and `bytes` fit into one transaction together with the attempt's edits. `parts`
+  // is counted as for kTransactionParts. Cost: O(edits).
   static bool has_room(const Attempt& attempt, uint64_t parts, uint64_t bytes);
   static bool has_any(const Attempt& attempt);
 
@@ -192,7 +192,7 @@ RAM_EXPORT CompactionFigures compaction_figures(const Node& node);
 // Starts a pass now, or after the one that is running. Does not block.
 RAM_EXPORT void request_compaction(const Node& node);
 
-// ---- life ----
+// ---- life cycle ----
 
 inline constexpr const char* kDestroyedInCallback =
     "a node was destroyed in one of its own callbacks, and would wait for that thread for ever; "

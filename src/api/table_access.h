@@ -33,7 +33,7 @@ class TableAccess {
     return place;
   }
 
-  // What a SnapshotWatch follows, and whom it tells.
+  // The topic and the callbacks of a SnapshotWatch.
   struct Followed {
     changes::Topic topic;
     // Called after a read barrier. Hands the current data to the user, and returns its position.

@@ -1,9 +1,8 @@
-// What the calls of a Table have in common: checks before, ways to read, and what becomes of a
-// commit's result.
+// Helpers for the methods of Table: argument checks, reads, and the conversion of commit results.
 //
 // `Inside` is Node::Inside, which only members of Table may name.
 //
-// Pure functions, but for the reads, which are thread-safe.
+// Pure functions, except for the reads, which are thread-safe.
 #pragma once
 
 #include <optional>
@@ -57,7 +56,7 @@ inline Status check_kind(const View& view, Kind wanted) {
                          std::string(kind_name(wanted)));
 }
 
-// Nothing for a collection, too.
+// Also returns nullopt if the key holds a collection.
 inline std::optional<Entry> entry_in(const Moment& moment, std::string_view table,
                                      std::string_view key) {
   const std::optional<Found> found = moment.get(table, key);
@@ -74,7 +73,7 @@ Result<T> look_up(const Inside& inside, std::string_view table, std::string_view
   return inside.with_moment([&](const Moment& moment) { return lookup(moment, table, key); });
 }
 
-// Blocks until what `key` must show is here, then looks it up.
+// Blocks until this node may answer a read of `key`, then looks it up.
 template <class T, class Inside>
 Result<T> read(const Inside& inside, std::string_view table, std::string_view key,
                ReadOptions options, Lookup<T> lookup) {
@@ -101,7 +100,7 @@ void read(const Inside& inside, const std::string& table, std::string_view key, 
 
 // ---- writes ----
 
-// Sets `key`, which stays as long as the options say.
+// Adds a put of `key`, with the lifetime that `options` specify.
 inline void add_put(Batch& batch, std::string_view table, std::string_view key,
                     std::string_view value, const WriteOptions& options) {
   if (options.time_to_live.value_or(kForever) == kForever) {

@@ -35,7 +35,7 @@ constexpr bool is_before(const Place& a, const Place& b) {
 class DeferredValue {
  public:
   virtual ~DeferredValue() = default;
-  // Nothing: it is lost.
+  // Returns nullopt if the value is lost.
   virtual std::optional<std::string> read() const = 0;
 
   // In a block, a change with such a value has an empty view that points to it. Other empty views

@@ -1,18 +1,18 @@
 // The watch history: this node's most recent changes, in order. They are kept whether or not
 // anybody watches, so that a client can resume its watch.
 //
-// The loop thread notes what a record changes while it is applied, and publishes that when it is
-// visible. Changes are packed into chunks (changes/block.h), where readers see only what is
-// published. Keys and short values are copied, so that they pin no record. Long values are held by
-// reference, since a copy would cost a write too much.
+// The loop thread notes a record's changes while it applies the record, and publishes them once the
+// record is visible. Changes are packed into chunks (changes/block.h), where readers see only what
+// is published. Keys and short values are copied, so that they pin no record. Long values are held
+// by reference, since a copy would slow writes too much.
 //
 // There are two bounds. The charge of a record does not depend on how it is stored, and decides how
 // many writes `bytes_max` holds. The other bound is on real memory.
 //
-// Blocks are numbered. A number is skipped where something is missing, so a reader that continues
-// finds either all later changes, or that they are gone.
+// Blocks are numbered, and a gap in the history skips a number. So a reader that continues either
+// finds all later changes, or learns that they are gone.
 //
-// Thread-safe where nothing else is said.
+// Thread-safe unless a method says otherwise.
 #pragma once
 
 #include <cstddef>
@@ -48,7 +48,7 @@ class History {
   // Longer values are not packed into chunks.
   static constexpr size_t kInlineBytesMax = 512;
 
-  // Keeps the records that are charged `bytes_max` together; 0: nothing.
+  // Keeps the newest records whose charges add up to `bytes_max`. With 0, it keeps none.
   explicit History(size_t bytes_max) : bytes_max_(bytes_max) {}
 
   // ---- the node's thread ----
@@ -60,9 +60,9 @@ class History {
     record_bytes_ = record.view();
   }
   void begin(SharedBytes&& record) = delete;
-  // One of its transactions has this effect; these follow the order of the log. No value: the key
-  // is gone. The views need not outlive the call; `whole` has the value, too, if it is not null,
-  // and spares a copy. Requires: `table` is no system table.
+  // Notes one change by a transaction of that record. Call it in log order. Without `value`, the
+  // key was removed. The views need not outlive the call. `whole`, if not null, also holds the
+  // value, and saves a copy. Requires: `table` is no system table.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::optional<std::string_view> value, Cause cause,
             const SharedBytes* whole = nullptr) {
@@ -80,12 +80,13 @@ class History {
   // The same for a put whose value is read on demand.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::unique_ptr<DeferredValue> value);
-  // The record has made such values take this much more memory.
+  // Charges the record for `bytes` more memory that deferred values use.
   void charge(size_t bytes) {
     noted_charge_ += bytes;
     deferred_bytes_ += bytes;
   }
-  // All of it is visible; `revision` is that of the state.
+  // Publishes the record's changes once the whole record is visible. `revision` is the store's
+  // revision.
   void add(Revision revision);
 
   // The memory that the history holds, with what it pins and what give_back() has yet to free.
@@ -98,41 +99,41 @@ class History {
 
   // Until the next restart(), now() is a position of no cluster. Requires: it is closed.
   void forget_cluster();
-  // From now on there is another state, as of `revision`, of `cluster`: who reads what was before
-  // is told `why`.
+  // Starts a new history for a state of `cluster` at `revision`. Readers of the old history get the
+  // error `why`.
   void restart(ClusterId cluster, Revision revision, const Status& why);
-  // There is none, for this reason.
+  // Ends the history because the node has no state. Readers get the error `why`.
   void close(const Status& why);
   // Frees at most `count` chunks, values and records that were forgotten. True: there are more.
   bool give_back(size_t count);
 
   // ---- readers ----
 
-  // Where a reader begins, who is to see all after `after`.
+  // The starting point of a reader that needs all changes after `after`.
   struct Start {
     uint64_t block = 0;
     Place after;
   };
-  // Nothing: after all that there is. kInvalid: it is not known any more what came after that
-  // place. Not OK as well: there is no state.
+  // Without `after`, starts at the end of the history. Fails with kInvalid if the changes after
+  // that position are not known any more. Also fails if the node has no state.
   Result<Start> find(const std::optional<Place>& after) const;
-  // After all that there is.
+  // The position after the latest change.
   Place now() const {
     const std::lock_guard lock(mutex_);
     return end();
   }
-  // This node has not seen `place` yet, or it is none of this cluster's.
+  // Whether this node has not reached `place` yet, or `place` belongs to another cluster.
   bool is_ahead(const Place& place) const;
 
   struct Piece {
-    uint64_t first = 0;  // the number of the first of them
+    uint64_t first = 0;  // the number of the first block
     std::vector<Block> blocks;
-    std::vector<std::shared_ptr<const void>> owners;  // of their memory
-    Place up_to;  // that of the last one; what was asked for, if there are none
-    // Not OK: blocks below `first` are gone, for this reason.
+    std::vector<std::shared_ptr<const void>> owners;  // keep the blocks' memory alive
+    Place up_to;  // the end of the last block; the requested position if there is none
+    // If not OK, the reason why the blocks below `first` are gone.
     Status lost;
   };
-  // Some blocks from number `from` on, below `end`. They end with a whole record.
+  // Returns some blocks, starting at number `from` and below `end`. They end with a whole record.
   Piece read(uint64_t from, uint64_t end) const;
   // Calls `each` with the changes after `after` until it returns false, and returns the place after
   // the last one that it accepted. Errors: as find().
@@ -241,14 +242,15 @@ class History {
   // Only the node's thread changes these, so it reads them without the lock.
   mutable std::mutex mutex_;
   std::deque<Slot> slots_;
-  uint64_t first_ = 1;       // the number of the first of them
+  uint64_t first_ = 1;       // the number of the first block in slots_
   std::deque<Hold> chunks_;  // both are sorted by block
   std::deque<Hold> holds_;
-  uint64_t begin_ = 0;     // all after this revision is there,
+  uint64_t begin_ = 0;     // the history has all changes after this revision,
   uint64_t revision_ = 0;  // up to this one
   uint32_t cluster_ = 0;
   Status closed_ = Status::joining("this node is not part of a cluster yet");
-  // Who asks for a block below `restarted_` is told this; below first_, that he was too slow.
+  // A reader of a block below `restarted_` gets `why_restarted_`. A reader of another block below
+  // `first_` gets the error that it was too slow.
   uint64_t restarted_ = 1;
   Status why_restarted_;
 };

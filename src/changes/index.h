@@ -1,4 +1,5 @@
-// Who watches what: finds those whom a change concerns without looking at the others.
+// An index of watches by topic. It finds the watches that match a change without visiting the
+// others.
 //
 // Not thread-safe.
 #pragma once
@@ -19,8 +20,8 @@
 namespace ram::changes {
 
 struct Topic {
-  std::optional<std::string> table;  // none: all
-  std::string key;                   // that one, or what it begins with
+  std::optional<std::string> table;  // nullopt: all tables
+  std::string key;                   // an exact key or a prefix
   bool is_prefix = true;
 
   bool covers(const Change& change) const {
@@ -31,7 +32,7 @@ struct Topic {
   }
 };
 
-// Somebody who watches; see watches.cc.
+// One watcher; see watches.cc.
 struct Ear;
 
 class Index {
@@ -42,12 +43,13 @@ class Index {
 
   void add(const Topic& topic, std::shared_ptr<Ear> ear);
   void remove(const Topic& topic, const Ear& ear);
-  // What `other` has, too.
+  // Adds the watches of `other`.
   void merge(Index other);
 
   bool is_empty() const { return entries_.empty(); }
   void for_each(FunctionRef<void(Ear& ear)> call) const;
-  // Of those who watch what `change` changes. All of its table, if that was cleared.
+  // Calls `call` for each watch that matches `change`. Clearing a table matches all watches of that
+  // table.
   void for_each(const Change& change, FunctionRef<void(Ear& ear)> call) const;
 
  private:

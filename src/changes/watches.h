@@ -1,10 +1,10 @@
-// Who watches this node's data, and how they are told what changes.
+// The watches on this node's data, and the delivery of changes to them.
 //
-// The history is read at a pace of its own: the node's thread only adds to it, and rings. So what a
-// write costs does not grow with the number of those who watch, nor with the time they take.
+// Delivery is asynchronous: the node's thread only appends to the history and calls ring(). So the
+// cost of a write depends neither on the number of watchers nor on their speed.
 //
-// Who tells is alone with the index of all watches. Others leave word for him: of watches that
-// begin, which first hear what they missed, and of those that were taken back.
+// Only the delivering thread uses the index of all watches. Other threads queue new and cancelled
+// watches for it. A new watch first receives the changes that it missed.
 //
 // Thread-safe; tell() by one thread at a time. Shared: a Watch may outlive its node.
 #pragma once
@@ -46,13 +46,13 @@ class Watches : public std::enable_shared_from_this<Watches> {
   // May be out of date by the time that it returns.
   bool is_empty() const { return listed_.load(std::memory_order_relaxed) == 0; }
 
-  // The node's thread: something was added to the history, or it ended.
+  // Wakes the delivering thread. The node's thread calls it when the history has grown or ended.
   void ring();
 
-  // Tells some of what there is to tell; true: there may be more.
+  // Delivers some pending changes. Returns true if there may be more.
   bool tell();
-  // Tells all of it, whenever there is something, until stop(); and then who watches yet has heard
-  // why the history ended. For a thread of its own.
+  // Delivers changes as they arrive, until stop(). By the time it returns, the remaining watches
+  // have received the reason why the history ended. Run it on a dedicated thread.
   void tell_until_stopped();
   void stop();
 
@@ -74,14 +74,14 @@ class Watches : public std::enable_shared_from_this<Watches> {
   std::atomic<size_t> memory_limit_{0};
 
   mutable std::mutex mutex_;
-  size_t bytes_ = 0;  // of all that are listed, about
+  size_t bytes_ = 0;  // approximate memory of all listed watches
   Ears begun_;
   Ears gone_;
-  Place reached_;  // up to where those in index_ were told
+  Place reached_;  // the watches in index_ have received all changes up to here
 
-  // Who tells.
+  // Only the delivering thread uses these.
   Index index_;
-  uint64_t next_ = 0;  // the block that they are told next
+  uint64_t next_ = 0;  // the next block to deliver
 };
 
 }  // namespace ram::changes

@@ -1,4 +1,4 @@
-// How many subscribe to each topic at this node, at each other member, and in total.
+// The number of subscribers of each topic at this node, at each other member, and in total.
 //
 // A node numbers the changes of its own counts, and keeps the latest in a log. A member that needs
 // older ones gets a transfer of all counts instead, in the order of the topics and in steps. The

@@ -1,12 +1,13 @@
-// Who listens at this node to what is published; and how many do in the whole cluster, as far as
-// other nodes have said.
+// This node's Pub/Sub subscriptions, and the subscriber counts of the whole cluster as other nodes
+// have reported them.
 //
-// Listeners come and go in any thread, at once. They hear in the node's own, what it applies, in
-// the order of the log. So a message that is published after somebody subscribed, at whichever
-// node, reaches him: this node has not applied it before. If it never will, since it took over a
-// whole state instead, all subscriptions end, and are told why.
+// Any thread may subscribe or unsubscribe, with immediate effect. Listeners run on the node's
+// thread, in log order, as it applies messages. So a subscriber receives every message that is
+// published after it subscribed, at any node, because this node cannot have applied that message
+// earlier. If the node skips messages by installing a snapshot, all subscriptions end with an error
+// that says so.
 //
-// Thread-safe where nothing else is said. Shared: a Subscription may outlive its node.
+// Thread-safe unless a method says otherwise. Shared: a Subscription may outlive its node.
 #pragma once
 
 #include <atomic>
@@ -40,12 +41,13 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   // See base/listener_limit.h. Existing subscriptions stay.
   void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
 
-  // Subscribers to just that, and those that a message on `channel` reaches. (No pattern.)
+  // count() is the number of subscribers to exactly that topic. reached_by() is the number that a
+  // message on `channel` reaches; `channel` must not be a pattern.
   uint64_t count(TopicView topic) const;
   uint64_t reached_by(TopicView channel) const;
   // The number of patterns that have subscribers.
   size_t patterns() const;
-  // Each name of that kind once. No lock is held while `each` is called.
+  // Calls `each` once for each subscribed name of that kind, without holding a lock.
   void for_each(ChannelKind kind,
                 FunctionRef<void(std::string_view name, uint64_t subscribers)> each) const;
 
@@ -58,14 +60,14 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   bool has_waiters() const { return has_waiters_.load(std::memory_order_acquire); }
   std::vector<std::function<void()>> take_waiters();
 
-  // Nobody here has to be told anything.
+  // Whether this node has no subscribers.
   bool is_empty() const { return listeners_.load(std::memory_order_acquire) == 0; }
   void tell(TopicView channel, std::string_view text);
-  // From now on nothing is missed here.
+  // Accepts subscriptions. Call it once this node misses no more messages.
   void open();
-  // Something was, or may have been.
+  // Ends all subscriptions, because messages were or may have been missed.
   void end_all(const Status& why);
-  // The same, and nobody can subscribe, for this reason; nor is anything known of others.
+  // The same, but also refuses new subscriptions with `why`, and forgets the other nodes' counts.
   void close(const Status& why);
   // Ends the subscriptions to shard channels outside `kept`.
   void end_outside(SlotRange kept, const Status& why);
@@ -100,7 +102,7 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   Status closed_ = Status::joining("this node is not part of a cluster yet");
   SubscriberCount counts_;
 
-  Ears called_;  // the node's thread: kept for its memory
+  Ears called_;  // node's thread only; a member so that its memory is reused
 };
 
 }  // namespace ram::channels

@@ -12,7 +12,7 @@
 
 namespace ram::channels {
 
-// What somebody subscribes to; its name is a view in look-ups.
+// A channel or pattern to subscribe to. Lookups use a view as the name.
 template <class Text>
 struct BasicTopic {
   ChannelKind kind = ChannelKind::kPlain;

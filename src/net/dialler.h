@@ -1,10 +1,10 @@
 // Connects to a host that has several IP addresses, some of which may be dead.
 //
-// They are dialled in order, the one that is known to work first, each a moment after the one
-// before it, or at once if that one failed. The first that connects is taken, the others are let go
-// (RFC 8305, section 5).
+// The addresses are dialled in order, starting with the one that is known to work. Each attempt
+// starts shortly after the previous one, or at once if that one failed. The first connection wins,
+// and the others are closed (RFC 8305, section 5).
 //
-// Loop thread only. May be destroyed at any moment, also from `done`; before its Loop.
+// Loop thread only. May be destroyed at any time, also from `done`, but before its Loop.
 #pragma once
 
 #include <cstddef>
@@ -24,18 +24,19 @@ class Loop;
 
 class Dialler {
  public:
-  // The connection, to be started; or kUnavailable with why the last address failed.
+  // Receives the connection, which is not started yet, or kUnavailable with the error of the last
+  // address.
   using Done = std::function<void(Result<std::unique_ptr<Stream>>)>;
 
   explicit Dialler(Loop& loop);
   Dialler(const Dialler&) = delete;
   Dialler& operator=(const Dialler&) = delete;
 
-  // Calls `done` once, never from within. Each address has `patience` at least. Whatever was under
-  // way before is forgotten. Requires: `to` is not empty.
+  // Calls `done` once, never before dial() returns. Each address gets at least `patience` to
+  // connect. Cancels any dial in progress. Requires: `to` is not empty.
   void dial(std::vector<Endpoint> to, Duration patience, Done done);
   void cancel();
-  // `known` works: it is the first from now on wherever it is among others.
+  // Notes that `known` works. Later dials try it first if it is among their addresses.
   void prefer(const Endpoint& known) { preferred_ = known; }
   const Endpoint& preferred() const { return preferred_; }
 
@@ -47,12 +48,12 @@ class Dialler {
   Loop& loop_;
   Endpoint preferred_;
   std::vector<Endpoint> to_;
-  std::vector<std::unique_ptr<Stream>> streams_;  // those of to_ that were dialled; null: failed
+  std::vector<std::unique_ptr<Stream>> streams_;  // one for each dialled entry of to_; null: failed
   Duration patience_{};
   Done done_;
   Status failure_;
-  Timer next_;   // dials the next one
-  Timer limit_;  // ends it all
+  Timer next_;   // dials the next address
+  Timer limit_;  // the overall timeout
 };
 
 }  // namespace ram::net

@@ -1,7 +1,7 @@
-// Sockets that listen at an address, for whoever accepts there: a Listener, or a library.
+// Listening sockets for an address. A Listener or a library accepts connections on them.
 //
-// A name may stand for several IP addresses (localhost: 127.0.0.1 and ::1): each has a socket, all
-// of them one port.
+// A name may resolve to several IP addresses (localhost: 127.0.0.1 and ::1). Each gets a socket,
+// and all use the same port.
 #pragma once
 
 #include <string_view>
@@ -25,7 +25,7 @@ class ListeningSocket {
   // Where it listens, with the port that was chosen.
   const Endpoint& endpoint() const { return endpoint_; }
   int descriptor() const { return descriptor_; }
-  // It is the caller's to close.
+  // Returns the descriptor, which the caller must close.
   int release() { return std::exchange(descriptor_, -1); }
 
  private:
@@ -33,15 +33,15 @@ class ListeningSocket {
   Endpoint endpoint_;
 };
 
-// One socket or more; they do not block. `option` is what people give the address with, "--listen":
-// errors name it in their remedy. With port 0 the system chooses.
+// Returns one or more non-blocking sockets. `option` is the flag that sets the address, such as
+// "--listen"; errors name it in their advice. With port 0 the system chooses the port.
 //
-// Blocks while a name is resolved: for start-up.
-// Errors: kUnavailable, one line: the address, why it cannot be had, and what to do.
+// Blocks while it resolves a name, so use it only at start-up. Errors: kUnavailable, with one line
+// that gives the address, why listening failed, and what to do.
 Result<std::vector<ListeningSocket>> listen_at(Log& log, const Address& address,
                                                std::string_view option);
 
-// The error of one that cannot be had, by errno.
+// The error for an endpoint where listening failed with the errno `error`.
 Status cannot_listen(const Endpoint& at, std::string_view option, int error);
 
 }  // namespace ram::net

@@ -1,7 +1,7 @@
-// How other threads end a loop's wait: with a system call if it does wait, else without.
+// Lets other threads wake a loop. It takes a system call only if the loop is waiting.
 //
-// Not libuv's uv_async_t: before 1.45 a loop that it has woken spins until the ringer's system call
-// has returned, which on one core is after the loop has given it back.
+// This replaces libuv's uv_async_t. Before libuv 1.45, a woken loop spins until the waking thread's
+// system call has returned. On one core, that happens only after the loop has lost the CPU.
 //
 // ring() is thread-safe; the rest is for the loop's thread.
 #pragma once
@@ -19,16 +19,16 @@ class LoopWakeup {
   LoopWakeup(const LoopWakeup&) = delete;
   ~LoopWakeup();
 
-  // Who hears it sees all that this thread did before.
+  // Wakes the loop. The loop thread then sees everything that this thread did before the call.
   void ring();
 
-  // The loop is about to wait, for fd() to be readable among other things. False: it must not, the
-  // bell has rung.
+  // Call it before the loop polls fd() and its other descriptors. Returns false if ring() has been
+  // called, in which case the loop must not wait.
   bool may_wait();
   int fd() const { return ends_.read_end; }
-  // fd() is readable.
+  // Drains fd(). Call it when fd() is readable.
   void silence() const;
-  // The wait is over. True: it has rung since this was last asked.
+  // Call it after the wait. Returns true if ring() was called since the last call.
   bool has_rung();
 
  private:

@@ -6,9 +6,10 @@
 //                               none unless TLS is        neither is dialled without TLS, unless
 //                               demanded                  that is demanded
 //
-// So a running cluster gets a proof node by node: first all of them have it, then all demand it.
+// So a running cluster can enable authentication node by node: first give all nodes the
+// credentials, then make all of them require it.
 //
-// Loop thread only. Follows its files; outlived by its loop and its log.
+// Loop thread only. Reloads its files when they change. Its loop and its log outlive it.
 #pragma once
 
 #include <memory>
@@ -38,14 +39,14 @@ class PeerSecurity {
   static Result<std::unique_ptr<PeerSecurity>> open(Loop& loop, Log& log,
                                                     const PeerSecurityOptions& options);
 
-  // Null: without TLS.
+  // A null session means a connection without TLS.
   std::unique_ptr<tls::Session> dial(NodeId self) const;
   std::unique_ptr<tls::Session> accept() const;
-  // Whether a peer that proves nothing will do.
+  // Whether unauthenticated peers are accepted.
   bool proof_is_optional() const { return optional_; }
   // As in tls::LiveContext.
   std::string reload_failure() const { return context_ ? context_->reload_failure() : ""; }
-  // Whether who proved this may call itself `source`.
+  // Whether a peer that authenticated with `proof` may claim to be the node `source`.
   static bool fits(const tls::Proof& proof, NodeId source);
 
  private:
@@ -53,7 +54,7 @@ class PeerSecurity {
   void look_again(const Loop& loop);
 
   const bool optional_;
-  std::optional<tls::LiveContext> context_;  // none: there is nothing to prove anything with
+  std::optional<tls::LiveContext> context_;  // empty: this node has no credentials
   Timer timer_;
 };
 

@@ -1,8 +1,8 @@
-// Lines of log about connections that are no peer's. Whoever reaches the port can make any number
-// of them, and must not fill the log.
+// Rate-limited logging of connections that do not come from a peer. Anyone who can reach the port
+// can open any number of them, and must not be able to fill the log.
 //
-// The same words about the same host are told once an hour, with how often they were true
-// meanwhile. Of different ones the first few are told at once, then about one a minute.
+// The same message about the same host is logged once an hour, with a count of its repeats. Of
+// distinct messages, the first few are logged at once, then about one a minute.
 //
 // Loop thread only.
 #pragma once
@@ -29,22 +29,22 @@ class StrangerLog {
   // `log` outlives this.
   explicit StrangerLog(Log& log) : log_(log) {}
 
-  // "connection from ENDPOINT closed: WHY", if it is to be told now.
+  // Logs "connection from ENDPOINT closed: WHY", if the rate limit allows it.
   void closed(Instant now, const Endpoint& from, std::string_view why);
 
  private:
   struct Told {
     Instant quiet_until;
-    uint64_t again = 0;  // since it was told
+    uint64_t again = 0;  // repeats since it was logged
   };
 
   bool may_tell(Instant now);
 
   Log& log_;
-  std::map<std::string, Told> told_;  // of what may_tell() allows in two hours
+  std::map<std::string, Told> told_;  // bounded by what may_tell() allows in two hours
   size_t left_ = kAtOnce;
   Instant refilled_at_ = Instant::min();
-  uint64_t untold_ = 0;  // different ones, since the last line
+  uint64_t untold_ = 0;  // distinct messages suppressed since the last line
 };
 
 }  // namespace ram::net

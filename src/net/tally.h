@@ -1,5 +1,5 @@
-// Many equal events in few lines of log: the first is told at once, those of the next minute
-// together, when it is over.
+// Rate-limits the logging of a repeated event. The first event is logged at once. Those of the next
+// minute are logged as one count when that minute ends.
 //
 //   tally.add();
 //   if (const uint64_t count = tally.take(now); count > 0) log.warning(...);
@@ -20,13 +20,14 @@ class Tally {
   static constexpr Duration kEvery = std::chrono::minutes(1);
 
   void add() { ++untold_; }
-  // How many to tell of now; 0: none, or not yet. To be asked after each add(), and at due().
+  // Returns the number of events to log, or 0 if there are none or it is too early. Call it after
+  // each add(), and at due().
   uint64_t take(Instant now) {
     if (untold_ == 0 || now < quiet_until_) return 0;
     quiet_until_ = now + kEvery;
     return std::exchange(untold_, 0);
   }
-  // When take() has something to say; kNever unless there is something.
+  // When take() next returns a count; kNever if no events are pending.
   Instant due() const { return untold_ == 0 ? kNever : quiet_until_; }
 
  private:

@@ -1,10 +1,10 @@
-// Every option of `ram serve`, a row each: its flags, the check of ranges and the table in
-// docs/reference/options.md read it.
+// The options of `ram serve`, one row each. The flags, the range checks and the table in
+// docs/reference/options.md all come from these rows.
 //
-// One more option is a field, which has its default, a row in option_table.cc, and the place that
-// uses it. The field is one of NodeOptions where it is about the node, as C++ programs have that,
-// too; else of ServeOptions. One that the core uses also takes a field of CoreOptions
-// (node/node_core.h), and the line of runtime/runtime.cc that fills it.
+// To add an option, add a field with its default, a row in option_table.cc, and the code that uses
+// it. An option of the node belongs in NodeOptions, which C++ programs also use; any other belongs
+// in ServeOptions. If the core uses it, also add a field to CoreOptions (node/node_core.h), and set
+// that in runtime/runtime.cc.
 //
 // Immutable.
 #pragma once
@@ -23,7 +23,7 @@
 
 namespace ram {
 
-// Where an option is kept, and so how it is written.
+// The field that stores an option. Its type determines the option's syntax.
 using TextField = std::string ServeOptions::*;
 using ListField = std::vector<std::string> ServeOptions::*;
 using NumberField = size_t ServeOptions::*;
@@ -39,20 +39,20 @@ struct SizeField {
 };
 struct ChoiceField {
   std::span<const std::string_view> words;
-  size_t (*get)(const ServeOptions& options);  // which of them
+  size_t (*get)(const ServeOptions& options);  // the index of the current choice
   void (*set)(ServeOptions& options, size_t which);
 };
 using OptionField = std::variant<TextField, ListField, NumberField, SomeNumberField, TimeField,
                                  ShareField, SwitchField, ListenField, SizeField, ChoiceField>;
 
 struct OptionRow {
-  std::string_view name;   // of the flag, behind its dashes
-  std::string_view group;  // of the help; empty: the first
+  std::string_view name;   // the flag, without its dashes
+  std::string_view group;  // the section of the help; empty: the first
   OptionField field;
-  std::string_view value;  // what stands for it in the help; empty: what its field says
+  std::string_view value;  // the placeholder in the help; empty: derived from the field
   std::string_view help;   // lines of at most 60 columns
-  std::string_view range;  // "it must be ..."; empty: anything that its field can be
-  // Null: it takes more than a range to say (runtime/node_options.cc).
+  std::string_view range;  // "it must be ..."; empty: any value of the field's type
+  // Null if the option needs more than a range check (runtime/node_options.cc).
   bool (*in_range)(const ServeOptions& options) = nullptr;
 };
 
@@ -65,11 +65,11 @@ inline bool takes_list(const OptionRow& row) {
 // In the order of the help.
 std::span<const OptionRow> option_table();
 
-// Null: there is none of that name.
+// Returns null if no option has that name.
 const OptionRow* find_option(std::string_view name);
 std::vector<std::string> option_names();
 
-// kInvalid: one of them is not in the range that its row has. "NAME: ..."
+// Fails with kInvalid, "NAME: ...", if an option is outside the range of its row.
 Status check_ranges(const ServeOptions& options);
 
 // The memory limit that the node announces. SIZE_MAX: none, so that the other members' applies.

@@ -1,6 +1,6 @@
-// The value of an option as people write it: behind its flag, in a variable, in a file, in CONFIG.
+// Parses and prints option values as they appear in flags, environment variables, files and CONFIG.
 //
-// Total: whatever the text, a value or a line that says what to write. Pure functions.
+// Pure functions. Any text yields either a value or a line that says what to write instead.
 #pragma once
 
 #include <string>
@@ -10,14 +10,14 @@
 
 namespace ram {
 
-// What is wrong with `typed`, and what to write; empty: it is in `options` now. A range is checked
-// once all options are known: check_ranges().
+// Parses `typed` into `options`. Returns an empty string on success, or else what is wrong and what
+// to write. check_ranges() checks ranges later, once all options are known.
 std::string read_option(const OptionRow& row, const std::string& typed, ServeOptions& options);
 
-// What read_option() makes the same value of; empty where nothing is said.
+// Returns text that read_option() parses to the same value; empty if the option is not set.
 std::string option_text(const OptionRow& row, const ServeOptions& options);
 
-// What stands for the value in the help: "HOST:PORT", "LEVEL:{debug,info,warning,error}".
+// The placeholder for the value in the help: "HOST:PORT", "LEVEL:{debug,info,warning,error}".
 std::string value_name(const OptionRow& row);
 
 }  // namespace ram

@@ -1,4 +1,4 @@
-// What `ram serve` is told: the options of its server, and those of the process around it.
+// The options of `ram serve`: those of its server, and those of the process around it.
 #pragma once
 
 #include <chrono>
@@ -17,7 +17,7 @@ struct ServeOptions : ServerOptions {
   // A file with more of these options; empty: none.
   std::string config;
   LogFormat log_format = LogFormat::kText;
-  // A dump that the cluster takes while it is being founded; empty: none.
+  // A dump to load while the cluster bootstraps; empty: none.
   std::string found_from;
   // --script-timeout, which has a value even while ServerOptions::script_timeout is empty.
   std::chrono::nanoseconds script_limit = kScriptTimeout;

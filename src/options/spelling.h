@@ -1,4 +1,4 @@
-// What somebody meant who wrote a name that there is not.
+// "Did you mean" suggestions for unknown names.
 //
 // Pure functions.
 #pragma once
@@ -10,11 +10,11 @@
 
 namespace ram {
 
-// The one of `names` that `word` is but for case, '-', '_' and a slip of the finger; or nothing.
+// Returns the name that matches `word` apart from case, '-', '_' and a typo; empty if none does.
 std::string nearest(std::string_view word, const std::vector<std::string>& names);
 
-// An option that other programs call `word`: "port" with the value "6380" is "listen" with
-// "127.0.0.1:6380".
+// ram's equivalent of an option that other programs call `word`. For example, "port" with the value
+// "6380" is "listen" with "127.0.0.1:6380".
 struct Meant {
   std::string_view option;
   std::string value;

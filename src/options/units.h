@@ -1,6 +1,6 @@
 // Values as people write them: durations (500ms, 5s, 2m), sizes (512MiB, 4GiB), lists (a,b,c).
 //
-// Total: whatever the text, a value or nothing. Pure functions.
+// Pure functions. The parsers accept any input, and return a value or nullopt.
 #pragma once
 
 #include <chrono>
@@ -12,8 +12,8 @@
 
 namespace ram {
 
-// A number, with a fraction if need be, and one of ns us ms s m h d, or its name (5 sec). Nothing:
-// it is no such text, or beyond 292 years.
+// Parses a number, which may have a fraction, and a unit: ns us ms s m h d, or a unit's name (5
+// sec). Returns nullopt for other text, or beyond 292 years.
 std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text);
 
 // A number of bytes, or a number and a unit. GiB, Gi and gb are powers of 1024; GB and g are powers
@@ -23,11 +23,11 @@ std::optional<size_t> parse_size(std::string_view text);
 // 0.2, or 20%.
 std::optional<double> parse_share(std::string_view text);
 
-// What stands between commas, or spaces: "a, b c" has three items. Where there is nothing between
-// two commas, or behind the last, there is an empty item: "a,,b" has three, "" one.
+// Splits at commas or spaces: "a, b c" has three items. Two adjacent commas, or a trailing comma,
+// yield an empty item: "a,,b" has three items, and "" has one.
 std::vector<std::string> split_list(std::string_view text);
 
-// As somebody would type them: 500ms, 5m; 4GiB. Exact.
+// Exact, in the syntax of options: 500ms, 5m; 4GiB.
 std::string typed_duration(std::chrono::nanoseconds duration);
 std::string typed_size(size_t bytes);
 

@@ -1,10 +1,12 @@
-// Who owns keys at this node (ram/owner.h), and until when the node can vouch for that.
+// The owners of ephemeral keys at this node (ram/owner.h), and how long their ownership is
+// guaranteed.
 //
-// Owners come and go in any thread, at once. The node's own takes note of who has gone, and ends
-// what they had; and it says until when nobody else can end it (node/ephemeral/owner_lease.h). If
-// that passes, all owners are told that they have lost what they had.
+// Any thread may create or destroy an owner, with immediate effect. The node's thread notices
+// destroyed owners and removes their keys. It also sets the time until which no other node can
+// remove an owner's keys (node/ephemeral/owner_lease.h). If that time passes, all owners are
+// notified that they have lost their keys.
 //
-// Thread-safe where nothing else is said. Shared: an Owner may outlive its node.
+// Thread-safe unless a method says otherwise. Shared: an Owner may outlive its node.
 #pragma once
 
 #include <atomic>
@@ -27,32 +29,32 @@ using Writers = std::vector<uint64_t>;
 
 class Owners : public std::enable_shared_from_this<Owners> {
  public:
-  // `now` is the node's clock; `wake` is called when somebody has gone. Both from any thread. Where
-  // a process has several nodes, `number` tells their owners apart: drawn at random.
+  // `now` is the node's clock, and `wake` is called when an owner ends. Any thread may call either.
+  // `number` is random, and distinguishes the owners of several nodes in one process.
   Owners(std::function<Instant()> now, std::function<void()> wake, uint64_t number = 0);
 
   // `lost` is called at most once, on the node's thread; may be empty.
   Owner begin(std::function<void()> lost);
 
-  // By which the log knows an owner: no two of this process share it; 0: nobody.
+  // The owner's ID in the log, which is unique in this process; 0: no owner.
   static uint64_t number_of(const Owner& owner);
 
   // ---- the node's thread ----
 
-  // Nobody has anything to lose.
+  // Whether there are no live owners.
   bool is_empty() const { return is_empty_.load(); }
-  // Whether that one is there, and has lost nothing. If not, it never will be again.
+  // Whether that owner exists and has not lost its keys. Once false, it stays false.
   bool has(uint64_t number) const;
-  // Whether some have gone since the last call. Who asks this before it takes in writes has all
-  // that they wrote when it is done.
+  // Whether any owner has ended since the last call. Call it before taking writes from the mailbox,
+  // so that those include all writes of the ended owners.
   bool take_ended() { return ended_.load() && ended_.exchange(false); }
-  // Nobody else can end what they have before `until`.
+  // Records that no other node can remove the owners' keys before `until`.
   void vouch(Instant until);
   // Owner::require_written_by().
   bool requires_written_by(uint64_t number) const;
-  // That one has lost what it had. False: it is not there.
+  // Notifies that owner that it has lost its keys. Returns false if it does not exist.
   bool lose(uint64_t number);
-  // All that there are have lost what they had. Returns how many.
+  // Notifies all owners that they have lost their keys. Returns their number.
   size_t lose_all();
   // The same, and `wake` is not called again.
   void close();
@@ -67,14 +69,14 @@ class Owners : public std::enable_shared_from_this<Owners> {
   const std::function<Instant()> now_;
   std::atomic<Instant> until_{Instant::max()};
   // Every pass of the node asks for these, so they need no lock. Set under mutex_.
-  std::atomic<bool> is_empty_{true};  // there_
+  std::atomic<bool> is_empty_{true};  // mirrors there_.empty()
   std::atomic<bool> ended_{false};
 
   mutable std::mutex mutex_;
-  // Under mutex_, wake_ while it is called as well: so that it is not called after close().
+  // Under mutex_. It is also held while wake_ runs, so that wake_ is never called after close().
   std::function<void()> wake_;
-  uint64_t last_;                                             // that was given
-  std::map<uint64_t, std::shared_ptr<Owner::Inside>> there_;  // that have lost nothing
+  uint64_t last_;                                             // the last ID assigned
+  std::map<uint64_t, std::shared_ptr<Owner::Inside>> there_;  // the live owners
 };
 
 }  // namespace ram::owners

@@ -1,4 +1,4 @@
-// Who listens to events; he may go at any time, in any thread.
+// The registration of an event listener. Any thread may cancel it at any time.
 //
 // Thread-safe.
 #pragma once
@@ -20,7 +20,7 @@ struct Listening::Inside {
     if (!ended_) listener_(event);
   }
   void end() {
-    if (home_.is_elsewhere()) return;  // where the lock may be held for ever
+    if (home_.is_elsewhere()) return;  // after a fork, the lock may be held for ever
     const std::lock_guard lock(calling_);
     ended_ = true;
   }
@@ -30,7 +30,7 @@ struct Listening::Inside {
   }
 
  private:
-  // Held while the listener is called, which may end its own listening.
+  // Held while the listener runs. It is recursive because a listener may cancel itself.
   std::recursive_mutex calling_;
   bool ended_ = false;
   const std::function<void(const Event&)> listener_;

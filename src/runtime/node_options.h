@@ -1,4 +1,4 @@
-// Whether a node can be started with some options, and what is missing where not.
+// Validates the options of a node before it starts.
 //
 // Pure functions.
 #pragma once
@@ -11,11 +11,12 @@
 
 namespace ram::node {
 
-// kInvalid with one line that names the option and says what to do, unless all is in range.
+// If an option is invalid, these return kInvalid with one line that names it and says what to do.
 Status check_options(const NodeOptions& options);
 Status check_split_from(const std::vector<std::string>& addresses);
 
-// Peers of other machines have to prove nothing: it was asked for. Requires: check_options().
+// Whether the options explicitly allow unauthenticated peers from other machines. Requires:
+// check_options() accepts them.
 bool lets_strangers_in(const NodeOptions& options);
 
 }  // namespace ram::node

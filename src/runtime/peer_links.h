@@ -1,18 +1,18 @@
-// The Network of production: one link per peer and lane, dialled when something is first sent to an
-// address of it, and the links that peers dial to us.
+// The production Network. It has one outgoing link per peer and lane, dialled on the first send to
+// an address of that peer, and the incoming links that peers dial.
 //
-// A peer keeps the newest link of each source and lane (inbound.h). So of several addresses that
-// turn out to be one peer's, a name and an IP address say, the one that answered last has the link,
-// and carries what is sent to the others. An address is dialled anew when another peer dials us and
-// says that it lives there.
+// A peer keeps only the newest link of each source and lane (inbound.h). So if several addresses
+// belong to one peer, such as a name and an IP address, the one that answered last keeps the link,
+// and carries the traffic of the others. An address is dialled again when a different peer connects
+// to this node and claims that address.
 //
 // Frequent answers to entries go back on the connection that brought the entries. TCP's own
 // acknowledgements then travel with the frames, which halves the packets of a commit. Once in
 // kControlProbeInterval an answer takes the control link, so that a fault of that link still shows.
 //
-// What is sent to an address that cannot be dialled, or beyond kPeerLinksMax links, is lost, as the
-// core expects of a network. A link that nobody used for a minute or two, and that is not up, is
-// dialled no more.
+// A frame is dropped if its address cannot be dialled, or if it needs more than kPeerLinksMax
+// links. The core expects a network to lose frames. Dialling stops for a link that is down and has
+// been unused for a minute or two.
 //
 // Loop thread only; before the loop runs, the thread that made it.
 #pragma once
@@ -48,7 +48,7 @@ class PeerLinks final : public Network {
  public:
   struct Events {
     std::function<void(const Peer& from, SharedBytes frame)> on_frame;
-    // What was sent to `address` on a lane other than the bulk one before may be lost.
+    // Frames sent earlier to `address`, on any lane but the bulk lane, may have been lost.
     std::function<void(const std::string& address)> on_link_up;
     std::function<void(std::string_view token)> on_crash_notice = {};
   };
@@ -56,20 +56,21 @@ class PeerLinks final : public Network {
   static constexpr Duration kUnusedMax = std::chrono::minutes(1);
   static constexpr Duration kControlProbeInterval = std::chrono::milliseconds(5);
 
-  // A peer that is silent on the control lane for `dead_after` is dialled anew. `security` may be
-  // null: nobody proves anything then.
+  // A peer that is silent on the control lane for `dead_after` is dialled again. If `security` is
+  // null, peers are not authenticated.
   PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration dead_after, Events events,
             Duration unused_max = kUnusedMax,
             std::unique_ptr<net::PeerSecurity> security = nullptr);
 
-  // Accepts peers at `address`. Once.
+  // Accepts peers at `address`. Call it only once.
   Status listen(const net::Address& address);
   uint16_t port() const { return inbound_.port(); }
 
-  // From now on we are `self`; links are made anew.
+  // Changes this node's identity to `self`, and reconnects the links.
   void become(NodeId self, const std::string& address, const std::string& name);
 
-  // What nodes that answer have against us, in a line; empty: nothing, or there are links to them.
+  // One line that says why reachable nodes refuse this node. Empty if none does, or their links are
+  // up.
   std::string refusals() const;
   // Why the changed secret or certificate for peers could not be loaded; empty: nothing failed.
   std::string reload_failure() const { return security_ ? security_->reload_failure() : ""; }
@@ -88,10 +89,10 @@ class PeerLinks final : public Network {
 
  private:
   struct Outbound {
-    std::unique_ptr<net::Link> link;  // null: there is no way to dial it, or no need to
+    std::unique_ptr<net::Link> link;  // null: dialling is impossible or unnecessary
     Instant used;
-    NodeId peer;          // who answered there last
-    std::string carrier;  // another address of it, whose link is used; empty: none
+    NodeId peer;          // the node that last answered at this address
+    std::string carrier;  // another address of that peer, whose link is used; empty: none
   };
   using ByAddress = std::map<std::string, Outbound>;
 
@@ -103,7 +104,7 @@ class PeerLinks final : public Network {
   void lives_at(NodeId peer, const std::string& address);
   void on_control_down(const std::string& address, std::string_view reason);
   void close_unused(Instant now, bool though_up);
-  // From now on, once in a while.
+  // Starts the periodic sweep for unused links.
   void sweep();
 
   net::Loop& loop_;

@@ -1,12 +1,12 @@
-// The production home of a NodeCore: one thread with a loop, the links to peers, and the mailbox
-// through which every other thread hands in its calls.
+// Runs a NodeCore in production: one thread with an event loop, the links to peers, and the mailbox
+// through which all other threads submit their calls.
 //
-// A pass: frames that arrived are fed to the core as they are read; at the end, what the mailbox
-// has is fed, then the core turns once for all of it. A pass without news does nothing. When the
-// core's incarnation is spent, the next one starts in its place.
+// In each pass of the loop, frames are fed to the core as they are read. Then the calls in the
+// mailbox are fed to it, and the core takes one turn for all of that input. A pass without input
+// does nothing. When the core's incarnation is spent, the next one starts in its place.
 //
-// Thread-safe, but for start and stop. Callbacks run on the runtime's thread, exactly once, or in
-// the caller if a call fails at once; they must not block.
+// Thread-safe, except for start and stop. Each callback runs exactly once: on the runtime's thread,
+// or on the caller's if the call fails at once. Callbacks must not block.
 #pragma once
 
 #include <atomic>
@@ -82,17 +82,17 @@ class Runtime {
     const InReservation in_;
     const ReservedWrites* const outer_;
   };
-  // Unless `status` is OK there is no core to look at.
+  // `core` is usable only if `status` is OK.
   using Look = std::function<void(const Status& status, const NodeCore* core, Instant now)>;
 
-  // Unless `status` is OK there are no waiters.
+  // `waiters` is usable only if `status` is OK.
   using WaiterCall = std::function<void(const Status& status, Waiters* waiters, Instant now)>;
 
-  // Returns once it listens.
-  // Errors: kInvalid, an option is out of range; kUnavailable, the address is taken or not ours.
+  // Returns once the node listens. Errors: kInvalid, an option is out of range; kUnavailable, the
+  // address is in use or is not an address of this machine.
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ShardFlags shard = {},
                                                 ProcessMemory memory = {});
-  // Tests read other clocks than the machine's, to see whether they misbehave.
+  // Lets tests inject clocks, to check the detection of faulty ones.
   using ReadClocks = std::function<ClockReading()>;
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks,
                                                 ShardFlags shard = {}, ProcessMemory memory = {});
@@ -101,20 +101,22 @@ class Runtime {
   static Status check(const NodeOptions& options, const ShardFlags& shard);
 
   ~Runtime();
-  // Leaves the cluster, within leave_timeout; then ends calls under way, kUnknownOutcome where a
-  // write was sent, else kUnavailable, and the thread. Later calls fail with kUnavailable. Not from
-  // a callback. kUnavailable: it stopped without having left.
-  // A node that can resume from its disk stays a member.
+  // Leaves the cluster within leave_timeout, fails the calls in progress, and ends the thread. A
+  // write that was already sent fails with kUnknownOutcome; all other calls, including later ones,
+  // fail with kUnavailable. Do not call it from a callback. Returns kUnavailable if the node
+  // stopped without having left. A node that can resume from its disk stays a member.
   Status stop();
-  // The same, but that node leaves too.
+  // As stop(), but even a node that can resume from its disk leaves the cluster.
   Status leave();
-  // After stop(): lets go of the program's functions, and replaces the store by an empty one.
+  // Call it after stop(). Releases the application's callbacks, and replaces the store with an
+  // empty one.
   void retire();
   // After retire(). False: a reader may still use the data, or this object.
   bool free_data();
 
   void submit(Write write);
-  // All in this order, with nothing between them; or all fail at once. Moves from `writes`.
+  // Queues the writes in order, with no other call between them, or fails them all at once. Moves
+  // from `writes`.
   void submit(std::span<Write> writes);
   // The same for groups, which belong to no reservation.
   void submit(std::span<std::shared_ptr<WriteGroup>> groups);
@@ -127,7 +129,8 @@ class Runtime {
   void wait_for_copies(size_t wanted, Instant deadline, std::function<void(Result<size_t>)> done);
   void wait_for_syncs(SyncedNodes wanted, Instant deadline, Callback<Result<SyncedNodes>> done);
   void save(FenceDone done);
-  // OK once the node's state is kOk; kUnavailable at the deadline, saying what is waited for.
+  // Completes with OK once the node's state is kOk. At the deadline, it fails with kUnavailable and
+  // says what the node is waiting for.
   void when_ok(Instant deadline, FenceDone done);
   void operate(AdminKind kind, std::string_view name, Instant deadline, FenceDone done);
   void recover(bool others_are_dead, std::function<void(Result<std::string>)> done);
@@ -136,9 +139,9 @@ class Runtime {
   void shard_admin(ShardRequest request, Instant deadline, FenceDone done);
   // Node::set_join.
   Status set_join(std::vector<std::string> addresses);
-  // kOverloaded: it has kListenersMax.
+  // Errors: kOverloaded, there are already kListenersMax listeners.
   Result<std::shared_ptr<Listening::Inside>> listen(std::function<void(const Event&)> listener);
-  // changes::Watches, and a thread that tells them.
+  // As changes::Watches::watch(). The first call starts the thread that delivers changes.
   Result<Watch> watch(changes::Topic topic, const std::optional<Place>& after,
                       changes::Watches::Listener listener);
   // Both run `call` in the next pass. A full mailbox refuses only the first, since a waiter whose
@@ -147,9 +150,9 @@ class Runtime {
   void change_waiter(WaiterCall call);
   // Calls `look` between passes.
   void look(Look look);
-  // OK at `when`, and not before.
+  // Calls `done` with OK at `when`, and not before.
   void wake_at(Instant when, FenceDone done);
-  // For `look`: what the core says, and why others do not talk to this node.
+  // Call it from a `look` callback. Returns the core's status, and why peers refuse this node.
   NodeStatus status(Instant now) const;
 
   // As in api/server_port.h.
@@ -159,19 +162,20 @@ class Runtime {
   // A deadline `timeout` from now.
   Instant after(Duration timeout) const;
   bool on_own_thread() const { return std::this_thread::get_id() == thread_id_.load(); }
-  // On that, or on the one that tells who watches: neither can wait for itself to end.
+  // False on the runtime's thread and on the thread that delivers changes to watches, because
+  // neither can wait for itself to end.
   bool may_stop_here() const {
     return !on_own_thread() && std::this_thread::get_id() != teller_id_.load();
   }
   const store::StoreSlot& slot() const { return slot_; }
-  // For `look` alone.
+  // Only for `look` callbacks.
   store::StoreSlot& writable_slot() { return slot_; }
   const ReadGate& gate() const { return gate_; }
   channels::Subscriptions& audience() const { return *audience_; }
   const changes::Watches& watches() const { return *watches_; }
   owners::Owners& owners() const { return *owners_; }
   const std::string& name() const { return name_; }
-  // That peers are told.
+  // The address that this node advertises to its peers.
   const std::string& address() const { return address_; }
 
  private:
@@ -222,7 +226,7 @@ class Runtime {
   NodeOptions options_;  // constant until retire()
   ShardFlags shard_;
   ProcessMemory memory_;
-  Former former_;  // of the incarnation that runs, or will
+  Former former_;  // for the current or next incarnation
   const ReadClocks read_clocks_;
   const uint64_t hash_seed_;  // CoreOptions::hash_seed
   std::unique_ptr<Log> log_;
@@ -233,30 +237,30 @@ class Runtime {
   // Shared: subscriptions may outlive this.
   const std::shared_ptr<channels::Subscriptions> audience_ =
       std::make_shared<channels::Subscriptions>();
-  // The same, of watches.
+  // Shared: watches may outlive this.
   const std::shared_ptr<changes::Watches> watches_;
-  // Shared as well.
+  // Shared: owners may outlive this.
   const std::shared_ptr<owners::Owners> owners_;
   std::string name_;
   std::string address_;
-  std::string client_address_;  // that others are told; empty: none
+  std::string client_address_;  // advertised to other nodes; empty: none
   SizedThread thread_;
   std::once_flag stopped_;
   std::atomic<std::thread::id> thread_id_;
-  std::atomic<Instant> leave_until_{kNever};  // when stop() is out of patience
+  std::atomic<Instant> leave_until_{kNever};  // the deadline of stop()
   bool leaves_ = false;                       // even with a disk; written before leave_until_
   std::atomic<size_t> listeners_taken_{0};
   std::atomic<uint64_t> reservations_{0};
 
   mutable std::mutex parameters_mutex_;
-  std::optional<machine::Parameters> parameters_;  // under it; those of the latest cluster
+  std::optional<machine::Parameters> parameters_;  // under the mutex; of the latest cluster
 
   std::mutex telling_;
-  bool tells_no_more_ = false;  // under it
-  SizedThread teller_;          // the same; from the first watch on
+  bool tells_no_more_ = false;  // under the mutex
+  SizedThread teller_;          // under the mutex; started by the first watch
   std::atomic<std::thread::id> teller_id_;
 
-  // The rest is the thread's.
+  // Only the runtime's thread uses the remaining members.
   std::vector<std::string> join_ = options_.join;
   bool join_changed_ = false;            // since the core was made
   std::unique_ptr<DataDirectory> data_;  // null: memory-only
@@ -277,7 +281,7 @@ class Runtime {
   uint64_t retired_epoch_ = 0;
   std::vector<Listener> listeners_;
   Instant next_look_{};
-  bool news_ = false;  // something was fed to the core since it turned
+  bool news_ = false;  // the core has received input since its last turn
   bool clock_trusted_ = true;
   Instant clocks_read_ = Instant::min();
   [[maybe_unused]] Instant invariants_checked_ = Instant::min();

@@ -1,7 +1,7 @@
-// What a run of a script may take: time, and memory. When it has taken that, it is over: whatever
-// the script catches, it gets no further.
+// The time and memory limits of one run of a script. Reaching a limit ends the run, even if the
+// script catches the error.
 //
-// One thread, but for the flag that stops it.
+// Single-threaded, except for the stop flag.
 #pragma once
 
 #include <atomic>
@@ -29,7 +29,7 @@ class Budget {
 
   Budget(const Clock& clock, size_t bytes_max) : clock_(clock), bytes_max_(bytes_max) {}
 
-  // `stop` ends it as well, once it is true; null: nobody does. `extend` is as in Run.
+  // The run also ends when `*stop` becomes true; `stop` may be null. `extend` is as in Run.
   void begin(Instant deadline, const std::atomic<bool>* stop,
              const std::function<Instant()>* extend = nullptr) {
     deadline_ = deadline;
@@ -47,22 +47,23 @@ class Budget {
   Instant deadline() const { return deadline_; }
   void set_deadline(Instant deadline) { deadline_ = deadline; }
 
-  // For what takes time in which no instruction of the script is counted: about `work` bytes were
-  // looked at. False: it is over.
+  // Charges for work outside Lua's instruction count, which processed about `work` bytes. Returns
+  // false if the run must end.
   bool spend(size_t work) {
     if (work >= left_) return look();
     left_ -= work;
     return true;
   }
-  // Looks at the clock. False: it is over.
+  // Checks the clock. Returns false if the run must end.
   bool look();
-  // The time of the last look since begin().
+  // The time of the last clock check since begin().
   std::optional<Instant> last_look() const { return last_look_; }
-  // How many instructions may pass until the next look. One of them may compare a whole string or
-  // read it as a number, or search a whole table: the longer those may be, the fewer.
+  // The number of instructions until the next clock check. One instruction may compare or parse a
+  // whole string, or search a whole table, so larger strings and tables lower this number.
   int instructions_between_looks() const;
 
-  // Memory, which is work to fill. False: there is not so much, and it is over.
+  // Charges for memory, which also counts as the work of filling it. Returns false, and ends the
+  // run, if the limit is exceeded.
   bool take(size_t bytes);
   void give_back(size_t bytes) { used_ -= bytes; }
   size_t used() const { return used_; }
@@ -77,11 +78,12 @@ class Budget {
   bool is_collection_due() const { return used_ > collect_above_; }
   void note_collection() { collect_above_ = used_ + (bytes_max_ - used_) / 2; }
 
-  // As Lua wants its allocator: from `size` to `wanted`, either of which may be 0. Null: as take().
+  // Lua's allocator: resizes a block from `size` to `wanted`, either of which may be 0. Returns
+  // null if take() fails.
   void* allocate(void* block, size_t size, size_t wanted);
 
  private:
-  // Some ten microseconds.
+  // About ten microseconds of work.
   static constexpr size_t kWorkBetweenLooks = 65'536;
 
   bool is_late(Instant now);
@@ -93,7 +95,7 @@ class Budget {
   const std::function<Instant()>* extend_ = nullptr;
   End end_ = End::kNone;
   std::optional<Instant> last_look_;
-  size_t left_ = 0;  // work until the next look
+  size_t left_ = 0;  // work until the next clock check
   size_t used_ = 0;
   size_t collect_above_ = 0;
   // The long blocks that may be strings, by size: a list grows, a string never does.

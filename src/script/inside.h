@@ -1,7 +1,8 @@
-// What is behind a Lua state of ours, for the libraries that scripts use, and what all of those
-// need: limits, and bytes that they put together.
+// The context that ram attaches to a Lua state, and helpers that the script libraries share: limit
+// checks and string building.
 //
-// Functions that take a lua_State may leave by an error of the script's. The thread that runs it.
+// Functions that take a lua_State may raise a Lua error. Call them on the thread that runs the
+// script.
 #pragma once
 
 #include <array>
@@ -39,70 +40,72 @@ inline constexpr std::array kNameTexts = {
     "KEYS", "ARGV", "err", "ok", "double", "big_number", "verbatim_string", "map", "set"};
 
 struct Inside {
-  // What scripts may only read is an empty table to them, which shows another.
+  // A script sees a read-only table as an empty proxy table that forwards reads to the real one.
   struct Shown {
     const void* table;
-    int behind;  // in the registry
+    int behind;  // the real table's reference in the registry
   };
 
   Inside(const Clock& clock, size_t bytes_max, std::string_view version_of_redis)
       : budget(clock, bytes_max), redis_version(version_of_redis) {}
 
   Budget budget;
-  const Run* run = nullptr;      // the one at hand
-  lua_State* running = nullptr;  // the state itself, or a coroutine of it
-  int version = 2;               // of RESP, as its calls are answered
+  const Run* run = nullptr;      // the current run
+  lua_State* running = nullptr;  // the main state or one of its coroutines
+  int version = 2;               // the RESP version of replies to its calls
   JsonOptions json;
-  uint64_t chance = 0;  // of math.random
+  uint64_t chance = 0;  // the state of math.random
   const std::string_view redis_version;
   std::vector<Shown> shown;
   Registration* registration = nullptr;        // while a library loads
   std::array<int, kNameTexts.size()> names{};  // in the registry, by Name
-  // Of the last command. They are kept for their memory.
+  // Buffers of the last command, kept so that their memory is reused.
   std::vector<std::string_view> words;
   std::string reply;
 };
 
-// `lua` was made with an Inside for its allocator.
+// Requires: `lua` was created with an Inside as its allocator's user data.
 Inside& inside_of(lua_State* lua);
 
 // Call it once for each state, before push_name().
 void keep_names(lua_State* lua);
 void push_name(lua_State* lua, Name name);
 
-// The string there, valid while it is on the stack. Requires: it is one, or a number.
+// Returns the string at `index`, valid while it is on the stack. Requires: the value is a string or
+// a number.
 std::string_view string_at(lua_State* lua, int index);
-// The same of an argument; what is neither is an error of the script's.
+// The same for an argument. Any other type raises a Lua error.
 std::string_view argument_at(lua_State* lua, int index);
 void* allocate(void* inside, void* block, size_t size, size_t wanted);
 
-// Has what is running look at the limits sooner, if its instructions may have become slower.
+// Makes the running code check its limits sooner, if its instructions may have become slower.
 void keep_pace(const Inside& inside);
 
-// Ends the run, which is over: no handler of the script's hears of it.
+// Aborts a run that has reached a limit. The script's error handlers do not see this.
 void end(lua_State* lua);
 
-// As Budget::spend(); ends the run.
+// As Budget::spend(), but aborts the run at a limit.
 inline void spend(lua_State* lua, size_t work) {
   if (!inside_of(lua).budget.spend(work)) end(lua);
 }
 
-// As Budget::look(); ends the run.
+// As Budget::look(), but aborts the run at a limit.
 inline void look_at_limits(lua_State* lua) {
   if (!inside_of(lua).budget.look()) end(lua);
 }
 
-// For going through a table. One that was emptied keeps its places, and nothing tells how many.
+// Charges for traversing a table. An emptied table keeps its slots, and Lua does not expose their
+// number.
 inline void spend_on_table(lua_State* lua) {
   constexpr size_t kPlaceBytes = 16;
   spend(lua, inside_of(lua).budget.used() / kPlaceBytes);
 }
 
-// Puts a number in the place of an argument that is a string and can be read as one. For functions
-// that take any count of numbers: each may be the same string of many megabytes.
+// Replaces a numeric string argument with its number. Functions that take any count of numbers need
+// this, because each argument may be the same string of many megabytes.
 void convert_to_number(lua_State* lua, int index);
 
-// Bytes that become a string of a script, at its expense meanwhile.
+// Builds a Lua string. The buffer counts towards the script's limits.
 class Output {
  public:
   explicit Output(lua_State* lua) : lua_(lua) {}
@@ -118,7 +121,7 @@ class Output {
     make_room(bytes.size());
     bytes_.append(bytes);
   }
-  // For so many more, at once.
+  // Reserves room for `more` additional bytes.
   void make_room(size_t more) {
     if (more > taken_ - bytes_.size()) grow(more);
   }
@@ -131,7 +134,7 @@ class Output {
 
   lua_State* const lua_;
   std::string bytes_;
-  size_t taken_ = 0;  // room that was paid for
+  size_t taken_ = 0;  // capacity already charged to the budget
 };
 
 }  // namespace ram::script

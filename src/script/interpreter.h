@@ -1,11 +1,11 @@
 // Runs scripts as Redis 7 does: Lua 5.1, in a sandbox, with its libraries (libraries.h).
 //
-// A script sees no files, processes or other scripts: what it can reach beside its own values is
-// read-only, and what it leaves behind is gone, except in the locals of a function library. It ends
-// at its limits, wherever it is. What it does to data is up to its Host.
+// A script cannot access files, processes or other scripts. Everything but its own values is
+// read-only, and no state survives a run, except in the locals of a function library. A script is
+// aborted at its limits, whatever it is executing. All access to data goes through its Host.
 //
-// The library's variant that raises errors as exceptions is linked: so what is on the stack of ours
-// is cleaned up on the way.
+// ram links the variant of Lua that raises errors as C++ exceptions, so an error runs the
+// destructors of our stack frames.
 //
 // One thread at a time.
 #pragma once
@@ -31,13 +31,13 @@ namespace ram::script {
 
 using Words = std::span<const std::string_view>;
 
-// Whom a script speaks to.
+// The interface through which a script runs commands.
 class Host {
  public:
   virtual ~Host() = default;
-  // Runs a command. Appends its reply, in that version of RESP; of an error as well.
+  // Runs a command, and appends its reply or error in that version of RESP.
   virtual void call(Words words, int version, std::string& reply) = 0;
-  // Whether its user might. Nothing: there is no such command.
+  // Whether the script's user may run the command; nullopt if there is no such command.
   virtual std::optional<bool> may_call(Words words) = 0;
   virtual void log(Severity severity, std::string_view line) = 0;
 };
@@ -49,7 +49,7 @@ struct Run {
   int version;  // of RESP, for the reply
   Host& host;
   Instant deadline = kNever;
-  const std::atomic<bool>* stop = nullptr;  // ends it as well, from any thread
+  const std::atomic<bool>* stop = nullptr;  // any thread may set it to end the run
   std::string_view library = {};            // the source, if the program is a function
   // The deadline moves by the time that compiling takes, up to this. Requires: zero with kNever.
   Duration compile_allowance{};
@@ -61,10 +61,10 @@ struct Run {
 
 enum class Ending : uint8_t {
   kDone,
-  kFailed,   // by an error of its own; the reply says which
-  kTime,     // ended by the deadline,
-  kMemory,   // or as it wanted more than there was,
-  kStopped,  // or because somebody said so: there is no reply
+  kFailed,   // the script raised an error, which is in the reply
+  kTime,     // the deadline passed; no reply
+  kMemory,   // it exceeded the memory limit; no reply
+  kStopped,  // Run::stop was set; no reply
 };
 
 // The stack that a thread needs to run any script: Lua's own limits on recursion, and those of our
@@ -72,13 +72,13 @@ enum class Ending : uint8_t {
 inline constexpr size_t kStackBytes = size_t{8} << 20;
 
 struct Limits {
-  size_t bytes_max;                // that a script may have in memory, with its libraries
-  std::string_view redis_version;  // that it is told; lives as long as the interpreter
+  size_t bytes_max;                // the memory limit of a script, including its libraries
+  std::string_view redis_version;  // the version that scripts see; lives as long as the interpreter
 };
 
 class Interpreter {
  public:
-  // `clock` outlives this. Chance comes from `seed`.
+  // `clock` outlives this. `seed` is the source of randomness.
   Interpreter(const Clock& clock, const Limits& limits, uint64_t seed);
   ~Interpreter();
   Interpreter(const Interpreter&) = delete;
@@ -92,10 +92,10 @@ class Interpreter {
   // When the last call last read the clock, if it did. That was microseconds before its end.
   std::optional<Instant> last_look() const { return last_look_; }
 
-  // Whether it is a script at all. If not, the reply is why.
+  // Checks that the program compiles. If not, the reply has the error.
   Ending check(const Program& program, Instant deadline, std::string& reply);
 
-  // Runs `run.library` to see which functions it registers. If it fails, the reply is why.
+  // Runs `run.library` to see which functions it registers. If it fails, the reply has the error.
   // Requires: library_name() accepts it, and run.program has its SHA-1.
   Ending load(const Run& run, std::vector<RegisteredFunction>& functions, std::string& reply);
 

@@ -1,7 +1,7 @@
 // JSON, for cjson (cjson.cc): functions that a script calls.
 //
-// Source: RFC 8259; what else is understood, and each error, are as in lua-cjson 2.1 (M. Pulford),
-// which Redis has.
+// Source: RFC 8259. Extensions and error messages follow lua-cjson 2.1 (M. Pulford), which Redis
+// uses.
 #pragma once
 
 struct lua_State;

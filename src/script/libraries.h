@@ -1,7 +1,8 @@
-// What scripts find beside the language: each function puts one library, as a table, on the stack.
+// The libraries that scripts can use. Each push function pushes one library, as a table, on the
+// stack.
 //
-// They behave as those that Redis 7 has, whose names they have, with two differences: they end at a
-// script's limits, and their settings do not outlive it.
+// They behave like the Redis 7 libraries of the same names, with two differences: they stop at a
+// script's limits, and their settings do not outlive the script.
 #pragma once
 
 #include <initializer_list>
@@ -18,7 +19,8 @@ void push_redis(lua_State* lua);
 void push_redis_for_loading(lua_State* lua);
 void push_struct(lua_State* lua);
 
-// Into Lua's own library, which is on the stack: what there may take for ever.
+// These replace the functions that could run without bound in Lua's own library, which is on the
+// stack.
 void replace_in_string(lua_State* lua);
 void replace_in_table(lua_State* lua);
 
@@ -26,21 +28,23 @@ struct Function {
   const char* name;
   int (*function)(lua_State* lua);
 };
-// Into the table on the stack.
+// Adds the functions to the table on the stack.
 void add_functions(lua_State* lua, std::initializer_list<Function> functions);
-// As a table of its own.
+// Pushes a new table with the functions.
 void push_functions(lua_State* lua, std::initializer_list<Function> functions);
 
-// Puts `function` before the one of that name in the table on the stack, which becomes its upvalue.
+// Wraps the function `name` of the table on the stack in `function`. The original becomes the
+// wrapper's upvalue.
 void stand_before(lua_State* lua, const char* name, int (*function)(lua_State* lua));
-// Goes on in that one, as if it had been called itself. Requires: it has no upvalues.
+// Continues in the wrapped function, as if it had been called directly. Requires: that function has
+// no upvalues.
 int go_on(lua_State* lua);
-// The same for one whose arguments are all numbers.
+// The same for a function whose arguments are all numbers.
 int go_on_with_numbers(lua_State* lua);
-// Calls the upvalue, any function, with all arguments, and returns all that it does.
+// Calls the upvalue, which may be any function, with all arguments, and returns all its results.
 int call_upvalue(lua_State* lua);
 
-// A first argument that scripts may only read is an error of the script's.
+// Raises a Lua error if the first argument is a read-only table.
 void check_writable(lua_State* lua);
 
 }  // namespace ram::script

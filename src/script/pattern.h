@@ -1,10 +1,10 @@
-// Lua's patterns, matched at a script's expense: some take longer than the world, which Lua's own
-// matcher, where no instruction is counted, would not notice.
+// Lua pattern matching that counts towards a script's limits. Some patterns take practically for
+// ever, and Lua's own matcher would not be interrupted, because it executes no Lua instructions.
 //
-// Source: Lua 5.1 reference manual, section 5.4.1. What a pattern may do that the manual leaves
-// open is as in Lua 5.1.5: a pattern ends at its first zero byte.
+// Source: Lua 5.1 reference manual, section 5.4.1. Where the manual is silent, this follows Lua
+// 5.1.5: a pattern ends at its first zero byte.
 //
-// Leaves by an error of the script's if the pattern makes no sense. One thread.
+// Raises a Lua error if the pattern is malformed. Single-threaded.
 #pragma once
 
 #include <array>
@@ -19,7 +19,7 @@ namespace ram::script {
 
 class Matcher {
  public:
-  // `subject` is of a string of Lua: a zero byte follows.
+  // `subject` is a view of a Lua string, so a zero byte follows it.
   Matcher(lua_State* lua, std::string_view subject)
       : lua_(lua),
         budget_(inside_of(lua).budget),
@@ -29,12 +29,12 @@ class Matcher {
   // Where a match that begins at `from` ends; null: there is none.
   const char* match(const char* from, const char* pattern);
 
-  // Puts what was captured on the stack, or all from `from` to `to` if nothing was; returns how
-  // many that are.
+  // Pushes the captures, or the text from `from` to `to` if there are none. Returns the number of
+  // values pushed.
   int push_captures(const char* from, const char* to);
-  // The same, nothing for a match without captures.
+  // The same, but pushes nothing for a match without captures.
   int push_captures();
-  // One of them.
+  // Pushes one capture.
   void push_capture(int index, const char* from, const char* to);
 
   const char* begin() const { return begin_; }
@@ -42,7 +42,7 @@ class Matcher {
 
  private:
   static constexpr int kCapturesMax = 32;
-  // One within the other, for what may have to be tried again.
+  // The maximum recursion depth of backtracking.
   static constexpr int kDepthMax = 5'000;
   static constexpr std::ptrdiff_t kOpen = -1;
   static constexpr std::ptrdiff_t kPosition = -2;
@@ -61,7 +61,7 @@ class Matcher {
   const char* fewest(const char* at, const char* item, const char* item_end);
   const char* open_capture(const char* at, const char* pattern, std::ptrdiff_t size);
   const char* close_capture(const char* at, const char* pattern);
-  // Behind the one item that begins there.
+  // Returns the end of the single pattern item that begins at `pattern`.
   const char* item_end(const char* pattern) const;
   bool fits(const char* at, const char* item, const char* item_end);
 

@@ -1,4 +1,4 @@
-// The source of a script, as it came: its name, and what its first line says of it.
+// A script's unmodified source, its name, and the flags from its first line.
 //
 // Immutable.
 #pragma once
@@ -24,7 +24,7 @@ using Flags = uint8_t;
 Flags flag_named(std::string_view name);
 
 struct Program {
-  // Errors: kInvalid, the first line is one of "#!" and makes no sense.
+  // Errors: kInvalid, the first line begins with "#!" and is malformed.
   static Result<Program> read(std::string source);
   // A function of the library whose source has that SHA-1. It has no source of its own.
   static Program of_function(std::string_view name, std::string_view sha, Flags flags);
@@ -35,11 +35,12 @@ struct Program {
   std::string function;  // empty for a script
   std::string sha;
   std::string source;
-  // "#!lua flags=..." begins it. Such a one writes unless it says that it does not.
+  // Whether the source begins with "#!lua flags=...". Such a script counts as writing unless it
+  // declares no-writes.
   bool has_flags = false;
   bool no_writes = false;
   bool allows_oom = false;
-  size_t code_begins = 0;  // behind that line, whose end is kept: so lines have their numbers
+  size_t code_begins = 0;  // after that line but before its newline, to keep line numbers
 };
 
 }  // namespace ram::script

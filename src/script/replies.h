@@ -1,4 +1,4 @@
-// Replies of commands as values of a script, and values as its reply.
+// Converts command replies to Lua values, and Lua values to a script's reply.
 //
 // Source: "Redis Lua API reference", "Data type conversion".
 // The thread that runs the script.
@@ -12,17 +12,17 @@ struct lua_State;
 
 namespace ram::script {
 
-// Puts `reply`, which is whole, on the stack. An error becomes a table with `err`.
+// Pushes `reply`, which must be complete, on the stack. An error becomes a table with `err`.
 void push_reply(lua_State* lua, std::string_view reply);
 
-// Such a table, of the line without its sign: "WORD what", or "ERR " and the line if it has but one
-// word.
+// Pushes such a table for an error line without its sign. The text is "WORD message"; a line of one
+// word gets the prefix "ERR ".
 void push_error(lua_State* lua, std::string_view line);
 
-// Writes what is on the stack, in that version of RESP, and takes it from there.
+// Pops the value on the stack, and writes it in that version of RESP.
 void write_reply(lua_State* lua, int version, Output& output);
 
-// An error line; what would end it early becomes blanks.
+// Writes an error reply. Characters that would end the line early become spaces.
 void write_error(std::string_view line, Output& output);
 
 }  // namespace ram::script

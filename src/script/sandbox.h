@@ -1,5 +1,5 @@
-// What scripts can reach beside their own values: Lua's libraries, less what leads out of them, and
-// ours; all read-only.
+// The globals that scripts can use: Lua's libraries without the functions that escape the sandbox,
+// and ram's libraries. All are read-only.
 //
 // The thread that runs scripts.
 #pragma once
@@ -11,8 +11,8 @@ struct lua_State;
 
 namespace ram::script {
 
-// In a new state. Leaves the table of globals on the stack: the true one, of which scripts see
-// another that they cannot change.
+// Sets up a new state, and leaves the real table of globals on the stack. Scripts see only a
+// read-only proxy of it.
 void open_sandbox(lua_State* lua);
 
 // Switches the globals that Lua code sees. A function library that is loading sees only a part of
@@ -20,11 +20,11 @@ void open_sandbox(lua_State* lua);
 enum class Globals : uint8_t { kForRunning, kForLoading };
 void show_globals(lua_State* lua, Globals globals);
 
-// Compiles `source`, and leaves the function, or what is wrong with it, on the stack. Bytecode,
-// which Lua believes whatever it says, is read as text. Returns whether it did.
+// Compiles `source`, and leaves the function or the error message on the stack. Returns whether it
+// succeeded. Bytecode is parsed as text, because Lua does not verify bytecode.
 bool compile(lua_State* lua, std::string_view source, const char* name);
 
-// Looks at the clock every so many instructions.
+// Installs a hook that checks the clock after a number of instructions.
 void watch_instructions(lua_State* lua);
 
 }  // namespace ram::script

@@ -1,7 +1,8 @@
-// Who is believed, and what is shown to others: what the TLS sessions of one kind have in common.
+// The configuration that TLS sessions of one kind share: what they trust, and the credentials that
+// they present.
 //
-// No session is ever resumed, and nothing is sent before the handshake has ended: what was recorded
-// once is of no use to anybody.
+// Sessions are never resumed, and no data is sent before the handshake has ended, so recorded
+// traffic cannot be replayed.
 //
 // Immutable; a value that is cheap to copy. Sessions may outlive it.
 #pragma once
@@ -23,28 +24,30 @@ class Session;
 
 class Context {
  public:
-  // Between nodes, which dial each other. Both know one of the secrets, or both have a certificate
-  // of the authorities that is good for a server (a client's is not, nor one that does not say what
-  // it is good for). TLS 1.3.
+  // For connections between nodes, with TLS 1.3. Either both know one of the secrets, or both have
+  // a server certificate from a trusted CA. A client certificate is refused, and so is one that
+  // does not state its usage.
   static Result<Context> for_peers(const Credentials& credentials);
   // For a client port. A client may present a certificate of the CA, and is then known by its
   // name; Files::requires_client_certificates makes that mandatory. TLS 1.2 and 1.3, unless the
   // system's OpenSSL configuration allows only 1.3.
   static Result<Context> for_clients(const Credentials& credentials);
-  // Of a client: who answers has a certificate of the authorities, for the host that was dialled.
+  // For a client. The server must present a certificate from a trusted CA for the host that was
+  // dialled.
   static Result<Context> for_callers(const Credentials& credentials);
 
   std::unique_ptr<Session> accept() const;
-  // Of the certificate that is shown, with those behind it.
+  // The validity period of the presented certificate and its chain.
   const Validity& validity() const { return shared_->validity; }
 
-  // `name`: among peers our own, without spaces; of a caller the host that it dials.
+  // Between peers, `name` is this node's name, without spaces. For a client, it is the host being
+  // dialled.
   std::unique_ptr<Session> dial(const std::string& name) const;
 
  private:
   friend class Session;
   enum class Kind { kPeers, kClients, kCallers };
-  // OpenSSL takes a pre-shared key for a session that is resumed, and wants to know whose.
+  // OpenSSL treats a pre-shared key as a resumed session, which needs a session ID context.
   static constexpr std::string_view kSessionOwner = "ram";
   struct Shared {
     Kind kind;

@@ -1,4 +1,4 @@
-// What one side shows to prove who it is, and what it takes from others: read from files.
+// The credentials that one side presents, and those that it accepts from others, read from files.
 #pragma once
 
 #include <string>
@@ -11,19 +11,19 @@ namespace ram::tls {
 
 // Paths; empty: none.
 struct Files {
-  std::string certificate;  // with what stands between it and its authority, if anything, behind it
+  std::string certificate;  // followed by its intermediate certificates, if any
   std::string key;
   std::string authorities;
   std::string secrets;
-  std::string secrets_text;  // no path: the contents, instead of a file of secrets
+  std::string secrets_text;  // not a path: the secrets themselves, instead of a file
   std::string key_password;
   bool requires_client_certificates = false;  // no path either; only for Context::for_clients
 
   bool has_secrets() const { return !secrets.empty() || !secrets_text.empty(); }
 };
 
-// Whether nodes that have these show each other certificates. Those that clients want to see, and
-// nobody vouches for among peers, are of no use there; nor are any where a secret is demanded.
+// Whether nodes with these files authenticate each other by certificate. A certificate without a CA
+// to verify it only serves clients. Peers also use no certificates if a secret is required.
 inline bool peers_show_certificates(const Files& files, bool secret_optional) {
   return !files.certificate.empty() && !files.authorities.empty() &&
          (!files.has_secrets() || secret_optional);
@@ -35,12 +35,11 @@ struct Credentials {
   std::string certificate;
   std::string key;
   std::string authorities;
-  std::vector<std::string> secrets;  // the first is shown, all are taken
+  std::vector<std::string> secrets;  // the first is presented; all are accepted
   std::string key_password;
 };
 
-// A secret that everybody on this machine may read is worth a warning.
-// Errors: kInvalid, "OPTION: FILE ...".
+// Logs a warning if a secret is world-readable. Errors: kInvalid, "OPTION: FILE ...".
 Result<Credentials> read_credentials(const Files& files, Log& log);
 
 // What is wrong with the file of an option: "tls-key: /etc/ram/key.pem has no key in it".

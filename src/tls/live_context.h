@@ -1,7 +1,7 @@
-// A context that follows its files (base/followed_files.h).
+// A TLS context that reloads its files when they change (base/followed_files.h).
 //
-// What cannot be used is told, and changes nothing; and so is a certificate that ends soon, each
-// day. Not thread-safe.
+// An unusable file is logged, and the context stays unchanged. A certificate that expires soon is
+// logged each day. Not thread-safe.
 #pragma once
 
 #include <string>
@@ -28,9 +28,9 @@ class LiveContext {
   static Result<LiveContext> open(const Files& files, Make make, Log& log);
 
   const Context& now() const { return context_; }
-  // To be called now and then.
+  // Call it periodically.
   void look(WallMs now);
-  // What was told of the certificate; empty: nothing.
+  // The last warning about the certificate; empty: none.
   const std::string& trouble() const { return trouble_; }
   // Why the files could not be loaded since they last changed; empty: they are in use.
   const std::string& reload_failure() const { return reload_failure_; }

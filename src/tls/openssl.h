@@ -1,4 +1,4 @@
-// The start and the end of OpenSSL, which ram shares with the program around it.
+// Initialization and shutdown of OpenSSL, which ram shares with the application that embeds it.
 //
 // If the program has used OpenSSL first, exit() shuts it down while the node's threads still run.
 // That waits for the calls under way, and later ones fail.

@@ -1,11 +1,12 @@
-// Secrets that all members of a cluster know, and how one that dials shows that it knows one: as a
-// pre-shared key of TLS 1.3.
+// The shared secrets of a cluster. A dialling node proves that it knows one by using it for a TLS
+// 1.3 pre-shared key.
 //
 //   file     = line*             a secret a line; empty lines and those that begin with # are none
 //   identity = "ram1 " mark " " name
 //
-// `mark` says which secret is meant, and `name` who dials. The key is that of this identity alone,
-// so nobody can show it under another name. Both are cut from HMAC-SHA256 under the secret.
+// `mark` identifies the secret, and `name` the dialling node. The key is specific to this identity,
+// so it cannot be used under another name. Both mark and key are derived with HMAC-SHA256 under the
+// secret.
 //
 // Pure functions.
 #pragma once
@@ -20,17 +21,19 @@
 
 namespace ram::tls {
 
-// 128 bits, in Base64. Who hears a handshake can try out secrets, so they must not be guessable.
+// 128 bits, in Base64. An eavesdropper on a handshake can test guesses offline, so secrets must not
+// be guessable.
 inline constexpr size_t kSecretBytesMin = 24;
 inline constexpr size_t kSecretBytesMax = 1024;
 inline constexpr size_t kSecretsMax = 16;
 
-// Errors: kInvalid, a line that goes on from the file's name, and has no secret in it.
+// Errors: kInvalid. The message continues a sentence that begins with the file's name, and never
+// contains a secret.
 Result<std::vector<std::string>> parse_secrets(std::string_view text);
 
 // Requires: `name` has no space.
 std::string identity_of(std::string_view secret, std::string_view name);
-// Of an identity that was made with one of `secrets`; else nothing.
+// The result for an identity that was made with one of `secrets`. Any other identity has none.
 struct Shown {
   std::string name;
   std::string key;

@@ -1,5 +1,5 @@
-// One TLS connection without its socket: what the wire brings goes in, what it is to carry comes
-// out.
+// One TLS connection without its socket. The caller passes in the bytes that it receives, and takes
+// out the bytes to send.
 //
 //   session->receive(bytes_of_the_wire);
 //   while (size_t size = session->read(room)) use(room.first(size));
@@ -24,13 +24,13 @@ namespace ram::tls {
 
 class OpenSslUse;
 
-// Who the other side proved to be.
+// The authenticated identity of the other side.
 struct Proof {
-  // What it called itself when it showed that it knows a secret; who dialled does not hear one.
+  // The name that it gave when it authenticated with a secret. The dialling side receives none.
   std::string secret_name;
-  // Of its certificate: the common name, if it has one, and it is text.
+  // The common name of its certificate, if there is one and it is text.
   std::string certificate_name;
-  WallMs certificate_until{};  // 0: it showed none
+  WallMs certificate_until{};  // 0: it presented no certificate
 };
 
 class Session {
@@ -41,28 +41,29 @@ class Session {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
-  // Whether who sends these first bytes speaks TLS.
+  // Whether these first bytes of a connection start a TLS handshake.
   static bool begins(std::string_view wire) { return !wire.empty() && wire.front() == '\x16'; }
 
-  // To be read at once, or later.
+  // Takes received bytes. read() may follow at once or later.
   void receive(std::string_view wire);
-  // How much of `room` was filled. 0: more has to arrive first, or nothing will.
+  // Returns the number of bytes written to `room`. 0 means that more input is needed, or that no
+  // more data will come.
   size_t read(std::span<char> room);
   // Requires: established().
   void write(std::string_view plain);
-  // We send no more. Again: nothing happens.
+  // Ends the sending direction. Further calls do nothing.
   void finish();
   // In TLS 1.3, the sending key is replaced after this many bytes.
   void set_bytes_per_key(uint64_t bytes) { bytes_per_key_ = bytes; }
   bool has_output() const { return !output_.empty(); }
   std::string take_output();
 
-  // The handshake is done, and the other side is who it is to be.
+  // Whether the handshake is done and the other side has been verified.
   bool established() const { return established_; }
-  // The other side sends no more.
+  // Whether the other side has finished sending.
   bool ended() const { return ended_; }
-  // What went wrong, in a line that goes on from "it"; empty: nothing. Take the output all the
-  // same: it tells the other side.
+  // What went wrong, as the rest of a sentence that begins with "it"; empty if nothing did. Send
+  // the output even after a failure, because it has the alert for the other side.
   const std::string& failure() const { return failure_; }
   // kTlsNotSpoken, or one of the reasons about certificates; kNone for any other failure.
   Reason failure_reason() const { return failure_reason_; }
@@ -72,23 +73,24 @@ class Session {
   friend class Context;
   struct Callbacks;
 
-  // The context is to ask its sessions about secrets.
+  // Installs the callbacks through which the context asks its sessions for pre-shared keys.
   static void know_secrets(ssl_ctx_st* ssl);
   // False: the session has failed, perhaps just now.
   bool may_go_on(const OpenSslUse& use);
-  // True: done.
+  // Returns true once the handshake is done.
   bool shake_hands();
-  // Why a call of OpenSSL did not succeed.
+  // Records why an OpenSSL call did not succeed.
   void note(int result);
 
   const std::shared_ptr<const Context::Shared> shared_;
   std::string name_;       // Context::dial
-  std::string identity_;   // that was shown
+  std::string identity_;   // the pre-shared key identity that was presented
   ssl_st* ssl_ = nullptr;  // null: OpenSSL could not make one, and the session has failed
   std::string input_;
   size_t input_at_ = 0;
   std::string output_;
-  size_t answers_bytes_ = 0;  // of output_: what OpenSSL answered by itself since the handshake
+  // the part of output_ that OpenSSL generated itself after the handshake
+  size_t answers_bytes_ = 0;
   // RFC 8446, section 5.5, allows an AES-GCM key about 390 GB. OpenSSL does not enforce that.
   uint64_t bytes_per_key_ = uint64_t{4} << 30;
   uint64_t bytes_with_key_ = 0;

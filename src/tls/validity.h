@@ -1,4 +1,5 @@
-// For how long certificates are good, by the wall clock, and what people are told of one that ends.
+// The validity period of certificates, by the wall clock, and the warning about one that expires
+// soon.
 //
 // Pure functions.
 #pragma once
@@ -18,8 +19,8 @@ struct Validity {
 
 Validity validity_of(const x509_st* certificate);
 
-// "ends within 9 days, on 2026-12-30", once less than a tenth of its time is left. Empty: that is
-// not so.
+// Returns text like "ends within 9 days, on 2026-12-30" once less than a tenth of the validity
+// period is left, and an empty string before that.
 std::string ending(const Validity& validity, WallMs now);
 
 }  // namespace ram::tls
