@@ -1,4 +1,4 @@
-// What an operator may want of a member.
+// The kinds of admin request.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,9 @@
-// What operators asked for through this node, until the cluster has done it: to evict a member, to
-// move leadership, to raise the level, or to let this node leave.
+// The pending admin requests that operators made through this node: to evict a member, to transfer
+// leadership, to raise the level, or to let this node leave.
 //
-// The leader is asked again and again, so that a new one hears of it too. That it is done is seen
-// in what this node knows anyway, its committed configuration and its leader: no answer can be
-// lost. Only a refusal is a message, and the permission to leave.
+// Each request is repeated, so that a new leader receives it too. This node detects success from
+// its own committed configuration and current leader, so there is no reply that could be lost. Only
+// a refusal and the permission to leave are sent as messages.
 //
 // One thread.
 #pragma once
@@ -27,29 +27,30 @@ class AdminRequests {
   using Done = std::function<void(const Status&)>;
   struct Pending {
     AdminKind kind = AdminKind::kEvict;
-    NodeId target;  // of a transfer: none, if anybody will do
-    NodeId leader;  // the first that was asked
-    Level level{};  // of kRaise: that the cluster is to have
+    NodeId target;  // for a transfer, none means any voter
+    NodeId leader;  // the first leader that was asked
+    Level level{};  // for kRaise: the target level
     std::string target_name;
     Instant deadline{};
     Done done;
-    bool asked = false;  // somebody may do it yet
+    bool asked = false;  // a leader was asked, so it may still take effect
     Instant since{};
   };
 
   void add(Pending pending);
-  // Takes out and ends what `is_done`, or was refused.
+  // Removes and completes the requests that satisfy `is_done` or were refused.
   void settle(const std::function<bool(const Pending&)>& is_done);
   void on_refusal(Nonce nonce, std::string reason) {
     refusals_.emplace_back(nonce, std::move(reason));
   }
-  // Ends what is past its deadline; returns the next one, or kNever. What a leader was asked for
-  // may still be done: kUnknownOutcome.
+  // Fails the requests that are past their deadline, and returns the next deadline, or kNever. A
+  // request that was sent to a leader may still take effect, so it fails with kUnknownOutcome.
   Instant expire(Instant now);
-  // As if all were past it.
+  // Fails all requests, as if their deadlines had passed.
   void stop();
 
-  // For what `leader` is to be asked now. Somebody else's leadership is not moved on.
+  // Calls `ask` for each request that is to be sent to `leader` now. A transfer without a target is
+  // sent only to the first leader that was asked.
   using Ask = std::function<void(const AdminRequest& request)>;
   void ask(NodeId leader, const Ask& ask);
   bool empty() const { return open_.empty(); }

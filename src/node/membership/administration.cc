@@ -59,7 +59,8 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
 void Administration::ask_leader(Instant now) {
   if (requests_.empty() || !node_.leader()) return;
   requests_.ask(node_.leader(), [&](const AdminRequest& request) {
-    // An older leader does not know the question, so this node answers it from that one's reports.
+    // An older leader does not support this request, so this node decides from that leader's
+    // reports.
     const bool is_unknown =
         request.kind == AdminKind::kLeave && node_.machine().level() < kLevelFive;
     if (node_.leads() || is_unknown) {
@@ -87,8 +88,8 @@ void Administration::settle(Instant now) {
   });
 }
 
-// A request is repeated while its refusal is on the way. The repeat must be refused too, or the
-// operator hears "refused" of something that is then done.
+// A request may be repeated while its refusal is in flight. The repeat must be refused too, or the
+// operator would see a refusal for a request that then takes effect.
 std::string Administration::decide(Instant now, NodeId from, const AdminRequest& request) {
   const Duration kept = node_.timeouts().membership_request_lifetime;
   while (!refused_.empty() && (refused_.size() > kErrandsMax || now - refused_.front().at > kept)) {
@@ -105,7 +106,8 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
   return reason;
 }
 
-// Requires: we lead, except for kLeave. Why it will not be done; empty: it is under way.
+// Returns the reason for a refusal, or an empty string if the work has begun.
+// Requires: this node is the leader, except for kLeave.
 std::string Administration::undertake(Instant now, const AdminRequest& request) {
   if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
   if (request.kind == AdminKind::kRaise) return level_.raise(now);

@@ -1,9 +1,11 @@
-// What the members of a cluster may say to each other, and when that becomes more (base/level.h).
+// The cluster level, which limits the formats that members may use, and how it rises
+// (base/level.h).
 //
-// The level rises by an entry of the log. Members that apply it begin to use it; whoever may have
-// to read the entry has to understand it before. So the leader proposes it only while all members
-// do, with no change of them under way, and lets nobody in who is below what its log has: an entry
-// that is not committed yet may be, by another leader, when this one has long let somebody in.
+// A log entry raises the level. Members start to use the new level when they apply that entry, so
+// every node that may read the entry must already support the level. The leader therefore proposes
+// it only while all members support it and no membership change is in progress. It also admits no
+// node below the level in its log, even if that entry is uncommitted: another leader could commit
+// the entry long after the admission.
 
 #include "node/membership/cluster_level.h"
 
@@ -15,7 +17,7 @@
 
 namespace ram::node {
 
-// Why the cluster does not understand the transaction yet; empty: it does.
+// Why the cluster's level is too low for `transaction`; empty if it is high enough.
 std::string ClusterLevel::why_too_new(std::string_view transaction) const {
   const Level needed = value::level_of(transaction);
   if (needed <= node_.machine().level()) return {};
@@ -24,7 +26,7 @@ std::string ClusterLevel::why_too_new(std::string_view transaction) const {
          (who.empty() ? "all members now run it: `ram raise` finalizes the upgrade" : who);
 }
 
-// Who keeps the cluster from using what this version can do, for people; empty: nobody.
+// Tells the operator which nodes keep the cluster below this version's level; empty if none does.
 std::string ClusterLevel::what_level_waits_for() const {
   if (node_.machine().level() >= kLevelOfThis) return {};
   const std::string who = who_is_below(kLevelOfThis, node_.replica().latest());
@@ -43,7 +45,7 @@ void ClusterLevel::watch_level(Instant now) {
   raise_to(now, level_watch_.settled(now));
 }
 
-// Nothing happens if it cannot now. Requires: all members understand it.
+// Does nothing if the level cannot be raised now. Requires: all members support `level`.
 void ClusterLevel::raise_to(Instant now, Level level) {
   if (!node_.leader_watch().leads(node_.replica()) || membership_.is_handing_over()) return;
   if (!node_.replica().barrier_committed() || node_.replica().changing() ||
@@ -71,20 +73,21 @@ void ClusterLevel::raise_to(Instant now, Level level) {
   submit_(now, record);
 }
 
-// ---- the order of keys: the cluster's, at who has started since it had one ----
+// ---- key order: a node adopts the cluster's order at its next start ----
 
 void ClusterLevel::on_message(Instant now, const Peer& from, const Heading& heading,
                               const OwnOrder& told) {
   if (node_.accepts(heading)) key_orders_.hear(node_.context(now), from.id, told);
 }
 
-// Of others the leader knows.
+// Only the leader knows this about other members.
 bool ClusterLevel::has_own_order(NodeId member) const {
   if (member != node_.id()) return key_orders_.has_own(member);
   return node_.machine().level() != kLevelZero && !node_.machine().has_order();
 }
 
-// An operator wants it at once. Requires: we lead. Why it will not be; empty: it is under way.
+// Raises the level at once, at an operator's request. Returns the reason for a refusal, or an empty
+// string if the work has begun. Requires: this node is the leader.
 std::string ClusterLevel::raise(Instant now) {
   const Level level = common_level(node_.replica().latest());
   if (level <= node_.machine().level()) return what_level_waits_for();

@@ -1,7 +1,7 @@
-// How far a node has gone that wants to leave its cluster, or that was taken out of it.
+// The progress of a node that is leaving its cluster, or that was removed from it.
 //
-// It says so, again and again, until it hears that it is a member no more. It takes no writes in
-// from the moment it does not lead, so that those under way can end first.
+// The node repeats its request to leave until it learns that it was removed. As soon as it is not
+// the leader, it stops accepting writes, so that the writes in flight can finish first.
 //
 // One thread.
 #pragma once
@@ -24,7 +24,7 @@ class Departure {
     kStopAsMember,  // it will resume from its disk
   };
 
-  // False: it has begun already.
+  // Returns false if the departure has already begun.
   bool begin(Kind how) {
     if (!begun_) kind_ = how;
     return !std::exchange(begun_, true);
@@ -38,7 +38,8 @@ class Departure {
   }
   bool begun() const { return begun_; }
 
-  // The leader lets this node leave, or stop as a member. It repeats that while it is asked.
+  // The leader permits this node to leave, or to stop as a member. The leader renews the permission
+  // for as long as this node asks.
   void permit(Instant now, const Timeouts& timeouts, bool as_member) {
     (as_member ? may_stop_until_ : may_leave_until_) = now + timeouts.missed_heartbeats;
   }
@@ -46,42 +47,42 @@ class Departure {
   bool may_stop(Instant now) const { return now < may_stop_until_; }
 
   void close() { closed_ = true; }
-  // No writes are taken in any more.
+  // The node has stopped accepting writes.
   bool closed() const { return closed_; }
 
   void end() { over_ = true; }
   bool over() const { return over_; }
   bool under_way() const { return begun_ && !over_; }
 
-  // Nobody counts on this node yet. But it may have asked to be added, and would be when it has
-  // gone: so it says that it wants in no more, until that is confirmed, or for two election
-  // timeouts at most.
+  // For a node that is not a member yet. It may have asked to join, and could then be added after
+  // it has exited. So it withdraws its join request until that is confirmed, or for at most two
+  // election timeouts.
   void withdraw(Instant now, const Timeouts& timeouts) {
     if (withdrawn_until_ == kNever) {
       withdrawn_until_ = now + timeouts.withdrawal;
     }
     if (now >= withdrawn_until_) end();
   }
-  // It is to be said now: once in each heartbeat.
+  // Whether to announce the departure now. True once per heartbeat interval.
   bool says_so(Instant now, const Timeouts& timeouts) {
     if (now < next_word_) return false;
     next_word_ = now + timeouts.heartbeat;
     return true;
   }
 
-  // A committed configuration has this node, or has it no more.
+  // Records that a committed configuration has included this node.
   void on_member() { was_member_ = true; }
   bool was_member() const { return was_member_; }
-  // A member that hears no leader asks around: the cluster may have gone on without it. The number
-  // of the question that is to be put now, one in four heartbeats; 0: none is.
+  // A member that hears no leader asks the others whether it was removed. Every fourth heartbeat,
+  // this returns the number of the query to send; otherwise it returns 0.
   uint64_t next_question() { return ++beats_ % 4 == 0 ? beats_ / 4 : 0; }
-  // It was taken out, and would have stayed: it is of no use to its cluster any more.
+  // The node was removed without having asked to leave, so this incarnation is of no further use.
   void expel() { expelled_ = true; }
   bool expelled() const { return expelled_; }
 
-  // Another member leaves, too.
+  // Another member has announced that it is leaving too.
   void on_farewell(Instant now) { heard_ = now; }
-  // Nobody has said so for a while.
+  // No other member has recently announced that it is leaving.
   bool is_the_last(Instant now, const Timeouts& timeouts) const {
     return now - heard_ >= timeouts.missed_heartbeats;
   }
@@ -96,7 +97,7 @@ class Departure {
   bool over_ = false;
   bool was_member_ = false;
   bool expelled_ = false;
-  uint64_t beats_ = 0;  // without a leader
+  uint64_t beats_ = 0;  // heartbeats without a leader
   Instant next_word_{};
   Instant withdrawn_until_ = kNever;
   Instant heard_{};

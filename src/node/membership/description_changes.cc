@@ -65,7 +65,8 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
     description.incarnation = node.incarnation();
     description.starts = node.starts();
   }
-  // The leader has the last word, because this node may lag. One of ram 0.5 takes this as it is.
+  // The leader makes the final choice, because this node may lag. A leader that runs ram 0.5
+  // accepts this value unchanged.
   if (node.has_replica()) {
     choose_limit(description, node.incarnation(), member, node.replica().latest(),
                  node.slot().current());

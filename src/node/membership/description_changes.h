@@ -23,8 +23,8 @@
 
 namespace ram::node {
 
-// What `node` says of itself, apart from its token's hash. It may keep the memory limit that
-// `member` has in the configuration (memory/memory_limit.h).
+// The description of `node`, without its token's hash. It may keep the memory limit that `member`
+// has in the configuration (memory/memory_limit.h).
 MemberDescription own_description(const LocalNode& node, NodeId member);
 
 class DescriptionChanges {
@@ -34,9 +34,9 @@ class DescriptionChanges {
 
   // With each heartbeat: asks for this node's full description, if the log lacks it.
   void ask(Instant now);
-  // A member goes by its wanted name from level 4 on, and stores it. Requires: a replica.
+  // From level 4 on, a member adopts its requested name and stores it. Requires: a replica.
   void take_name();
-  // Where else a resumed node looks for its leader.
+  // Records further addresses at which a resumed node looks for its leader.
   void on_addresses(NodeId member, const std::vector<std::string>& addresses);
 
   // Requires: `member` is in the latest configuration.

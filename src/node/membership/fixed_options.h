@@ -17,14 +17,14 @@
 
 namespace ram::node {
 
-// What a node runs with that starts from its state machine and `saved`. `is_alone`: it resumes as
-// the only member.
+// The parameters for a node that resumes from its state machine and `saved`. `is_alone`: it resumes
+// as the only member.
 machine::Parameters parameters_to_resume_with(const LocalNode& node,
                                               const consensus::SavedState& saved, bool is_alone);
 
 // The rest requires a replica.
 
-// The state machine does not have the options yet that this node runs with.
+// This node runs with options that the state machine does not have yet.
 inline bool is_adopting(const LocalNode& node) {
   return !node.machine().parameters().has_options_of(node.parameters());
 }
@@ -38,7 +38,7 @@ bool has_outdated_options(const LocalNode& node);
 // The text of the note `options-ignored`; empty: every given option applies.
 std::string ignored_options_note(const LocalNode& node);
 
-// Says which of the cluster's options differ from this node's.
+// Logs which of the cluster's options differ from this node's.
 void log_fixed_options(const LocalNode& node);
 
 }  // namespace ram::node

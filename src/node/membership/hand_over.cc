@@ -33,13 +33,13 @@ void HandOver::hold(SharedBytes record) {
 std::vector<SharedBytes> HandOver::turn(const Context& context, MayLead may_lead) {
   const auto& [now, timeouts, replica, peers, log] = context;
   if (!under_way_ || replica.handing_to()) return {};
-  // Once begun, the engine gives up by itself.
+  // Once Raft has started the transfer, it applies its own timeout.
   if (!under_way_->begun && now - under_way_->since < timeouts.handover) {
     const consensus::Configuration members = replica.latest();
     const bool in_a_hurry = now - under_way_->since >= timeouts.handover_hurry;
     for (const Server& server : members.servers) {
       if (under_way_->to && server.id != under_way_->to) continue;
-      // What the engine says to it goes straight.
+      // Prefer a voter with a direct link, which Raft's messages reach without a relay.
       if (!in_a_hurry && !peers.heard_directly(now, server.id)) continue;
       if (!may_lead(server) || !replica.transfer(now, server.id)) continue;
       log.info("handing leadership over to the node at " + peers.address_of(server.id));

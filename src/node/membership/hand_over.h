@@ -1,7 +1,7 @@
-// Leadership on its way from this node to another voter.
+// A leadership transfer from this node to another voter.
 //
-// Records are held meanwhile, so that its log can be equal to ours: not for longer than half an
-// election timeout, or writes would wait for nothing.
+// New records are held during the transfer, so that the target's log can catch up with this node's.
+// They are held for at most half an election timeout, so that writes do not wait in vain.
 //
 // One thread.
 #pragma once
@@ -21,29 +21,30 @@ class HandOver {
  public:
   using MayLead = FunctionRef<bool(const consensus::Server& server)>;
 
-  // To `to`, or to whoever is ready first. False: it is under way, or nobody can take over now, or
-  // it failed a moment ago.
+  // Starts a transfer to `to`, or if that is none, to the first voter that is ready. Returns false
+  // if a transfer is in progress, if no voter can take over now, or if a transfer has just failed.
   bool begin(const Context& context, NodeId to, MayLead may_lead);
   bool under_way() const { return under_way_.has_value(); }
-  // Requires: it is under way.
+  // Requires: under_way().
   void hold(SharedBytes record);
-  // Once in each pass. Records to be submitted after all, as this node goes on leading.
+  // Call it once in each pass. If the transfer has failed, returns the held records, which the
+  // caller must submit.
   std::vector<SharedBytes> turn(const Context& context, MayLead may_lead);
-  // This node leads no more. What was held was not submitted: its origins send it to the next
-  // leader.
+  // Call it when this node has lost leadership. The held records are dropped, and their origins
+  // resend them to the next leader.
   void end();
 
  private:
   struct UnderWay {
-    NodeId to;  // none: whoever is ready first
+    NodeId to;  // none: the first voter that is ready
     Instant since;
-    bool begun = false;  // the engine has been told
+    bool begun = false;  // Raft has started the transfer
   };
 
   std::optional<UnderWay> under_way_;
   std::vector<SharedBytes> held_;
   size_t held_bytes_ = 0;
-  Instant next_{};  // not before
+  Instant next_{};  // the earliest time for the next attempt
 };
 
 }  // namespace ram::node

@@ -25,8 +25,8 @@ bool is_one_of_kinds(const PeerMessage& message) {
   return (std::holds_alternative<Kinds>(message) || ...);
 }
 
-// These kinds refer to a question of their addressee, or to one of its counters, which every
-// incarnation begins anew. Any other kind is merely late when it reaches a successor.
+// These messages refer to a request or a counter of their receiver, and each incarnation restarts
+// those. Any other message that reaches a later incarnation is merely late.
 bool is_for_one_incarnation(const PeerMessage& message) {
   return is_one_of_kinds<FenceAnswer, ReservationGrant, SubscribersQuestion, SubscriberAck,
                          AdminRefusal, Standing, StatePiece, StateRefusal, StateComing,
@@ -111,8 +111,8 @@ bool Incarnations::is_taken(Instant now, const Heading& heading) const {
   return last && now - *last < node_.timeouts().silence;
 }
 
-// Messages can be late, so hearing two incarnations proves nothing. An echo does: the other one was
-// running after the sender had started.
+// Messages can be late, so hearing two incarnations does not prove a clone. An echo does: it shows
+// that the other incarnation was running after the sender had started.
 bool Incarnations::is_clone(Instant now, const Heading& heading) {
   if (heading.source == node_.id()) return node_.leads() && node_.is_described();
   History* const history = history_of(heading.source);

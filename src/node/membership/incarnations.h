@@ -23,7 +23,7 @@ namespace ram::node {
 
 class Incarnations {
  public:
-  // Another incarnation speaks for `member` now: whatever the previous one asked for is void.
+  // Another incarnation has taken over `member`, so the requests of the previous one are void.
   using OnSwitch = std::function<void(Instant now, NodeId member)>;
 
   // All references outlive this object.
@@ -65,7 +65,7 @@ class Incarnations {
   bool is_refused(const Heading& heading, const DescriptionRequest& request);
   bool fits_this_incarnation(Frame& frame) const;
   bool is_above_own_level(const Frame& frame) const;
-  // Null unless this node leads and `member` is one.
+  // Null unless this node is the leader and `member` is in the configuration.
   History* history_of(NodeId member);
   void give_up(Reason reason);
 

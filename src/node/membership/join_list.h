@@ -1,4 +1,4 @@
-// A node's list: its --join, or the latest list that it was given while running.
+// A node's join list: its --join option, or the latest list that it was given while running.
 //
 // One thread.
 #pragma once

@@ -6,11 +6,11 @@
 
 namespace ram::node {
 
-// ---- what arrives ----
+// ---- incoming messages ----
 
 void Joining::on_answer(Instant now, ClusterId cluster, const std::string& from,
                         const JoinAnswer& answer, Log& log) {
-  // Who knows no leader may be of a cluster that is lost.
+  // A sender that knows no leader may belong to a cluster that has lost its quorum for good.
   if (answer.kind == JoinAnswer::Kind::kAsk && answer.address.empty() && cluster_) return;
   if (answer.kind == JoinAnswer::Kind::kRefused) {
     if (refusal_ != answer.reason) log.info("may not join yet: " + answer.reason);
@@ -47,11 +47,11 @@ void Joining::get_acquainted(const std::string& address) {
   if (acquaintances_.size() < kMembersMax) acquaintances_.insert(address);
 }
 
-// ---- asking ----
+// ---- join requests ----
 
 std::optional<Joining::Whom> Joining::next(std::vector<std::string> seen, bool alone) {
   const size_t others_know = seen.size();
-  // Whoever the list leads to may be gone.
+  // The nodes of the join list may be down, so other known members are tried too.
   if (!alone) seen.insert(seen.end(), acquaintances_.begin(), acquaintances_.end());
   ++attempts_;
   if (!leader_.empty() && attempts_ % 2 != 0) return Whom{leader_, cluster_};

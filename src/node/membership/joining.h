@@ -1,7 +1,7 @@
-// Whom a node asks to let it into a cluster, and what it was answered (admission.h).
+// Chooses where a node sends its join requests, and tracks the answers (admission.h).
 //
-// It asks again and again, until it is a member for sure: every other time the leader, if somebody
-// named it, and in between anyone, in case that one is gone.
+// The node repeats its request until its membership is committed. Every second request goes to the
+// leader, if a member has named one. The others go to any known node, in case that leader is down.
 //
 // One thread.
 #pragma once
@@ -22,40 +22,41 @@ namespace ram::node {
 
 class Joining {
  public:
-  // `self`: our address.
+  // `self` is this node's address.
   explicit Joining(std::string self) : self_(std::move(self)) {}
 
-  // ---- what arrives ----
+  // ---- incoming messages ----
 
-  // Of a member of `cluster` that lives at `from`.
+  // Handles the answer of the member of `cluster` at the address `from`.
   void on_answer(Instant now, ClusterId cluster, const std::string& from, const JoinAnswer& answer,
                  Log& log);
-  // `cluster`, which our list leads to, has its leader at `leader`.
+  // The join list leads to `cluster`, whose leader is at the address `leader`.
   void on_leader(ClusterId cluster, std::string leader);
-  // Members of our cluster say that it goes on without us; we are to join as another.
+  // This node was removed from its cluster, and is to rejoin at `leader` under a new id.
   void turn_to(std::string leader) { leader_ = std::move(leader); }
-  // A member of the cluster that we want to join lives at `address`.
+  // Records the address of a member of the cluster that this node wants to join.
   void get_acquainted(const std::string& address);
 
   // The leader has said that this node's name is in use elsewhere. Returns for how long it has.
   Duration on_name_in_use(Instant now, const Timeouts& timeouts);
 
-  // ---- asking ----
+  // ---- join requests ----
 
   struct Whom {
     std::string address;
-    ClusterId cluster;      // that is meant; none: any
-    bool was_seen = false;  // it is one of `seen`
+    ClusterId cluster;      // the cluster to join; none: any
+    bool was_seen = false;  // the address is from `seen`
   };
-  // Whom to ask now; nothing: nobody is known. `seen`: where members may be, as others know;
-  // `alone`: that is all there is.
+  // The node to ask next, or nothing if none is known. `seen` has possible addresses of members,
+  // from other sources. With `alone`, the addresses that this object has recorded are not added to
+  // those.
   std::optional<Whom> next(std::vector<std::string> seen, bool alone);
-  // A reason that nobody repeats is none any more.
+  // Forgets the refusal if it was last received before `before`.
   void forget_refusal(Instant before);
-  // Who was named leads nowhere.
+  // Forgets the leader and the recorded addresses of members.
   void forget_members();
 
-  // People are to be told again what is waited for.
+  // Whether it is time to log again what this node is waiting for.
   bool may_complain(Instant now, const Timeouts& timeouts);
 
   const std::string& leader() const { return leader_; }    // its address; empty: not known
@@ -65,12 +66,12 @@ class Joining {
   void want(ClusterId cluster);
 
   const std::string self_;
-  std::string leader_;                   // that a member named
-  ClusterId cluster_;                    // its cluster
-  std::set<std::string> acquaintances_;  // addresses of members of that
+  std::string leader_;                   // the address that a member named
+  ClusterId cluster_;                    // the cluster of that leader
+  std::set<std::string> acquaintances_;  // addresses of that cluster's members
   uint64_t attempts_ = 0;
   std::string refusal_;
-  Instant refused_{};  // when
+  Instant refused_{};  // when the refusal last arrived
   Instant name_in_use_since_{};
   Instant name_in_use_until_ = Instant::min();  // unless the leader repeats it
   Instant next_complaint_ = Instant::min();

@@ -1,7 +1,8 @@
-// Which members have their keys in an order of their own, as the leader knows it.
+// The leader's record of which members still use their own key order, and not the cluster's.
 //
-// A node takes the cluster's order at its next start. Until then it says so with each heartbeat;
-// who has not said so for two election timeouts is taken to have the cluster's.
+// A node adopts the cluster's order at its next start. Until then it reports its own order with
+// each heartbeat. A member that has sent no report for two election timeouts is assumed to use the
+// cluster's order.
 //
 // One thread.
 #pragma once
@@ -17,7 +18,7 @@ namespace ram::node {
 
 class KeyOrderReports {
  public:
-  // With each heartbeat, at every member. `has_own`: this node has one.
+  // Every member calls it with each heartbeat. `has_own`: this node uses its own order.
   void beat(const Context& context, bool has_own) {
     std::erase_if(told_, [&](const auto& told) {
       return context.now - told.second >= context.timeouts.key_order_report_lifetime;
@@ -30,11 +31,11 @@ class KeyOrderReports {
   void hear(const Context& context, NodeId member, const OwnOrder& told) {
     if (told.term == context.replica.term()) told_[member] = context.now;
   }
-  // Of another member.
+  // Requires: `member` is not this node.
   bool has_own(NodeId member) const { return told_.contains(member); }
 
  private:
-  std::map<NodeId, Instant> told_;  // when last
+  std::map<NodeId, Instant> told_;  // the time of each member's last report
 };
 
 }  // namespace ram::node

@@ -1,5 +1,6 @@
-// Who leads, as this node last took note of it: once in each pass, and not in the middle of it. And
-// when a leader was last heard, and what it said is committed.
+// This node's view of the leader. The leader's identity is recorded once in each pass, so it does
+// not change in the middle of one. This also tracks when a leader was last heard, and the commit
+// index that it reported.
 //
 // One thread.
 #pragma once
@@ -15,7 +16,7 @@ namespace ram::node {
 
 class LeaderWatch {
  public:
-  // This node starts, or enters a cluster: as if a leader had been heard now.
+  // Call it when this node starts or enters a cluster. It counts as contact with a leader.
   void restart(Instant now) {
     const bool lost = lost_;
     *this = {};
@@ -25,14 +26,14 @@ class LeaderWatch {
 
   // ---- contact ----
 
-  // Takes note of when `replica` heard a leader.
+  // Records when `replica` last heard a leader.
   void listen(Instant now, const consensus::Replica& replica, Duration own_pause) {
     observed_silence_ = observed_silence(now, replica, own_pause);
     listened_ = now;
     contact_ = replica.is_leader() ? now : std::max(contact_, replica.leader_heard());
   }
   Instant contact() const { return contact_; }
-  // For how long no leader was heard. What was heard in this pass counts.
+  // The time since a leader was last heard, including the messages of this pass.
   Duration silence(Instant now, const consensus::Replica& replica) const {
     if (replica.is_leader()) return Duration::zero();
     return now - std::max(contact_, replica.leader_heard());
@@ -49,22 +50,23 @@ class LeaderWatch {
   bool is_heard_since_snapshot(const consensus::Replica& replica) const {
     return replica.leader_heard() > installed_;
   }
-  // Whether there is no quorum. True: that is new.
+  // Records whether the quorum is lost. Returns true if that has changed.
   bool on_quorum(bool lost) { return std::exchange(lost_, lost) != lost; }
 
-  // ---- who leads ----
+  // ---- the current leader ----
 
   bool is_news(const consensus::Replica& replica) const {
     return replica.term() != term_ || replica.leader() != leader_ || replica.is_leader() != led_;
   }
-  // As last noted.
+  // As of the last call of note().
   NodeId leader() const { return leader_; }
   bool led() const { return led_; }
-  // This node leads since it took note last.
+  // This node has become the leader since the last call of note().
   bool begins(const consensus::Replica& replica) const {
     return replica.is_leader() && !leads(replica);
   }
-  // It leads, and took note of it: before, nothing is known of leases granted by others.
+  // This node is the leader, and note() has recorded that. Until then, it knows nothing about the
+  // leases that earlier leaders granted.
   bool leads(const consensus::Replica& replica) const {
     return replica.is_leader() && led_ && replica.term() == term_;
   }
@@ -74,12 +76,12 @@ class LeaderWatch {
     led_ = replica.is_leader();
   }
 
-  // ---- what is committed ----
+  // ---- the commit index ----
 
-  // Our leader says so.
+  // Records a commit index that the leader has reported.
   void on_commit(LogIndex commit) { told_commit_ = std::max(told_commit_, commit); }
   LogIndex told_commit() const { return told_commit_; }  // the greatest
-  // After a silence this node does not have all of that.
+  // After a loss of contact, this node lacks some of the entries up to `commit`.
   void on_missed(LogIndex commit) { missed_up_to_ = commit; }
   LogIndex missed_up_to() const { return missed_up_to_; }
 

@@ -1,9 +1,9 @@
-// Since when everybody, members and those that want to be, has understood as much as now.
+// Tracks for how long all members and joining nodes have supported their current common level.
 //
-// Every member looks with each heartbeat, so the wait goes on when the leader changes. What all
-// have understood for long enough the cluster may use: a node that is only tried out, and taken
-// back, then does not shut the others out. A new leader first waits for the nodes that want to join
-// to ask again.
+// Every member updates this with each heartbeat, so the wait continues across leader changes. The
+// cluster may use a level only after all nodes have supported it for long enough. A node that is
+// upgraded on trial and then rolled back therefore does not lock older versions out. A new leader
+// first waits for joining nodes to repeat their requests.
 //
 // One thread.
 #pragma once
@@ -15,18 +15,18 @@ namespace ram::node {
 
 class LevelWatch {
  public:
-  // `patience`: what is long enough.
+  // `patience` is how long all nodes must have supported a level.
   explicit LevelWatch(Duration patience) : patience_(patience) {}
 
-  // Nothing is settled before `time`.
+  // settled() returns level 0 until `time`.
   void hold_until(Instant time) { held_until_ = time; }
-  // `common`: what all understand now.
+  // `common` is the highest level that all nodes support now.
   void look(Instant now, Level common) {
     if (common == common_) return;
     common_ = common;
     since_ = now;
   }
-  // What the cluster may use.
+  // The level that the cluster may use.
   Level settled(Instant now) const {
     return now >= held_until_ && now - since_ >= patience_ ? common_ : kLevelZero;
   }

@@ -1,4 +1,4 @@
-// What the members of a configuration understand, and how that is said to people.
+// The levels that the members of a configuration support, and texts about them for operators.
 //
 // Pure functions.
 #pragma once
@@ -10,16 +10,16 @@
 
 namespace ram::node {
 
-// What a description says; none that does not decode is above level 0.
+// The level in `description`, or level 0 if it cannot be decoded.
 Level level_of(const std::string& description);
-// What all of them understand. Requires: there is one.
+// The highest level that all members support. Requires: at least one member.
 Level common_level(const consensus::Configuration& members);
 
 // The first version that has `level`: "ram 0.2".
 std::string first_version_of(Level level);
 // "n2 runs 0.1.0", or "n2 holds level 0".
 std::string what_runs(const std::string& description);
-// The same of all members that are below `level`; empty: none is.
+// what_runs() for all members below `level`; empty if there are none.
 std::string who_is_below(Level level, const consensus::Configuration& members);
 
 }  // namespace ram::node

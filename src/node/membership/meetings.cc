@@ -19,7 +19,7 @@ constexpr Duration kMeetingLifetime = 3 * kMeetingProbeInterval;
 // Tells these questions from those of the bootstrap, which count up from 1.
 constexpr uint64_t kMeetingQuestionBit = uint64_t{1} << 61U;
 
-// Of a cluster without data directories nobody has a backup that could be recovered.
+// A cluster without data directories has no backup from which it could be recovered.
 bool has_no_directories(const LocalNode& node) {
   const auto has_directory = [](const consensus::Server& server) {
     const std::optional<MemberDescription> member = decode_description(server.description);
@@ -64,7 +64,7 @@ bool Meetings::has_leader(Instant now) const {
   return node_.leader() && !node_.no_quorum(now);
 }
 
-// ---- what arrives ----
+// ---- incoming messages ----
 
 bool Meetings::admit(Instant now, const std::string& address, Frame& frame) {
   const ClusterId cluster = frame.heading.cluster;
@@ -175,7 +175,7 @@ void Meetings::ask(const std::set<std::string>& except) {
   }
 }
 
-// ---- for people ----
+// ---- texts for operators ----
 
 void Meetings::meet(Instant now, const std::string& address, ClusterId cluster) {
   std::erase_if(meetings_, [&](const auto& meeting) { return now >= meeting.second.until; });

@@ -21,7 +21,7 @@
 
 namespace ram::node {
 
-// The end of each advice about two clusters.
+// The end of every message that advises on two clusters.
 inline constexpr std::string_view kKeepOneCluster =
     "keep one cluster: stop the nodes of the other, move their data directories away, and start "
     "them with a --join list that names a node of the one you keep";
@@ -62,7 +62,7 @@ class Meetings {
     Instant unconfirmed_since = kNever;
   };
 
-  // Before there is a replica, these go by the data directory.
+  // Until there is a replica, these use the data directory.
   ClusterId own_cluster() const;
   bool is_ancestor(ClusterId cluster) const;
   bool is_only_member() const;

@@ -99,7 +99,8 @@ bool Membership::turn_disk(Instant now) {
   return starts_replica;
 }
 
-// The proposal that we accepted runs: join in with the next pass. What came is sent again.
+// A message from a cluster shows that the bootstrap proposal that this node accepted has started.
+// This node starts it in the next pass, and the sender repeats the message.
 void Membership::look_for_cluster(const Peer& from, const Frame& frame) {
   const Heading& heading = frame.heading;
   if (!heading.cluster || heading.destination != node_.id() || is_for_anybody(frame.message))
@@ -110,7 +111,7 @@ void Membership::look_for_cluster(const Peer& from, const Frame& frame) {
   }
 }
 
-// It may be no longer needed, or we are a founder after all.
+// A snapshot may have become unnecessary, or this node may have become an initial member.
 bool Membership::wants_snapshot(Instant now) const {
   return node_.has_replica()
              ? node_.replica().installing()
@@ -216,7 +217,7 @@ bool Membership::is_outside_own_shard(const std::string& description) const {
 void Membership::seek_membership(Instant now) {
   LogIndex have;
   if (node_.has_replica()) {
-    // Until it is committed that we are a member, a change of leader may undo it.
+    // Until this node's membership is committed, a change of leader may undo it.
     if (node_.replica().committed().find(node_.id()) != nullptr) {
       departure_.on_member();
       return;
@@ -231,14 +232,16 @@ void Membership::seek_membership(Instant now) {
   } else if (founding_.phase() != Phase::kFresh) {
     return;
   }
-  // Of the list it may be that only this node itself answers, as where a name stands for several.
+  // This node may be the only one in its join list that answers, as when one DNS name stands for
+  // several nodes.
   std::vector<std::string> seen =
       node_.has_replica() ? where_members_may_be() : founding_.members_seen(now);
   const bool joins_parent = !node_.has_replica() && node_.is_copy();
   if (joins_parent) seen = parent_search_.parents();
   joining_.forget_refusal(now - node_.timeouts().membership_request_lifetime);
   if (!node_.has_replica() && !snapshots_.is_fetching() && !founding_.two_clusters(now).empty()) {
-    // Once one is silent at our list, nobody that it named leads there.
+    // Once one of the two clusters stops answering at the join list, the addresses that it named
+    // must not lead this node back to it.
     joining_.forget_members();
     return;
   }
@@ -251,11 +254,13 @@ void Membership::seek_membership(Instant now) {
   } else if (restart_.own_cluster()) {
     meant = restart_.own_cluster();
   } else if (whom->was_seen) {
-    // Where others lived another cluster may be by now; one that our list leads to is meant.
+    // Another cluster may have taken over a former member's address. So only a listed address may
+    // lead to any cluster.
     meant = joins_parent || founding_.is_listed(whom->address) ? ClusterId()
                                                                : node_.options().former.cluster;
   }
-  // Also while the state comes, so that the leader knows who does not get on, and who is gone.
+  // The request is also sent during a snapshot transfer, so that the leader can tell a stalled
+  // joiner from a dead one.
   JoinRequest request{description(), have,
                       /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
   // A leader of any version answers this, but neither admits the node nor keeps the log for it.
@@ -315,7 +320,8 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (standing.answer && heading.destination == node_.id()) {
     if (founding_.phase() == Phase::kFresh && is_outside_own_shard(standing.description)) return;
     founding_.on_standing(now, from.id, heading.cluster, standing);
-    // Where others lived another cluster may be by now; one that our list leads to is meant.
+    // Another cluster may have taken over a former member's address, so only listed addresses
+    // count.
     if (standing.phase == Phase::kMember && !standing.leader.empty() && !restart_.own_cluster() &&
         founding_.is_listed(from.address)) {
       joining_.on_leader(heading.cluster, standing.leader);
@@ -391,8 +397,9 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (answer.kind == JoinAnswer::Kind::kRefused) on_join_refusal(now, answer.reason);
   if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;
   if (node_.has_replica() || snapshots_.is_fetching() || founding_.phase() != Phase::kFresh) return;
-  if (!founding_.two_clusters(now).empty()) return;  // the other was not heard when we asked
-  // Nor may this process show less than its last incarnation did.
+  // a second cluster has answered since the request
+  if (!founding_.two_clusters(now).empty()) return;
+  // The snapshot must also be at least as new as what this process's last incarnation served.
   snapshots_.ask_for_state(now, answer.address,
                            std::max(answer.at_least, gate_.applied_of(heading.cluster)));
 }

@@ -47,8 +47,9 @@ void Membership::beat_changes(Instant now, Submit submit) {
   mark_silent_nodes(now, submit);
   evict_marked_members(now);
   manage(now);
-  // A leader that waits for room removes no expired or ephemeral keys. Its successor may wait too,
-  // so it is drawn, and the change that could end the wait comes first.
+  // A leader that waits for room removes no expired or ephemeral keys, so it hands over. Its
+  // successor may have to wait too, so it is chosen at random, and a membership change that could
+  // end the wait comes first.
   if (!waits_for_room(node_)) return;
   const std::vector<Server>& servers = node_.replica().latest().servers;
   begin_hand_over(now, servers[node_.draw_random() % servers.size()].id);
@@ -77,14 +78,14 @@ void Membership::on_message(Instant /*now*/, const Peer& from, const Heading& he
   if (node_.accepts(heading)) descriptions_.on_addresses(from.id, told.addresses);
 }
 
-// What it takes to be let in.
+// Sets the conditions that a node must meet to join.
 void Membership::set_entry_terms() {
   admission_.expect(node_.level_in_log(),
                     least_acceptable_limit(node_.replica().latest(), node_.slot().current()));
 }
 
-// Makes the next change of the members, if one is due and may be made. Requires: we lead, and the
-// turn took note of it.
+// Makes the next membership change, if one is due and allowed. Requires: this node is the leader,
+// and LeaderWatch has recorded that.
 void Membership::manage(Instant now) {
   if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way() ||
       descriptions_.replace_incarnation(now)) {
@@ -106,7 +107,8 @@ void Membership::manage(Instant now) {
       demoted = server.id;
     }
   }
-  // Who is to go may still read under a lease of ours (docs/internals/read-leases.md R7).
+  // The member to be removed may still serve reads under a lease from this leader
+  // (docs/internals/read-leases.md R7).
   if (!node_.leases().may_remove(now, removed)) next.reset();
   const NodeId losing = removed ? removed : demoted;
   RAM_CHECK(losing != node_.id());  // a leader hands over first
@@ -119,7 +121,7 @@ void Membership::manage(Instant now) {
   if (!node_.replica().change(now, *next)) node_.log().debug("the change has to wait");
 }
 
-// For people. The next configuration differs from ours in one member.
+// Describes the change for the log. `next` differs from the current configuration in one member.
 std::string Membership::what_changes(Instant now, const consensus::Configuration& next) const {
   const auto who = [](const consensus::Server& server) {
     const auto description = decode_description(server.description);
@@ -224,7 +226,8 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
 }
 
 bool Membership::may_lead(Instant now, const Server& server) const {
-  // Nor someone who would have to hand it on, unless we go anyway.
+  // A leader that distrusts its clock needs a successor that trusts its own, or the successor would
+  // have to hand over again. A leader that is leaving accepts any.
   const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
                                 node_.leases().leader().wants_lease(server.id);
   return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&

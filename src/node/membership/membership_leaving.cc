@@ -1,4 +1,4 @@
-// How a node goes, and how a node learns that it is a member no more.
+// How a node leaves its cluster, and how it learns that it was removed.
 
 #include <algorithm>
 #include <optional>
@@ -81,7 +81,7 @@ void Membership::stop() {
   node_.wake();
 }
 
-// The others hear Leaving::kSoon at most: they hand this node nothing, and do not remove it.
+// The others receive at most Leaving::kSoon, so they neither hand over to this node nor remove it.
 void Membership::turn_stopping(Instant now) {
   const auto could_lead = [&](const Server& server) { return may_lead(now, server); };
   const bool hands_over =
@@ -139,7 +139,7 @@ bool Membership::is_disk_settled() const {
   return (has_closed_disk_ || !founding_.abandoned()) && disk->is_synced();
 }
 
-// True if anybody is there to go on when this node, which leads, has gone.
+// Whether any member can carry on after this node, the leader, has left.
 bool Membership::someone_stays(Instant now) const {
   const auto& servers = node_.replica().latest().servers;
   return std::any_of(servers.begin(), servers.end(), [&](const Server& server) {
@@ -216,7 +216,8 @@ void Membership::release_lease(Instant now) {
                                              node_.leases().member_news(now, node_.replica())});
 }
 
-// Tells all members, so that nobody hands anything over to this node; the leader takes it out.
+// Tells all members that this node is leaving, so that none hands anything over to it. The leader
+// then removes it.
 void Membership::say_farewell(Instant now, Leaving when) {
   if (!departure_.stays_member()) admission_.leave(now, node_.id(), when);
   if (when == Leaving::kNow) {
@@ -231,7 +232,7 @@ void Membership::say_farewell(Instant now, Leaving when) {
   }
 }
 
-// The last voter just goes, when those who leave as well have been let go, and told.
+// The last voter simply exits, once the other leaving members have been removed and notified.
 bool Membership::nobody_else_is_there(Instant now) const {
   if (!departure_.is_the_last(now, node_.timeouts())) return false;
   const auto& servers = node_.replica().latest().servers;
@@ -242,9 +243,9 @@ bool Membership::nobody_else_is_there(Instant now) const {
          });
 }
 
-// ---- am I still a member? ----
+// ---- detecting this node's removal ----
 
-// A member that hears no leader asks around: the cluster may have gone on without it.
+// A member that hears no leader asks the others, because the cluster may have removed it.
 void Membership::seek_word(Instant now) {
   if (!node_.is_member() || node_.leads() ||
       now - node_.leader_watch().contact() < node_.timeouts().election_max)
@@ -282,7 +283,8 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (member) return;
   if (query.leaving != Leaving::kNo) snapshots_.backpressure().end(from.id);
   if (node_.replica().committed().find(from.id) != nullptr) return;
-  // Said only with a majority behind us, and an entry of our term committed (turn_fences).
+  // The notice is sent only after a majority has confirmed this leader, and an entry of its term is
+  // committed (turn_fences).
   if (node_.replica().committed_configuration_index() > query.known) rounds_.add_notice(from.id);
 }
 
@@ -297,7 +299,7 @@ void Membership::on_message(Instant, const Peer& from, const Heading& heading,
                             const Removed& removed) {
   if (!node_.accepts(heading)) return;
   if (!node_.is_member()) {
-    if (departure_.begun()) end_as_removed();  // nor will it become one
+    if (departure_.begun()) end_as_removed();  // it will not become a member either
     return;
   }
   if (removed.index <= node_.replica().committed_configuration_index()) return;
@@ -305,7 +307,7 @@ void Membership::on_message(Instant, const Peer& from, const Heading& heading,
   be_removed();
 }
 
-// Never to be added again under this id.
+// A removed node is never added again under the same id.
 void Membership::be_removed() {
   if (departure_.begun()) {
     end_as_removed();
@@ -331,7 +333,8 @@ void Membership::give_up_id(const Former& next) {
   if (disk == nullptr || std::exchange(has_closed_disk_, true)) return;
   // A copy's files would tie it to the parent.
   if (node_.is_copy()) return disk->remove_files();
-  // A survivor's damage may pass. It must not then resume in the cluster that was given up.
+  // The damage to a survivor's directory may be temporary. The node must not then resume in the
+  // cluster that was given up.
   if (disk->is_resumable() || restart_.is_survivor()) disk->give_up_id(next);
 }
 

@@ -10,9 +10,11 @@ using consensus::Server;
 
 namespace {
 
-// In heartbeats: an election timeout, and later on some hundred.
+// In heartbeats. One node is contacted per election timeout at first, and later one per several
+// hundred election timeouts.
 constexpr uint64_t kCallsOften = 10, kCallsSeldom = 5'000, kOftenUntil = 2'000;
-// As long as a survey lasts: a survivor learns of the recovery before it could make its own.
+// This is the length of a survey, so a survivor learns of the recovery before it could start its
+// own.
 constexpr uint64_t kTellSurvivorsUntil = 20;
 
 }  // namespace

@@ -1,7 +1,7 @@
-// The nodes that this node left behind when it went on alone (recovery.h).
+// The nodes of the old cluster that this node left behind when it recovered (recovery.h).
 //
-// One of those left behind may live without knowing that this node exists: it joined while that one
-// was cut off. So they are called, one after the other, for as long as nobody of ours lives there.
+// Such a node may be running without knowing about this one, which joined while it was partitioned.
+// So this node contacts them in turn, each until a member of the new cluster has its address.
 //
 // One thread.
 #pragma once
@@ -19,17 +19,17 @@ namespace ram::node {
 
 class OtherClusters {
  public:
-  // Says to `node` that its cluster, `ancestor`, was recovered here.
+  // Tells `node` that its cluster, `ancestor`, was recovered here.
   using Tell = FunctionRef<void(const Peer& node, ClusterId ancestor)>;
 
-  // This node, `self`, goes on from `revision` without the other `members` of `cluster`. The
+  // This node, `self`, continues from `revision` without the other `members` of `cluster`. The
   // `survivors` answered its survey, and need not be members.
   void leave_behind(ClusterId cluster, Revision revision, NodeId self,
                     const consensus::Configuration& members, const Peers& peers,
                     const std::vector<Peer>& survivors);
   // The last revision that names the same write as it did in that cluster.
   Revision inherited() const { return inherited_; }
-  // With each heartbeat. What is said is lost if the link is not up, and said when it is.
+  // Call it with each heartbeat. A notice is lost if the link is down, so on_link_up() repeats it.
   void beat(const consensus::Configuration& members, const Peers& peers, Tell tell);
   void on_link_up(const std::string& address, Tell tell) const;
 
@@ -44,7 +44,7 @@ class OtherClusters {
   Revision inherited_;
   std::vector<LeftBehind> left_behind_;
   std::vector<LeftBehind> survivors_;  // told with each heartbeat at first
-  uint64_t beats_ = 0;                 // since then
+  uint64_t beats_ = 0;                 // since leave_behind()
 };
 
 }  // namespace ram::node

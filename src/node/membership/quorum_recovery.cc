@@ -140,7 +140,8 @@ void QuorumRecovery::ask_survivors() {
   }
   recovery_->add_addresses(known_addresses());
   for (const std::string& address : recovery_->addresses()) {
-    // Whoever lives there now: also one that has come back, and knows more of the cluster than we.
+    // The question goes to whichever node has that address now. It may be a restarted node that
+    // knows more about the cluster than this one.
     if (address != node_.options().address) {
       node_.peers().post(address, NodeId(), RecoveryQuestion{recovery_->nonce()});
     }
@@ -189,7 +190,8 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   for (const auto& [id, survivor] : recovery_->survivors()) {
     survivors.push_back({id, survivor.address});
   }
-  // What is visible was committed. Of the rest the dead may have had others.
+  // The visible revisions were committed. Beyond them, the dead members may have had different
+  // entries.
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
                        node_.peers(), survivors);
   found_anew_(now);
@@ -235,7 +237,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   } else {
     return;
   }
-  // As one of its cluster: who asks knows no other.
+  // The answer names the sender's cluster, because the sender knows no other.
   if ((question.nonce.value & RecoveryQuestion::kWantsReport) == 0 ||
       node_.options().legacy_recovery) {
     node_.peers().post_as(heading.cluster, from.address, from.id, answer);
@@ -302,7 +304,7 @@ void QuorumRecovery::answer_if_left_behind(Instant now, const Peer& from, Cluste
   if (node_.machine().parameters().goes_on_from(cluster)) tell_refounded(now, from, cluster);
 }
 
-// To one that was left behind: by any member, since it may reach no other.
+// Any member notifies a node that was left behind, because that node may reach no other member.
 void QuorumRecovery::tell_refounded(Instant now, const Peer& to, ClusterId ancestor) {
   if (!node_.is_member() || node_.no_quorum(now)) return;
   node_.peers().post(to.address, to.id, Refounded{ancestor});
@@ -311,9 +313,9 @@ void QuorumRecovery::tell_refounded(Instant now, const Peer& to, ClusterId ances
 // Requires: Meetings has admitted it.
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
                                 const Refounded& refounded) {
-  // Also one that has the state, and that nobody can let in any more.
+  // This includes a joiner that has its snapshot, and that no leader is left to admit.
   if (!node_.has_replica() || heading.destination != node_.id()) return;
-  // Who has a quorum is the cluster, whatever somebody far away was told.
+  // A node whose cluster has a quorum stays in it, even if a recovery was ordered elsewhere.
   if (refounded.ancestor != node_.cluster() || heading.cluster == node_.cluster()) return;
   if (!is_cluster_lost(node_, membership_, now)) return;
   node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +

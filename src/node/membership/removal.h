@@ -1,8 +1,8 @@
-// The removal of a member or of its vote, from the decision of its leader until the change is made.
+// The removal of a member or of its vote, from the leader's decision until the change is made.
 //
-// The change is committed by those that remain. One of them may have died a moment ago: the cluster
-// would be lost then, with a member that only wanted to go. So a majority of them answers something
-// that was sent after the decision, first; who is slower than four election timeouts is asked anew.
+// The remaining members must commit the change. If one of them has just died, a graceful leave
+// could cost the cluster its quorum. So a majority of them must first echo a round that was sent
+// after the decision. If that takes four election timeouts, a new round starts.
 //
 // One thread.
 #pragma once
@@ -19,9 +19,10 @@ namespace ram::node {
 
 class Removal {
  public:
-  // Whom it is about; none: nobody.
+  // The member that is being removed, or none.
   NodeId member() const { return decided_ ? decided_->member : NodeId(); }
-  // `member` is to go, and `rest` to remain. True: the change may be made, and this is over.
+  // `member` is to be removed, and `rest` remains. Returns true, and resets this object, once the
+  // change may be made.
   bool rest_is_there(const Context& context, NodeId member, const consensus::Configuration& rest,
                      FenceRounds& rounds) {
     if (!decided_ || decided_->member != member ||
@@ -32,11 +33,11 @@ class Removal {
     decided_.reset();
     return true;
   }
-  // Nobody is to go.
+  // Cancels the removal.
   void drop() { decided_.reset(); }
 
-  // Whether a change of the members may be due before the next heartbeat: somebody asked for one,
-  // or one of those that remain has answered.
+  // These track whether a membership change may be due before the next heartbeat, because one was
+  // requested or a remaining member has answered.
   void hurry() { hurries_ = true; }
   void on_answer() { hurries_ |= decided_.has_value(); }
   bool take_hurry() { return std::exchange(hurries_, false); }
@@ -44,7 +45,7 @@ class Removal {
  private:
   struct Decided {
     NodeId member;
-    Round round;  // that those who remain are to echo
+    Round round;  // the remaining members must echo it
     Instant since;
   };
 

@@ -258,7 +258,7 @@ void Restart::answer(const std::string& address, const Heading& heading, Nonce q
   node_.peers().reply_as(cluster, address, heading, standing);
 }
 
-// False: it answers no question of this part.
+// Returns false if `standing` answers no question that this object asked.
 bool Restart::take_answer(Instant now, const std::string& address, const Heading& heading,
                           const Standing& standing) {
   const ClusterId cluster = heading.cluster;
@@ -290,7 +290,7 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
 }
 
 void Restart::on_recovered(Instant now, const std::string& address, ClusterId heir) {
-  // A node that has begun to resume is told again, like any member.
+  // A node that has begun to resume ignores this. Like any member, it is notified again later.
   if (stage_ == Stage::kSyncing && keeps_id()) return;
   way_in_ = address;
   heard_ = now;
@@ -302,7 +302,7 @@ void Restart::on_recovered(Instant now, const std::string& address, ClusterId he
   node_.persistence()->give_up_id({heir, {address}});
 }
 
-// ---- for people ----
+// ---- texts for operators ----
 
 std::string Restart::why_not_resumed() const {
   const std::string directory = "the data directory " + found().directory;
@@ -366,7 +366,8 @@ std::string Restart::waiting_for(Instant now) const {
   if (lacks_quorum(now)) return "a leader: " + advice(now);
   if (is_withheld()) return "an operator: " + withheld_for_;
   const std::string& name = node_.options().name;
-  // At the end of time no listed node names a leader, so this ignores where the list leads.
+  // With Instant::max(), every report of a leader has expired, so this ignores where the list
+  // leads.
   if (may_be_copy(Instant::max()) &&
       joining_.refusal().starts_with("name " + name + " is in use by ")) {
     return joining_.refusal() + "; " + found().directory +

@@ -35,7 +35,7 @@ namespace ram::node {
 
 struct Found;
 
-// Where the other members were, and those of a cluster that was recovered from them.
+// The stored addresses of the other members, and of a cluster that was recovered from theirs.
 std::vector<std::string> stored_addresses(const Found& found);
 
 class Restart {
@@ -62,7 +62,8 @@ class Restart {
   bool is_survivor() const { return stage_ == Stage::kSurviving; }
   // The node cannot resume, and has found no leader to admit it.
   bool lacks_quorum(Instant now) const;
-  // The node may join only this cluster, or one that was recovered from it. None: any.
+  // The node may join only this cluster, or one that was recovered from it. If this returns no
+  // cluster, the node may join any.
   ClusterId own_cluster() const;
   // For the status. Empty: the node waits like any other.
   std::string waiting_for(Instant now) const;
@@ -100,7 +101,7 @@ class Restart {
     NodeId answered_by;  // none: there was none
     Instant answered{};
     std::vector<std::string> list;
-    std::string other_cluster;  // describes the last answer of one
+    std::string other_cluster;  // describes the last answer from another cluster
     Instant conflict_until = Instant::min();
   };
 

@@ -54,8 +54,7 @@ class SilenceMarks {
     return found == marked_.end() ? kNever : found->second;
   }
 
-  // Whether the leader of `term` is to log a mark for `node`: there is none, and none is on its
-  // way.
+  // Whether the leader of `term` should log a mark for `node`: none is applied or proposed yet.
   bool begin_marking(NodeId node, Term term) {
     if (term != proposed_in_) proposed_.clear();
     proposed_in_ = term;

@@ -1,4 +1,4 @@
-// Which incarnation of each resumed node this node listens to, and where it said that it lives.
+// Which incarnation of each resumed node this node listens to, and the address that it announced.
 // Nodes that never resumed have no entry, so the table is empty in a memory-only cluster.
 //
 // One thread.

@@ -44,7 +44,7 @@ void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration
   carriers_.clear();
 }
 
-// ---- what arrives ----
+// ---- receiving ----
 
 void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message) {
   if (replica_ == nullptr && !resumed_incarnation_) return;
@@ -56,9 +56,9 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
   if (from.on_own_link && shows_an_open_way(message)) straight_[from.id] = now;
 }
 
-// Senders that are in no configuration here: candidates that a voter with an old configuration must
-// answer, a new leader, joiners. There are no more of them than links, so who was just heard is not
-// forgotten, whoever else there is.
+// Records a sender outside this node's configuration: a candidate that a voter with an old
+// configuration must answer, a new leader, or a joiner. The table has as many entries as there can
+// be links, so other senders cannot displace one that was just heard.
 void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& message) {
   if (strangers_.size() >= kPeerLinksMax && !strangers_.contains(from.id)) {
     strangers_.erase(std::min_element(
@@ -68,8 +68,8 @@ void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& mess
   strangers_[from.id] = {from.address, now, says_level_below_three(message)};
 }
 
-// Whether `message`, which came straight, shows that the straight way is open. A leader has to be
-// heard: only an answer shows that. Who follows has to hear.
+// Whether `message`, which arrived directly, proves that the direct link works. A leader needs its
+// own messages to arrive, which only an answer proves. For a follower, any message is enough.
 bool Peers::shows_an_open_way(const PeerMessage& message) const {
   if (!replica_->is_leader()) return true;
   if (std::holds_alternative<Pong>(message)) return true;
@@ -96,7 +96,7 @@ std::optional<Peer> Peers::on_carried(Instant now, const Peer& by, const Frame& 
   if (source == self_) return std::nullopt;
   if (!is_member(source)) {
     if (!replica_->is_leader() || !is_said_by_strangers(frame.message)) return std::nullopt;
-    // It asks again.
+    // The stranger will repeat its request.
     if (carried_.size() >= kPeerLinksMax && !carried_.contains(source)) return std::nullopt;
   }
   // Each new carrier costs a resend. So the leader keeps a member's carrier until beat() finds it
@@ -127,7 +127,7 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
     if (server.id != self_) (heard_directly(now, server.id) ? near : far).push_back(server.id);
   }
   if (leads && !near.empty()) {
-    // Another one after a while, in case this one cannot reach it either.
+    // The carrier rotates, in case the current one cannot reach the member either.
     const NodeId by = near[turn_ / 20 % near.size()];
     for (const NodeId member : far) ways_.try_emplace(member, Way{.by = by, .trial = true});
   }
@@ -146,14 +146,15 @@ std::vector<NodeId> Peers::update_carriers() {
   return rerouted;
 }
 
-// Something of `source` came through `by`. A leader knows by itself whether it needs that way.
+// A message from `source` came through `by`. A leader uses that route only if it lacks a direct
+// one.
 void Peers::answer_through(Instant now, NodeId source, NodeId by) {
   const bool leads = replica_->is_leader();
   const bool straight = heard_directly(now, source);
   if (!leads || !straight) ways_[source] = {.by = by, .alone = !leads && !straight};
 }
 
-// ---- what is said ----
+// ---- sending ----
 
 void Peers::post(const std::string& address, NodeId to, const PeerMessage& message) {
   post_as(cluster_, address, to, message);
@@ -201,8 +202,8 @@ void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   network_.send(address, lane_of(message), std::move(frame));
 }
 
-// One that does not answer may be dead: then a message of the engine with each heartbeat is enough
-// to find out that it is not.
+// A member that does not answer may be dead. So a trial route carries only one Raft message per
+// heartbeat, which is enough to find out whether it is alive.
 bool Peers::relay(NodeId node, const PeerMessage& message, Pieces frame) {
   const auto way = ways_.find(node);
   const NodeId by = way->second.by;
@@ -247,7 +248,7 @@ void Peers::connect_voters() {
   }
 }
 
-// ---- what is known ----
+// ---- addresses and last contact ----
 
 std::string Peers::address_of(NodeId node) const {
   for (const consensus::Configuration* members : {&replica_->latest(), &replica_->committed()}) {
@@ -259,7 +260,7 @@ std::string Peers::address_of(NodeId node) const {
   return stranger == strangers_.end() ? "" : stranger->second.address;
 }
 
-// Asked for with each message, and decoded once.
+// Every message needs the address, so the decoded description is cached.
 const std::string& Peers::address_in(const Server& server) const {
   // Until a resumed member is described, its handshake overrides the configuration.
   if (const auto* heard = incarnations_.find(server.id);

@@ -1,16 +1,17 @@
-// Other nodes, as this one hears them, and how it reaches them: straight, or, where a link is
-// broken, through another member. One hop.
+// Tracks contact with other nodes, and routes messages to them. A message goes directly or, if a
+// link is broken, through one other member, the *carrier*.
 //
-// A leader that gets no answer of a member straight, for an election timeout, sends one message
-// with each heartbeat also through another that it hears, and, once something comes back that way,
-// all that it sends. Who receives something that way answers the same way; also straight, if it
-// hears the leader straight: which ends the detour where both ways are open. Frames are the same,
-// and come later or twice, which all that receive them allow for.
+// If a member has not answered the leader directly for an election timeout, the leader also relays
+// one message per heartbeat through a member that it does hear. Once an answer returns by that
+// route, it relays all messages. A node that receives a relayed message answers by the same route.
+// If it hears the leader directly, it answers directly too, which ends the relaying once the direct
+// link works in both directions. Relayed frames are unchanged, but may arrive late or twice, which
+// all receivers tolerate.
 //
-// One that is no member, since it wants in or was taken out, has no way to know who could carry
-// what it says. So what it says to any member is carried to the leader, and what the leader answers
-// is carried back: to somebody who was heard, and nothing else, so that no word of a stranger makes
-// a member dial where it would not have.
+// A *stranger* is a node that is not a member, because it is joining or was removed. It cannot know
+// which member could relay for it. So any member forwards a stranger's request to the leader, and
+// relays the leader's answer back. Only such answers are relayed, and only to a stranger that the
+// member has heard, so a stranger cannot make a member connect to a new address.
 //
 // One thread.
 #pragma once
@@ -41,31 +42,32 @@ class Peers {
     starts_ = starts;
   }
 
-  // This node is a member of `cluster` from now on, by `replica`, which outlives its part in this.
+  // This node is a member of `cluster` from now on. `replica` must stay valid while this object
+  // uses it.
   void enter(ClusterId cluster, const consensus::Replica& replica, Duration silence);
 
-  // ---- what arrives ----
+  // ---- receiving ----
 
-  // `message` came straight.
+  // `message` arrived directly.
   void on_message(Instant now, const Peer& from, const PeerMessage& message);
-  // `frame`, which `by` carried in `relay`. Who says it, if it is for this node; what is for others
-  // is carried on.
+  // Handles `frame`, which `by` relayed in `relay`. Returns the original sender if the frame is for
+  // this node. A frame for another node is forwarded.
   std::optional<Peer> on_carried(Instant now, const Peer& by, const Frame& frame, Relay&& relay);
-  // With each heartbeat; decides for each member through whom it is sent to as well, until the
-  // next. `leads`: and took note of it. Returns the members that have a new carrier since the last
-  // heartbeat: what was sent to them before may be lost.
+  // Call it with each heartbeat. Chooses the carrier of each member until the next call. `leads`:
+  // this node is the leader, and LeaderWatch has recorded that. Returns the members that have a new
+  // carrier since the last heartbeat, because earlier messages to them may be lost.
   std::vector<NodeId> beat(Instant now, bool leads);
 
-  // ---- what is said ----
+  // ---- sending ----
 
-  // To whoever lives at `address`, or to `to` alone.
+  // Sends to the node `to` at `address`, or to any node there if `to` is none.
   void post(const std::string& address, NodeId to, const PeerMessage& message);
-  // The same, as one of `cluster`.
+  // The same, with `cluster` as the sender's cluster.
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
-  // As a node without a cluster or a member id, which no receiver takes for one of its members.
+  // Sends without a cluster or a member id, so that no receiver mistakes this node for a member.
   void post_as_stranger(const std::string& address, const PeerMessage& message);
-  // To the very incarnation that sent a frame with `heading`, although another may be heard.
+  // Sends to the incarnation that sent `heading`, even if this node listens to another one.
   void reply(const std::string& address, const Heading& heading, const PeerMessage& message) {
     reply_as(cluster_, address, heading, message);
   }
@@ -73,27 +75,27 @@ class Peers {
                 const PeerMessage& message);
   // kAnswer: through Network::answer().
   enum class Via : uint8_t { kOwnLink, kAnswer };
-  // The rest requires that we entered a cluster.
-  // Also to one who is no member, if it was heard.
+  // The rest requires that enter() was called.
+  // `node` may also be a stranger that this node has heard.
   void post_to(NodeId node, const PeerMessage& message, Via via = Via::kOwnLink);
   // See Network::flush().
   void flush() { network_.flush(); }
   // The connection to `address` is new: tells the members for which this node has relayed there.
   void report_relay_losses(const std::string& address);
-  // What `source`, which may not reach the leader, says to it.
+  // Forwards `message` to the leader for `source`, which may be unable to reach the leader itself.
   void carry_to_leader(NodeId source, const PeerMessage& message);
   // Opens the links that this node would need after an election, so that no handshake delays it.
   void connect_voters();
   void connect(const std::string& address, Lane lane) { network_.connect(address, lane); }
   void forget(const std::string& address) { network_.forget(address); }
 
-  // ---- what is known ----
+  // ---- addresses and last contact ----
 
   HeardIncarnations& incarnations() { return incarnations_; }
   std::string address_of(NodeId node) const;              // empty: not known
   std::vector<std::string> addresses_of_members() const;  // of the others
   std::vector<std::string> addresses_of_strangers() const;
-  // Nothing: not since we are a member.
+  // Returns nothing if `member` was not heard directly since enter().
   std::optional<Instant> last_heard(NodeId member) const;
   // Whether `address` is that of `member`, or of the carrier that relays to it.
   bool is_routed_via(NodeId member, const std::string& address) const;
@@ -112,8 +114,8 @@ class Peers {
   };
   struct Way {
     NodeId by;
-    bool alone = false;  // not straight as well
-    bool trial = false;  // nothing has come back yet: for one message
+    bool alone = false;  // true: nothing is sent directly
+    bool trial = false;  // no answer has returned yet, so only one message is relayed
   };
 
   // A member's description as it was when its address was read from it.
@@ -135,7 +137,7 @@ class Peers {
   void answer_through(Instant now, NodeId source, NodeId by);
   // Updates carriers_ from ways_, and returns the members that have a new carrier.
   std::vector<NodeId> update_carriers();
-  // False: it does not go that way.
+  // Returns false if the message was not relayed.
   bool relay(NodeId node, const PeerMessage& message, Pieces frame);
 
   NodeId self_;
@@ -144,12 +146,12 @@ class Peers {
   HeardIncarnations incarnations_;
   Network& network_;
   ClusterId cluster_;
-  const consensus::Replica* replica_ = nullptr;  // null: no member yet
+  const consensus::Replica* replica_ = nullptr;  // null until enter()
   Duration silence_{};
-  std::map<NodeId, Stranger> strangers_;         // senders that our configuration does not have
-  std::map<NodeId, Instant> heard_;              // of members, when last, straight
-  std::map<NodeId, Instant> straight_;           // the same, by what shows that the way is open
-  std::map<NodeId, Carried> carried_;            // by source: what came through another
+  std::map<NodeId, Stranger> strangers_;         // senders outside the configuration
+  std::map<NodeId, Instant> heard_;              // each member's last direct message
+  std::map<NodeId, Instant> straight_;           // the last proof of a working direct link
+  std::map<NodeId, Carried> carried_;            // the last relayed message, by source
   std::map<NodeId, Way> ways_;                   // by destination
   std::map<NodeId, NodeId> carriers_;            // of members with a relay, at the last heartbeat
   std::set<std::pair<NodeId, NodeId>> relayed_;  // sources and destinations, by this node
@@ -157,7 +159,7 @@ class Peers {
   mutable std::map<NodeId, Decoded> decoded_;
 };
 
-// What is said to those who are no members is believed of whoever carries it.
+// Whether `message` is an answer to a stranger. The stranger accepts it from any carrier.
 bool is_said_to_strangers(const PeerMessage& message);
 
 }  // namespace ram::node

@@ -29,7 +29,7 @@ struct ProgressAnswer {
     kNothing,   // the member cannot see the bytes arrive, as behind a relay
     kLog,       // on the current log connection from the leader
     kSnapshot,  // on all bulk connections
-    kPadding,   // that follows; it answers kWritesWait, and the other fields mean nothing
+    kPadding,   // padding follows, in answer to kWritesWait; the other fields are unused
   };
   Term term;
   Instant echo{};
@@ -46,7 +46,7 @@ struct Impairment {
     kStarved,       // the leader waits for a CPU
     kBackpressure,  // writes are slowed while it catches up
     kOutpaced,      // they are no longer slowed for it
-    kWritesWait,    // its own; it tells the leader so, whose report then asks for padding
+    kWritesWait,    // its own writes wait; it tells the leader, whose report then asks for padding
   };
   Kind kind = Kind::kStalled;
   NodeId node;

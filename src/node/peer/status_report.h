@@ -21,7 +21,7 @@ struct MemberStatus {
   uint64_t lease_ms = 0;
   NoLease lease_reason = NoLease::kHolds;
   uint64_t delayed_ms = 0;
-  // As the member says itself.
+  // As the member itself reports.
   bool memory_full = false;
   std::optional<ServerStatus> server;
 };

@@ -40,7 +40,8 @@ class DiskReports {
   void beat(Instant now, IsReachable is_reachable);
   // Not OK while a majority of the voters would need a full disk. Updated with each heartbeat.
   const Status& write_refusal() const { return write_refusal_; }
-  // Meanwhile: this node's log, or one that a majority needs, has room only for large deletes.
+  // While writes are refused: this node's log, or one that a majority needs, has room only for
+  // large deletes.
   bool needs_large_deletes() const { return needs_large_deletes_; }
   // Whether the number of full or nearly blocked disks has changed since the last call.
   bool have_full_disks_changed();

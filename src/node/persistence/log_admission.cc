@@ -15,7 +15,7 @@
 namespace ram::node {
 namespace {
 
-// The data, divided by these, is what a transaction must free.
+// A transaction must free the size of the data divided by one of these.
 constexpr int64_t kLastRoomDivisor = 16;
 constexpr int64_t kRemovalDivisor = 512;
 // The pause between rounds doubles whenever they have taken so many pages.
@@ -23,7 +23,7 @@ constexpr Duration kFirstRoundPause = std::chrono::milliseconds(100);
 constexpr uint64_t kPagesPerDoubling = 16;
 constexpr uint64_t kRoundDoublingsMax = 20;  // about a day
 
-// A node without a disk takes the others to have the usual ones.
+// A node without a disk assumes that the others use the default sizes.
 disk::Sizes log_sizes(const LocalNode& node) {
   return node.options().disk != nullptr ? node.options().disk->sizes() : disk::Sizes();
 }
@@ -128,7 +128,7 @@ void LogAdmission::follow_disks() {
   });
 }
 
-// All voters may have that many, and together they take half of the room.
+// Every voter may have this many records in flight, and together they take half of the room.
 size_t LogAdmission::window() const {
   constexpr uint64_t kRecordsMin = 2;
   const Persistence* const disk = node_.persistence();

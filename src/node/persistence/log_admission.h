@@ -51,7 +51,7 @@ class LogAdmission {
   bool is_round_due(Instant now) const { return now >= next_round_; }
   // Whether a transaction of that round may enter. If so, the caller sends it.
   bool admit_round(Instant now, std::string_view removal);
-  // `is_stopping`: some member is, and may take the quorum with it.
+  // `is_stopping`: a member is stopping, which may cost the cluster its quorum.
   bool admits_timestamp(bool is_stopping) const { return !is_restricted() || is_stopping; }
 
  private:

@@ -314,7 +314,7 @@ bool Persistence::has_room(consensus::EntryKind kind, size_t entries, size_t byt
   return false;
 }
 
-// By itself, the leader would wait for as long as they take on the slowest link.
+// Without this request, the leader would wait for as long as the entries take on the slowest link.
 void Persistence::ask_for_dropped_entries() {
   if (!has_room(consensus::EntryKind::kRecord, refused_entries_, refused_bytes_)) return;
   refused_bytes_ = 0;

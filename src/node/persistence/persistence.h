@@ -30,14 +30,14 @@ class Persistence final : public consensus::Storage {
  public:
   // Both outlive this object. Requires: the node's options have a disk.
   Persistence(LocalNode& node, Remains& remains);
-  // Lets go of the node's state, and fails the calls that wait.
+  // Releases the node's state, and fails the pending calls.
   void close();
 
   // ---- loading ----
 
   void load();
   bool is_loading() const { return stage_ == Stage::kLoading; }
-  // What the store of the load holds, until it is taken or discarded.
+  // The memory of the loaded store, until it is taken or discarded.
   size_t loaded_bytes() const { return replay_ ? replay_->held_bytes() : 0; }
   const Found& found() const { return found_; }
   // Takes on the stored id, and raises the start counter.
@@ -49,7 +49,7 @@ class Persistence final : public consensus::Storage {
 
   // ---- the node's id ----
 
-  // The manifest has it, or is about to.
+  // The manifest has the node's id, or is about to.
   bool is_resumable() const;
   // The first step puts the id into the manifest.
   void save_bootstrap(const FoundingNote& note);
@@ -69,12 +69,12 @@ class Persistence final : public consensus::Storage {
 
   // ---- in each pass ----
 
-  // Takes in what the disk has finished.
+  // Processes the disk's completed jobs.
   void poll(Instant now);
   // Connects a replica to the disk, and saves snapshots. Requires: a replica.
   void connect_replica(Instant now);
   void save_snapshots(Instant now);
-  // Hands what is queued to the disk.
+  // Submits the queued jobs to the disk.
   void start_jobs(Instant now);
 
   // ---- the replica ----

@@ -44,7 +44,7 @@ class Replay {
   // Fills in `found`. All references outlive this object.
   Replay(LocalNode& node, Remains& remains, Found& found);
   Replay(const Replay&) = delete;
-  // Leaves what was not taken to be freed in small pieces.
+  // State that was not taken is freed incrementally.
   ~Replay();
 
   // Does a bounded amount of work, and wakes the node if there is more.

@@ -55,9 +55,9 @@ class SnapshotSaver {
   void on_piece(const StatePiece& piece);
   // More pieces wait for the disk than their share of the memory, so the sender should wait.
   bool is_crowded() const;
-  // Takes in what the disk has finished. True: a snapshot was saved.
+  // Processes the disk's completed jobs. Returns true if a snapshot was saved.
   bool poll(Instant now);
-  // Begins or continues a snapshot. `is_needed`: whatever the size of the log.
+  // Begins or continues a snapshot. With `is_needed`, it begins one whatever the size of the log.
   void turn(Instant now, bool is_needed);
 
   bool is_committing() const { return stage_ == Stage::kCommitting; }
@@ -109,7 +109,7 @@ class SnapshotSaver {
   LogIndex index_;
   Revision revision_;
   bool is_for_install_ = false;
-  size_t answers_ = 0;        // the first so many of requested_
+  size_t answers_ = 0;        // how many of requested_ it answers
   uint64_t piece_bytes_ = 0;  // so far
   bool is_measured_one_due_ = false;
 

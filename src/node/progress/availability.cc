@@ -35,7 +35,8 @@ void Availability::sample(Instant now) {
   Duration elapsed = std::exchange(led_.term, node_.replica().term()) ? gap : Duration();
   if (elapsed > node_.pace().own_pause) {
     led_.wait.since = std::min(led_.wait.since + gap, now);
-    // A part counts, or a leader under a CPU quota would renew a stalled member's lease for ever.
+    // A part of the pause counts, or a leader under a CPU quota would renew a stalled member's
+    // lease for ever.
     elapsed = node_.pace().heartbeat;
     node_.leases().leader().skip_pause(now, gap - elapsed);
   }
@@ -93,7 +94,8 @@ void Availability::watch_majority(Instant now) {
     // Snapshots come from any member, so another leader would not help.
     const bool installs =
         answers && progress.last_answer().counts == ProgressAnswer::Counts::kSnapshot;
-    // Nor would it with a full or slow disk, and this one can still serve reads.
+    // Another leader would not help with a full or slow disk either, and this one can still serve
+    // reads.
     const bool is_full = answers && node_.full_until().contains(id);
     const bool syncs = answers && node_.replica().is_syncing(id);
     if (!answers) --answering;

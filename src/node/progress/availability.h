@@ -91,7 +91,7 @@ class Availability {
     Instant prompt_from = Instant::min();  // it counts as keeping up from then on
     Instant slow_until = Instant::min();   // it is reported as slow until then
     Duration unleased_for{};
-    bool lacks_entries = false;  // that were withheld
+    bool lacks_entries = false;  // entries were withheld from it
   };
   // A committed entry that is not stable, because a lease holder lacks it.
   struct Wait {
@@ -104,7 +104,7 @@ class Availability {
     NodeId origin;  // the member whose writes wait; none: no test is running
     Instant reported{};
     Duration length{};
-    std::set<NodeId> arrived;  // the voters whose padding did
+    std::set<NodeId> arrived;  // the voters whose padding has arrived
     Instant not_before = Instant::min();
   };
   // What this node knows as the leader of one term.
@@ -138,14 +138,14 @@ class Availability {
   Duration noticeable_delay() const;
   void measure_own_delay(Instant now, Duration gap);
   bool is_starved() const { return own_delay_sum_ >= node_.timeouts().leader_delay_max; }
-  // To a voter that is better off, if there is one. `why` completes "this leader ...".
+  // Transfers leadership to a healthier voter, if there is one. `why` completes "this leader ...".
   void hand_over(Instant now, const char* why);
   void note_wait(Instant now, NodeId blocker);
   void count_wait(Instant now, const Wait& wait);
   void back_off(Instant now, NodeId id, Watched& member);
   void watch_leases(Instant now, Duration elapsed);
   void watch_backpressure(Instant now, Duration elapsed);
-  // Of a member or a joiner; empty: it is neither.
+  // The description of a member or a joiner; empty for any other node.
   std::string description_of(NodeId id) const;
   std::string name_of(NodeId id) const;
   // Whether writers wait for `receiver`, however long it takes.

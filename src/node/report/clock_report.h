@@ -1,4 +1,4 @@
-// What people are told of this machine's clocks (docs/internals/read-leases.md section 7).
+// Logs problems with this machine's clocks (docs/internals/read-leases.md section 7).
 //
 // One thread.
 #pragma once
@@ -11,7 +11,7 @@ namespace ram::node {
 
 class ClockReport {
  public:
-  // `lease_length`: of those that this node holds.
+  // `lease_length` is the length of the leases that this node holds.
   void say(Instant now, const lease::ClockFinding& found, Duration lease_length, Log& log);
 
  private:

@@ -18,7 +18,7 @@ bool answers_leader(const PeerMessage& message) {
   return std::holds_alternative<Pong>(message) || std::holds_alternative<ProgressAnswer>(message);
 }
 
-// ---- what arrives ----
+// ---- incoming messages ----
 
 void ClusterView::on_contact(const Context& context, NodeId from, const PeerMessage& message) {
   const auto* const query = std::get_if<MembershipQuery>(&message);
@@ -171,7 +171,7 @@ void ClusterView::expect(Instant now, Duration patience, Known& known) {
   known.unreachable_since = now - patience;
 }
 
-// ---- what is sent ----
+// ---- outgoing messages ----
 
 void ClusterView::report(const Context& context, bool states_changed,
                          const std::function<std::vector<MemberStatus>()>& members) {
@@ -197,7 +197,7 @@ void ClusterView::send_to_all(const Context& context, const StatusReport& report
   for (const auto& [id, known] : members_) context.peers.post_to(id, message);
 }
 
-// ---- what is known ----
+// ---- queries ----
 
 std::optional<Instant> ClusterView::unreachable_since(NodeId member) const {
   const auto found = members_.find(member);

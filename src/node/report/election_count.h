@@ -1,4 +1,4 @@
-// Counts the elections that nobody asked for: those that are no leadership transfer.
+// Counts unplanned elections, which excludes leadership transfers.
 //
 // The target of a transfer gets TimeoutNow, and the other voters get its request for a vote, with
 // `disrupt_leader` set. A standby gets neither, so it counts nothing.
@@ -37,7 +37,8 @@ class ElectionCount {
     Term term;
     NodeId leader;  // none: there is none yet
     bool is_voter = false;
-    // Of last_leader(). The election after a crash notice has the messages of a transfer.
+    // Whether last_leader() has crashed. The election after a crash notice uses the same messages
+    // as a transfer.
     bool has_crashed = false;
   };
   void look(Instant now, const Sight& sight) {

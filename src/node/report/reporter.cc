@@ -20,7 +20,7 @@ uint64_t whole_milliseconds(Duration duration) {
       0, std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()));
 }
 
-// What it says of itself.
+// A member, as its own description shows it.
 std::optional<Member> describe(NodeId id, const std::string& description) {
   auto decoded = decode_description(description);
   if (!decoded) return std::nullopt;
@@ -121,7 +121,7 @@ NodeStatus Reporter::figures(Instant now) const {
   status.level = static_cast<uint64_t>(node_.machine().level());
   status.level_waits_for = level_.what_level_waits_for();
   status.term = node_.replica().term().value;
-  // The engine of a follower learns of a commit later than from the leader's stable index.
+  // A follower may learn of a commit from the leader's stable index before its Raft replica does.
   status.commit =
       std::max({node_.replica().commit(), node_.applied(), node_.leader_watch().told_commit()})
           .value;
@@ -171,7 +171,7 @@ NodeStatus Reporter::figures(Instant now) const {
     status.state = NodeState::kNoQuorum;
     status.waiting_for = "a leader: " + why_no_quorum(now);
   } else if (node_.no_quorum(now)) {
-    // That it is among the members as it knows them may have been undone.
+    // This node's addition to the configuration is uncommitted, and may have been undone.
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "a leader that lets this node in: " + why_no_quorum(now)
                              : membership_.joining().refusal();
@@ -258,7 +258,7 @@ void Reporter::report_delays(NodeStatus& status) const {
     }
   }
   status.delayed_ms = whole_milliseconds(delays);
-  // Of a joiner it is the address that tells most.
+  // A joiner is best identified by its address.
   const NodeId slow = snapshots_.backpressure().slowed_by();
   if (slow && status.delayed_by.empty()) status.delayed_by = node_.peers().address_of(slow);
 }
@@ -286,7 +286,8 @@ bool Reporter::promotion_is_near(const consensus::Server& member) const {
       ++standbys;
     }
   }
-  // A second voter would only be one more whose loss stops the cluster: two are promoted together.
+  // A second voter would only add a node whose loss stops the cluster, so two are promoted
+  // together.
   if (members.voters() == 1) return standbys >= 2;
   return members.voters() % 2 == 0 || !voter_is_unreachable;
 }
@@ -340,7 +341,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (std::string why = availability_.why_no_leader(now); !why.empty()) return why;
   std::string missing;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    // Who is there asks for votes in each two election timeouts, or is asked.
+    // A live member sends or answers a vote request at least once in two election timeouts.
     if (server.id == node_.id() ||
         now - last_heard(server.id) < node_.timeouts().leaderless_silence)
       continue;

@@ -47,7 +47,8 @@ class Reporter {
   std::vector<Member> members(Instant now) const;
   Digest digest() const;
   bool is_reachable(NodeId member) const { return !view_.unreachable_since(member); }
-  // Requires: a replica. For people: who is missing, and what is here.
+  // Tells the operator why there is no quorum: which members are missing, and what this node has.
+  // Requires: a replica.
   std::string why_no_quorum(Instant now) const;
 
   void start(Instant now) { started_ = now; }

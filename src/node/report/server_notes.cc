@@ -84,7 +84,7 @@ void Reporter::add_server_notes(Instant now, const NodeStatus& status,
                          " leaders were lost in a quarter of an hour",
                      "look for crashes in the logs, and check the CPUs and the network"});
   }
-  // Beside these, `ram status --allow-full` of 0.5 takes a code that it does not know for a fault,
+  // Next to these codes, `ram status --allow-full` of ram 0.5 treats an unknown code as a fault,
   // which would stop the upgrade.
   const bool may_fail_gate =
       status.memory_full || std::ranges::count(found, HealthCode::kNotDurable, &Finding::code) > 0;

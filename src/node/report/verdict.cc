@@ -87,12 +87,13 @@ void judge_state(NodeStatus& status, bool is_explained) {
   if (status.disk.loading) {
     return add(HealthCode::kLoading, "this node is loading its data", "wait for it to finish");
   }
-  // Between two leaders a voter has all it needs: commands wait for the next one, and are answered.
+  // A voter is healthy during an election: commands wait for the next leader, and are then
+  // answered.
   if (leads || (status.role == NodeRole::kFollower && status.leader.empty())) {
     return add(HealthCode::kElecting, "an election is in progress", "wait for the new leader");
   }
-  const std::string advice = waiting + (waiting.empty() ? "" : "; ") +
-                             "if this lasts, see docs/operating/recover.md";
+  const std::string advice =
+      waiting + (waiting.empty() ? "" : "; ") + "if this lasts, see docs/operating/recover.md";
   if (status.role == NodeRole::kJoining) {
     return add(HealthCode::kJoining, "this node is joining", is_explained ? "" : advice);
   }

@@ -1,7 +1,7 @@
 // Which members have recently made the leader's writes wait for a noticeable part of the time.
 //
-// The bounds are those of the alert RamWritesWait: over five minutes, a share is exceeded only if
-// it is exceeded in one of them.
+// The thresholds are those of the alert RamWritesWait. Its five-minute average can exceed the
+// threshold only if at least one of the minutes does.
 //
 // One thread.
 #pragma once

@@ -21,7 +21,7 @@ void Backpressure::on_leadership(const Context& context, bool led, bool begins) 
   } else if (context.now >= kept_until_) {
     kept_from_ = LogClaims::kNobody;
   }
-  // While nobody leads the log does not grow.
+  // The log does not grow while there is no leader.
   kept_until_ = replica.leader() ? context.now + context.timeouts.log_claim_lifetime : kNever;
   paced_until_ = Instant::min();
   if (!begins) return;
@@ -31,7 +31,7 @@ void Backpressure::on_leadership(const Context& context, bool led, bool begins) 
   slowed_ = false;
 }
 
-// ---- a leader ----
+// ---- as the leader ----
 
 void Backpressure::on_joiner(const Context& context, NodeId joiner, const JoinRequest& request,
                              JoinAnswer& answer) {
@@ -54,7 +54,7 @@ const char* Backpressure::why_in_vain(const Context& context, NodeId source,
 void Backpressure::turn(const Context& context, const LogClaims::Surroundings& surroundings) {
   claims_.turn(context.now, context.replica, surroundings);
   const size_t window = claims_.window();
-  // Of a large cluster each member's share is small.
+  // In a large cluster, each member's share of the window is small even without a slowdown.
   const bool few = window < kRecordsInFlightMax / 4 &&
                    window * context.replica.latest().servers.size() < kRecordsInFlightMax;
   if (slowed_ ? window >= kRecordsInFlightMax : few) {
@@ -67,7 +67,8 @@ void Backpressure::turn(const Context& context, const LogClaims::Surroundings& s
       context.log.info("writes are no longer slowed");
     }
   }
-  // At once if the window has opened, or has halved: what is in flight must fit into the log.
+  // Members are told at once if the window has opened or halved, because the records in flight must
+  // fit into the log.
   if (told_window_ == 0 ? window > 0 : window <= told_window_ / 2) beat(context);
 }
 

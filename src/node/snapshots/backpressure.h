@@ -1,8 +1,8 @@
-// How members keep their logs for states on their way, and slow their writers for that, as their
-// leader says; and what a leader says (log_claims.h).
+// Log retention and backpressure during snapshot transfers. The leader decides how much of the log
+// to keep and how much to slow writers (log_claims.h), and all members follow its decision.
 //
-// What the last leader kept its log for is of use to the next: so all keep theirs for a while after
-// it has gone.
+// The next leader needs the entries that the last one kept. So all members keep them for a while
+// after a leader change.
 //
 // One thread.
 #pragma once
@@ -22,54 +22,56 @@ class Backpressure {
  public:
   explicit Backpressure(LogClaims::Rules rules) : claims_(rules) {}
 
-  // This node is a member by another log from now on.
+  // This node has entered a cluster with a new log.
   void enter(LogClaims::Rules rules) { claims_ = LogClaims(rules); }
   void set_limits(const CoreLimits& limits) { claims_.set_limits(limits); }
-  // Somebody else leads, or nobody, or we do. `led`: this node did until now; `begins`: it does
-  // from now on.
+  // The leader has changed or was lost. `led`: this node was the leader until now. `begins`: it is
+  // the new leader.
   void on_leadership(const Context& context, bool led, bool begins);
 
-  // ---- a leader ----
+  // ---- as the leader ----
 
-  // `receiver` is sent the engine's token of `index`.
+  // Raft is sending `receiver` the snapshot token of `index`.
   void on_token(Instant now, NodeId receiver, LogIndex index) {
     claims_.on_token(now, receiver, index);
   }
-  // What a joiner will need, or needs now that it has a state.
+  // Claims the log entries that a joiner will need after its snapshot, or needs now that it has
+  // one.
   void on_joiner(const Context& context, NodeId joiner, const JoinRequest& request,
                  JoinAnswer& answer);
-  // Takes note of a transfer. Null: it may go on; else the receiver would have to begin again at
-  // its end.
+  // Records the progress of a transfer. Returns null if it may continue. Otherwise returns the
+  // reason why the receiver would need another snapshot after this one.
   const char* why_in_vain(const Context& context, NodeId source, const TransferReport& report);
-  // `receiver` needs nothing any more.
+  // Releases the claim of `receiver` on the log.
   void end(NodeId receiver) { claims_.end(receiver); }
   // Once in each pass.
   void turn(const Context& context, const LogClaims::Surroundings& surroundings);
-  // With each heartbeat: tells the others, while there is something to tell.
+  // Call it with each heartbeat. Sends the window and the retained index to the other members,
+  // while either is in effect.
   void beat(const Context& context);
-  // For whom writers are slowed; none: they are not.
+  // The receiver for which writers are slowed, or none.
   NodeId slowed_by() const { return slowed_ ? claims_.slowest() : NodeId(); }
 
   // ---- any member ----
 
-  // The leader of our term says so.
+  // Applies the window and the retained index that the current leader has sent.
   void on_pace(const Context& context, const Pace& pace);
-  // Records of our own that may be on their way.
+  // How many of its own records this node may have in flight.
   size_t window(const Context& context) const;
   // A closed window still lets a record through now and then, so that no write times out. With a
-  // short transfer log it does so only for little, and large records wait.
+  // short transfer log, only small records get through, and large ones wait.
   bool may_trickle(Instant now) const { return now >= next_trickle_; }
   void on_trickle(const Context& context, size_t bytes);
-  // Beyond the usual, the log is to be kept from this entry on; LogClaims::kNobody: it is not.
-  // `leads`: this node does, and took note of it.
+  // The first entry to keep beyond the usual retention, or LogClaims::kNobody. `leads`: this node
+  // is the leader, and LeaderWatch has recorded that.
   LogIndex keep_log_from(const Context& context, bool leads) const;
 
  private:
   LogClaims claims_;
-  size_t told_window_ = kRecordsInFlightMax;   // by us, leading
-  LogIndex told_keep_;                         // the same; none: as ever
-  bool slowed_ = false;                        // and said so
-  size_t paced_window_ = kRecordsInFlightMax;  // by our leader
+  size_t told_window_ = kRecordsInFlightMax;   // last sent as the leader
+  LogIndex told_keep_;                         // likewise; none: usual retention
+  bool slowed_ = false;                        // the slowdown has been logged
+  size_t paced_window_ = kRecordsInFlightMax;  // received from the leader
   Instant paced_until_ = Instant::min();
   LogIndex kept_from_ = LogClaims::kNobody;  // for claims that the last leader knew
   Instant kept_until_ = Instant::min();

@@ -26,7 +26,7 @@ class LoadingRoom {
  public:
   explicit LoadingRoom(LocalNode& node) : node_(node) {}
 
-  // Both take what the store that is being loaded holds so far. Require: a tight room.
+  // Both take the current size of the store that is being loaded. Requires: the room is tight.
   bool must_drop(size_t loaded_bytes) const;
   // Call it in each pass. A load waits while it is beyond the room and memory is being freed.
   bool must_wait(Instant now, size_t loaded_bytes);

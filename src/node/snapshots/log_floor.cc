@@ -7,7 +7,7 @@
 namespace ram::node {
 namespace {
 
-// Of a log that is `full`: half at least.
+// How much of a log of size `full` remains after `forgotten` is discarded: at least half.
 size_t kept_of(size_t full, size_t forgotten) {
   return full > 2 * forgotten ? full - forgotten : full / 2;
 }

@@ -19,7 +19,7 @@ namespace ram::node {
 
 class LogFloor {
  public:
-  // None: it is not known, and the log is kept up to its bound.
+  // The floor. While it is unknown, this returns no index, and the log is kept up to its bound.
   LogIndex index() const { return index_; }
 
   // At the leader. The log after `claimed` is needed for transfers.
@@ -35,7 +35,7 @@ class LogFloor {
     return (log.size() > limits.short_log_entries || log.bytes() > limits.short_log_bytes) &&
            index_ > log.first();
   }
-  // The last entry to forget; the log's offset if too little would go.
+  // The last entry to discard, or the log's offset if too few entries would be discarded.
   LogIndex kept_after(const consensus::Replica& replica, const CoreLimits& limits,
                       LogIndex claimed) const;
 

@@ -22,7 +22,7 @@ std::string SnapshotFetch::next_of(const std::vector<std::string>& sources) {
   return sources.empty() ? std::string() : sources[sources_tried_++ % sources.size()];
 }
 
-// ---- what arrives ----
+// ---- incoming messages ----
 
 bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& piece,
                              const StateReceiver::Take& loaded) {
@@ -61,11 +61,11 @@ void SnapshotFetch::on_word(Instant now, Nonce transfer) {
 
 bool SnapshotFetch::beat(Instant now, const Timeouts& timeouts) {
   if (!fetch_ || complete()) return true;
-  // What is on its way may take so long on a slow link, and as long when it was asked for again.
-  // The first word comes sooner.
+  // On a slow link, the pieces in flight may take this long, and as long again after a retry. The
+  // source's first answer has a shorter timeout.
   const Duration carried = carried_in(window_bytes_);
-  // The more there is already, the longer a broken link is waited for; not longer than the source
-  // waits.
+  // The longer the transfer has run, the longer this node waits for a broken link, but never longer
+  // than the source waits.
   const StateReceiver& receiver = fetch_->receiver;
   const Duration patience =
       receiver.heard() == receiver.begun()
@@ -85,7 +85,7 @@ bool SnapshotFetch::beat(Instant now, const Timeouts& timeouts) {
   return true;
 }
 
-// ---- its end ----
+// ---- completion ----
 
 std::string SnapshotFetch::describe() const {
   return "a snapshot, from the member at " + fetch_->source + ": " +

@@ -1,5 +1,5 @@
-// A state on its way to this node (state_transfer.h), from one member at a time: what is asked for
-// again, and when it is given up.
+// Receives a snapshot (state_transfer.h) from one member at a time. Decides when to repeat a
+// request, and when to abandon the transfer.
 //
 // One thread.
 #pragma once
@@ -27,12 +27,12 @@ namespace ram::node {
 
 class SnapshotFetch {
  public:
-  // What is given up goes to `slot` and `remains`, which free it in small pieces.
+  // An abandoned snapshot goes to `slot` and `remains`, which free it incrementally.
   SnapshotFetch(size_t window_bytes, Peers& peers, store::StoreSlot& slot, Remains& remains,
                 Log& log)
       : window_bytes_(window_bytes), peers_(peers), slot_(slot), remains_(remains), log_(log) {}
 
-  // The engine needs the state of `token`, which `from` named.
+  // Raft needs the snapshot of `token`, which `from` sent.
   struct Wanted {
     consensus::SnapshotToken token;
     NodeId from;
@@ -40,42 +40,41 @@ class SnapshotFetch {
   void want(const consensus::SnapshotToken& token, NodeId from) { wanted_ = {token, from}; }
   std::optional<Wanted> take_wanted() { return std::exchange(wanted_, std::nullopt); }
 
-  // Asks the node at `source` for a state as of `at_least` or later. Requires: nothing is under
-  // way.
+  // Asks the node at `source` for a snapshot as of `at_least` or later. Requires: !under_way().
   void begin(Instant now, Nonce transfer, const std::string& source, LogIndex at_least,
              machine::StateLoader::Order order);
   bool under_way() const { return fetch_.has_value(); }
-  // One of `sources`, another each time; empty: there are none.
+  // Returns a different one of `sources` each time, or an empty string if there are none.
   std::string next_of(const std::vector<std::string>& sources);
 
-  // ---- what arrives ----
+  // ---- incoming messages ----
 
-  // False: it is to be given up. `loaded` sees each piece that was taken in, in order.
+  // Returns false if the transfer must be abandoned. `loaded` sees each accepted piece, in order.
   bool on_piece(Instant now, const Peer& from, const StatePiece& piece,
                 const StateReceiver::Take& loaded);
   void on_word(Instant now, Nonce transfer);
   bool is(Nonce transfer) const { return fetch_ && fetch_->receiver.nonce() == transfer; }
-  // With each heartbeat. False: it does not come, and is to be given up.
+  // Call it with each heartbeat. Returns false if the transfer has stalled and must be abandoned.
   bool beat(Instant now, const Timeouts& timeouts);
 
   // From now on, a request for more pieces leaves only after `delay`. Sends one that is due.
   void pace(Instant now, Duration delay);
   size_t held_bytes() const { return fetch_ ? fetch_->store->held_bytes() : 0; }
-  // Of any transfer.
+  // When the last piece of any transfer arrived.
   Instant last_piece_at() const { return last_piece_at_; }
 
-  // ---- its end ----
+  // ---- completion ----
 
-  // All of it is here.
+  // The whole snapshot has arrived.
   bool complete() const { return fetch_ && fetch_->loader->complete(); }
   // Requires: under_way().
   const StateOrigin& origin() const { return fetch_->receiver.origin(); }
   LogIndex at_least() const { return fetch_->receiver.at_least(); }
   const std::string& source() const { return fetch_->source; }
-  std::string describe() const;  // for people
+  std::string describe() const;  // for operators
   // Requires: complete(), once.
   std::unique_ptr<machine::Machine> take_machine() { return fetch_->loader->take(); }
-  // It is taken in: the store of that machine.
+  // Ends the transfer, and returns the store of the machine from take_machine().
   std::unique_ptr<store::Store> end();
   void give_up();
 
@@ -85,7 +84,7 @@ class SnapshotFetch {
     std::string source;  // its address
     std::unique_ptr<store::Store> store;
     std::unique_ptr<machine::StateLoader> loader;
-    Instant delayed_since = kNever;  // a request; kNever: none is delayed
+    Instant delayed_since = kNever;  // since when a request is delayed; kNever: none is
   };
 
   const size_t window_bytes_;  // in flight

@@ -50,7 +50,7 @@ size_t SnapshotTransfer::state_window_bytes() const {
   return kStatePiecesWindow * node_.options().limits.state_piece_bytes;
 }
 
-// No entry above `after`, up to `last`, changes the members; all of them are in the log.
+// Whether all entries after `after`, up to `last`, are in the log, and none changes the membership.
 bool SnapshotTransfer::is_free_of_changes(LogIndex after, LogIndex last) const {
   const consensus::EntryLog& log = node_.replica().log();
   for (LogIndex index = after; index < last;) {
@@ -62,8 +62,8 @@ bool SnapshotTransfer::is_free_of_changes(LogIndex after, LogIndex last) const {
 
 StateSource::Frozen SnapshotTransfer::freeze() const {
   StateSource::Frozen frozen;
-  // What is applied is committed, though the engine may not have heard of it, and not be told again
-  // before this state is given out. Of changes of the members it has to be told.
+  // Applied entries are committed, although Raft may not know that yet, and may not learn it before
+  // this snapshot is sent. A membership change counts only once Raft knows that it is committed.
   const LogIndex commit = node_.replica().commit();
   const LogIndex index = is_free_of_changes(commit, node_.applied())
                              ? node_.applied()
@@ -71,8 +71,8 @@ StateSource::Frozen SnapshotTransfer::freeze() const {
   const Term term = node_.replica().term_at(index);
   const std::optional<consensus::Replica::Members> members = node_.replica().members_at(index);
   if (node_.replica().installing() || !term || !members) return frozen;
-  // Who takes it in is told one term, and would think the state older than it is. The engine hears
-  // more soon, while there is a leader.
+  // The receiver is told only one term, and would take the snapshot for older than it is. While
+  // there is a leader, Raft's commit index catches up soon.
   if (index < node_.applied() && node_.replica().term_at(node_.applied()) != term && node_.leader())
     return frozen;
   frozen.origin = {index, term, node_.applied(), members->since, members->configuration};
@@ -111,9 +111,9 @@ void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, Log
                node_.has_replica() ? Order::kStores : Order::kClusters);
 }
 
-// The leader that sent this node for a state may have died before it told the others that they have
-// all of that state already. They take the word as if it were late (docs/internals/read-leases.md
-// R10).
+// The leader that told this node to fetch a snapshot may have died before it told the others that
+// the snapshot's index is stable. So this node tells them, and they treat it like a late message
+// from that leader (docs/internals/read-leases.md R10).
 void SnapshotTransfer::tell_what_is_stable(LogIndex wanted) {
   node_.raise_stable(wanted);
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -139,9 +139,10 @@ void SnapshotTransfer::give_up_fetching() {
   fetch_.give_up();
 }
 
-// Another each time, the leader after all others, and who leaves after that: nobody else may have a
-// state. Without a leader it may be that only one has it who joined when we did not hear of it any
-// more: it asks us for our vote. Empty: there is nobody else.
+// Returns a different source each time, or an empty string if there is none. Other members come
+// first, then the leader, and then leaving members, which may be the only ones with the data.
+// Without a leader, nodes outside the configuration come last: the only node with the data may have
+// joined while this one was cut off, and is known from its vote requests.
 std::string SnapshotTransfer::next_source(Instant now) {
   std::vector<std::string> sources, last, leaving;
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -164,9 +165,9 @@ std::string SnapshotTransfer::next_source(Instant now) {
   return fetch_.next_of(sources);
 }
 
-// Who leaves is let go at any moment by a leader, which has the state, too. Without a leader nobody
-// lets it go, and it may be the only one that has a state: those who wait for one cannot vote
-// before they have it.
+// A leader may remove a leaving node at any moment, and can send the snapshot itself. Without a
+// leader, the leaving node is not removed and may be the only one with the data. It must then send
+// snapshots, because the nodes that wait for one cannot vote until they have it.
 bool SnapshotTransfer::gives_out_states(Instant now) const {
   return !members_.is_about_to_exit() || node_.silence(now) >= node_.timeouts().silence;
 }
@@ -230,11 +231,11 @@ bool SnapshotTransfer::give_out_states() {
   return source_.turn(to_receivers());
 }
 
-// Tells the leader how the states get on that go out from here.
+// Reports the progress of this node's outgoing transfers to the leader.
 void SnapshotTransfer::report_transfers(Instant now) {
   if (!node_.has_replica() || !node_.leader()) return;
   for (const StateSource::Standing& standing : source_.standings()) {
-    // The engine of a member goes on from its token, which is what it asked for at least.
+    // A member's replica continues from its token, whose index is the `at_least` of its request.
     const bool member = node_.replica().latest().find(standing.receiver) != nullptr;
     const TransferReport report{
         .transfer = standing.transfer,
@@ -291,7 +292,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
       [&](NodeId to, const PeerMessage& message) {
         node_.peers().post(from.address, to, message);
       });
-  // The log is to be kept from its beginning.
+  // The leader must keep the log from the start of the transfer.
   if (news) report_transfers(now);
 }
 
