@@ -453,7 +453,7 @@ TEST_F(IdentityStarts, WithNoBootstrapAnEmptyNodeOnlyJoins) {
     village.run(1s);
     for (size_t at = 0; at < 4; ++at) ASSERT_EQ(status(at).cluster, "") << "it has bootstrapped";
     EXPECT_NE(status(flagged).waiting_for.find("--no-bootstrap"), std::string::npos);
-    EXPECT_NE(status(flagged).waiting_for.find("--found-from"), std::string::npos);
+    EXPECT_NE(status(flagged).waiting_for.find("--bootstrap-from"), std::string::npos);
   }
   start(1, kThree);
   ASSERT_TRUE(three_serve());

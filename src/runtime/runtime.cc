@@ -48,7 +48,7 @@ uint64_t entropy() {
   return word;
 }
 
-// Nodes are compared by their addresses, and each knows those of others from its own list.
+// Nodes are compared by address, and each takes the others' addresses from its own join list.
 std::vector<std::string> canonical(const std::vector<std::string>& list) {
   std::vector<std::string> addresses;
   for (const std::string& item : list) {
@@ -60,7 +60,8 @@ std::vector<std::string> canonical(const std::vector<std::string>& list) {
   return addresses;
 }
 
-// Where clients of others are sent; empty: nobody could dial it. `peers` is where peers dial us.
+// The address to which other nodes send clients; empty if no client could dial it. `peers` is the
+// address at which peers dial this node.
 std::string client_address(const std::string& given, const net::Address& peers) {
   if (given.empty()) return {};
   net::Address address = *net::Address::parse(given);
@@ -187,7 +188,7 @@ Status Runtime::open_data_directory() {
   for (const char* file : {"/dump.rdb", "/appendonlydir", "/appendonly.aof"}) {
     const std::string path = options_.data_dir + file;
     if (data_->stored_name().empty() && ::access(path.c_str(), F_OK) == 0) {
-      log_->warning("ram does not load " + path + " by itself; use `ram load` or --found-from");
+      log_->warning("ram does not load " + path + " by itself; use `ram load` or --bootstrap-from");
     }
   }
   return {};
@@ -277,7 +278,7 @@ void Runtime::shut_down(bool leaves) {
     if (options_.leave_timeout <= Duration::zero()) {
       loop_->stop();
     } else {
-      // Beside the mailbox, which may be full.
+      // This bypasses the mailbox, which may be full.
       leave_until_.store(after(options_.leave_timeout));
       loop_->wake();
     }
@@ -311,7 +312,7 @@ void Runtime::run() {
   thread_id_.store(std::this_thread::get_id());
   timer_ = std::make_unique<net::Timer>(*loop_);
   timer_->start(loop_->now(), [this] { news_ = true; });
-  loop_->on_wake([] {});  // being awake is all: each pass empties the mailbox
+  loop_->on_wake([] {});  // waking is enough: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
@@ -319,7 +320,7 @@ void Runtime::run() {
   stayed_member_ =
       data_ && (leave_deadline_ == kNever || core_->membership().departure().stays_member());
 
-  // The mailbox first: callbacks of the core's calls may try to hand in others.
+  // Close the mailbox first, because callbacks of the core's calls may try to submit new calls.
   std::vector<Call> left;
   mailbox_.close(left);
   for (Call& call : left) refuse(call, status_of(Pushed::kClosed));
@@ -333,7 +334,7 @@ void Runtime::run() {
   owners_->close();
   audience_->close(stopped());
   watches_->history().close(stopped());
-  core_.reset();  // which says that it is in no cluster
+  core_.reset();  // the core reports that it is in no cluster
   audience_->close(stopped());
   watches_->history().close(stopped());
   links_.reset();
@@ -342,7 +343,7 @@ void Runtime::run() {
   if (has_failed_ && options_.on_failure) options_.on_failure(left_);
   // From Node::stop(), kInvalid would mean that the node still runs.
   if (has_failed_) left_ = Status::unavailable(left_.message());
-  // It may become another thread's.
+  // The system may reuse the id for another thread.
   thread_id_.store(std::thread::id());
 }
 
@@ -351,13 +352,13 @@ void Runtime::make_core() {
       core_ ? core_->memory().own_limit(slot_.current()) : initial_memory_limit(options_);
   Remains remains;
   if (core_) {
-    // What they had is the last incarnation's, which the others give up.
+    // The owners' keys belong to the previous incarnation, whose keys the other nodes release.
     owners_->lose_all();
     clock_trusted_ = core_->node().clock_trusted();
     remains = core_->take_remains();
   }
   directory_.reset();
-  core_.reset();  // the one before, if any, before it: both write to the slot
+  core_.reset();  // destroy the previous core first: both write to the slot
   CoreOptions core;
   core.id = NodeId(entropy());
   core.name = name_;
@@ -396,7 +397,7 @@ void Runtime::make_core() {
   core.keep_voters = options_.keep_voters;
   core.adopt_options = options_.adopt_options;
   core.given = options_.given;
-  // Who has little memory for data has little for the log, too; a record always fits.
+  // A node with little memory for data also gets a small log. One record always fits.
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
@@ -452,7 +453,8 @@ void Runtime::pass() {
   taken_.clear();
   if (taken_.capacity() > kCallsKept) std::vector<Call>().swap(taken_);
 
-  // Silence is judged by what had arrived: a long pass is no silence of the others.
+  // Timeouts use the time up to which input was dispatched, so a long pass does not make peers look
+  // silent.
   const Instant heard_until = loop_->dispatched_until();
   if (heard_until >= core_->next_deadline()) {
     core_->on_time(heard_until);
@@ -541,7 +543,8 @@ void Runtime::turn_leaving(Instant now) {
   }
 }
 
-// With each heartbeat of the core, and whenever our clock went back. Returns the time afterwards.
+// Runs at each heartbeat of the core, and whenever the clock has gone back. Returns the time after
+// the check.
 Instant Runtime::look_at_clocks() {
   const Instant now = loop_->now();
   if (now >= clocks_read_ && now - core_->node().timeouts().heartbeat < clocks_read_) return now;

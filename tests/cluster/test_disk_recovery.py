@@ -164,7 +164,7 @@ class FoundFrom(DiskTest):
         node.told(*self.flags, "--max-memory", "2MiB").start()
         self.assertEqual(node.process.wait(nodes.PATIENCE), 1)
         node.told().start()
-        nodes.wait_until(lambda: "--found-from" in node.status().get("waiting_for", ""),
+        nodes.wait_until(lambda: "--bootstrap-from" in node.status().get("waiting_for", ""),
                          "it asks for the dump")
         with self.assertRaises(resp.NotApplied):
             node.ask("GET", "key0")

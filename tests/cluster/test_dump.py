@@ -567,10 +567,10 @@ class Dump(unittest.TestCase):
                                            first.log()), "it names both")
         for node in others:
             # It may wait for a leader first, if that was who left last.
-            nodes.wait_until(lambda node=node: "--found-from" in node.status()["waiting_for"],
+            nodes.wait_until(lambda node=node: "--bootstrap-from" in node.status()["waiting_for"],
                              "its status says so")
             nodes.wait_until(lambda node=node: "waiting for this node to be started with "
-                             "--found-from" in node.log(), "its log says so")
+                             "--bootstrap-from" in node.log(), "its log says so")
             node.kill(signal.SIGTERM)
             node.told("--found-from", str(self.file)).start()
         for node in (first, *others):

@@ -178,7 +178,7 @@ std::string Founding::waiting_for(Instant now) const {
            (may_vote(self_.description)
                 ? ": this node has no data, and --no-bootstrap forbids a new cluster; restart it "
                   "on its data directory, or without that flag to start empty or to restore the "
-                  "dump of --found-from"
+                  "dump of --bootstrap-from"
                 : ": this node is non-voting, and does not bootstrap one");
   }
   for (const auto& [address, answer] : answers_) {

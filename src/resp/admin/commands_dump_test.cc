@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "resp/admin/health.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/parser.h"
 #include "resp/registry/bootstrap.h"
@@ -223,11 +224,12 @@ TEST_F(Dump, NobodyIsAnsweredWhileTheClusterIsFoundedFromOne) {
   make_front({});
   EXPECT_EQ(ask("GET a"), wait);
   EXPECT_NE(ask("RAM.STATUS").find("$7\r\njoining\r\n"), std::string::npos);
-  EXPECT_EQ(ask("RAM.STATUS").find("--found-from"), std::string::npos);
+  EXPECT_EQ(ask("RAM.STATUS").find("--bootstrap-from"), std::string::npos);
   commit(Batch().put(kBootstrapTable, kBootstrapKey, "1 1 0 - 7 2026"));
-  EXPECT_NE(ask("RAM.STATUS").find("--found-from"), std::string::npos);
+  EXPECT_NE(ask("RAM.STATUS").find("--bootstrap-from"), std::string::npos);
   commit(Batch().put(kBootstrapTable, kBootstrapKey, "1 2 7 2026 7 2026"));
-  EXPECT_EQ(ask("RAM.STATUS").find("--found-from"), std::string::npos) << "another one loads it";
+  EXPECT_EQ(ask("RAM.STATUS").find("--bootstrap-from"), std::string::npos)
+      << "another one loads it";
   commit(Batch().put("0", "a", "1").erase(kBootstrapTable, kBootstrapKey));
   EXPECT_EQ(ask("GET a"), "$1\r\n1\r\n");
   EXPECT_EQ(ask("RAM.STATUS").find("joining"), std::string::npos);
@@ -235,6 +237,31 @@ TEST_F(Dump, NobodyIsAnsweredWhileTheClusterIsFoundedFromOne) {
   EXPECT_EQ(ask("GET a"), "$1\r\n1\r\n") << "the cluster is there";
   EXPECT_TRUE(ask(*clients_.front(), request({"SELECT", std::string(kBootstrapTable)}))
                   .starts_with("-ERR a table's name"));
+}
+
+// /ready answers with serves_keys(), which must agree with what clients get.
+TEST_F(Dump, ABootstrappingNodeIsNotReadyDuringAnElection) {
+  const auto is_ready = [this](NodeState state, NodeRole role) {
+    fake_node().status.state = state;
+    fake_node().status.role = role;
+    fake_node().status.leader = "";
+    Result<NodeStatus> status = Status::unavailable("no answer");
+    node_->status([&status](const Result<NodeStatus>& answer) { status = answer; });
+    settle();
+    EXPECT_TRUE(status.ok());
+    return status.ok() && serves_keys(server_->as_served(*status));
+  };
+  for (const bool bootstraps : {false, true}) {
+    SCOPED_TRACE(bootstraps);
+    FrontOptions options;
+    options.bootstraps_from_dump = bootstraps;
+    make_front(options);
+    EXPECT_EQ(is_ready(NodeState::kJoining, NodeRole::kFollower), !bootstraps);
+    EXPECT_EQ(is_ready(NodeState::kJoining, NodeRole::kLeader), !bootstraps);
+    EXPECT_EQ(is_ready(NodeState::kLeaving, NodeRole::kLeader), !bootstraps);
+    EXPECT_EQ(is_ready(NodeState::kOk, NodeRole::kLeader), !bootstraps);
+    EXPECT_EQ(ask("PING").starts_with("-LOADING "), bootstraps);
+  }
 }
 
 TEST(DumpFormat, KnowsItsHeadAndTail) {

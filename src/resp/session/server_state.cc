@@ -29,7 +29,7 @@ std::string_view bootstrap_waits_for(const Node& node, bool has_dump, bool has_d
   if (asks_for_dumps(state->value)) return kDumpIsMissing;
   if (!has_disk) return kBootstrappingFromDump;
   return "the dump that the cluster is being bootstrapped from; if its load was interrupted, "
-         "restart the nodes with --found-from";
+         "restart the nodes with --bootstrap-from";
 }
 
 void add_shard_reason(const ShardView& shard, NodeStatus& status) {
@@ -187,9 +187,14 @@ NodeStatus ServerState::as_served(NodeStatus status) const {
     const std::string ignored = program->ignored();
     if (!ignored.empty()) add_health_reason(status, HealthCode::kOptionsIgnored, ignored, "");
   }
-  if (status.state != NodeState::kOk || serves()) return status;
-  status.state = NodeState::kJoining;
-  status.role = NodeRole::kJoining;
+  // A node that is down for another reason keeps that reason. The state alone does not tell: a node
+  // is not down during an election or a leadership transfer, although its state is not kOk.
+  const bool is_down_already = status.state != NodeState::kOk && status.health == Health::kDown;
+  if (is_down_already || serves()) return status;
+  if (status.state != NodeState::kLeaving) {
+    status.state = NodeState::kJoining;
+    status.role = NodeRole::kJoining;
+  }
   status.waiting_for =
       bootstrap_waits_for(node_, bootstraps_from_dump_, status.disk.state != DiskState::kOff);
   add_health_reason(status, HealthCode::kJoining, "this node is joining",

@@ -1,4 +1,4 @@
-// What the Redis server has once per process, however many fronts (front.h) serve its clients.
+// The state of the Redis server that all its fronts (front.h) share. A process has one.
 //
 // Thread-safe.
 #pragma once
@@ -107,7 +107,7 @@ class ServerState {
     return is_bootstrapped_.load(std::memory_order_relaxed) || look_up_serves();
   }
   ShardView shard_view() const { return {node_.moment(), options()->shard}; }
-  // `status` as clients should see it.
+  // Adds the server's own health reasons to `status`. Unless serves(), the result's health is down.
   NodeStatus as_served(NodeStatus status) const;
   // Null: another client is running a dump.
   DumpPermit permit_dump(uint64_t client);
