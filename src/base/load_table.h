@@ -9,16 +9,16 @@
 
 namespace ram {
 
-// Of `ram load`.
+// The table of `ram load`.
 inline constexpr std::string_view kLoadTable = "ram.load";
-// Of `ram load --follow`, with the state of the migration.
+// The table of `ram load --follow`, which also holds the state of the migration.
 inline constexpr std::string_view kFollowTable = "ram.import";
-// Of `ram serve --found-from`.
+// The table of `ram serve --bootstrap-from`.
 inline constexpr auto kBootstrapTableBytes = system_table_name("founding");
 inline constexpr std::string_view kBootstrapTable{kBootstrapTableBytes.data(),
                                                   kBootstrapTableBytes.size()};
 
-// What a loader may take beyond the memory limit, so that the dump of a full cluster fits again.
+// A loader may exceed the memory limit by this much, so that the dump of a full cluster fits again.
 inline constexpr int64_t kLoadOverheadBytes = 16 << 10;
 
 }  // namespace ram

@@ -11,7 +11,7 @@ struct Answer {
   int code = 200;
   std::string_view type = "text/plain; charset=utf-8";
   std::string body;
-  std::map<std::string, std::string> headers;  // beside those that all have
+  std::map<std::string, std::string> headers;  // besides the common headers
 };
 
 inline Answer one_line(int code, std::string_view line) {

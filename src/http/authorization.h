@@ -1,4 +1,4 @@
-// Who somebody says to be, from the header of that name: HTTP Basic (RFC 7617), in UTF-8.
+// Parses the Authorization header: HTTP Basic authentication (RFC 7617), in UTF-8.
 //
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@ struct Login {
   std::string password;
 };
 
-// "Basic bjE6c2VjcmV0". Nothing: it is something else, or broken.
+// `header` is like "Basic bjE6c2VjcmV0". Returns nullopt for another scheme or a malformed header.
 std::optional<Login> read_authorization(std::string_view header);
 
 }  // namespace ram::http

@@ -6,7 +6,7 @@ namespace ram::http {
 
 std::shared_ptr<EventLog> EventLog::of(Node& node) {
   auto events = std::make_shared<EventLog>();
-  // A node that has no time for it shows no events, and serves all the same.
+  // If the node is too busy to add the listener, the page works without events.
   (void)node.on_event(
       [events](const Event& event) { events->add(net::BootClock().wall(), event); });
   return events;

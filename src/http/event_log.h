@@ -1,4 +1,4 @@
-// The last things that happened in the cluster, as this node saw them, for who comes later.
+// The latest cluster events that this node has seen, kept for the web page.
 //
 // Thread-safe.
 #pragma once
@@ -22,8 +22,8 @@ class EventLog {
  public:
   static constexpr size_t kEvents = 100;
 
-  // Hears of all from now on, and of what there is. Shared: with the node, which has no way to take
-  // a listener back.
+  // Returns a log that records the node's current state and all later events. It is shared with the
+  // node, because a listener cannot be removed.
   static std::shared_ptr<EventLog> of(Node& node);
 
   void add(WallMs at, const Event& event);

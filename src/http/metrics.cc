@@ -21,11 +21,11 @@ namespace families = resp::metric_families;
 using Label = std::pair<std::string_view, std::string_view>;
 using Labels = std::initializer_list<Label>;
 
-// From 16 microseconds to 8 seconds; what is between is more than graphs show.
+// The buckets range from 16 microseconds to 8 seconds. Graphs need no finer resolution.
 constexpr size_t kFirstPower = 4;
 constexpr size_t kLastPower = 23;
 
-// All digits that it has: times count from 1970.
+// Prints all significant digits, because timestamps count from 1970.
 std::string text_of(double number) {
   char text[32];  // the longest double is shorter
   return {text, std::to_chars(std::begin(text), std::end(text), number).ptr};
@@ -35,7 +35,8 @@ double seconds(Duration time) {
   return std::chrono::duration<double>(time).count();
 }
 
-// A backslash and a line's end would end a line or change its meaning; quotes only in labels.
+// Escapes backslashes and newlines, which would corrupt the line. Quotes are escaped only in
+// labels.
 std::string escaped(std::string_view text, bool quoted) {
   std::string out;
   for (const char c : text) {
@@ -54,7 +55,7 @@ class Writer {
   // Unless `shard` is empty, every sample gets it as a label.
   Writer(std::string& out, std::string_view shard) : out_(out), shard_(shard) {}
 
-  // All samples of a family follow it at once.
+  // All samples of a family must follow this call directly.
   void family(std::string_view name, std::string_view type, std::string_view help) {
     name_ = name;
     out_.append("# HELP ").append(name).append(" ").append(escaped(help, false)).append("\n");
@@ -65,7 +66,7 @@ class Writer {
     out_.append(name_).append(suffix);
     char before = '{';
     const auto add = [&](const Label& label) {
-      // Names are bytes; here is UTF-8 alone.
+      // A name can hold any bytes, but the format allows only UTF-8.
       out_.append(1, before).append(label.first).append("=\"");
       out_.append(escaped(printable(label.second), true)).append("\"");
       before = ',';

@@ -1,4 +1,4 @@
-// What a node tells, as Prometheus reads it: its text format, version 0.0.4.
+// A node's metrics in the Prometheus text format, version 0.0.4.
 //
 // Pure.
 #pragma once

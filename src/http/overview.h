@@ -1,5 +1,5 @@
-// What the page shows, as JSON: "status" and "members" as `ram status --json` has them, and beside
-// them the largest tables, the commands, the last seconds and the last events.
+// The data of the web page, as JSON. "status" and "members" are as in `ram status --json`. The
+// other fields have the largest tables, the commands, the recent rates and the latest events.
 //
 // Pure.
 #pragma once

@@ -1,4 +1,4 @@
-// The page, as one text: page.html with its style and its script. The build makes it.
+// The web page: page.html with its style and script inlined. The build generates it.
 #pragma once
 
 #include <string_view>

@@ -28,10 +28,10 @@ namespace ram::http {
 namespace {
 
 constexpr std::string_view kOption = "--http-listen";
-// Connections; those that come while others have to go are on top.
+// The connection limit. Up to kComingMax more are accepted while evicted connections close.
 constexpr size_t kConnectionsMax = 32;
 constexpr unsigned kComingMax = 16;
-// For each piece of a request, and of an answer that is not taken.
+// The idle timeout, both for reading a request and for writing its answer.
 constexpr unsigned kSilenceSeconds = 10;
 
 std::string_view view(const char* text) {
@@ -66,7 +66,7 @@ net::Endpoint peer_of(MHD_Connection* connection) {
 }
 
 MHD_Result send(MHD_Connection* connection, const Answer& answer) {
-  // It is copied, and so not written to.
+  // libmicrohttpd copies the body, and does not write to it.
   auto* const body = const_cast<char*>(answer.body.data());
   MHD_Response* const response =
       MHD_create_response_from_buffer(answer.body.size(), body, MHD_RESPMEM_MUST_COPY);
@@ -102,7 +102,8 @@ class Server::Door {
   }
   Door(const Door&) = delete;
 
-  // Without a socket it serves only what add() gives it. False: it cannot be; the log says why.
+  // Without a socket, it serves only the connections of add(). On failure it logs the reason, and
+  // returns false.
   bool open(std::optional<net::ListeningSocket> socket);
   // Takes over `socket`. Any thread.
   void add(int socket, const net::Endpoint& peer) {
@@ -150,7 +151,7 @@ bool Server::Door::open(std::optional<net::ListeningSocket> socket) {
   return true;
 }
 
-// With the head of a request: whatever follows it is not read.
+// Answers once the request's headers have arrived. The body is never read.
 MHD_Result Server::Door::answer(MHD_Connection* connection, const char* path, const char* method) {
   return send(connection, site_.answer({.method = view(method),
                                         .path = view(path),
@@ -169,11 +170,11 @@ void Server::Door::change(MHD_Connection* connection, MHD_ConnectionNotification
   if (change == MHD_CONNECTION_NOTIFY_CLOSED) return limiter_.leave(socket);
   close_in_children(socket);
   const int gone = limiter_.enter(socket, peer_of(connection).host());
-  // The daemon sees its end, and closes it.
+  // The daemon reads the end of the stream, and closes the socket.
   if (gone != ConnectionLimiter::kNone) (void)shutdown(gone, SHUT_RDWR);
 }
 
-// What strangers cause is nobody's trouble.
+// Any client can cause these messages, so they are logged only at the debug level.
 void Server::Door::log(const char* format, va_list arguments) {
   char line[256];
   (void)std::vsnprintf(line, sizeof line, format, arguments);

@@ -1,7 +1,7 @@
-// A small web server beside a node and its front (site.h has what it says).
+// A small web server for a node and its RESP server. site.h lists the endpoints.
 //
-// Its threads are its own, one for each IP address that it listens at. Who is slow or silent keeps
-// nobody waiting, and takes nothing of the node or of its clients.
+// It has its own threads, one for each IP address that it listens on. A slow or silent HTTP client
+// delays no other, and takes no resources from the node or its clients.
 //
 // If the front has a certificate, the same ports also speak HTTPS (tls_gateway.h).
 //
@@ -27,7 +27,7 @@ struct ServerOptions {
   std::string advertise;
   // Plain HTTP gets only /health and /ready. Requires: the front has a certificate.
   bool https_only = false;
-  // Where log lines go, called from threads of its own; empty: nowhere.
+  // Receives log lines, on the server's own threads. If it is empty, nothing is logged.
   std::function<void(Severity, std::string_view)> log;
 };
 
@@ -36,21 +36,21 @@ std::string link_address(std::string_view listen, std::string_view peer_address)
 
 class Server {
  public:
-  // What start() would refuse as kInvalid: to be asked before a node is started for it.
+  // Returns the kInvalid that start() would return. Call it before starting the node.
   static Status check(const ServerOptions& options);
 
-  // Node and front outlive this, and the front is not stopped before.
+  // `node` and `front` outlive the server, and `front` keeps running until it is destroyed.
   //
   // Errors: kInvalid, as check(); kUnavailable, the address is taken or not ours.
   static Result<std::unique_ptr<Server>> start(Node& node, resp::Server& front,
                                                const ServerOptions& options);
 
-  // Ends what is under way; blocks for two seconds at most.
+  // Ends the requests in progress. Blocks for at most two seconds.
   ~Server();
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  // Where it listens.
+  // The address that the server listens on.
   const std::string& address() const;
   // HOST:PORT for links to this server, at a node that peers reach at `peer_address`. Empty: other
   // machines cannot reach it.

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kBarrierTimeout{500};
 
-// The host of HOST:PORT, or of a HOST alone; in one way of several to write it. Empty: neither.
+// Returns the canonical host of HOST:PORT or HOST. Empty if `text` has neither form.
 std::string host_of(std::string_view text) {
   for (const std::string& whole : {std::string(text), std::string(text) + ":80"}) {
     const Result<net::Address> address = net::Address::parse(whole);
@@ -35,7 +35,7 @@ bool is_local(const Request& request) {
   return request.is_near && !request.is_forwarded && (request.host.empty() || host.is_loopback());
 }
 
-// The page's own style and script carry it; what else found its way into the page is not run.
+// Only the page's own style and script carry the nonce, so the browser runs no injected code.
 std::string make_nonce() {
   std::random_device device;  // tidy: chance: nobody may guess it
   char text[33];

@@ -1,18 +1,19 @@
-// Who is answered what over HTTP, whatever carries it.
+// The HTTP endpoints and their access control, independent of the transport.
 //
 //   /            the page                       /health   200: this node's threads answer
 //   /status.json what the page shows            /ready    200: it serves reads and writes
 //   /metrics     for Prometheus
 //   /data        the data view, and /data.json what it shows (data_view.h)
 //
-// Nothing here changes anything: GET and HEAD are all there is. /health and /ready also take
-// OPTIONS, and tell everybody the state, and no more. The rest is for who may run INFO, which says
-// as much: a user with his password, or, while nobody is asked for one, whoever is on this machine.
-// A node that is not ready may not know its users, so its /metrics shows everybody its health.
+// All endpoints are read-only, and accept only GET and HEAD. /health and /ready also accept
+// OPTIONS; they need no login, and show only the node's state. The other endpoints show as much as
+// INFO does, so they need a user who may run INFO. The user authenticates with a password; while no
+// password is required, any client on this machine has access. A node that is not ready may not
+// know its users, so its /metrics shows its health without a login.
 //
-// A page of a stranger must not read that through the browser of somebody who may: browsers keep it
-// from that as long as it comes from another host, so who showed no password is refused a host that
-// this node does not know for its own (DNS rebinding). An IP address is always fine.
+// A foreign web page must not read these endpoints through the browser of a user who has access.
+// The same-origin policy prevents that, except after DNS rebinding. So a request without a password
+// is refused if its Host header is not a name of this node. An IP address is always accepted.
 //
 // Thread-safe.
 #pragma once
@@ -38,21 +39,21 @@ namespace ram::http {
 struct Request {
   std::string_view method;
   std::string_view path;
-  std::string_view host;           // as the browser has it; empty: none was sent
+  std::string_view host;           // the Host header; empty: none was sent
   std::string_view authorization;  // the header; empty: none
   bool is_near = true;             // from this machine
-  std::string address;             // whose it is
+  std::string address;             // the client's address
   bool is_forwarded = false;       // has a header that proxies add
   Query query = {};
   bool lacks_tls = false;  // it came as plain HTTP, although the node has --https-only
 };
 
 struct SiteOptions {
-  // What this node is called, beside its IP addresses; HOST:PORT or a host alone.
+  // The host names of this node, besides its IP addresses. Each is HOST:PORT or HOST.
   std::vector<std::string> hosts;
-  // Of the node.
+  // The node's users.
   std::shared_ptr<const access::Users> users;
-  // Other machines may look, too, while nobody is asked for a password.
+  // Other machines have access too, while no password is required.
   bool insecure = false;
   // Other machines may see keys and values, too.
   bool shares_data = false;
@@ -60,16 +61,16 @@ struct SiteOptions {
 
 class Site {
  public:
-  // Node and front outlive this, and the front is not stopped before.
+  // `node` and `front` outlive this object, and `front` keeps running until it is destroyed.
   Site(Node& node, resp::Server& front, const SiteOptions& options);
 
-  // A request, and its user. Pages for anybody have no user.
+  // A request and its user. `user` is null for a page that needs no login.
   struct Visit {
     const Request& request;
     std::shared_ptr<const access::User> user;
   };
 
-  // What there is.
+  // An endpoint.
   struct Page {
     std::string_view path;
     bool is_for_anybody;
@@ -89,7 +90,7 @@ class Site {
   Answer readiness(const Visit& visit);
   // Sets the visit's user, or returns the refusal.
   std::optional<Answer> refuse_stranger(Visit& visit) const;
-  // Nothing: the node is ready, or does not answer.
+  // Returns nullopt if the node is ready, or does not answer.
   std::optional<Answer> metrics_without_login();
   bool is_own(std::string_view host) const;
   bool shows_data(const Request& request) const;

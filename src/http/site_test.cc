@@ -82,7 +82,7 @@ TEST_F(SiteTest, ProbesAnswerOptionsAndNeedNoTls) {
   }
 }
 
-// Else a page of a stranger reads what is here, under a name of its own that leads to this node.
+// Otherwise a foreign web page could read the site, under a host name that resolves to this node.
 TEST_F(SiteTest, IsThereForHostsOfItsOwnAlone) {
   for (const std::string_view host :
        {"", "127.0.0.1", "10.0.0.1:8080", "[::1]:8080", "localhost", "LOCALHOST:8080",
@@ -124,7 +124,7 @@ TEST_F(SiteTest, ShowsDataToOtherMachinesOnlyIfAskedTo) {
   EXPECT_EQ(without_password.answer(request).code, 403);
 }
 
-// Every page that there is. A guest may read all data, and a friend may run INFO.
+// Checks every endpoint. `guest` may read all data, and `friend` may run INFO.
 TEST_F(SiteTest, TellsStrangersAndGuestsTheStateAlone) {
   Batch users;
   users.put(access::kUsersTable, "guest", "s on nopass ~* +@read");

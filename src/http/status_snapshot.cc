@@ -14,8 +14,7 @@ namespace {
 
 constexpr Duration kFresh = std::chrono::milliseconds(250);
 constexpr Duration kPatience = std::chrono::seconds(2);
-// Counting keys holds up the node's thread for each table: where there are many, it is done less
-// often.
+// Counting keys blocks the node's thread for each table, so the interval grows with their number.
 constexpr Duration kPauseForEachTable = std::chrono::milliseconds(1);
 constexpr size_t kLargestTables = 20;
 // The slowest of the latest entries of the slow log.
@@ -118,7 +117,7 @@ void StatusCollector::end(const Status& status) {
   if (status.ok()) last_ = std::move(next_);
   ++rounds_;
   asking_ = false;
-  ended_.notify_all();  // under the lock: who waits may be the destructor
+  ended_.notify_all();  // under the lock, because the waiter may be the destructor
 }
 
 }  // namespace ram::http

@@ -50,9 +50,9 @@ struct StatusSnapshot {
 // Thread-safe.
 class StatusCollector {
  public:
-  // Both outlive this, and the front is not stopped before.
+  // `node` and `front` outlive this object, and `front` keeps running until it is destroyed.
   StatusCollector(const Node& node, resp::Server& front) : node_(node), front_(front) {}
-  // Waits for what was asked.
+  // Waits for the collection that is in progress.
   ~StatusCollector();
   StatusCollector(const StatusCollector&) = delete;
   StatusCollector& operator=(const StatusCollector&) = delete;
@@ -61,7 +61,7 @@ class StatusCollector {
   Result<std::shared_ptr<const StatusSnapshot>> collect();
 
  private:
-  // A round, one step after the other: each begins the next from the thread that answered.
+  // The steps of one round, in order. Each starts the next from the thread that runs its callback.
   void ask_node();
   void ask_members();
   void ask_tables();
@@ -72,7 +72,7 @@ class StatusCollector {
   resp::Server& front_;
   const net::BootClock clock_;
 
-  // Of who does the step at hand.
+  // Only the thread that runs the current step uses these.
   std::shared_ptr<StatusSnapshot> next_;
   Instant tables_due_{};
   uint64_t tables_ = 0;
@@ -83,8 +83,8 @@ class StatusCollector {
   std::condition_variable ended_;
   bool asking_ = false;
   Instant asked_at_{};
-  uint64_t rounds_ = 0;  // that have ended
-  Status status_;        // of the last one
+  uint64_t rounds_ = 0;  // completed rounds
+  Status status_;        // of the last round
   std::shared_ptr<const StatusSnapshot> last_;
 };
 

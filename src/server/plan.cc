@@ -26,13 +26,13 @@ namespace {
 
 using LogFunction = decltype(NodeOptions::log);
 
-// Whether other machines can reach this node in no other way.
+// Whether other machines can reach this node only with TLS.
 bool only_with_tls(const ServerOptions& options) {
   return !options.tls_listen.empty() && is_on_loopback(main_address(options.listen)) &&
          !is_on_loopback(main_address(options.tls_listen));
 }
 
-// Whether what others are told of this node speaks TLS.
+// Whether the client address that this node advertises speaks TLS.
 bool advertises_tls(const ServerOptions& options) {
   if (options.tls_listen.empty()) return false;
   const auto port = [](const std::string& list) {

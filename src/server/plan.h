@@ -19,7 +19,7 @@ namespace ram::server {
 struct Plan {
   ServerOptions options;  // with the defaults filled in
   resp::ServerOptions front;
-  http::ServerOptions page;  // without an address: none
+  http::ServerOptions page;  // no web server if its address is empty
   std::shared_ptr<PasswordFile> passwords;
   ShardFlags shard;
   ProcessMemory memory;
@@ -29,7 +29,7 @@ struct Plan {
 // Errors: kInvalid.
 Result<Plan> make_plan(ServerOptions options);
 
-// Those checks of the node, without starting it. It writes and locks nothing.
+// Runs the node's own checks without starting it. It writes and locks nothing.
 Status check_node(const Plan& plan);
 
 std::vector<Listening> listeners_of(const ServerOptions& options);

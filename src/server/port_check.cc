@@ -17,7 +17,7 @@ namespace {
 
 using AddressInfo = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 
-// Null: it has no IP address.
+// Returns null if the host does not resolve.
 AddressInfo look_up(std::string_view host, std::string_view port) {
   const addrinfo hints{.ai_flags = AI_PASSIVE, .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
   addrinfo* found = nullptr;
@@ -31,7 +31,7 @@ bool covers(const HostPort& wide, const HostPort& other) {
   return is_wildcard(wide.host) && (wide.bracketed || !other.bracketed);
 }
 
-// Whether whoever listens at the one is in the way of who listens at the other, on the same port.
+// Whether listeners on these two hosts would conflict if they used the same port.
 bool overlap(const HostPort& a, const HostPort& b) {
   if (a.host == b.host || covers(a, b) || covers(b, a)) return true;
   const AddressInfo all_a = look_up(a.host, a.port);
@@ -47,7 +47,7 @@ bool overlap(const HostPort& a, const HostPort& b) {
   return false;
 }
 
-// 0, or the errno of a socket that is bound there.
+// Binds a socket to `at`, and returns 0 or the errno.
 int bind_error(const addrinfo& at) {
   const int fd = socket(at.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return errno;

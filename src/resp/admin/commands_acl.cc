@@ -31,7 +31,7 @@ using std::string_view;
 
 constexpr size_t kScanned = 1'024;
 
-// Has `write` reply, on the front's thread, once this node has all that was acknowledged.
+// Calls `write` on the front's thread after a read barrier, so it sees every acknowledged write.
 template <class Write>
 void reply_when_current(ControlCall& call, Write write) {
   const Finish finish = call.later();
@@ -53,16 +53,16 @@ struct Change {
   std::shared_ptr<const access::Users> users;  // the front may be gone by then
   Finish finish;
   ReadOptions options;
-  std::vector<std::string> names;  // of users: that is changed, or those that go
+  std::vector<std::string> names;  // the user to change, or the users to delete
   std::vector<std::string> rules;
   Status (*prepare)(const Change& change, const Moment& moment, Batch& batch);
-  void (*answer)(int64_t sum, Reply& reply);  // of the batch's numbers
+  void (*answer)(int64_t sum, Reply& reply);  // `sum` adds up the batch's numbers
   bool is_restore = false;                    // it must not apply once the shard has slots
   int attempts = 0;
 };
 constexpr int kAttemptsMax = 100;
 
-// The data is in memory alone: there would be no other way in than to lose it.
+// If no user could change users, the only way to regain access would be to lose the data.
 constexpr string_view kNobodyLeft =
     "nobody would be left who may change users; first make another one with ACL SETUSER NAME on "
     ">PASSWORD ~* +@all";
@@ -91,7 +91,7 @@ void for_each_user(const Moment& moment, Each each) {
   } while (cursor != 0 && goes_on);
 }
 
-// From now on `batch` applies only if that user has not changed.
+// Makes `batch` conditional on that user being unchanged.
 void expect_unchanged(string_view name, const std::optional<Found>& found, Batch& batch) {
   if (found) {
     batch.if_revision(kUsersTable, name, found->revision);
@@ -100,8 +100,8 @@ void expect_unchanged(string_view name, const std::optional<Found>& found, Batch
   }
 }
 
-// If so, one of them has to be there still when `batch` is applied: two users may shut each other
-// out at the same moment.
+// If it returns true, `batch` requires that one such user is unchanged, because two users may lock
+// each other out at the same moment.
 bool others_may_change_users(const Change& change, const Moment& moment, Batch& batch) {
   const access::Users& users = *change.users;
   const auto may = [&](string_view name, const std::optional<Found>& found) {
@@ -254,7 +254,7 @@ void deluser(ControlCall& call, Reply& error) {
              .is_restore = call.connection().client().is_restoring}));
 }
 
-// ---- what there is ----
+// ---- listing users ----
 
 // All users, by their names.
 std::map<std::string, Account> all_users(Front& front) {
@@ -289,7 +289,7 @@ void write_selector(const access::Selector& selector, Reply& reply) {
   reply.field("commands", access::commands_text(selector));
   reply.field("keys", access::keys_text(selector));
   reply.field("channels", access::channels_text(selector));
-  // Redis has no word for it: so it is told only where it is not as there.
+  // Redis has no such field, so it appears only if the selector restricts the tables.
   if (!selector.all_tables) reply.field("databases", access::tables_text(selector));
 }
 
@@ -324,7 +324,7 @@ void getuser(ControlCall& call, Reply&) {
   });
 }
 
-// As Redis words it, which names what it is about here, and not where it happens.
+// Redis' message for this reply. Unlike the error of a denied command, it names what was denied.
 std::string told(const access::Verdict& verdict, const Command& command) {
   const std::string nobody = "This user has no permissions to ";
   const std::string what = "'" + std::string(verdict.what) + "'";

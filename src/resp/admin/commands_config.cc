@@ -35,7 +35,7 @@ namespace config_family {
 
 constexpr size_t kKeptBytesMax = 256;
 
-// Redis' words for how much is logged, and those of --log-level.
+// Redis' log levels, each with its value of --log-level.
 constexpr std::pair<std::string_view, std::string_view> kLogLevels[] = {
     {"debug", "debug"}, {"notice", "info"}, {"verbose", "debug"}, {"warning", "warning"}};
 
@@ -71,22 +71,24 @@ constexpr std::string_view kSetByDataDir =
 constexpr std::string_view kScriptsEnd =
     "a script is stopped after script-timeout; set that on each node, with a unit, as in 9s";
 
-// What Redis has, and programs ask for or set when they connect.
+// A Redis parameter that programs read or set when they connect.
 struct Parameter {
   std::string_view name;
   std::string (*value)(const Front& front);
-  // Why it can have no other value. Empty: CONFIG SET keeps it to be shown, or sets `option`.
+  // Why the parameter is immutable. If this is empty, CONFIG SET stores the value for CONFIG GET,
+  // or sets `option`.
   std::string_view fixed = {};
-  // Of the program. `to_option` has its word for the value; empty: there is none.
+  // The program's option behind the parameter. `to_option` translates a value for it, and returns
+  // an empty string for an invalid one.
   std::string_view option = {};
   std::string (*to_option)(std::string_view value) = nullptr;
-  // Of what is kept: it is a number, at least `least`, and does this.
+  // Applies a stored value, which must be a number of at least `least`.
   void (*apply)(SlowLog& slow_log, FrontOptions& options, int64_t number) = nullptr;
   int64_t least = 0;
   bool needs_disk = false;  // a memory-only node does not have it
 };
 
-// The cluster has one for all nodes.
+// This setting applies to all nodes of the cluster.
 constexpr std::string_view kEventsName = value::kKeyEventsSetting;
 
 constexpr std::string_view kOutputLimitName = "client-output-buffer-limit";
@@ -164,7 +166,7 @@ constexpr Parameter kParameters[] = {
                  int64_t number) { options.tracked_keys_max = static_cast<size_t>(number); }},
 };
 
-// All that there is, in the order in which it is told.
+// All settings, in the order in which CONFIG GET lists them.
 std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   std::vector<std::pair<std::string, std::string>> all;
   for (const Parameter& parameter : kParameters) {
@@ -213,7 +215,7 @@ void refuse(Reply& reply, std::string_view name, std::string_view why) {
               "') - " + std::string(why));
 }
 
-// Why `value` is none for the parameter; empty: it is one.
+// Returns why `value` is invalid for the parameter; empty if it is valid.
 std::string why_wrong(const Parameter& parameter, std::string_view value) {
   if (!parameter.fixed.empty()) {
     return "can't set immutable config: " + std::string(parameter.fixed);
@@ -258,14 +260,14 @@ struct SharedSettings {
   std::string_view policy;  // one of kRedisEvictionPolicies; empty: no change
 };
 
-// Empty: it is one.
+// Returns why `bytes` is not a valid memory limit; empty if it is valid.
 std::string why_no_memory_limit(std::optional<uint64_t> bytes) {
   if (!bytes) return "argument must be a memory value, such as 512mb or 4gb";
   if (*bytes == 0 || *bytes >= kMemoryBytesMin) return {};
   return "argument must be at least 1mb, or 0 for no limit";
 }
 
-// Returns why it cannot be set; empty: it can.
+// Returns why the policy cannot be set; empty if it can.
 std::string choose_policy(const Front& front, std::string_view name, SharedSettings& shared) {
   const std::optional<size_t> policy = find_eviction_policy(name);
   if (!policy) {
@@ -341,9 +343,9 @@ void set_shared(ControlCall& call, const SharedSettings& shared) {
   commit_settings(call.node(), settings_change(shared), options, spread);
 }
 
-// All of it or nothing; but what is this node's own stays changed if the cluster cannot be reached
-// for the rest. What has the value already may be set to it, though it is fixed: so do programs
-// that make sure of what they need.
+// Applies all settings or none, except that this node's local settings stay changed if the cluster
+// cannot be reached for the others. An immutable parameter may be set to its current value, because
+// programs do that to ensure the configuration that they need.
 void config_set(ControlCall& call, Reply& reply) {
   const auto all = all_settings(call.front());
   std::set<std::string> named;

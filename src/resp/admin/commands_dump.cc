@@ -1,5 +1,5 @@
-// RAM.DUMP: all tables as of one moment, as commands, for `ram dump`. RAM.IN: a write in a table by
-// its name, which dumps are made of.
+// RAM.DUMP returns a snapshot of all tables as commands, for `ram dump`. RAM.IN runs a write in a
+// named table; dumps consist of such writes.
 #include <string>
 #include <string_view>
 #include <utility>
@@ -27,7 +27,7 @@ constexpr size_t kPieceBytes = size_t{512} << 10;
 
 // ---- RAM.DUMP ----
 
-// The connection that asked is there when its answer is made.
+// Requires: the connection exists, as it does while its reply is written.
 Client& client_of(Front& front, uint64_t id) {
   return front.find(id)->client();
 }
@@ -38,7 +38,7 @@ bool may_list_users(Front& front, uint64_t client) {
   return user != nullptr && user->may_run("acl|list", catalogue());
 }
 
-// What a backup user may learn in no other way.
+// Adds the settings and health reasons that a backup user may have no other right to read.
 void add_definitions(Front& front, const NodeStatus& node, DumpStream::Options& options) {
   options.settings.emplace_back(kEvictionPolicySetting, policy_of(front));
   options.settings.emplace_back(value::kKeyEventsSetting, front.key_events().text());
@@ -52,8 +52,8 @@ enum class Extent : uint8_t { kAll, kShard, kShardWithDefinitions };
 void begin_dump(Front& front, uint64_t client, Extent extent, const NodeStatus& node,
                 Reply& reply) {
   const bool is_part = extent != Extent::kAll;
-  // A stale read passes whatever the node has. What it has before it has any state would look like
-  // the whole dump of an empty cluster, and a later one than any other.
+  // A stale read succeeds in any state. A node without state would produce what looks like a
+  // complete dump of an empty cluster, and one newer than any other dump.
   if (node.cluster.empty() || !front.server().serves()) {
     const Status unwell = why_unwell(front.server().as_served(node));
     return reply.error(Status::joining("this node has no data to dump yet" +
@@ -110,7 +110,7 @@ void write_piece(Front& front, uint64_t client, Reply& reply) {
   dump.reset();
 }
 
-// Answered in a later turn, so that others have theirs between two pieces.
+// Replies in a later turn, so that other clients are served between two pieces.
 void next(ControlCall& call, Reply&) {
   const Client& client = call.connection().client();
   const auto answer = [finish = call.later(), front = &call.front(), id = client.id] {

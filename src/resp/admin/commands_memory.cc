@@ -19,8 +19,8 @@ namespace ram::resp {
 namespace {
 namespace memory_family {
 
-// Beside the key and the value, about: the entry's own, its place in the index, and what rounding
-// costs.
+// The approximate overhead of a key: the entry's header, its place in the index, and the rounding
+// of allocations.
 constexpr uint64_t kBytesPerKey = 64;
 
 void usage(ReadCall& call, Reply& reply) {

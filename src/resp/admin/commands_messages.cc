@@ -32,7 +32,7 @@ void say(WriteCall& call, Reply& error) {
   call.answer = answer_count;
 }
 
-// Subscribers act on what they hear there, and cannot tell who sent it.
+// Subscribers act on the messages of these channels, and cannot tell who sent them.
 bool is_servers_channel(std::string_view channel) {
   return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
          channel == kInvalidationChannel ||

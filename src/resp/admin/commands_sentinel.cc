@@ -1,12 +1,12 @@
-// SENTINEL: where clients that know Redis' Sentinel learn which node to use, and where to go when
-// that one dies. Each node answers as a Sentinel would that watches the cluster: its master is the
-// node that leads, and while nobody does, the node that is asked; all others are replicas.
+// SENTINEL: Sentinel clients discover here which node to use, and where to fail over. Each node
+// answers like a Sentinel that monitors the cluster. The master is the leader or, while there is no
+// leader, the node that is asked. All other nodes are replicas.
 //
-// Every node takes every command, so a client that is slow to hear of another leader loses nothing.
-// A node that does not serve names no master: then clients ask the next one.
+// Every node accepts every command, so a client that learns late of a new leader loses nothing. A
+// node that does not serve names no master, and clients then ask the next node.
 //
-// Members know one address of each other for clients, with TLS or without. Who speaks the other is
-// told of the node that is asked alone, at the address that it came to.
+// Each member advertises one client address, either with TLS or without. A client that uses the
+// other transport learns only of the node that it asks, at the address that it connected to.
 //
 // Source: redis.io, "Sentinel client spec", and what the libraries named in
 // docs/programming/clients.md read.
@@ -37,7 +37,7 @@ bool is_up(const Member& member) {
   return member.state == MemberState::kUp || member.state == MemberState::kCatchingUp;
 }
 
-// The cluster, as the asked node sees it, of members that clients can reach.
+// The members that clients can reach, as the asked node sees them.
 class WatchedCluster {
  public:
   // `unadvertised_address`: see Client.
@@ -68,7 +68,7 @@ class WatchedCluster {
     if (found != members_.end()) master_ = &*found;
   }
 
-  // Null: this node can say none.
+  // Null if this node cannot name a master.
   const Member* master() const { return master_; }
   const std::vector<Member>& members() const { return members_; }
   bool is_self(const Member& member) const { return member.id == self_; }
@@ -84,7 +84,7 @@ class WatchedCluster {
   const Member* master_ = nullptr;
 };
 
-// Calls `write` with what is WatchedCluster, on the front's thread.
+// Calls `write` with the WatchedCluster, on the front's thread.
 template <class Write>
 void look(ControlCall& call, Write write) {
   const Finish finish = call.later();
@@ -117,7 +117,7 @@ std::string flags_of(std::string_view role, const Member& member) {
   return std::string(role) + (is_up(member) ? "" : ",s_down,disconnected");
 }
 
-// What a master, a replica and a Sentinel have in common; then `more` fields.
+// Writes the fields that a master, a replica and a Sentinel share. `more` other fields must follow.
 void write_head(std::string_view name, std::string_view role, const Member& member, size_t more,
                 Reply& reply) {
   const HostPort address = *split_host_port(member.client);

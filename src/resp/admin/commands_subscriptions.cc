@@ -1,4 +1,4 @@
-// SUBSCRIBE PSUBSCRIBE SSUBSCRIBE, and what ends them.
+// SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE, and the commands that unsubscribe.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,7 +12,7 @@ namespace ram::resp {
 namespace {
 namespace subscriptions_family {
 
-// Those that Redis counts together: the sharded ones, or the others.
+// Redis counts sharded subscriptions separately, and channels and patterns together.
 uint64_t count_of(const Topics& topics, ChannelKind kind) {
   if (kind == ChannelKind::kSharded) return topics.count(kind);
   return topics.count(ChannelKind::kPlain) + topics.count(ChannelKind::kPattern);
@@ -30,7 +30,7 @@ void begin(ControlCall& call, Reply& reply) {
   for (const std::string_view name : call.words.subspan(1)) {
     const Topic topic{kind, std::string(name)};
     if (call.front().is_cut_off() && !Channels::is_local(topic)) {
-      // Closed, too: some libraries ignore an error when they subscribe again after a reconnect.
+      // Also close it: some libraries ignore an error when they resubscribe after a reconnect.
       call.connection().close_after_reply();
       return reply.error(Status::unavailable(std::string(kWhyCutOff)));
     }

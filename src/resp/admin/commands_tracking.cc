@@ -1,4 +1,4 @@
-// CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: keys that the client caches by itself.
+// CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO: client-side caching.
 #include <optional>
 #include <set>
 #include <string>
@@ -18,7 +18,7 @@ namespace ram::resp {
 namespace {
 namespace tracking_family {
 
-// As Redis words it.
+// The wording is that of Redis.
 std::string cannot_switch(std::string_view what) {
   return "ERR You can't switch " + std::string(what) +
          " before disabling tracking for this client, and then re-enabling it with a different "
@@ -35,7 +35,7 @@ bool overlaps(std::string_view a, std::string_view b) {
   return a.starts_with(b) || b.starts_with(a);
 }
 
-// Nothing: the options are good; else the error.
+// Returns the error, or nullopt if the options are valid.
 std::optional<std::string> parse(const Front& front, Words options, TrackingState& tracked,
                                  std::vector<std::string_view>& prefixes) {
   for (size_t i = 0; i < options.size(); ++i) {
@@ -67,7 +67,8 @@ std::optional<std::string> parse(const Front& front, Words options, TrackingStat
   return std::nullopt;
 }
 
-// The same of what does not go together, with each other or with what is on already.
+// Returns the error if the options conflict with each other, or with the tracking that is already
+// on.
 std::optional<std::string> conflict_of(const TrackingState& tracked, const TrackingState* before,
                                        const std::vector<std::string_view>& prefixes) {
   if (!tracked.broadcasts && !prefixes.empty()) {

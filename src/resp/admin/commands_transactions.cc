@@ -35,7 +35,7 @@ void discard(ControlCall& call, Reply& reply) {
   reply.ok();
 }
 
-// All as of one moment, some thousand in a turn.
+// Reads all keys from one snapshot, a few thousand in each turn.
 void watch(ReadCall& call, Reply& reply) {
   if (call.client->in_multi()) return reply.error("ERR WATCH inside MULTI is not allowed");
   const Words keys = call.words.subspan(1);
@@ -53,7 +53,7 @@ void watch(ReadCall& call, Reply& reply) {
   });
 }
 
-// Between MULTI and EXEC nothing is watched any more when this runs.
+// Inside MULTI, EXEC has already dropped all watches when this runs.
 void unwatch(ControlCall& call, Reply& reply) {
   call.connection().client().transaction.reset();
   reply.ok();

@@ -28,7 +28,7 @@ struct Options {
   std::optional<std::string_view> after;
 };
 
-// Nothing: there is something else among `words`.
+// Returns nullopt if `words` are not valid options.
 std::optional<Options> read_options(Words words) {
   Options options;
   for (size_t i = 0; i < words.size(); ++i) {
@@ -45,8 +45,8 @@ std::optional<Options> read_options(Words words) {
   return options;
 }
 
-// First this node gets what is acknowledged by now: so a place that another one told is known here,
-// if any node knows it.
+// A read barrier comes first. So if any node knows a position that the client got from another
+// node, this node knows it too.
 void watch(ControlCall& call, Reply& now) {
   if (!call.may_wait()) return now.error("ERR RAM.WATCH is not allowed inside MULTI");
   const std::optional<Options> options = read_options(call.words.subspan(2));

@@ -1,4 +1,4 @@
-// What the verdict on a node (NodeStatus::reasons) means for its Redis clients.
+// What a node's health (NodeStatus::reasons) means for its Redis clients.
 //
 // Pure functions.
 #pragma once

@@ -17,7 +17,7 @@
 namespace ram::resp {
 namespace {
 
-// ---- what the node says ----
+// ---- values from the node's status ----
 
 Value value_of(std::string_view text) {
   return std::string(text);
@@ -64,7 +64,7 @@ Value field(const NodeStatus& node) {
   return value_of(node.*kField);
 }
 
-// ---- what the server knows ----
+// ---- values from the server ----
 
 template <auto kField>
 Value counted(const MetricSource& source) {
@@ -118,7 +118,7 @@ uint64_t explained_bytes(const MetricSource& source) {
          source.front.server().resident_at_start();
 }
 
-// As Redis writes it.
+// The format is that of Redis.
 Value fragmentation(const MetricSource& source) {
   const uint64_t used = explained_bytes(source);
   const double ratio =

@@ -13,7 +13,7 @@
 namespace ram::resp {
 namespace {
 
-// 0: the address has none.
+// Returns 0 if the address has no port.
 uint64_t port_in_address(std::string_view address) {
   const std::optional<HostPort> parts = split_host_port(address);
   const int64_t port = parts ? parse_i64(parts->port).value_or(0) : 0;

@@ -1,5 +1,5 @@
-// The shard (shard.h) as one client is told of it. CLUSTER, INFO, ROLE and HELLO all answer from
-// it, so with `--redis-roles leader` they agree on which node is the master.
+// The shard (shard.h) as it is reported to one client. CLUSTER, INFO, ROLE and HELLO all answer
+// from it, so with `--redis-roles leader` they agree on which node is the master.
 //
 // Values; call the functions on the thread of the call.
 #pragma once

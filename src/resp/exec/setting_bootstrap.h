@@ -1,4 +1,5 @@
-// Restores the settings that CONFIG SET stores for the whole cluster, for `ram serve --found-from`.
+// Restores the settings that CONFIG SET stores for the whole cluster, for
+// `ram serve --bootstrap-from`.
 //
 // Pure functions.
 #pragma once
