@@ -60,12 +60,31 @@ void NodeCore::follow_leadership(Instant now) {
   if (begins && !waits_for_disk()) log_adopted_options(now);
 }
 
+// The periodic work, in three steps: that of any node, of a node with a replica, and of the leader.
+// The leader's step comes last, so that it decides on what the other two have just refreshed.
+// Within a step, the order of the calls is the order of their messages and log records.
 void NodeCore::heartbeat(Instant now) {
+  beat_as_any_node(now);
+  if (!node_.has_replica()) return;
+  beat_as_replica(now);
+  if (node_.leader_watch().leads(node_.replica())) {
+    beat_as_leader(now);
+  } else {
+    level_.watch_level(now);  // the leader does this after its membership changes
+  }
+}
+
+// Looks for a cluster, keeps a snapshot fetch going, and looks after memory.
+void NodeCore::beat_as_any_node(Instant now) {
   membership_.beat(now, [&] { return reporter_.status(now).waiting_for; });
   snapshots_.keep_fetching(now);
   follow_shares(now);
   compactor_.beat(now);
-  if (!node_.has_replica()) return;
+}
+
+// Refreshes this node's view of the members and of its limits, and then repeats the requests that
+// may have been lost. Requires: a replica.
+void NodeCore::beat_as_replica(Instant now) {
   if (!node_.slot().has_data()) beat_without_data(now);
   node_.slot().current().seal_if_idle();
   incarnations_.check_own(now);
@@ -102,7 +121,11 @@ void NodeCore::heartbeat(Instant now) {
   for (const NodeId rerouted : node_.peers().beat(now, leads)) resend_to(now, rerouted);
   level_.report_key_order(now);
   subscriber_counts_.beat(now);
-  if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
+}
+
+// Forgets former members, changes the membership, and announces cluster time. The records at the
+// end are left to a later heartbeat while the disk is behind. Requires: this node leads.
+void NodeCore::beat_as_leader(Instant now) {
   leadership_.rounds.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());
   std::erase_if(leadership_.forwarded, [&](const auto& origin) {

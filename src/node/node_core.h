@@ -256,6 +256,9 @@ class NodeCore final : consensus::Transport,
   void report_quorum(Instant now);
   void follow_leadership(Instant now);
   void heartbeat(Instant now);
+  void beat_as_any_node(Instant now);
+  void beat_as_replica(Instant now);
+  void beat_as_leader(Instant now);
   void close_sessions(Instant now);
 
   // ---- messages (core_receive.cc) ----
