@@ -1,7 +1,7 @@
-// What a part of a node is handed to do its work: when it is, the engine, how to say something to
-// others, and to people.
+// The arguments that most parts of a node need: the current time, the timeouts, the Raft replica,
+// the links to the peers, and the log for operators.
 //
-// Good for one call. One thread.
+// A Context is valid for one call. One thread.
 #pragma once
 
 #include "base/clock.h"

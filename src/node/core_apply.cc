@@ -35,7 +35,8 @@ void NodeCore::send_messages(Instant now) {
                 availability_.is_silent(), has_level_three, floor_.index()});
 }
 
-// A short entry can be much work, such as a search through a long list.
+// Whether applying the stable entries may take long. Size alone does not tell: a short entry can
+// be much work, such as a search through a long list.
 bool NodeCore::is_long_apply_due() {
   const consensus::EntryLog& log = node_.replica().log();
   const store::Store& store = node_.slot().current();
@@ -59,8 +60,8 @@ bool NodeCore::is_long_apply_due() {
   return false;
 }
 
-// Writers wait for a follower's acknowledgement, and that does not depend on its store. The leader
-// announces a long apply, so that all nodes pause together and none takes another for silent.
+// A follower acknowledges before it applies, because writers wait for that. The leader
+// announces a long apply, so that all nodes pause together and none suspects another of failure.
 void NodeCore::send_before_applying(Instant now) {
   if (node_.leads()) {
     if (node_.replica().latest().servers.size() == 1 || !is_long_apply_due()) return;
@@ -77,7 +78,8 @@ void NodeCore::apply_visible() {
   LogIndex visible = node_.stable();
   if (!node_.leads())
     visible = std::min(visible, std::max(node_.replica().commit(), node_.replica().verified()));
-  // A restart would spend as long on these entries.
+  // The time is measured for the snapshot schedule: a restart would take as long to replay these
+  // entries.
   const bool is_timed = persistence_ && node_.applied() < visible;
   const Instant begun = is_timed ? node_.clock().now() : Instant();
   apply_up_to(visible);
@@ -93,12 +95,13 @@ void NodeCore::apply_up_to(LogIndex visible) {
     const LogEntry& entry = log.at(index);
     if (entry.kind == EntryKind::kRecord) {
       const SharedBytes& record = entry.payload;
-      // Before: who finds a new end has heard of the time that it counts from.
+      // The time is published first, so that a reader that sees a new TTL also sees the cluster
+      // time that it counts from.
       const machine::RecordHeader header = machine::RecordReader(record.view()).header();
       node_.slot().set_time(std::max(time_known(), header.elapsed));
-      // Those of level 0 say nothing of cluster time.
+      // Records of level 0 carry no cluster time.
       if (header.elapsed != ElapsedMs{}) node_.slot().set_wall(header.time, header.elapsed);
-      // An undecodable committed entry: to go on would be to diverge.
+      // A committed entry that cannot be decoded stops the node, because the copies would diverge.
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
       const Revision before = node_.machine().revision();
       node_.machine().apply_checked(

@@ -1,4 +1,4 @@
-// What the blocking calls of a NodeCore need of it (blocking/waiters.h).
+// NodeCore's implementation of Waiters::Port, which blocking calls use (blocking/waiters.h).
 
 #include <memory>
 #include <utility>

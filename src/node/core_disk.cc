@@ -12,6 +12,7 @@ namespace ram::node {
 
 void NodeCore::start_from_disk(Instant now) {
   RAM_CHECK(!node_.has_replica());
+  RAM_CHECK(!membership_.restart().is_withheld());
   LoadedState loaded = persistence_->take_loaded();
   remains_.add(node_.replace_machine(std::move(loaded.machine)));
   node_.slot().set_time(time_known());
@@ -25,7 +26,7 @@ void NodeCore::start_from_disk(Instant now) {
   const bool is_alone = node_.starts() != 0 && found.members.servers.size() == 1 &&
                         found.members.find(node_.id()) != nullptr;
   become_member(parameters_to_resume_with(node_, loaded.raft, is_alone));
-  forget_above(node_.applied());  // of an earlier incarnation in this process
+  forget_above(node_.applied());  // left by an earlier incarnation in this process
   node_.leader_watch().restart(now);
   node_.replica().restart(now, std::move(loaded.raft),
                           persistence_->is_logging() ? persistence_.get() : nullptr);

@@ -33,10 +33,10 @@ class Directory;
 
 namespace ram::node {
 
-// The log that a node keeps although no member lacks it, in real bytes.
+// How much log a node keeps even if all members have it, in bytes of memory.
 inline constexpr size_t kShortLogBytes = size_t{2} << 20U;
 
-// Bounds that tests make small so that edges come early.
+// Tests lower these bounds to reach edge cases early.
 struct CoreLimits {
   size_t mailbox_calls = kMailboxCallsMax;
   size_t mailbox_bytes = kMailboxBytesMax;
@@ -63,11 +63,12 @@ struct CoreLimits {
   size_t snapshot_log_bytes = size_t{64} << 20U;  // the least log on disk between two snapshots
   size_t short_log_entries = log_entries_in(kShortLogBytes);
   size_t short_log_bytes = log_bytes_in(kShortLogBytes);
-  // A closed window lets through only writes and records of this size (backpressure.h).
+  // While the backpressure window is closed, only writes and records up to this size pass
+  // (backpressure.h).
   size_t trickle_bytes = SIZE_MAX;
 };
 
-// A cluster, and where its members lived; none.
+// A cluster that this node has belonged to, and its members' addresses. Empty: there is none.
 struct Former {
   ClusterId cluster;
   std::vector<std::string> members;
@@ -79,28 +80,29 @@ struct CoreOptions {
   std::string address;  // HOST:PORT that peers dial
   std::string client;   // HOST:PORT of the Redis front; may be empty
   std::vector<std::string> join;
-  std::set<std::string> names;     // those of `join` that have to be resolved
-  size_t expect = 0;               // how many found (founding.h); 0: those of `join`
-  Former former;                   // that this process was removed from
-  machine::Parameters parameters;  // taken if this node founds; the cluster's otherwise
-  Duration evict_after = std::chrono::minutes(5);  // while this node leads
-  Level level = kLevelOfThis;  // that others are told; lower than ours keeps the cluster back
+  std::set<std::string> names;                     // the entries of `join` that are DNS names
+  size_t expect = 0;                               // initial members (founding.h); 0: all of `join`
+  Former former;                                   // the cluster that this process was removed from
+  machine::Parameters parameters;                  // for a bootstrap; a joiner takes the cluster's
+  Duration evict_after = std::chrono::minutes(5);  // applies while this node leads
+  // The level that this node announces. One below kLevelOfThis holds back the cluster level.
+  Level level = kLevelOfThis;
   size_t memory_bytes_max = size_t{4} << 30;
-  WhenFull when_full = WhenFull::kRefuse;  // for our own writes
+  WhenFull when_full = WhenFull::kRefuse;  // for this node's own writes
   bool non_voting = false;
   bool declines_leases = false;  // as lease::Times::declined
-  bool clock_trusted = true;     // false: an incarnation before this one saw the clock misbehave
-  uint64_t seed = 1;             // of every random choice of the core
-  // Of the store until it has data, and so of a cluster that this node founds. Drawn apart from
-  // `seed`, of which clients see something.
+  bool clock_trusted = true;     // false: an earlier incarnation saw the clock misbehave
+  uint64_t seed = 1;             // seeds every random choice of the core
+  // The hash seed of the empty store, and thus of a cluster that this node bootstraps. It is drawn
+  // separately from `seed`, because clients can observe values that derive from that.
   uint64_t hash_seed = 1;
-  std::shared_ptr<owners::Owners> owners;       // of keys, at this node; null: there never are any
+  std::shared_ptr<owners::Owners> owners;       // of this node's ephemeral keys; null: none
   std::function<ServerStatus()> server_status;  // as in NodeOptions
   std::function<Duration()> cpu_time;           // of the core's thread; null: passes take none
   CoreLimits limits;
   // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.
   bool legacy_recovery = false;
-  // For tests, the same on all nodes: leases as no parameter of a cluster makes them.
+  // For tests: lease times that no cluster parameter can produce. All nodes need the same.
   std::optional<lease::Times> lease_times;
   // The hash of the token of this process's watchdog; empty: it has none.
   std::string token_hash = {};
@@ -118,14 +120,14 @@ struct CoreOptions {
   size_t keep_voters = 3;
   bool adopt_options = false;
   GivenOptions given = {};
-  // Told the parameters that this node runs with, whenever it enters a cluster. May be null.
+  // Called with the parameters that this node runs with, whenever it enters a cluster. May be null.
   std::function<void(const machine::Parameters&)> on_enter = nullptr;
-  // The shares that lower `limits`, for this node's own memory limit. Null: there are none.
+  // Divides this node's own memory limit into shares, which lower `limits`. Null: no shares.
   std::function<MemoryShares(size_t limit)> share_memory = nullptr;
   size_t fitting_bytes = SIZE_MAX;  // the most data that this process has room for
 };
 
-// Who sent a frame: authenticated by the link it came on.
+// The sender of a frame, as authenticated by the link that the frame came on.
 struct Peer {
   NodeId id;            // its incarnation, for receive(); inside the core, its member id
   std::string address;  // where it says it can be reached
@@ -139,13 +141,14 @@ struct InReservation {
   bool is_prepared = false;  // by Attempt::prepare(), so its overdue keys are not removed first
 };
 
-// Ends a write: OK with its reply, which lives as long as the call, or why not with null.
+// Completes a write. With OK, the reply is valid during the callback. With an error, it is null.
 using WriteDone = std::function<void(const Status&, const value::Reply*)>;
 using FenceDone = std::function<void(const Status&)>;
 // Whether this node has synced, and how many others have.
 using SyncsDone = std::function<void(bool local, size_t others)>;
 
-// Who confirms a read barrier: the leader, by its lease if it has one; or always a majority.
+// How a read barrier is confirmed. kLeader accepts the leader's lease, if it has one. kQuorum
+// always asks a majority.
 enum class Trust : uint8_t { kLeader, kQuorum };
 
 // As Reservation::request(). `done` is called exactly once, perhaps at once.

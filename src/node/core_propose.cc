@@ -1,4 +1,5 @@
-// How a NodeCore gets writes into the log: its own to the leader, and as the leader, anybody's.
+// How a NodeCore gets writes into the log. It sends its own records to the leader, and as the
+// leader it appends the records of all members.
 
 #include <algorithm>
 #include <optional>
@@ -6,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/check.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/node_core.h"
@@ -17,9 +19,10 @@ using consensus::EntryKind;
 
 namespace {
 
-// The previous incarnation of a node that has resumed, if its owners are known to be dead. They are
-// if they lived in its process, which had the lock of the data directory. A server's clients may
-// not have noticed yet. Among other voters, this node might be a copy of a partitioned one.
+// Returns the previous incarnation of a resumed node, if the owners of its ephemeral keys are known
+// to be dead. That is so if they lived in the previous process, which held the lock of the data
+// directory. It is not known for a server, whose clients may not have noticed the restart yet. Nor
+// is it known if there are other voters, because this node might be a copy of a partitioned one.
 NodeId dead_incarnation(const LocalNode& node) {
   if (node.options().server_status) return {};
   const consensus::Configuration& members = node.replica().committed();
@@ -69,15 +72,16 @@ void NodeCore::send_own_records(Instant now) {
   log_admission_.refuse_writes();
   if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
-  // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
-  // refused, when it turns out that there is no quorum, instead of being in doubt.
+  // A silent leader may be dead, so it gets no new records. If the quorum turns out to be lost, an
+  // unsent write can fail as not applied, whereas a sent one has an unknown outcome.
   if (node_.silence(now) >= node_.timeouts().silence) return;
   if (waits_for_disk()) return;
-  // Who has not learnt that it is a member may have to be added again under its id, and must have
-  // no session then.
   own_.raise_to(node_.machine().level());
+  // A node that does not yet know that it is a member sends no writes. It may have to be added
+  // again under the same id, and must have no session then.
   if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_member()) return;
-  // Room is for both, what waits and what is due: neither can keep the other out.
+  // Waiting writes and removals of expired keys share the window. The room for removals is
+  // measured before the writes are packed, so that neither can starve the other.
   size_t window = snapshots_.backpressure().window(node_.context(now));
   if (persistence_) window = std::min(window, log_admission_.window());
   const bool is_round_due = log_admission_.is_round_due(now);
@@ -105,8 +109,8 @@ void NodeCore::send_own_records(Instant now) {
     own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
     if (trickles) own_.set_limits(limits);
     if (has_waiters && waiters_.has_changes() && !own_.has_deferred_dry_run()) {
-      // Their pops then leave in the same message as these writes. They and their read barriers
-      // ask for another pass, which only a pop that stays unsent needs.
+      // Blocked calls run here, so that their pops leave in the same message as these writes. The
+      // pops and their read barriers ask for another pass, but only an unsent pop needs one.
       const bool was_woken = node_.is_woken();
       waiters_.turn(now, !has_writes && node_.is_idle_leader());
       log_admission_.refuse_writes();
@@ -135,6 +139,7 @@ void NodeCore::evict_keys(Instant now, const OwnRecords::Send& carry) {
 }
 
 void NodeCore::carry_record(Instant now, SharedBytes& record) {
+  RAM_CHECK(node_.is_described());
   if (node_.leads()) {
     submit_writes(now, node_.id(), record);
   } else {
@@ -166,6 +171,7 @@ void NodeCore::submit_record(Instant now, SharedBytes& record) {
 }
 
 void NodeCore::append_record(Instant now, SharedBytes& record) {
+  RAM_CHECK(!membership_.is_handing_over());
   machine::stamp_record(record, node_.clock().wall(), count_time());
   (void)node_.replica().submit(now, record);
 }

@@ -34,8 +34,9 @@ void NodeCore::release(Nonce reservation) {
   own_reservations_.release(reservation);
 }
 
-// Follows the sending of own records. So the writes that were paused go ahead of the release, and
-// do not wait for the next reservation, too; and a caller runs only when no eviction is due.
+// This must follow send_own_records(), for two reasons. Paused writes then go ahead of the release,
+// so they do not wait for the next reservation as well. And a reserved attempt starts only when no
+// eviction is due.
 void NodeCore::turn_own_reservations(Instant now) {
   if (node_.no_quorum(now)) own_reservations_.fail_all(no_majority());
   if (!node_.leader()) return;

@@ -25,8 +25,8 @@ void NodeCore::follow_shares(Instant now) {
   end_large_dumps();
 }
 
-// A dump ends well before MemoryGate would refuse writes for its old versions. It may also use half
-// of what the limit leaves free.
+// A dump keeps old versions of the data alive. It is aborted well before those would make
+// MemoryGate refuse writes, unless they fit into half of the memory that is free below the limit.
 void NodeCore::end_large_dumps() {
   const size_t limit = memory_.limit().bytes;
   const size_t free = limit - std::min(limit, node_.state_bytes());
@@ -44,7 +44,7 @@ size_t NodeCore::loading_bytes() const {
   return snapshots_.arriving_bytes() + (persistence_ ? persistence_->loaded_bytes() : 0);
 }
 
-// A record that both the log and the history hold counts for the log.
+// A record that is in both the log and the watch history is counted as log.
 void NodeCore::report_memory(NodeStatus& status) const {
   status.memory_data_bytes = node_.slot().held_bytes() + loading_bytes();
   status.memory_history_bytes = listeners_.history_bytes();

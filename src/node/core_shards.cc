@@ -14,7 +14,7 @@
 namespace ram::node {
 namespace {
 
-// No handshake is to delay the child's first election.
+// Connects in advance, so that no handshake delays the child shard's first election.
 void connect_future_founders(LocalNode& node) {
   for (const consensus::Server& server : node.replica().latest().servers) {
     const std::optional<MemberDescription> member = decode_description(server.description);
@@ -30,7 +30,7 @@ bool is_listed_founder(const LocalNode& node) {
 
 }  // namespace
 
-// It is never held, because STOP describes the members as they are now.
+// A shard record is never held back, because STOP describes the members as they are now.
 std::optional<LogIndex> NodeCore::append_shard_record(Instant now, SharedBytes record) {
   if (!node_.leads() || membership_.is_handing_over()) return std::nullopt;
   machine::stamp_record(record, node_.clock().wall(), count_time());
@@ -54,8 +54,8 @@ bool NodeCore::on_shard_record(LogIndex index, Term term, Revision before) {
   return must_fork_ || stop_if_wrong_shard();
 }
 
-// The node has joined or resumed before it knew of the split. Without its --shard, it would answer
-// reads of keys that have moved.
+// Stops a node whose --shard does not match its data, because it joined or resumed before it knew
+// of the split. Otherwise it would answer reads of keys that have moved.
 bool NodeCore::stop_if_wrong_shard() {
   const bool is_recovering = node_.machine().parameters().cluster != node_.cluster();
   std::string why = why_wrong_shard(shard_log_.table(), node_.options().shard);
@@ -86,7 +86,8 @@ void NodeCore::turn_shards(Instant now) {
 }
 
 // Every founder continues its log with the same entry after STOP: the child's first configuration.
-// On a disk that entry is the fork record. Every promise to the child is synced after it.
+// On disk, that entry is the fork record. Every vote and acknowledgement in the child shard is
+// synced after it.
 void NodeCore::fork_child(Instant now) {
   const LogIndex stop = node_.applied();
   const LogIndex first = stop.next();
@@ -143,7 +144,7 @@ ShardReport NodeCore::shard_report(Instant now) const {
   }
   report = shard_requests_.report(now);
   report.calls = contacts_.calls(now);
-  // A follower may only be behind.
+  // Only the leader can tell, because a follower may merely be behind.
   report.has_no_data = !report.table.self && shard_log_.leads();
   report.why_cancelled = split_.why_cancelled();
   return report;

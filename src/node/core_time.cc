@@ -1,4 +1,4 @@
-// Cluster time at a NodeCore, and what ends by it (cluster_clock.h, expiry.h).
+// How a NodeCore keeps cluster time, and expires keys by it (cluster_clock.h, expiry.h).
 
 #include <algorithm>
 #include <string>
@@ -15,7 +15,7 @@ namespace ram::node {
 using consensus::EntryKind;
 using std::chrono::milliseconds;
 
-// Stamps only rise along a log: the highest is the last one, wherever that stands.
+// Returns the latest timestamp, applied or not. Timestamps never decrease along the log.
 ElapsedMs NodeCore::stamp_in_log() const {
   ElapsedMs stamp = node_.machine().elapsed();
   const consensus::EntryLog& log = node_.replica().log();
@@ -26,7 +26,7 @@ ElapsedMs NodeCore::stamp_in_log() const {
   return stamp;
 }
 
-// Requires: we lead.
+// Returns the current cluster time. Requires: this node leads.
 ElapsedMs NodeCore::count_time() {
   const Duration raw = node_.clock().raw();
   if (const Term term = node_.replica().term(); !cluster_clock_.leads_in(term)) {
@@ -56,7 +56,8 @@ milliseconds NodeCore::count_downtime() {
   if (!may_have_ttls || stamp <= WallMs(0) || node_.level_in_log() < kLevelThree) return {};
   const milliseconds gap(static_cast<int64_t>(node_.clock().wall()) - static_cast<int64_t>(stamp));
   const bool counts = node_.options().count_downtime;
-  // Without the option stamps may be rare, but the time that a leader announced was no outage.
+  // Without --count-downtime, timestamps may be rare. Time that a leader has announced since the
+  // last one was not an outage.
   const milliseconds announced(static_cast<int64_t>(time_known()) -
                                static_cast<int64_t>(node_.machine().elapsed()));
   if ((counts ? gap : gap - announced) <= ClusterClock::kDowntimeMin) return {};
@@ -82,8 +83,8 @@ bool NodeCore::may_have_missed_downtime() const {
   return node_.applied_term() < term || node_.slot().current().has_deadlines();
 }
 
-// A write could renew an overdue key now. The wall clock tells this from an ordinary failover,
-// which must refuse nothing.
+// Whether an outage has just ended, so that a write could renew a key that expired during it. The
+// wall clock distinguishes that from an ordinary failover, in which no write may be refused.
 bool NodeCore::is_ending_outage() const {
   if (!may_have_missed_downtime() || !node_.slot().current().has_deadlines()) return false;
   const WallMs wall = node_.clock().wall();
@@ -92,13 +93,13 @@ bool NodeCore::is_ending_outage() const {
          ClusterClock::kDowntimeMin;
 }
 
-// For answers: at a follower it is as old as the latest word of the leader.
+// The cluster time that replies use. At a follower, it is as old as the leader's last announcement.
 ElapsedMs NodeCore::time_known() const {
   return std::max(node_.machine().elapsed(), cluster_clock_.told());
 }
 
-// With each heartbeat, so that whoever leads next goes on from there. Nodes of level 0 would drop
-// it. Requires: we lead.
+// Announces cluster time with each heartbeat, so that the next leader continues from it. Nodes of
+// level 0 would drop the message. Requires: this node leads.
 void NodeCore::tell_time() {
   const bool tells_downtime = node_.options().count_downtime && is_telling_downtime();
   if (!node_.slot().current().has_deadlines() && !tells_downtime) return;
@@ -109,8 +110,9 @@ void NodeCore::tell_time() {
   }
 }
 
-// Sees to it that the log is no further behind cluster time, while that matters. The record raises
-// the level to what it is: it changes nothing, and needs no session. Requires: we lead.
+// Appends a timestamp if keys have TTLs and the log is more than `lag_max` behind cluster time. The
+// record raises the cluster level to its current value, so it changes nothing and needs no session.
+// Requires: this node leads.
 void NodeCore::log_time(Instant now, milliseconds lag_max) {
   // A new leader stamps the downtime for keys that it has not yet applied, too.
   const bool stamps_downtime = node_.options().count_downtime && lag_max.count() == 0 &&
@@ -137,13 +139,13 @@ void NodeCore::remove_overdue(std::string_view transaction, const WriteGroup& gr
   }
 }
 
-// Requires: own records may be sent.
+// At the leader, proposes the next removals of expired keys. Requires: own records may be sent.
 void NodeCore::remove_due(Instant now, const OwnRecords::Send& carry) {
   if (!node_.leads() || !node_.replica().barrier_committed() || membership_.departure().closed())
     return;
   const auto done = [this](const Status& status, const value::Reply*) {
     expiry_.ended();
-    node_.wake_if(status.ok());  // else the next pass comes soon enough
+    node_.wake_if(status.ok());  // after a failure, the next pass is soon enough
   };
   for (std::string& removal :
        expiry_.next_round(node_.slot().current(), node_.machine().expired_keys(),

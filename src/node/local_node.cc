@@ -43,6 +43,12 @@ void LocalNode::resume_as(NodeId member, uint64_t starts) {
   peers_.resume_as(member, starts);
 }
 
+void LocalNode::set_described() {
+  RAM_CHECK(replica_ != nullptr);
+  RAM_CHECK(!is_described_);
+  is_described_ = true;
+}
+
 void LocalNode::enter(const machine::Parameters& parameters, consensus::Transport& transport,
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
@@ -59,8 +65,8 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
   lease::Times times = options_.lease_times.value_or(lease::times_of(
       parameters.leases, parameters.failover_after, parameters.clock_drift_permille));
   times.declined = options_.declines_leases;
-  const bool trusted = clock_trusted();  // asks the one before, if there is one
-  leases_.reset();                       // which closes the gate
+  const bool trusted = clock_trusted();  // asks the previous Leases, if any
+  leases_.reset();                       // closes the read gate
   leases_ = std::make_unique<Leases>(id_, times, gate, trusted);
   if (!is_described_) leases_->resume(clock_.now());
   if (is_copy()) leases_->release(clock_.now());  // so no write waits for it
@@ -97,7 +103,7 @@ LocalNode::LogEnd LocalNode::log_end() const {
           std::max(replica_->last(), applied_)};
 }
 
-// Requires: a state, and the log after it.
+// Requires: this node has a state machine, and the log that follows it.
 Level LocalNode::level_in_log() const {
   Level level = machine_->level();
   const consensus::EntryLog& log = replica_->log();
@@ -109,7 +115,8 @@ Level LocalNode::level_in_log() const {
   return level;
 }
 
-// While a state is on its way the log that a lease spoke of is gone; what is visible is not.
+// While a snapshot is being installed, the log that the lease vouched for is gone. The applied data
+// remains, so the time up to which that was complete still counts.
 Instant LocalNode::has_all_until(Instant now) const {
   if (!slot_.has_data()) return lease::kNoLease;
   const Instant complete = leases_->complete_until(now);

@@ -1,5 +1,6 @@
-// What all parts of a NodeCore share: this node's options and links, and its copy of the cluster,
-// which is the Raft replica, the state machine, the leases and the progress through the log.
+// The state that all parts of a NodeCore share: this node's options and links, and its copy of the
+// cluster. That copy is the Raft replica, the state machine, the leases, and the stable and applied
+// indexes.
 //
 // The parts read it, and send through it. Only the core replaces the copy or applies entries.
 //
@@ -43,7 +44,7 @@ class LocalNode {
   LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock, Network& network,
             Log& log);
 
-  // Their `name` is the current one, which is the stored one until a rename.
+  // `options().name` is the node's current name. A stored name applies until a rename.
   const CoreOptions& options() const { return options_; }
   // Without --name, a node goes by its address, or by whatever name it has stored.
   bool has_default_name() const { return given_name_ == options_.address && !options_.rename; }
@@ -55,7 +56,7 @@ class LocalNode {
   NodeId id() const { return id_; }
   NodeId incarnation() const { return options_.id; }
   uint64_t starts() const { return starts_; }  // 0: this node has not resumed
-  // The manifest has the member id.
+  // The manifest of the data directory holds this node's member id.
   bool has_disk() const { return has_disk_; }
   // False from resume_as() until this node has applied a configuration that names its incarnation.
   bool is_described() const { return is_described_; }
@@ -82,18 +83,19 @@ class LocalNode {
   ClusterId cluster() const { return cluster_; }
   // The cluster's timeouts, or those of this node's option before it has a cluster.
   const Timeouts& timeouts() const { return timeouts_; }
-  // Which of their two sets applies now. It changes when the raise to level 3 is applied.
+  // The set of failover timeouts, short or long, that applies now. It changes when the raise to
+  // cluster level 3 is applied.
   const FailoverPace& pace() const {
     const bool is_short = machine_ && machine_->parameters().has_short_pace();
     return is_short ? timeouts_.short_pace : timeouts_.long_pace;
   }
   bool leads() const { return replica_ && replica_->is_leader(); }
-  // It leads, and has applied its whole log.
+  // This node leads, and has applied its whole log.
   bool is_idle_leader() const { return leads() && applied_ == replica_->last(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
-  // The committed configuration has this node.
+  // The committed configuration includes this node.
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
-  // It copies the shard of --split-from, or asks to.
+  // This node copies the shard of --split-from, or is asking to.
   bool is_copy() const;
   bool no_quorum(Instant now) const {
     return replica_ && leader_watch_.observed_silence(now, *replica_, timeouts_.own_pause) >=
@@ -108,9 +110,9 @@ class LocalNode {
     return accepts(heading) && replica_->latest().find(from.id) != nullptr;
   }
   size_t state_bytes() const;
-  // The limits of options() are within these.
+  // The shares of the memory limit. `options().limits` stays within them.
   const MemoryShares& shares() const { return shares_; }
-  // Sigma and a of docs/internals/read-leases.md section 2.
+  // docs/internals/read-leases.md section 2 calls these two indexes sigma and a.
   LogIndex stable() const { return stable_; }
   LogIndex applied() const { return applied_; }
   Term applied_term() const { return applied_term_; }
@@ -119,7 +121,7 @@ class LocalNode {
   Freshness& freshness() { return freshness_; }
   RoundTrips& round_trips() { return round_trips_; }
   Persistence* persistence() const { return persistence_; }  // null: memory-only
-  // The other members that have reported a full disk, and until when that counts.
+  // The other members that have reported a full disk, and when each report expires.
   std::map<NodeId, Instant>& full_until() { return full_until_; }
   const std::map<NodeId, Instant>& full_until() const { return full_until_; }
   // The same for slow disks, including this node's.
@@ -130,25 +132,26 @@ class LocalNode {
 
   consensus::Replica& replica() const { return *replica_; }
   machine::Machine& machine() const { return *machine_; }
-  // As given to enter(). Its options are those that this node runs with.
+  // The parameters that enter() was given. This node runs with their options.
   const machine::Parameters& parameters() const { return parameters_; }
   Leases& leases() const { return *leases_; }
   Context context(Instant now) { return {now, timeouts_, *replica_, peers_, log_}; }
-  // For how long no leader was heard.
+  // The time since this node last heard from a leader.
   Duration silence(Instant now) const { return leader_watch_.silence(now, *replica_); }
   // A snapshot that was installed may be ahead of the log. An incomplete one does not count, and
   // neither does data that was dropped.
   LogEnd log_end() const;
   // The highest cluster level in the state or in the log after it.
   Level level_in_log() const;
-  // Until when this node has every acknowledged write. The second is for people; 0: not known.
+  // This node has every write that was acknowledged before the returned time. complete_until()
+  // gives that time by the wall clock, for reports, or 0 if it is unknown.
   Instant has_all_until(Instant now) const;
   WallMs complete_until(Instant now) const;
 
   // ---- changes ----
 
-  // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
-  // process's start counter, is above 0, and is synced before enter().
+  // Takes on the member id of an earlier process. `starts` is this process's start counter.
+  // Requires: there is no replica yet; `starts` is above 0, and is synced before enter().
   void resume_as(NodeId member, uint64_t starts);
   // Computes the shares for this node's own memory limit. False: that limit has not changed.
   bool share_memory(size_t limit);
@@ -156,13 +159,14 @@ class LocalNode {
   void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
   void set_joins_parent(bool joins) { joins_parent_ = joins; }
-  void set_described() { is_described_ = true; }
+  // Requires: a replica, and !is_described().
+  void set_described();
   void set_outdated() { is_outdated_ = true; }
   // Creates the replica and the leases for the cluster of `parameters`. The references outlive
   // them.
   void enter(const machine::Parameters& parameters, consensus::Transport& transport,
              consensus::StateMachine& listener, ReadGate& gate);
-  // Returns the previous one.
+  // Returns the previous state machine.
   std::unique_ptr<machine::Machine> replace_machine(std::unique_ptr<machine::Machine> machine) {
     return std::exchange(machine_, std::move(machine));
   }
@@ -180,7 +184,7 @@ class LocalNode {
   const std::string given_name_ = options_.name;
   const CoreLimits usual_limits_ = options_.limits;
   MemoryShares shares_;
-  size_t shared_for_ = 0;  // the memory limit
+  size_t shared_for_ = 0;  // the memory limit that shares_ was computed for
   NodeId id_ = options_.id;
   uint64_t starts_ = 0;
   bool has_disk_ = false;

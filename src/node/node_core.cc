@@ -289,6 +289,15 @@ void NodeCore::check_invariants() const {
   if (persistence_) persistence_->check_invariants();
   // A reply is held only while its record is applied.
   RAM_CHECK(held_replies_.empty());
+  // The table "Node states" in docs/internals/architecture.md. The replica and the leases check
+  // what `installing` and `marked` forbid.
+  const Departure& departure = membership_.departure();
+  RAM_CHECK(departure.begun() || !departure.closed());
+  RAM_CHECK(departure.begun() || !departure.over());
+  RAM_CHECK(!membership_.restart().is_withheld() || !node_.has_replica());
+  RAM_CHECK(node_.is_described() || node_.starts() > 0);
+  RAM_CHECK(node_.is_described() || own_.in_flight() == 0);
+  RAM_CHECK(!membership_.is_handing_over() || node_.has_replica());
   if (!node_.has_replica()) return;
   node_.replica().check_invariants();
   node_.leases().check_invariants();

@@ -7,7 +7,7 @@
 namespace ram::node {
 namespace {
 
-// Whether both acknowledge entries, and `later` says all that `earlier` does.
+// Whether both messages acknowledge entries, and `later` makes `earlier` redundant.
 bool supersedes(const consensus::Message& later, const consensus::Message& earlier) {
   const auto* second = std::get_if<consensus::AppendEntriesResult>(&later);
   const auto* first = std::get_if<consensus::AppendEntriesResult>(&earlier);
@@ -85,7 +85,8 @@ void Outbox::send_messages(const Context& context, const News& news) {
     const bool of_now = term == replica.term();
     if (std::holds_alternative<consensus::AppendEntries>(message) ||
         std::holds_alternative<consensus::InstallSnapshot>(message)) {
-      // Of a term that ended within this pass: what we know by now is not that term's to tell.
+      // This node's leadership of that term ended in this pass. The message is dropped, because the
+      // current news must not be sent under that term.
       if (!of_now || !replica.is_leader()) continue;
       if (const auto* install = std::get_if<consensus::InstallSnapshot>(&message)) {
         news.backpressure.on_token(now, to, install->token.index);

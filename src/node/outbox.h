@@ -1,16 +1,16 @@
-// What leaves at the end of a pass: messages of the engine, each with the news of that moment, and
-// the news alone for those who would not hear them otherwise.
+// Sends the Raft messages of a pass at its end, and piggybacks the current "news" on each. A
+// leader's news is its stable index and its round; a member's news is how much of the log it has.
 //
-// A leader tells what is stable and which round it is in, a member what it has; so that under load
-// no message is sent for the news alone (docs/internals/read-leases.md section 3).
+// A member that gets no Raft message gets the news in a Ping. Under load, no such extra message is
+// needed (docs/internals/read-leases.md section 3).
 //
 // A new stable index may wait for the next write, which saves a message and a wake-up for each
 // follower. How long depends on the member:
-// - One that is known to wait for the index is told at once.
-// - One that has waited within kDemandLifetime is also told at once, unless each write closely
+// - A member that is known to wait for the index gets it at once.
+// - A member that has waited within kDemandLifetime also gets it at once, unless each write closely
 //   follows the previous one. Then the index waits for at most kStableDelayMax.
-// - Any other is told when its index is kIdleStableInterval old. This needs cluster level 3, where
-//   members report that their clients wait.
+// - Any other member gets it kIdleStableInterval after the previous one. This needs cluster level
+//   3, where members report that their clients wait.
 //
 // One thread.
 #pragma once
@@ -32,8 +32,8 @@ namespace ram::node {
 
 class Outbox {
  public:
-  // Several writes long: setting the timer for each of them would cost as much as a message. The
-  // first three durations are multiplied by News::delay_scale.
+  // The delay spans several writes, because setting the timer for each would cost as much as a
+  // message. The first three durations are multiplied by News::delay_scale.
   static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
   static constexpr Duration kIdleStableInterval = std::chrono::milliseconds(2);
   // A write that comes within kCloseWriteGap of the stable index earns one credit, and a later one
@@ -50,7 +50,7 @@ class Outbox {
     LogIndex stable;
     Round round;
     Leases& leases;
-    Backpressure& backpressure;  // hears of states that members are sent for
+    Backpressure& backpressure;  // is told of each snapshot offer
     int delay_scale;
     bool is_silent = false;  // the leader sends no pings (progress/availability.h)
     bool has_level_three = false;
@@ -58,19 +58,19 @@ class Outbox {
   };
 
   void add(NodeId to, consensus::Message message);
-  // `leader`, who leads this node, wants an answer.
+  // This node's leader has asked for an answer.
   void owe(NodeId leader) { owed_ = leader; }
 
-  // `member` waits for the stable index: it gets that without delay, once.
+  // `member` waits for the stable index, so it gets the next one without delay.
   void expedite(NodeId member);
   // Clients of this follower wait for an entry that is not yet stable. Requires: level 3.
   void demand_stable(const Context& context);
 
-  // We lead since now: nobody was told anything.
+  // This node has become the leader. Forgets what the members were sent before.
   void restart();
-  // Who is not among the members needs not be remembered.
+  // Forgets the nodes that are not in `members`.
   void keep(const consensus::Configuration& members);
-  // This node is of that cluster no more.
+  // Drops all messages and state, because this node has moved to another cluster.
   void discard() { *this = {}; }
 
   void send(const Context& context, const News& news);
@@ -81,7 +81,7 @@ class Outbox {
   struct Told {
     LogIndex stable;
     Round round;
-    Instant asked = Instant::min();     // something that will be answered
+    Instant asked = Instant::min();     // when it was last asked for an answer
     bool is_waiting = false;            // for the stable index
     Instant advanced = Instant::min();  // when `stable` last rose
     Instant demand_ends = Instant::min();
@@ -98,7 +98,7 @@ class Outbox {
 
   std::vector<std::pair<NodeId, consensus::Message>> messages_;
   std::map<NodeId, Told> told_;  // what was sent to each member last
-  NodeId owed_;                  // none: nobody
+  NodeId owed_;                  // the leader that awaits an answer, if any
 
   LogIndex stable_;
   // When stable_ first moved after the latest write was sent; kNever: it has not.
