@@ -1,5 +1,5 @@
-// Calls that wait until a key has something for them. List::wait_pop (ram/list.h) is the usual way
-// in. This header is what it and Redis' blocking commands are built on.
+// Blocking calls, which wait until a key has elements. Most programs only need List::wait_pop
+// (ram/list.h). That call and Redis' blocking commands are built on this header.
 //
 // Calls wait on the node where they were made, and are served there in order of arrival. There is
 // no order between nodes. They keep waiting through a failover. An element goes to at most one
@@ -44,7 +44,7 @@ class RAM_EXPORT Consumer {
   virtual bool accept(BatchResult result) = 0;
   // Returns the batch that puts back what was accepted, because the caller will not use it.
   virtual Batch give_back() { return {}; }
-  // The call could not be served at once, and now waits. It may be told more than once.
+  // Called when the call cannot be served at once and starts to wait. May be called more than once.
   virtual void on_blocked() {}
 };
 
@@ -73,7 +73,8 @@ struct KeyWait {
   uint64_t count = 1;
   // Calls of one group compete for the same elements of a key, and share a queue.
   std::string group = {};
-  // Empty: no limit. The call ends later if it has sent a batch, until the result is known.
+  // The timeout; nullopt means no limit. A call that has sent a batch waits beyond it, until the
+  // batch's result is known.
   std::optional<std::chrono::nanoseconds> timeout = std::nullopt;
   // With kQuorum, a majority confirms what the call finds in its keys at the start.
   Reads reads = Reads::kLocal;

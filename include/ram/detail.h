@@ -1,4 +1,4 @@
-// What ram's own server needs of the library beyond its public interface. Programs must not use
+// Internal calls that ram's own server needs beyond the public interface. Programs must not use
 // this header: it can change in any release.
 //
 // As thread-safe as the arguments.
@@ -37,16 +37,16 @@ class RAM_EXPORT Detail {
   static uint8_t level(const Moment& moment);
   // This node's estimate of cluster time, which stands still during an Attempt.
   static int64_t cluster_time_ms(const Moment& moment);
-  // For a Moment that outlives a turn of its thread: other Moments of the thread then do not delay
-  // the freeing of memory on its account.
+  // Marks a Moment that stays open across iterations of its thread's event loop. The thread's other
+  // Moments then do not delay memory reclamation because of it.
   static void keep_long(Moment& moment);
   // Frees the copies of paged strings that were read from `moment`. Nothing may refer to them.
   static void drop_copies(Moment& moment);
 
   // From now on, `watch` and its replay() do not copy the values of paged strings, nor of edited
   // strings of 4 to 16 KiB that the history keeps as differences. Such a change has an empty value,
-  // and is_deferred(). read_deferred() makes the copy, during the call that delivers the change;
-  // nothing: the history no longer has that value.
+  // and is_deferred(). read_deferred() makes the copy, during the call that delivers the change; it
+  // returns nullopt if the history no longer has that value.
   static void defer_values(Watch& watch);
   static bool is_deferred(const Change& change);
   static std::optional<std::string> read_deferred(const Change& change);
@@ -72,8 +72,8 @@ class RAM_EXPORT Detail {
   static void expect_edits(Attempt& attempt, size_t count);
   // Whether Attempt::apply() refuses every batch from now on, even an empty one.
   static bool is_spent(const Attempt& attempt);
-  // Guards each table as a whole if the attempt has read many of its keys, and it has not changed
-  // after `revision`. Returns whether there was one.
+  // If the attempt has read many keys of a table that has not changed after `revision`, replaces
+  // their guards with one guard for the table. Returns whether it did so for any table.
   static bool guard_unchanged_tables(Attempt& attempt, uint64_t revision);
 };
 

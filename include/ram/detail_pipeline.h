@@ -37,8 +37,8 @@ struct ShortReply {
   uint16_t bytes = 0;  // of the encoded answers
 };
 
-// Gets one result for each write of a CommitQueue, in the node's thread or from submit(). Those of
-// applied writes come in order.
+// Receives one result for each write of a CommitQueue, on the node's thread or from submit(). The
+// results of applied writes arrive in order.
 class CommitSink {
  public:
   virtual void push(uint32_t tag, Result<BatchResult> result) = 0;
@@ -64,8 +64,8 @@ class RAM_EXPORT CommitQueue {
   void add(Batch& batch, uint32_t tag);
   // The number of writes since the last submit().
   size_t size() const { return size_; }
-  // Hands them to the node at once, and in order. `timeout` is as in WriteOptions, and restarts as
-  // with Node::Call::restarts_timeout.
+  // Passes the queued writes to the node together, in order. `timeout` is as in WriteOptions, and
+  // restarts as with Node::Call::restarts_timeout.
   void submit(std::optional<std::chrono::nanoseconds> timeout);
 
   // Replaces `result`, and reuses its memory.

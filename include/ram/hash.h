@@ -87,7 +87,7 @@ class RAM_EXPORT Hash : public Collection {
               Callback<Result<bool>> callback);
   Result<bool> persist(std::string_view field, WriteOptions options = {});
   void persist(std::string_view field, WriteOptions options, Callback<Result<bool>> callback);
-  // kForever if the field has no TTL; nothing if it is absent.
+  // kForever if the field has no TTL; nullopt if the field is absent.
   Result<std::optional<std::chrono::nanoseconds>> time_to_live(std::string_view field,
                                                                ReadOptions options = {}) const;
   void time_to_live(std::string_view field, ReadOptions options,

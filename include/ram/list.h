@@ -50,7 +50,7 @@ class RAM_EXPORT List : public Collection {
 
   // Like pop(), but waits for an element. Returns nullopt after the timeout or a stop request, and
   // has then taken nothing. Callers on one node are served in order of arrival, and keep waiting
-  // through a failover. If this process dies before it has used the element, that is lost.
+  // through a failover. If this process dies before it has used the element, the element is lost.
   //
   // Blocks; not to be called from a callback. A pop that was sent is awaited beyond the timeout.
   // Errors: as wait_for_keys() (ram/blocking.h).

@@ -35,7 +35,8 @@ struct WaitOptions {
   std::stop_token stop = {};
 };
 
-// Its const functions are thread-safe. It may outlive its Node, and is lost then.
+// A held lock. Its const functions are thread-safe. It may outlive its Node, but the lock is then
+// lost.
 class RAM_EXPORT Lock {
  public:
   // Waits until `key` is absent, and takes it. `holder` becomes its value, for others to read.
@@ -47,7 +48,7 @@ class RAM_EXPORT Lock {
   // history; kInvalid; kOutOfMemory. If a failed call did write the key, ram removes it again.
   static Result<Lock> acquire(const Table& table, std::string_view key, std::string_view holder,
                               const WaitOptions& options = {});
-  // Takes the lock if it is free; returns nothing if it is held. Blocks and fails as a write does.
+  // Takes the lock if it is free; returns nullopt if it is held. Blocks and fails as a write does.
   static Result<std::optional<Lock>> try_acquire(const Table& table, std::string_view key,
                                                  std::string_view holder);
 
@@ -56,8 +57,9 @@ class RAM_EXPORT Lock {
   // Releases the lock in the background.
   ~Lock() = default;
 
-  // Each later holder has a higher one. A resource outside ram should refuse a token that is lower
-  // than the highest it has seen, because a paused holder cannot know that it has lost the lock.
+  // Returns the fencing token. Each later holder gets a higher one. A resource outside ram should
+  // refuse a token that is lower than the highest it has seen, because a paused holder cannot know
+  // that it has lost the lock.
   uint64_t fencing_token() const { return token_; }
   // A new batch that has an effect only if the lock is still held when the batch is applied.
   Batch batch() const;
@@ -68,9 +70,9 @@ class RAM_EXPORT Lock {
   // False once the lock is lost or released. Does not block. A holder whose node is partitioned
   // sees false before anybody else can get the lock; see Owner::holds.
   bool holds() const { return owner_ && owner_->holds(); }
-  // A stop is requested on it when the lock is lost: the node is partitioned or stops, or somebody
-  // deletes or overwrites the key. A std::stop_callback runs on the node's thread then, and must
-  // not block. Releasing the lock requests no stop.
+  // Returns a token on which a stop is requested when the lock is lost: the node is partitioned or
+  // stops, or somebody deletes or overwrites the key. A std::stop_callback runs on the node's
+  // thread then, and must not block. Releasing the lock requests no stop.
   std::stop_token lost() const { return lost_.get_token(); }
   // Blocks until the lock is lost or `options` end the wait. Returns !holds().
   bool wait_until_lost(const WaitOptions& options = {}) const;
@@ -82,7 +84,7 @@ class RAM_EXPORT Lock {
 
  private:
   Lock(Table table, std::string_view key) : table_(std::move(table)), key_(key) {}
-  // Starts the write that takes the lock. `done` gets the token, or nothing if the lock is held.
+  // Starts the write that takes the lock. `done` gets the token, or nullopt if the lock is held.
   void request(std::string_view holder, Callback<Result<std::optional<uint64_t>>> done);
 
   Table table_;
@@ -105,7 +107,8 @@ class RAM_EXPORT Election {
     return Lock::acquire(table_, key_, candidate, options);
   }
 
-  // The leader, as `value`, and its fencing token, as `revision`. Nothing: there is no leader.
+  // Returns the leader in `value` and its fencing token in `revision`, or nullopt if there is no
+  // leader.
   Result<std::optional<Entry>> leader(ReadOptions options = {}) const {
     return table_.fetch(key_, options);
   }

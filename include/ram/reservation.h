@@ -11,8 +11,8 @@
 //   ram::Result<ram::BatchResult> done =
 //       reserved.ok() ? reserved->commit(attempt.batch()) : node.commit(attempt.batch());
 //
-// A reservation is not a lock. It ends when its time is over and when the leader changes, and you
-// are not told. The attempt's conditions still decide whether it commits.
+// A reservation is not a lock. It ends when its time is over and when the leader changes, without
+// any notification. The attempt's conditions still decide whether it commits.
 //
 // It lasts at most half of failover_after. If `run_time` exceeds a third of failover_after, it is a
 // long one, and lasts ten times `run_time`, but no longer than `timeout`.
@@ -37,7 +37,7 @@ namespace ram {
 
 class Node;
 
-// A single conflict may be chance.
+// A single conflict may be a coincidence, so it does not justify a reservation.
 inline constexpr uint32_t kConflictsBeforeReservation = 2;
 
 // Whether a transaction should ask for a reservation before its next attempt. It asks early if it

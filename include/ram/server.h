@@ -48,8 +48,8 @@ class RAM_EXPORT Server {
   // Errors: those of Node::stop().
   Status stop();
 
-  // HOST:PORT of `listen`, `tls_listen` and `http_listen`, with the port that was picked for 0.
-  // Empty: there is none.
+  // Return the HOST:PORT of `listen`, `tls_listen` and `http_listen`, with the actual port if 0 was
+  // given. The result is empty if there is no such listener.
   std::string address() const;
   std::string tls_address() const;
   std::string http_address() const;

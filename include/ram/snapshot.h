@@ -38,7 +38,8 @@ class [[nodiscard]] Snapshot {
   size_t size() const { return checked().entries_.size(); }
   bool empty() const { return checked().entries_.empty(); }
 
-  // As WatchOptions::after, on any node, it starts a watch with the first change that this lacks.
+  // The position of this snapshot. Pass it as WatchOptions::after, on any node, to watch from the
+  // first change that the snapshot lacks.
   Place place() const { return checked().place_; }
 
  private:
@@ -60,7 +61,8 @@ class [[nodiscard]] Snapshot {
 // The callbacks of Table::follow. They are called one at a time, from different threads. They may
 // block and call the node, but must not throw, stop the node, or destroy their SnapshotWatch.
 struct SnapshotListener {
-  // Replace what you have by this. Called first, and again after each interruption. Required.
+  // Receives a snapshot that replaces all earlier data. Called first, and again after each
+  // interruption. Required.
   std::function<void(const Snapshot&)> on_snapshot = nullptr;
   // Each change since the last snapshot, once and in order. It shares its thread with the node's
   // other watches. Cause::kCleared means that all keys are gone. Required.
@@ -78,7 +80,8 @@ class RAM_EXPORT SnapshotWatch {
   SnapshotWatch();  // watches nothing
   SnapshotWatch(SnapshotWatch&& other) noexcept;
   SnapshotWatch& operator=(SnapshotWatch&& other) noexcept;
-  // Waits for a callback that is running: hold no lock that it takes. Not from a callback.
+  // Waits for a running callback, so do not hold a lock that the callback takes. Must not be called
+  // from a callback.
   ~SnapshotWatch();
 
   // The position up to which the listener has been called, for WatchOptions::after.

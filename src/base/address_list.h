@@ -17,8 +17,8 @@ inline bool is_on_loopback(std::string_view address) {
   return parts && is_loopback(parts->host);
 }
 
-// At least one item, none of them checked. Those on loopback come last, so that the first is the
-// one to tell others.
+// Splits `list` into at least one address, without validating any. Loopback addresses come last, so
+// the first address is the one to advertise.
 inline std::vector<std::string> addresses_in(std::string_view list) {
   std::vector<std::string> addresses;
   for (size_t begin = 0; begin <= list.size();) {

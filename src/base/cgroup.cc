@@ -17,9 +17,9 @@ std::optional<uint64_t> number_in(std::string_view text) {
   return number;
 }
 
-// Of the group `path` in the hierarchy that is mounted at `mount`, and of its ancestors. A
-// container may see its own group as the whole hierarchy, and yet be told its path outside. So
-// directories that do not exist are skipped.
+// Returns the lowest limit of the group `path` and its ancestors, in the hierarchy mounted at
+// `mount`. A container may see its own group as the root, while /proc shows the group's path on the
+// host. So missing directories are skipped.
 uint64_t least_upwards(const std::string& mount, std::string path,
                        uint64_t (*limit_of)(const std::string&)) {
   // The process is outside the namespace of this hierarchy, so only the root is visible.

@@ -14,7 +14,7 @@ namespace ram {
 inline constexpr uint64_t kNoCgroupLimit = std::numeric_limits<uint64_t>::max();
 
 // The number after `name` in the file's lines "NAME NUMBER". With an empty `name`, the first number
-// of the file. kNoCgroupLimit: there is none, as in "max" and "-1".
+// of the file. Returns kNoCgroupLimit if there is no limit, as in "max" and "-1".
 uint64_t limit_in(const std::string& path, std::string_view name = "");
 
 struct CgroupController {

@@ -1,6 +1,6 @@
-// Which patterns may match a channel, found without a look at those that begin otherwise: so
-// thousands of `user:17:*` cost a message next to nothing. One that begins with a wildcard is
-// always among them.
+// Finds the patterns that may match a channel, and skips those whose literal prefix rules it out.
+// So thousands of patterns like `user:17:*` add almost no cost to a message. A pattern that begins
+// with a wildcard is always a candidate.
 //
 // Pure functions.
 #pragma once
@@ -12,20 +12,20 @@
 
 namespace ram::channel_patterns {
 
-// What all names that `pattern` matches begin with.
+// Returns the literal prefix of `pattern`. Every matching name begins with it.
 inline std::string_view beginning_of(std::string_view pattern) {
   return pattern.substr(0, pattern.find_first_of("*?[\\"));
 }
 
-// Where in the order of names those end that begin so; empty: at the end of all.
+// Returns the exclusive upper bound of the names with this prefix, or "" if there is no bound.
 inline std::string end_of(std::string_view beginning) {
   std::string end(beginning.substr(0, beginning.find_last_not_of('\xff') + 1));
   if (!end.empty()) ++end.back();
   return end;
 }
 
-// Calls `each` with what `topics` has for them: a pair of the pattern and its value. Its keys are a
-// ChannelKind `kind` and a `name`, in that order.
+// Calls `each` with the map entry of each candidate pattern. The keys of `topics` are sorted by a
+// ChannelKind `kind`, and then by a `name`.
 template <class Map, class Each>
 void for_each_candidate(const Map& topics, std::string_view channel, Each each) {
   using Topic = typename Map::key_type;

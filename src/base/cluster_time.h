@@ -1,7 +1,7 @@
-// Cluster time: how long the cluster has been led, in milliseconds, as its leaders count it.
+// Cluster time: the milliseconds for which the cluster has had a leader, as its leaders count them.
 //
-// It stands still while nobody leads, and never goes back. What ends, ends by it: no clock that is
-// set, and none of another machine, can make that happen early.
+// It stops while there is no leader, and never goes back. Expiry uses this time, so neither setting
+// a wall clock nor another machine's clock can make a key expire early.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +13,10 @@ namespace ram {
 // Never compared with an Instant or a WallMs.
 enum class ElapsedMs : int64_t {};
 
-// When a key ends.
+// When a key expires.
 struct End {
   ElapsedMs at{};
-  WallMs wall{};  // as it was asked for, or would be by the wall clock of then: for answers only
+  WallMs wall{};  // as requested, or by the wall clock when the TTL was set; only for replies
 
   bool operator==(const End&) const = default;
 };

@@ -9,7 +9,7 @@
 
 namespace ram {
 
-// Requires: `size` is kPart to twice as many.
+// Requires: kPart <= size <= 2 * kPart.
 template <size_t kPart>
 [[gnu::always_inline]] inline void copy_both_ends(char* to, const char* from, size_t size) {
   std::memcpy(to, from, kPart);

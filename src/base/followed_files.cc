@@ -17,7 +17,7 @@ FollowedFiles::Stamps FollowedFiles::stamps() const {
     struct stat found {};
     // A pipe can be read once.
     if (path.empty() || stat(path.c_str(), &found) != 0 || !S_ISREG(found.st_mode)) found = {};
-    // st_ctim: also of a file that this process may read only now.
+    // The ctime also changes when a file becomes readable for this process.
     const timespec changed_at = platform::change_time(found);
     stamps.insert(stamps.end(), {static_cast<int64_t>(found.st_ino), found.st_size,
                                  changed_at.tv_sec, changed_at.tv_nsec});

@@ -1,5 +1,5 @@
-// Files that are read again when they were changed: once they have then stayed as they are from one
-// look to the next, so that those of one change are read together, and none half written.
+// Detects changes to files that must be reloaded. A change is reported only after the files have
+// stayed the same between two polls, so related files are read together and none is half written.
 //
 // Not thread-safe, but for read_again().
 #pragma once
@@ -13,12 +13,12 @@ namespace ram {
 
 class FollowedFiles {
  public:
-  // To be made before they are read for the first time. An empty path is no file.
+  // Construct this before the first read of the files. Empty paths are ignored.
   explicit FollowedFiles(std::vector<std::string> paths);
 
-  // Whether they are to be read again. To be called now and then.
+  // Polls the files, and returns whether to reload them. Call it periodically.
   bool changed();
-  // All that this process follows is read again at the next look, changed or not.
+  // Makes every FollowedFiles of this process report a change at its next poll.
   static void read_again() { ++wishes_; }
 
  private:

@@ -1,4 +1,4 @@
-// Patterns as KEYS, SCAN MATCH and CONFIG GET have them: * ? [abc] [^a-z] and \ before a plain
+// Glob patterns, as in KEYS, SCAN MATCH and CONFIG GET: * ? [abc] [^a-z], and \ to escape a
 // character.
 #pragma once
 
@@ -8,7 +8,7 @@ namespace ram {
 
 // Cost: at most the product of the lengths, never more, whatever the pattern (clients choose it).
 bool glob_match(std::string_view pattern, std::string_view text);
-// The same for ASCII letters of either case.
+// The same, but ignores the case of ASCII letters.
 bool glob_match_nocase(std::string_view pattern, std::string_view text);
 
 }  // namespace ram

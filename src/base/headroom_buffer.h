@@ -1,5 +1,5 @@
-// Bytes on their way, with room in front of them: who passes them on puts a head there, and nobody
-// copies what may be 16 MiB.
+// A byte buffer with free space in front. Each layer can prepend its header there, without copying
+// a payload of up to 16 MiB.
 //
 // Not thread-safe.
 #pragma once
@@ -16,11 +16,12 @@ namespace ram {
 
 class HeadroomBuffer {
  public:
-  // Enough for the heads of a transaction and of its record. For more room is made, by a copy.
+  // Enough for the headers of a transaction and of its record. Prepending more causes a copy.
   static constexpr size_t kRoom = 80;
 
   HeadroomBuffer() = default;
-  // `bytes` from `room` on. Not explicit: most have no room, and are strings until then.
+  // The content is `bytes` from the offset `room` on. The constructor is implicit, because most
+  // payloads are plain strings without headroom.
   HeadroomBuffer(std::string bytes, size_t room = 0)  // NOLINT(google-explicit-constructor)
       : bytes_(std::move(bytes)), room_(room) {}
 
@@ -37,7 +38,7 @@ class HeadroomBuffer {
     return bytes_.data() + room_;
   }
   void put_in_front(std::string_view head) { head.copy(grow_front(head.size()), head.size()); }
-  // Writes behind them.
+  // Returns a writer that appends to the content.
   Writer end() { return Writer(bytes_); }
 
   SharedBytes share() && {

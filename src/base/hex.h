@@ -9,9 +9,9 @@
 
 namespace ram {
 
-// Two for each byte.
+// Returns two digits for each byte.
 std::string hex_of(std::string_view bytes);
-// Numbers that name things, not count them: all 16.
+// Returns all 16 digits, with leading zeros. Meant for identifiers.
 std::string hex_of(uint64_t number);
 
 }  // namespace ram

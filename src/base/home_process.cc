@@ -7,8 +7,8 @@
 namespace ram {
 
 HomeProcess::HomeProcess() {
-  // Once for this process and all that come of it: a child inherits the handler. It fails only
-  // where there is no memory for it.
+  // Registered once, because child processes inherit the handler. It fails only if memory is
+  // exhausted.
   static const int failed = pthread_atfork(nullptr, nullptr, count_fork);
   RAM_CHECK(failed == 0);
   forks_then_ = forks_.load(std::memory_order_relaxed);

@@ -1,7 +1,7 @@
-// The process where something was made, as seen from wherever it is now.
+// Remembers which process created an object, to detect use after fork().
 //
-// fork() copies the memory and the thread that called it, and no other: in the child a node has no
-// thread, and whoever waits for it waits for ever. So it has to be known, at the cost of a load.
+// fork() copies the memory, but only the calling thread. In the child a node has no thread, so a
+// call that waits for it would hang forever. The check costs only a memory load.
 //
 // Thread-safe.
 #pragma once
@@ -13,16 +13,16 @@ namespace ram {
 
 class HomeProcess {
  public:
-  // This process.
+  // Records the current process.
   HomeProcess();
 
-  // True in a child of it, and in theirs; and everywhere after abandon().
+  // Returns true in any descendant of the recorded process, and in every process after abandon().
   bool is_elsewhere() const {
     // relaxed: it is written by a child's only thread, before fork() returns there.
     return forks_.load(std::memory_order_relaxed) != forks_then_.load(std::memory_order_relaxed);
   }
 
-  // The thing is now in no process. This lets one check cover both cases.
+  // Marks the object as belonging to no process, so that is_elsewhere() covers this case too.
   void abandon() { forks_then_ = kNowhere; }
   bool is_abandoned() const { return forks_then_ == kNowhere; }
 
@@ -31,7 +31,7 @@ class HomeProcess {
 
   static void count_fork() { forks_.fetch_add(1, std::memory_order_relaxed); }
 
-  // On the way from the first process that had a HomeProcess to this one.
+  // The number of forks between the first process that had a HomeProcess and this one.
   inline static std::atomic<uint64_t> forks_{0};
   std::atomic<uint64_t> forks_then_;
 };

@@ -1,5 +1,5 @@
-// The links between two nodes: one for each lane, so that what is small and urgent never waits for
-// what is not. Heartbeats and votes never wait behind entries, nor those behind a state.
+// Two nodes have one link for each lane, so small urgent messages never wait behind bulk data.
+// Heartbeats and votes never wait behind log entries, and log entries never wait behind a snapshot.
 #pragma once
 
 #include <array>

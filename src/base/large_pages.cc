@@ -7,11 +7,11 @@
 namespace ram {
 
 void prefer_large_pages(void* block, size_t bytes) {
-  // Whole ones only: what is around belongs to others.
+  // Only whole huge pages, because the memory around the block belongs to other allocations.
   const auto begin = reinterpret_cast<uintptr_t>(block);
   const uintptr_t first = (begin + kLargePageBytes - 1) / kLargePageBytes * kLargePageBytes;
   const uintptr_t end = (begin + bytes) / kLargePageBytes * kLargePageBytes;
-  // A wish: nothing is lost where it is refused.
+  // This is only a hint, so a refusal is harmless.
   if (first < end) {
     platform::advise_large_pages(static_cast<char*>(block) + (first - begin), end - first, true);
   }

@@ -1,5 +1,5 @@
-// Large values on large pages: a block of 16 MiB then takes 8 page faults and not 4096, which cost
-// several times what it takes to fill it.
+// Puts large values on huge pages. A block of 16 MiB then takes 8 page faults instead of 4096,
+// which would cost several times as much as filling the block.
 //
 // Thread-safe.
 #pragma once
@@ -10,8 +10,8 @@ namespace ram {
 
 inline constexpr size_t kLargePageBytes = size_t{2} << 20;
 
-// The block is new, and will be filled. Where it has no room for a large page, or the system has
-// none to give, nothing changes.
+// Call this for a new block that is about to be filled. It has no effect if no huge page fits into
+// the block, or the system has none available.
 void prefer_large_pages(void* block, size_t bytes);
 // The opposite, for a block that is going to have holes. Requires: whole pages.
 void prefer_small_pages(void* block, size_t bytes);

@@ -21,7 +21,8 @@ uint64_t limit_of_group(const std::string& group) {
   return std::min(limit_in(group + "/memory.max"), limit_in(group + "/memory.high"));
 }
 
-// Version 1 knows the least of a group and those above it, also of those that are out of sight.
+// cgroup v1 reports the lowest limit of a group and its ancestors, including those that are not
+// visible.
 uint64_t limit_of_first_version(const std::string& group) {
   return limit_in(group + "/memory.stat", "hierarchical_memory_limit ");
 }

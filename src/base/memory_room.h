@@ -1,8 +1,8 @@
 // How much memory this process can have, and how much of it may be data.
 //
-// The least of what the machine has, what its control group and each one above it may use, and what
-// the process itself may (ulimit -v, ulimit -d). Of version 2 memory.high counts as memory.max
-// does: beyond it a process whose memory cannot be written to a disk only crawls.
+// The *room* is the lowest of the machine's memory, the limits of the process's cgroup and its
+// ancestors, and the process's own limits (ulimit -v, ulimit -d). In cgroup v2, memory.high counts
+// like memory.max, because a process that cannot swap is severely throttled above it.
 //
 // Pure, but for the files that it reads.
 #pragma once
@@ -18,7 +18,7 @@ struct MemoryRoom {
   std::string whose;  // for people: "this machine", "the control group", "ulimit -v"
 };
 
-// What this process is told of itself: /proc and /sys below `root`, and its own limits.
+// The inputs of the calculation: /proc and /sys below `root`, and the process's resource limits.
 struct MemorySources {
   std::string root;
   uint64_t address_space = 0;
@@ -29,7 +29,7 @@ struct MemorySources {
 
 MemoryRoom memory_room(const MemorySources& sources = MemorySources::of_this_process());
 
-// Of `room`, what replies may take that clients have not read.
+// Returns the part of `room` that is allowed for replies that clients have not read yet.
 uint64_t unread_room(uint64_t room);
 // The room in which a node with `data` bytes has all its usual bounds: for these replies, the log,
 // what the log keeps during a snapshot transfer, and the data twice, because a lagging member

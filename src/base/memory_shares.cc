@@ -17,7 +17,7 @@ constexpr uint64_t kProgramBytes = 32 * kMiB;
 constexpr uint64_t kSpareBytesMin = 16 * kMiB;
 constexpr size_t kHistoryBytesMin = 8 * kMiB;
 
-// Beyond these, a holder reaches its usual bound first.
+// Beyond these, a consumer reaches its usual bound first.
 constexpr size_t kHistoryBytesMax = 128 * kMiB;
 constexpr size_t kLogBytesMax = 3 * kLogEntriesMax * kLogEntryOverheadBytes;
 constexpr size_t kTransferLogBytesMax = 3 * kTransferLogEntriesMax * kLogEntryOverheadBytes;

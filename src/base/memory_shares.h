@@ -1,9 +1,9 @@
-// Divides a node's memory among everything that holds some beside the data.
+// Divides a node's memory among its consumers other than the data, such as the log and buffers.
 //
-// The *spare* is the room (memory_room.h), less the program and the data at its limit. Each holder
-// gets a fixed share of it, so the shares add up however many holders are full at once. A holder
-// never takes more than its usual bound (limits.h), and at its share it does what it does at that
-// bound: a member gets a snapshot, writers are slowed, or readers are closed.
+// The *spare* memory is the room (memory_room.h) minus the program and the data at its limit. Each
+// consumer gets a fixed share of it, so the total fits even if all are full at once. A consumer
+// never exceeds its usual bound (limits.h). At its share it reacts as it does at that bound: a
+// member gets a snapshot, writers are slowed, or readers are disconnected.
 //
 // Values.
 #pragma once
@@ -28,7 +28,7 @@ constexpr size_t log_bytes_in(size_t bytes) {
   return bytes / 3 * 2;
 }
 
-// In real bytes.
+// All sizes are bytes of actual memory.
 struct MemoryShares {
   static constexpr size_t kAny = SIZE_MAX;  // only the usual bound applies
 

@@ -30,10 +30,11 @@ struct OutputBufferLimit {
 
 struct OutputBufferLimits {
   OutputBufferLimit normal;
-  OutputBufferLimit replica;  // kept only to be shown: no client is one
+  OutputBufferLimit replica;  // only for display: no client is a replica
   OutputBufferLimit pubsub{.hard_bytes = kSubscriberUnsentBytesMax};
 
-  // These limits, changed for the classes that `text` names. Nothing: `text` is malformed.
+  // Returns a copy with new limits for the classes that `text` names, or nullopt if `text` is
+  // malformed.
   std::optional<OutputBufferLimits> with(std::string_view text) const {
     OutputBufferLimits limits = *this;
     for (std::string_view name = next_word(text); !name.empty(); name = next_word(text)) {

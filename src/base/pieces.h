@@ -1,4 +1,4 @@
-// Bytes that are sent in pieces, one after the other, so that long ones among them are not copied.
+// Builds a message as a sequence of pieces, so that long byte strings are shared instead of copied.
 //
 // Not thread-safe.
 #pragma once
@@ -17,12 +17,13 @@ using Pieces = std::vector<SharedBytes>;
 
 class PieceWriter {
  public:
-  // From this size on bytes are shared: below, one more piece costs more than the copy.
+  // Strings of at least this size are shared. For shorter ones, an extra piece costs more than a
+  // copy.
   static constexpr size_t kSharedFrom = 512;
 
   PieceWriter() { run_.reserve(kSharedFrom); }
 
-  // Writes behind all that there is, as long as this lives.
+  // Returns a writer that appends to the message. It is valid as long as this object.
   Writer end() { return Writer(run_); }
   void add(const SharedBytes& bytes) {
     if (bytes.size() < kSharedFrom) return end().raw(bytes.view());
@@ -30,7 +31,7 @@ class PieceWriter {
     pieces_.push_back(bytes);
   }
 
-  // None of them is empty.
+  // Returns the pieces. None of them is empty.
   Pieces finish() && {
     end_run();
     return std::move(pieces_);
@@ -42,7 +43,7 @@ class PieceWriter {
   }
 
   Pieces pieces_;
-  std::string run_;  // what was written since the last of them
+  std::string run_;  // the bytes written since the last piece
 };
 
 }  // namespace ram

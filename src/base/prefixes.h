@@ -1,4 +1,4 @@
-// Which of many names a key begins with, found without looking at the others.
+// Finds the names in a map that are prefixes of a key, without visiting the other names.
 //
 // A pure function.
 #pragma once
@@ -9,11 +9,11 @@
 
 namespace ram {
 
-// Calls `each` with what belongs to them, the longest name first. `names`: a std::map by
-// std::string, with std::less<>.
+// Calls `each` with the value of each such name, longest name first. `names` is a std::map with
+// std::string keys and std::less<>.
 //
-// The last name that does not come after `key` is a prefix of it; or no prefix is longer than what
-// both begin with. So each look finds one, or makes the rest shorter.
+// Take the last name that does not sort after `key`. Either it is a prefix of `key`, or no match is
+// longer than the common prefix of the two. So each lookup finds a match or shortens the key.
 template <class Names, class Each>
 void for_each_prefix(const Names& names, std::string_view key, Each each) {
   auto next = names.upper_bound(key);
@@ -21,7 +21,7 @@ void for_each_prefix(const Names& names, std::string_view key, Each each) {
     const auto& [prefix, its] = *--next;
     if (key.starts_with(prefix)) {
       each(its);
-      // Those before it that are prefixes of `key` are prefixes of this one, too.
+      // Any earlier name that is a prefix of `key` is also a prefix of this name.
       key = key.substr(0, prefix.size());
       continue;
     }

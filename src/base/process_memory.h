@@ -1,4 +1,4 @@
-// What `ram serve` knows of its own process, and a node inside a program does not.
+// Facts about the process that `ram serve` has, and an embedded node lacks.
 //
 // A value.
 #pragma once

@@ -34,7 +34,7 @@ class RawWriter {
     raw(bytes);
   }
 
-  // Behind what was written.
+  // Returns the position after the last byte written.
   char* end() const { return at_; }
 
  private:

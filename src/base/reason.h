@@ -1,4 +1,5 @@
-// The reason of a failed Status: what ram's own code may decide by, beyond the public code.
+// The reason of a failed Status: a finer cause than the public code, for ram's own code to branch
+// on.
 //
 // A message is for people, and may be reworded at any time. A reason stays inside its process.
 #pragma once

@@ -15,7 +15,7 @@
 
 namespace ram {
 
-// Nothing: `word` is malformed, or beyond 63 bits.
+// Returns nullopt if `word` is malformed, or the size needs more than 63 bits.
 inline std::optional<uint64_t> parse_redis_size(std::string_view word) {
   using Unit = std::pair<std::string_view, uint64_t>;
   constexpr std::array kUnits{

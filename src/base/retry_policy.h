@@ -15,7 +15,7 @@
 
 namespace ram {
 
-// Of one call. The default is no limit.
+// The time budget of one call. The default is no limit.
 struct TimeBudget {
   Duration left = Duration::max();
   Duration total = Duration::max();
@@ -68,7 +68,8 @@ class RetryPolicy {
   Step on_conflict(Duration round_trip, TimeBudget time = {});
   // A guard has failed that covers more than the attempt has read. That is no conflict.
   Step on_false_conflict(Duration round_trip);
-  // `is_unchanged`: what the attempt has read. If not, the next barrier must cover all keys.
+  // `is_unchanged` says whether the data that the attempt read is unchanged. If it has changed, the
+  // next barrier must cover all keys.
   Step on_recheck(bool is_unchanged);
   Step on_barrier(TimeBudget time = {});
   Step after_pause(TimeBudget time = {}) const;

@@ -34,7 +34,7 @@ void append_utf8(std::string& text, uint32_t sign) {
   add_rest(0);
 }
 
-// Nothing: it is no UTF-16.
+// Converts UTF-16 to UTF-8. Fails with kInvalid if `bytes` is not valid UTF-16.
 Result<std::string> from_utf16(std::string_view bytes, bool little) {
   const Status broken = Status::invalid("is cut off or damaged UTF-16; save it as UTF-8");
   if (bytes.size() % 2 != 0) return broken;
@@ -59,7 +59,7 @@ Result<std::string> from_utf16(std::string_view bytes, bool little) {
   return text;
 }
 
-// What begins with a letter of ASCII has a zero beside it.
+// In UTF-16, a leading ASCII character has a zero byte next to it.
 bool is_unmarked_utf16(std::string_view bytes, bool little) {
   return bytes.size() >= 2 && bytes[little ? 1 : 0] == '\0' && bytes[little ? 0 : 1] != '\0';
 }

@@ -14,8 +14,8 @@
 
 namespace ram {
 
-// The shard that a node belongs to. These are no NodeOptions, because a program cannot embed a node
-// of a shard.
+// The shard that a node belongs to. These fields are not in NodeOptions, because a program cannot
+// embed a node of a shard.
 struct ShardFlags {
   std::string name;  // empty: unsharded
   std::vector<std::string> split_from;
@@ -36,7 +36,8 @@ struct ShardCaller {
   bool is_waiting = false;
 };
 
-// What the leader of another cluster has said of itself, even in doubt or without data.
+// What the leader of another cluster has reported about itself. It does so even if it is in doubt
+// or has no data.
 struct ShardCall {
   ClusterId deployment;  // 0 without `self`
   ShardRow row;
@@ -58,7 +59,7 @@ struct ShardReport {
   // Without `self`, its name is that of --shard, and its first slot and split id are 0.
   ShardRow own;
   std::vector<ShardCaller> callers;  // one for each split id
-  Duration listened{};               // since this node leads; 0 if it does not
+  Duration listened{};               // how long this node has been the leader; 0 if it is not
   std::vector<ShardCopy> copies;
   std::string why_cancelled;          // of the last split, if this node has cancelled it
   std::vector<ShardCall> calls = {};  // of the last kShardCallLifetime, one for each cluster

@@ -158,7 +158,8 @@ ShardRow decode_shard_row(Reader& reader);
 ShardMap decode_shard_map(Reader& reader);
 ShardSelf decode_shard_self(Reader& reader);
 SetShard decode_shard_change(Reader& reader);
-// From the values of the two keys; an absent one is empty. Nothing: a value is malformed.
+// Decodes the values of the two keys; pass "" for an absent key. Returns nullopt if a value is
+// malformed.
 std::optional<ShardTable> decode_shard_table(std::string_view self, Revision self_revision,
                                              std::string_view map);
 

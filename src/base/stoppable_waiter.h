@@ -27,7 +27,7 @@ class StoppableWaiter {
     state_->is_set.notify_all();
   }
 
-  // Takes the value. Nothing: a stop was requested, or the timeout has passed.
+  // Waits for the value and takes it. Returns nullopt after a stop request or the timeout.
   std::optional<T> wait(const std::stop_token& stop, Duration timeout = Duration::max()) const {
     // The standard library adds the timeout to its clock, which must not overflow.
     constexpr Duration kLongest = std::chrono::years(100);

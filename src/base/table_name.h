@@ -1,8 +1,8 @@
-// What a table may be called.
+// The rules for table names.
 //
-// Tables of the system's own, which hold users say, are tables like any other, in the log and in
-// states; only their names are longer than any that a client may give. So no client can name one,
-// and none that was made before there were any has such a name. Nodes of level 0 know of none.
+// System tables, such as the table of users, are ordinary tables in the log and in snapshots. But
+// their names are longer than any name that a client may use. So no client can name one, and no
+// table from an older version can clash with one. Nodes of level 0 have no system tables.
 //
 // Pure functions.
 #pragma once
@@ -26,12 +26,12 @@ constexpr bool is_table_name(std::string_view name) {
   return name.size() <= kTableNameBytesMax || is_system_table(name);
 }
 
-// From which level on `name` may be in the log.
+// Returns the lowest level at which `name` may appear in the log.
 constexpr Level level_of_table(std::string_view name) {
   return is_system_table(name) ? Level{1} : kLevelZero;
 }
 
-// `word` and zeros behind it: the bytes of a system table's name.
+// Returns the name of a system table: `word`, padded with zero bytes.
 constexpr std::array<char, kSystemTableNameBytes> system_table_name(std::string_view word) {
   std::array<char, kSystemTableNameBytes> name{};
   for (size_t i = 0; i < word.size(); ++i) name[i] = word[i];

@@ -17,8 +17,8 @@ struct Sign {
   bool is_utf8 = true;  // else it is one byte
 };
 
-// The first of `rest`, which is not empty. UTF-8 is RFC 3629: neither longer than need be, nor
-// beyond U+10FFFF, nor a surrogate.
+// Decodes the first character of `rest`, which is not empty. As in RFC 3629, overlong forms,
+// surrogates and code points above U+10FFFF are invalid.
 Sign first_sign(std::string_view rest) {
   const auto first = static_cast<unsigned char>(rest.front());
   const Sign byte{.bytes = rest.substr(0, 1), .code = first, .is_utf8 = first < 0x80};
@@ -36,7 +36,7 @@ Sign first_sign(std::string_view rest) {
   return {.bytes = rest.substr(0, size), .code = code};
 }
 
-// Control characters of C0 and C1, line ends of Unicode, and what turns the direction of writing.
+// C0 and C1 control characters, Unicode line separators, and bidirectional controls.
 bool is_control(char32_t code) {
   return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c ||
          (code >= 0x200e && code <= 0x200f) || (code >= 0x2028 && code <= 0x202e) ||

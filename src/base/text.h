@@ -1,6 +1,6 @@
-// Bytes of strangers as text: names that were typed in whatever encoding, what a node answers.
+// Displays untrusted bytes as text, such as names in an unknown encoding or replies from a node.
 //
-// Pure functions; total, whatever the bytes.
+// Pure functions that accept any bytes.
 #pragma once
 
 #include <cstddef>
@@ -9,21 +9,22 @@
 
 namespace ram {
 
-// True if something in it would move a terminal's cursor, change its state or turn the direction of
-// writing.
+// Returns whether `bytes` has a character that would move a terminal's cursor, change its state, or
+// change the text direction.
 bool has_controls(std::string_view bytes);
 
-// How many of the first bytes are whole signs of UTF-8: all of them, if it is UTF-8.
+// Returns the length of the longest prefix that is valid UTF-8.
 size_t utf8_prefix(std::string_view bytes);
 
-// Fit for a terminal: what would move its cursor, change its state or turn the direction of
-// writing, and what is no UTF-8, as \xNN.
+// Makes `bytes` safe for a terminal: escapes invalid UTF-8, and the characters that has_controls()
+// detects, as \xNN.
 std::string printable(std::string_view bytes);
 
-// How many columns of a terminal `text` takes, where each sign takes one. Requires: printable().
+// Returns the width of `text` in terminal columns, counting one for each character. Requires:
+// printable().
 size_t width_of(std::string_view text);
 
-// With its quotes. A byte that is no UTF-8 is taken for Latin-1: JSON has no bytes, only text.
+// Returns a quoted JSON string. JSON cannot hold raw bytes, so invalid UTF-8 is read as Latin-1.
 std::string json_string(std::string_view bytes);
 
 }  // namespace ram

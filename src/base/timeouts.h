@@ -17,7 +17,8 @@ struct FailoverPace {
   Duration lease;      // D: the longest read lease
   // A voter grants pre-votes after this much silence of its leader.
   Duration pre_vote_silence;
-  // The first ranked candidate asks for them after this much, and each further one a step later.
+  // The first-ranked candidate asks for pre-votes after this much silence, and each further
+  // candidate one step later.
   Duration first_turn;
   Duration turn_step = 2 * heartbeat;
   // The least time between two heartbeats, so that jitter skips none.
@@ -81,15 +82,16 @@ struct Timeouts {
   Duration delay_window = 80 * delay_min;
   Duration member_delay_max = delay_window / 10;
   Duration leader_delay_max = delay_window / 2;
-  // A disk whose write has waited for the first time is delayed, and gets no leadership from
-  // another disk. After the second it is slow, which the health reports.
+  // A disk is delayed once a write has waited for the first duration, and its node then takes no
+  // leadership over because of another disk. After the second duration it is slow, which the health
+  // report shows.
   Duration disk_delay = failover_after / 2;
   Duration disk_slow = std::max<Duration>(2 * failover_after, std::chrono::seconds(5));
-  // How far a node lets cluster time run ahead of the leader's last word on it.
+  // How far a node may extrapolate cluster time beyond the last value from the leader.
   Duration time_extrapolation = 2 * heartbeat;
   // Ephemeral keys must outlast an election.
   Duration owner_timeout_min = 2 * failover_after;
-  // An owner is told this long before its keys may be removed.
+  // An owner learns of its loss this long before its keys may be removed.
   Duration owner_notice = 2 * heartbeat;
   // Between status reports, and between probes of members.
   Duration report_interval = 4 * heartbeat;
@@ -117,14 +119,14 @@ struct Timeouts {
   Duration resend_records = failover_after;
   // The default timeout of a Redis command outlasts a failover.
   Duration client_request = 3 * failover_after;
-  // A subscription is confirmed without a member that has not answered for the first time, or has
-  // not caught up within the second.
+  // A subscription is confirmed without a member that has not answered within the first duration,
+  // or has not caught up within the second.
   Duration subscription = failover_after;
   Duration subscription_max = 60 * failover_after;
   // A reservation that is not renewed ends. This is well below resend_records, because the leader
   // holds records.
   Duration reservation = failover_after / 2;
-  // The longest transaction that fits into it. The rest is for round trips.
+  // The longest transaction that fits into a reservation. The rest of the time is for round trips.
   Duration reserved_run = failover_after / 3;
   // No write times out for this long after a renewal: enough for a large commit, or a failover.
   Duration reservation_grace = 4 * failover_after;

@@ -16,23 +16,23 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(kAround) - begin + 1);
 }
 
-// Signs that keyboards and word processors put in the place of those of ASCII, in UTF-8.
+// Characters that keyboards and word processors substitute for ASCII ones, in UTF-8.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kLookalikes = {{
     {"\u2018", ""},   // quotes
     {"\u2019", ""},   //
     {"\u201c", ""},   //
     {"\u201d", ""},   //
     {"\u201e", ""},   //
-    {"\u00a0", " "},  // a space that does not break
+    {"\u00a0", " "},  // a no-break space
     {"\u3000", " "},  // a wide one
-    {"\u200b", ""},   // one without width
+    {"\u200b", ""},   // a zero-width space
     {"\ufeff", ""},   // a byte order mark
     {"\u3002", "."},
     {"\u2010", "-"},
     {"\u2013", "-"},
 }};
 
-// U+FF01 to U+FF5E are the signs of ASCII, as wide as Chinese ones.
+// U+FF01 to U+FF5E are the fullwidth forms of ASCII characters.
 constexpr size_t kWideBytes = 3;
 char narrow(std::string_view rest) {
   if (rest.size() < kWideBytes || rest[0] != '\xef') return '\0';
@@ -63,7 +63,7 @@ std::string in_ascii(std::string_view typed) {
   return text;
 }
 
-// Of scheme://user:password@HOST:PORT/path?query.
+// Returns the HOST:PORT of scheme://user:password@HOST:PORT/path?query.
 std::string_view authority_of(std::string_view text) {
   const size_t scheme = text.find("://");
   if (scheme == std::string_view::npos) return text;
@@ -72,8 +72,8 @@ std::string_view authority_of(std::string_view text) {
   return text.substr(text.rfind('@') + 1);  // npos + 1 is 0
 }
 
-// `text` is an IPv6 address without its brackets, if it is one. A last group as long as a port may
-// be the one or the other.
+// Adds brackets if `text` is a bare IPv6 address. A last group that is as long as a port number is
+// ambiguous.
 std::string in_brackets(const std::string& text, std::string_view usual_port) {
   const size_t last = text.rfind(':');
   const std::string_view group = std::string_view(text).substr(last + 1);

@@ -1,8 +1,8 @@
-// What people type, or paste, where HOST:PORT is wanted.
+// Normalizes what users type or paste where HOST:PORT is expected.
 //
 //   redis://cache-1:6379/0   10.0.0.1   "cache-1:6379"   cache－1：６３７９
 //
-// Pure functions; total, whatever the bytes.
+// Pure functions that accept any bytes.
 #pragma once
 
 #include <string>
@@ -13,9 +13,9 @@ namespace ram {
 // True if `typed` has several addresses in it: a:1,b:2 or a:1 b:2.
 bool is_several_addresses(std::string_view typed);
 
-// HOST:PORT as it was probably meant: without quotes, spaces and all of a URL but its host and
-// port, in letters of ASCII, with `usual_port` where there is none. What cannot be guessed stays as
-// it is: it is for the caller to see whether the result is an address.
+// Returns the HOST:PORT that was probably meant. It removes quotes, spaces and all parts of a URL
+// except host and port, converts lookalike characters to ASCII, and adds `usual_port` if the port
+// is missing. It leaves anything else unchanged, so the caller must validate the result.
 std::string meant_address(std::string_view typed, std::string_view usual_port);
 
 }  // namespace ram

@@ -58,7 +58,8 @@ class Directory {
 
   // The node's name in the loaded files, or in the begun log; empty: there is none.
   const std::string& name() const { return identity_.name; }
-  // Without room, the next manifest has it. Requires: resume() or begin_log() was called.
+  // Changes the name. If the disk is full, the next manifest records it. Requires: resume() or
+  // begin_log() was called.
   void set_name(const std::string& name);
   // The directory did not exist before this process.
   bool was_created() const { return options_.was_created; }
@@ -66,7 +67,7 @@ class Directory {
   // Reads the directory from its start, and changes nothing in it. If it is in use, the snapshot is
   // aborted, and the queued work is finished first as far as there is room.
   void load();
-  // Nothing while the next step is being read. The last step has `end`.
+  // Returns nullopt while the next step is being read. The last step has `end`.
   std::optional<LoadStep> take_loaded();
 
   // Raises the start counter, and opens a new segment; waits for room.
@@ -116,8 +117,8 @@ class Directory {
   void watch_files(Instant now, bool waits_for_room);
   // Checks the files after the queued work. Entries before and after this call share no batch.
   Ticket check_files();
-  // A snapshot repairs that, if it covers the entries that were appended before the damage was
-  // found.
+  // Whether a file is damaged. A snapshot repairs the damage if it covers the entries that were
+  // appended before the damage was found.
   bool is_damaged() const { return !log_.summary().damage.empty(); }
   // The free space in summary() is up to date with this node's own files.
   bool is_measured() const { return garbage_.empty() && !is_deleting_ && log_.is_checked(); }
@@ -138,11 +139,11 @@ class Directory {
   std::error_code snapshot_shortage() const {
     return snapshot_shortage_ ? snapshot_shortage_ : summary().shortage;
   }
-  // Of pieces that are not written yet. The caller bounds them.
+  // The size of the pieces that are not written yet. The caller must bound it.
   uint64_t unwritten_snapshot_bytes() const { return saving_ ? saving_->unwritten_bytes : 0; }
 
   const std::string& path() const { return files_.path(); }
-  // Of the saved snapshot.
+  // The size of the saved snapshot.
   uint64_t snapshot_bytes() const { return log_.summary().snapshot_bytes; }
   // Written since the saved snapshot was begun, with padding.
   uint64_t log_bytes() const { return log_.summary().log_bytes - log_bytes_before_; }
@@ -197,7 +198,7 @@ class Directory {
   std::shared_ptr<Saving> saving_;
   SnapshotState snapshot_state_ = SnapshotState::kNone;
   uint64_t last_snapshot_ = 0;
-  uint64_t log_bytes_before_ = 0;  // the saved snapshot
+  uint64_t log_bytes_before_ = 0;  // log bytes written before the saved snapshot was begun
   std::error_code snapshot_shortage_;
 
   std::shared_ptr<Scrubber> scrubber_;  // shared with its job

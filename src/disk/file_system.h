@@ -20,7 +20,7 @@ namespace ram::disk {
 
 // The unit that a disk writes atomically.
 inline constexpr size_t kSectorBytes = 512;
-// For a file system that does not tell. It is more than any snapshot needs.
+// Reported for a file system that does not give its free space. It exceeds what any snapshot needs.
 inline constexpr uint64_t kUnknownFreeBytes = std::numeric_limits<int64_t>::max();
 
 class FileSystem {

@@ -18,8 +18,8 @@ class IoErrors {
  public:
   explicit IoErrors(const FileSystem& files) : path_(files.path()) {}
 
-  // Both return whether the call succeeded. For attempt(), a full disk is no failure, and nor is a
-  // limit on the number or size of files: each is a shortage().
+  // Both return whether the call succeeded. For attempt(), a full disk is not a failure, and
+  // neither is a limit on the number or size of files: each is a shortage().
   bool require(std::error_code error, const char* verb, const std::string& name) {
     if (error && failure_.ok()) {
       failure_ = Status::unavailable(std::string("cannot ") + verb + " " + path_ + "/" + name +
@@ -43,7 +43,7 @@ class IoErrors {
   }
 
   const Status& failure() const { return failure_; }
-  // The latest one.
+  // The most recent shortage.
   std::error_code shortage() const { return shortage_; }
 
  private:

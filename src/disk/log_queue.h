@@ -63,7 +63,7 @@ class LogQueue {
   // Runs LogWriter::check_files() next, even if the queued work waits for room.
   void check_soon() { is_check_due_ = true; }
   bool is_checked() const { return !is_check_due_ && !is_checking_; }
-  // The files as of the last such check; once.
+  // Takes the list of files from the last such check. Each list is returned only once.
   std::optional<Manifest> take_listed() { return std::exchange(listed_, std::nullopt); }
   // Forgets the work before `ticket`, or all work. Both require: !is_busy().
   void skip_to(Ticket ticket);

@@ -33,7 +33,7 @@ class LogReader {
 
   const std::optional<Damage>& damage() const { return damage_; }
   std::vector<Entry> unapplied() const { return {tail_.begin(), tail_.end()}; }
-  // Of the batches that follow the snapshot.
+  // The size of the batches that follow the snapshot.
   uint64_t log_bytes() const { return log_bytes_; }
 
  private:
@@ -59,7 +59,7 @@ class LogReader {
   BatchHeader header_;
   std::optional<Damage> gap_;  // the first zero sector: the end, unless a later batch follows
   std::string group_;
-  std::optional<size_t> group_segment_;  // where it began; nothing: in a deleted segment
+  std::optional<size_t> group_segment_;  // where the group began; nullopt if in a deleted segment
 
   LogIndex applied_;
   std::deque<Entry> tail_;

@@ -60,7 +60,7 @@ class LogWriter {
   bool finish_scrub(uint64_t snapshot, const std::optional<Damage>& damage);
   // Returns up to `bytes` at the end of the preallocated segments to the file system.
   bool release_room(uint64_t bytes);
-  // Nothing unless the log is open, and in the manifest.
+  // Returns nullopt unless the log is open and listed in the manifest.
   std::optional<Manifest> listed() const;
 
   // These require an open log.

@@ -19,7 +19,8 @@ struct Segment {
   uint64_t begin = 0;  // the offset of the first batch that counts
   uint64_t used = 0;   // batches up to this offset are synced
   uint64_t bytes = 0;
-  LogIndex highest;  // of the log, once the last group that it holds a part of is read; not stored
+  // The log's highest index after the last group that touches this segment; not stored.
+  LogIndex highest;
 
   uint64_t room() const { return bytes - used; }
 };

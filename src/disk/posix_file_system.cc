@@ -59,8 +59,9 @@ std::error_code make_directories(const std::string& path) {
   return {};
 }
 
-// " (pid N)" if Linux tells who has locked this file. A line is "1: FLOCK ADVISORY WRITE PID
-// MAJOR:MINOR:INODE 0 EOF". Some file systems have another device number there than in stat().
+// " (pid N)" if Linux reports which process has locked this file. A line is "1: FLOCK ADVISORY
+// WRITE PID MAJOR:MINOR:INODE 0 EOF". Some file systems have another device number there than in
+// stat().
 std::string lock_holder(const std::string& path) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return "";

@@ -142,7 +142,7 @@ class RescueReader::LogSearch {
   bool follows_damage_ = false;  // the next entry
   bool has_skipped_ = false;     // a sector, since the group began
 
-  std::optional<uint64_t> batch_;  // its offset; nothing: none has begun in this segment
+  std::optional<uint64_t> batch_;  // the batch's offset; nullopt if none has begun in this segment
   uint64_t from_ = 0;              // its offset in the group
   uint64_t group_bytes_ = 0;       // 0: the start of the group is lost
   std::string group_;

@@ -25,11 +25,11 @@ using value::Operation;
 using value::Outcome;
 using value::Tells;
 
-// No revision gets there, not even with those that a recovery leaves out.
+// No real revision reaches this value, even with the jumps that recoveries make.
 constexpr Revision kNoRevision{uint64_t{1} << 63};
 
-// Of a change that is not visible yet, what makes it none, and yet no other: two Readings that find
-// the same one see the same state.
+// If the mark is from a change that is not visible yet, the result matches no real revision but is
+// still unique to that change. So two Readings that get the same result see the same state.
 Revision mark_at(const store::Reading& reading, uint64_t hash) {
   const Revision mark = reading.store().marks().at(hash);
   return mark > reading.revision() ? kNoRevision + mark.value : mark;
@@ -96,7 +96,7 @@ Attempt::Attempt(const store::Reading& reading, const value::Now& now)
     self_revision_ = last_change(reading, kShardsTable, kShardSelfKey);
 }
 
-// ---- looking ----
+// ---- reads ----
 
 Attempt::Table& Attempt::table_of(std::string_view name) {
   const auto found = tables_.find(name);
@@ -128,7 +128,7 @@ Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string
   if (Item* const found = table.items.find(wanted)) return *found;
   RAM_CHECK(reading_ != nullptr);
   Item& item = table.items.add(wanted);
-  // In place: to copy a cell that was just written would wait for the cache.
+  // Constructed in place, because copying a cell that was just written would stall on the cache.
   new (&item.cell) value::Cell(cell_of(name, wanted));
   item.base = item.cell.revision();
   item.base_end = item.cell.end();
@@ -169,7 +169,7 @@ void Attempt::note_ttl_read(std::string_view name, std::string_view key) {
   note_ttl_read(known_item(name, key));
 }
 
-// A deadline that the log has yet to work out says nothing of now().
+// A deadline that is only fixed at the commit reveals nothing about now().
 void Attempt::note_ttl_read(const Item& item) {
   const bool is_fixed = item.asked == Asked::kBefore || item.asked == Asked::kAfterRead;
   if (is_fixed && item.cell.end()) read_end_ = item.cell.end();
@@ -339,8 +339,8 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
     has_unserved_key_ |= !is_served(served_, operation);
   const value::OperationRow& row = value::row_of(operation.kind);
   Operation edit = operation;
-  edit.rule = value::EndRule::kAlways;           // which end is later is decided here, by one clock
-  edit.until.is_after_all = edit.until.is_wall;  // what follows here found the key
+  edit.rule = value::EndRule::kAlways;           // the rule is decided here, by one clock
+  edit.until.is_after_all = edit.until.is_wall;  // later operations of this attempt saw the key
   if (value::is_message(operation.kind)) {
     add(edit);
     answers.nothing();
@@ -369,7 +369,7 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
-  // What nothing is known of may matter there, though it changes nothing here.
+  // A blind write may have an effect at the commit, even if it changes nothing here.
   bool is_edit = row.tells != Tells::kMuch;
   const Outcome outcome = value::is_of_family(operation.kind)
                               ? operate_on(item, operation, answers, edit, is_edit)
@@ -385,7 +385,7 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
     }
   }
   is_edit |= item.cell.is_touched();
-  // An end that is past here is so in the log, too.
+  // An expiry time that is past here is also past at the commit.
   if (edit.until.is_wall && !item.cell.exists()) {
     edit = {.kind = value::OperationKind::kErase, .table = operation.table, .key = operation.key};
   }
@@ -393,9 +393,9 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   return outcome;
 }
 
-// For an operation of a family. The log has neither the steps nor the operations that changed
-// nothing. So that its hand holds the same as here, an operation that fills the hand is an edit,
-// and one that found it empty says so.
+// Runs an operation of a family. The log gets neither the steps nor the operations that changed
+// nothing, but its hand (cell.h) must hold the same as here. So an operation that fills the hand
+// counts as an edit, and one that found the hand empty is marked as such.
 Outcome Attempt::operate_on(Item& item, const Operation& operation, value::AnswerWriter& answers,
                             Operation& edit, bool& is_edit) {
   const bool was_empty = work_.is_hand_empty() || (operation.flags & value::kEmptiesHand) != 0;
@@ -444,7 +444,7 @@ void Attempt::add(Operation edit) {
   edits_.push_back(edit);
 }
 
-// What was looked at stays so: the caller was told that it failed.
+// Reads stay guarded, because the caller has seen the failure.
 void Attempt::back_to(const Point& point) {
   for (; saved_.size() > point.saved; saved_.pop_back()) {
     const Saved& saved = saved_.back();
@@ -501,7 +501,7 @@ void Attempt::undo() {
   }
 }
 
-// ---- what becomes of it ----
+// ---- commit ----
 
 bool Attempt::guard_unchanged_tables(Revision revision) {
   constexpr size_t kManyGuards = 8;

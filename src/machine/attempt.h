@@ -1,16 +1,16 @@
-// An optimistic transaction: it looks at one moment of the state, with edits of its own on top, and
-// takes effect only if everything that it looked at is still so when the log gets there.
+// An optimistic transaction. It reads a snapshot of the state, with its own edits on top. It
+// commits only if everything that it read is unchanged when its log entry is applied.
 //
-// What was looked at becomes conditions, the *guards*: a key by the revision that last changed it,
-// or by its absence; the size of a table, or a walk through it, by the table's mark; a range of an
-// ordered table by its number of rows and their highest revision. An absent key
-// may have come and gone since: what was seen is then true again, at the one point where all of the
-// transaction takes effect. Edits that look at nothing have no guard, and never conflict.
+// Reads become conditions, called *guards*. A key is guarded by its last revision, or by its
+// absence. The size or a scan of a table is guarded by the table's mark (store/change_stamps.h). A
+// range of an ordered table is guarded by its row count and its highest revision. An absent key may
+// have been created and deleted meanwhile. That is safe, because the read is true again at the
+// point where the whole transaction takes effect. Blind writes have no guard, and never conflict.
 //
-// Transactions are worked out here as the log would (staging.h), so that their answers are known at
-// once. Only what changes something is sent, all or nothing.
+// Transactions are evaluated here exactly as when the log is applied (staging.h), so their answers
+// are known at once. Only operations that change something are sent, and they commit atomically.
 //
-// One thread, that of the Reading.
+// Use it only on the thread of its Reading.
 #pragma once
 
 #include <algorithm>
@@ -44,46 +44,48 @@
 
 namespace ram::machine {
 
-// The revision that last changed `key`, or `table`, as `reading` shows it, for the conditions
-// kUnchanged and kTableUnchanged. One that never holds: it is being changed right now.
+// Returns the revision that last changed `key`, or `table`, in `reading`, for the conditions
+// kUnchanged and kTableUnchanged. If a change is in progress, it returns a revision that never
+// matches.
 Revision last_change(const store::Reading& reading, std::string_view table, std::string_view key);
 Revision last_change(const store::Reading& reading, std::string_view table);
 
-// How an end was asked for that an attempt has set. What cluster time that is, the log will say:
-// the attempt's own may be long past.
+// How the attempt specified an expiry time that it set. The actual cluster time is fixed when the
+// log entry is applied, because the attempt's own time may be stale by then.
 enum class Asked : uint8_t {
-  kBefore,  // it is no such one, or the very same as one that was there
-  kAfter,   // a time
+  kBefore,  // the attempt set no expiry, or copied an existing one exactly
+  kAfter,   // a duration
   kAtWall,
-  kAfterRead,  // a time, which may have been computed from a TTL that was read
+  kAfterRead,  // a duration, which may have been computed from a TTL that was read
 };
 
 class Attempt {
  public:
-  // `reading` outlives what looks further than at what is known here. Time stands still at `now`.
+  // `reading` must outlive every call that reads data which the attempt has not cached. Time stays
+  // fixed at `now`.
   Attempt(const store::Reading& reading, const value::Now& now);
 
   // What `key` holds. Valid until the attempt changes it.
   const value::Cell& look(std::string_view table, std::string_view key);
-  // Of its end. Requires: it was looked at, and has one.
+  // How the key's expiry time was specified. Requires: the key was read, and has a TTL.
   Asked asked(std::string_view table, std::string_view key) const;
-  // The caller has learnt how long `key` has left, so the TTLs that it sets in this portion may be
-  // computed from that. Requires: it was looked at.
+  // Records that the caller has read the TTL of `key`, so TTLs that it sets in this portion may be
+  // derived from it. Requires: the key was read.
   void note_ttl_read(std::string_view table, std::string_view key);
   // The same for a hash field with the deadline `end`. A field does not record that this attempt
   // has set its TTL, so all field TTLs of the attempt then count from now().
   void note_field_ttl_read(const End& end);
   const value::Now& now() const { return work_.now(); }
-  // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
-  // been changed since the moment, with all of its keys.
+  // Returns the number of keys in `table`. Cost: proportional to the keys that this attempt has
+  // accessed, or to all keys if the table has changed since the snapshot.
   uint64_t size(std::string_view table);
-  // The same; nothing: it would take all of its keys.
+  // Like size(), but returns nullopt if it would have to visit every key.
   std::optional<uint64_t> known_size(std::string_view table);
-  // As Reading::scan(). Keys that are only here come last.
+  // Like Reading::scan(). Keys that exist only in this attempt come last.
   uint64_t scan(std::string_view table, uint64_t cursor, size_t count,
                 FunctionRef<void(std::string_view key, const value::Cell& cell)> each);
 
-  // For ordered tables. False or nothing: `table` is not ordered.
+  // The calls for ordered tables. They return false or nullopt if `table` is not ordered.
   bool is_ordered(std::string_view table);
   std::optional<uint64_t> count(std::string_view table, const KeyBounds& bounds);
   // Visits rows until `each` returns false, and guards the range that far. `each` must not call
@@ -91,17 +93,18 @@ class Attempt {
   bool range(std::string_view table, const KeyBounds& bounds, Direction direction,
              FunctionRef<bool(std::string_view key, const value::Cell& cell)> each);
 
-  // Works out `transaction`, which comes next, on top of those before it: its conditions see them,
-  // too. Sets the outcome and the answers of `reply`. Requires: it is whole.
+  // Evaluates `transaction` on top of the earlier ones, whose edits its conditions also see. Sets
+  // the outcome and the answers of `reply`. Requires: `transaction` is well formed.
   void run(HeadroomBuffer transaction, value::Reply& reply);
   // The same for a copy of `transaction`.
   void run(const value::TransactionSections& transaction, value::Reply& reply);
   // For a transaction that the caller commits before the attempt (value/staged_values.h). If it
-  // `is_visible`, it is worked out like any other, but leaves no edit or guard, and does not count
+  // `is_visible`, it is evaluated like any other, but leaves no edit or guard, and does not count
   // towards the limits.
   void run_ahead(HeadroomBuffer transaction, bool is_visible, value::Reply& reply);
   const std::vector<std::string_view>& ahead() const { return ahead_; }
-  // Gives up the bytes of those. Requires: the attempt is only destroyed afterwards.
+  // Takes the bytes of the transactions given to run_ahead(). Afterwards the attempt may only be
+  // destroyed.
   std::vector<HeadroomBuffer> take_ahead();
   // What the edits so far count towards kTransactionParts for their elements.
   uint64_t element_parts() const { return work_.parts(); }
@@ -121,7 +124,7 @@ class Attempt {
   bool is_broken() const { return is_broken_; }
   // Whether every further run fails with kTooLarge. What was refused counts towards the limit.
   bool is_spent() const { return is_broken_ || work_.bytes() > kTransactionBytesMax; }
-  // As if nothing had been run. What was looked at stays so.
+  // Discards all edits. Earlier reads stay guarded.
   void undo();
 
   // The next edit begins a portion (value/operation.h), unless it is the first.
@@ -131,7 +134,7 @@ class Attempt {
   }
 
   // Removes the current portion from edits(), but not from what look() shows. Its guards stay.
-  // False: nothing was removed, because it takes an undo().
+  // Returns false, and removes nothing, if that would need an undo().
   bool withdraw_portion();
   // The number of the current portion's first edit.
   size_t portion_start() const { return portion_at_; }
@@ -144,7 +147,7 @@ class Attempt {
   // Makes those edits count from now(). Requires: now() is not from before the call began, or a new
   // TTL would expire early.
   void fix_deadlines();
-  // The keys that were looked at, and had a deadline before `time`.
+  // Visits the keys that were read and had a deadline before `time`.
   void for_each_overdue(ElapsedMs time,
                         FunctionRef<void(std::string_view table, std::string_view key)> each) const;
   // The same for hashes, and the deadline of one of their fields.
@@ -162,14 +165,15 @@ class Attempt {
     edits_.reserve(count);
     expected_keys_ = count;
   }
-  // What there is to be sent. Its strings live as long as this.
+  // The operations to commit. Their strings live as long as this attempt.
   const std::vector<value::Operation>& edits() const { return edits_; }
   void for_each_guard(FunctionRef<void(const value::Condition&)> each) const;
-  // Whether `later` shows the same to whoever looks at it as this did.
+  // Whether everything that this attempt has read is the same in `later`.
   bool holds(const store::Reading& later) const;
 
-  // From now on this looks at no key that it does not know, and at no collection: the Reading may
-  // go. Drafts are discarded now, because that reads the trees that they were opened from.
+  // Releases the Reading. After this, the attempt accesses only keys that it has cached, and no
+  // collection. Drafts are discarded now, because discarding reads the trees that they were opened
+  // from.
   void close() {
     work_.finish();
     reading_ = nullptr;
@@ -178,16 +182,16 @@ class Attempt {
  private:
   struct Item {
     value::Cell cell;
-    Revision base;  // that last changed the key, at the moment; none: there was no such key
+    Revision base;  // the key's last revision in the snapshot; none if the key was absent
     std::optional<End> base_end;
     std::optional<ElapsedMs> base_field_deadline;
-    bool looked = false;   // the caller knows something of the base,
-    bool is_based = true;  // and would yet: something of it is left
+    bool looked = false;   // the caller has seen something of the stored value
+    bool is_based = true;  // the cell still depends on the stored value
     bool is_written = false;
-    uint64_t at = 0;  // the last operation here: a later clear makes it void
+    uint64_t at = 0;  // the number of the last operation on the key; a later clear overrides it
     Asked asked = Asked::kBefore;
   };
-  // As the condition kRangeIs has it: of the Reading, without the attempt's edits.
+  // The operands of a kRangeIs condition. They describe the Reading, without the attempt's edits.
   struct RangeGuard {
     std::string lower;
     std::string upper;  // empty: there is no bound
@@ -201,12 +205,12 @@ class Attempt {
   struct Table {
     AttemptItems<Item> items;
     std::vector<RangeGuard> ranges;
-    uint64_t cleared_at = 0;  // 0: it was not
-    bool is_system = false;   // what clears all leaves it
-    bool looked = false;      // at all of it
-    Revision changed;         // its last change, if so
+    uint64_t cleared_at = 0;  // 0 if the table was not cleared
+    bool is_system = false;   // a system table, which survives clearing all tables
+    bool looked = false;      // the caller has read the whole table
+    Revision changed;         // the table's last change, if `looked`
   };
-  // As it was before an operation.
+  // The state of an item before an operation, for undo.
   struct Saved {
     Item* item = nullptr;
     value::Cell cell;
@@ -232,7 +236,7 @@ class Attempt {
   store::Key hashed(std::string_view key) const { return {key, store::hash_of(key, hash_seed_)}; }
   std::optional<KeyOrder> order_of(std::string_view name);
   void guard_range(std::string_view name, const KeyOrder& order, KeyBounds bounds);
-  // What a clear before has left of it: nothing.
+  // Resets the item to absent if an earlier clear has removed its key.
   void refresh(const Table& table, Item& item);
   bool is_void(const Table& table, const Item& item) const { return item.at < last_clear(table); }
   bool is_cleared(const Table& table) const { return last_clear(table) != 0; }
@@ -269,7 +273,8 @@ class Attempt {
   const ServedSlots served_;
   Revision self_revision_;
   value::Work work_;
-  std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them
+  // The transactions run so far; edits and cells point into them.
+  std::deque<HeadroomBuffer> transactions_;
   std::pmr::monotonic_buffer_resource copies_{std::pmr::new_delete_resource()};  // the same, copied
   std::map<std::string, Table, std::less<>> tables_;
   size_t expected_keys_ = 0;  // of the next table that is not the system's
@@ -278,12 +283,13 @@ class Attempt {
   uint64_t guarded_rows_ = 0;  // of all range guards
   std::vector<value::Operation> edits_;
   std::vector<std::string_view> ahead_;
-  size_t portion_at_ = 0;                          // where in them the last one begins
-  std::vector<value::Condition> histories_;        // that held: no look says as much
+  size_t portion_at_ = 0;  // the index in edits_ where the last portion begins
+  // History conditions that held; no read guard implies them.
+  std::vector<value::Condition> histories_;
   std::optional<End> read_end_;                    // of the last TTL that was read in this portion
   std::vector<std::pair<size_t, End>> deadlines_;  // for fix_deadlines(), by the edit's number
-  std::vector<Saved> saved_;                       // of the transaction at hand
-  Point step_{};                                   // where its step at hand began
+  std::vector<Saved> saved_;                       // undo records of the current transaction
+  Point step_{};                                   // where its current step began
   Asked lifted_ = Asked::kBefore;                  // of the value in the hand
   bool is_broken_ = false;
   bool has_unserved_key_ = false;

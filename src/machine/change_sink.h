@@ -1,5 +1,5 @@
-// Who hears, while a record is applied, what others may want to know of it: in the order of the
-// record, and before any of it is visible. So whoever passes it on waits until it is.
+// Receives the messages and changes of a record while it is applied, in the record's order. They
+// are not visible to readers yet, so a sink that forwards them must wait until they are.
 //
 // Called on the machine's thread.
 #pragma once
@@ -17,20 +17,21 @@ namespace ram::machine {
 class ChangeSink {
  public:
   virtual ~ChangeSink() = default;
-  // A message was published; its transaction took effect. What it names lives as long as the
-  // record.
+  // Called for each message that an applied transaction has published. The message's strings live
+  // as long as the record.
   virtual void on_published(const value::Operation& message) = 0;
-  // The same of each thing that was done to a key, for who wants to hear of them.
+  // If hears_deeds() returns true, on_done() is called in the same way for each operation on a key.
   virtual bool hears_deeds() const { return false; }
   virtual void on_done(const value::KeyEffect&) {}
   // The changes that follow belong to this portion of their transaction. It is 0 until this is
   // called, and again after each transaction.
   virtual void on_portion(uint32_t /*number*/) {}
-  // `key` is in `table` what the cell says from `revision` on; or the table has no key then, and no
-  // other change of it came before in the same revision. All nodes hear the same, in this order.
-  // What is named lives as long as the call. The elements of a collection must not be read: the
-  // cell may have those of a later revision, and the store those of an earlier one. The store may
-  // also have an earlier version of a large string.
+  // on_changed() reports that `key` in `table` has the content of `cell` from `revision` on.
+  // on_cleared() reports that the table is empty, and no other change of that table precedes it in
+  // the same revision. All nodes get the same calls in the same order. The arguments are valid only
+  // during the call. Do not read the elements of a collection: the cell may have those of a later
+  // revision, and the store those of an earlier one. The store may also have an earlier version of
+  // a large string.
   virtual void on_changed(Revision revision, std::string_view table, std::string_view key,
                           const value::Cell& cell) = 0;
   // The draft of a paged string, which was not committed when on_changed() last saw it, has reached

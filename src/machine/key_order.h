@@ -31,7 +31,7 @@ class KeyOrder {
   // The entry of a key of the table, in the same state as the order.
   using Lookup = FunctionRef<const store::Entry*(std::string_view key)>;
 
-  // `entry` is from value::kKeyOrdersTable. Nothing: the table is not ordered.
+  // `entry` is from value::kKeyOrdersTable. Returns nullopt if the table is not ordered.
   static std::optional<KeyOrder> of(const store::Entry* entry);
   static std::optional<KeyOrder> of(const store::Reading& reading, std::string_view table);
 

@@ -76,7 +76,7 @@ bool ReadAhead::next_portion() {
       decode_rest(end);
     }
   }
-  if (probed_ < 2) {  // one key has no others to wait for memory with
+  if (probed_ < 2) {  // a single key has no cache misses to overlap with
     probed_ = 0;
     return;
   }

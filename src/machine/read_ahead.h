@@ -89,7 +89,7 @@ class ReadAhead {
     --operations_left_;
     return take().operation;
   }
-  // The same again.
+  // Returns the operation that was taken last.
   const value::Operation& last_operation() const { return parts_[(taken_ - 1) % kParts].operation; }
   // The number of operations of the next transaction. 0: there is none, it has conditions, or it
   // begins with a key of another hash. Requires: all parts of the current transaction were taken.

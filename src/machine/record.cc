@@ -18,7 +18,7 @@ uint8_t record_version_of(Level level) {
   return level == kLevelOne ? kVersionOfLevelOne : kVersionWithLevel;
 }
 
-// The header of a record, its times and its count 0.
+// Returns the header of a record, with its times and its count set to 0.
 std::string header_of(RecordKind kind, NodeId origin, Sequence first, Sequence floor, Level level) {
   RAM_CHECK(origin);
   std::string bytes;
@@ -142,7 +142,7 @@ void stamp_record(std::string& record, WallMs time, ElapsedMs elapsed) {
 
 void stamp_record(SharedBytes& record, WallMs time, ElapsedMs elapsed) {
   if (record.block().use_count() != 1) record = SharedBytes(std::string(record.view()));
-  // Nobody else can tell that they ever were others.
+  // No other owner exists, so nobody can observe the change.
   stamp(const_cast<char*>(record.view().data()), record.size(), time, elapsed);
 }
 
@@ -163,8 +163,8 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
   const bool is_bare = !header.first && !header.floor && header.count == 0;
   switch (header.kind) {
     case RecordKind::kTransactions:
-      // A transaction takes at least three bytes here, which bounds the count; and no number of the
-      // record may wrap, nor be the last there is.
+      // A transaction takes at least three bytes here, which bounds the count. No sequence number
+      // of the record may wrap or be the maximum value.
       good = good && header.first && header.count > 0 && header.count <= record.size() &&
              header.first.value < UINT64_MAX - header.count;
       break;

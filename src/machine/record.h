@@ -1,4 +1,5 @@
-// What one log entry holds: a record, the transactions of one origin that waited at one moment.
+// A record is the content of one log entry: a batch of transactions that were queued together at
+// one origin node.
 //
 // Grammar (base/codec.h has u8, u64, bytes; docs/formats/record.md has worked bytes):
 //
@@ -64,7 +65,7 @@ struct RecordHeader {
   WallMs time{0};
   ElapsedMs elapsed{0};
   uint32_t count = 0;
-  // That it takes to read it; kRaise: that all members have from now on.
+  // The level needed to read the record. For kRaise, the cluster's new level.
   Level level{};
   bool keeps_long_pace = false;  // kRaise: see parameters.h
   uint64_t order = 0;            // kRaise: the cluster's, if it has none (parameters.h)
@@ -73,11 +74,11 @@ struct RecordHeader {
   Sequence last() const { return first + (count - 1); }
 };
 
-// Of a record of level 0, and what others have more.
+// The header size at level 0, and the extra bytes at higher levels.
 inline constexpr size_t kRecordHeaderBytes = 38;
 inline constexpr size_t kRecordElapsedBytes = 8;
 inline constexpr size_t kRecordHeaderBytesMax = kRecordHeaderBytes + kRecordElapsedBytes + 1;
-// Where the leader's time stands: i64. After it, from level 1 on, the elapsed one.
+// The offset of the leader's wall time, an i64. From level 1 on, the cluster time follows it.
 inline constexpr size_t kRecordTimeAt = 26;
 // What a transaction takes in a record beyond its own bytes, at most.
 inline constexpr size_t kRecordPerTransactionBytesMax = 5;
@@ -87,8 +88,8 @@ static_assert(kRecordHeaderBytesMax + kRecordPerTransactionBytesMax + kTransacti
 // A loop over the transactions of a record prefetches this many bytes ahead.
 inline constexpr size_t kRecordBytesAhead = 2048;
 
-// Puts a record together from transactions that are encoded already: around the first, which is not
-// copied if it has room in front.
+// Builds a record from encoded transactions. The first transaction's buffer is reused, without a
+// copy, if it has enough headroom.
 class RecordWriter {
  public:
   // `level`: the cluster's. No transaction needs a higher one.
@@ -102,7 +103,8 @@ class RecordWriter {
   size_t bytes() const { return header_.size() + transactions_.size(); }
   uint32_t count() const { return count_; }
 
-  // The record; its time is 0. Requires: count() > 0. The writer is spent.
+  // Returns the record, with its time set to 0. The writer cannot be used again. Requires: count()
+  // > 0.
   SharedBytes finish();
 
  private:
@@ -114,8 +116,8 @@ class RecordWriter {
 std::string encode_close_session(NodeId origin);
 // Marks `node` as silent (node/membership/silence_marks.h). Requires: the cluster has level 2.
 std::string encode_silence(NodeId node);
-// The cluster's level is at least `level` from then on, and it has an order. `origin` is who leads.
-// Requires: the level is not 0.
+// Encodes a record that raises the cluster to at least `level`, and gives it `order` if it has none
+// (parameters.h). `origin` is the leader. Requires: the level is not 0.
 std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_long_pace = false);
 // `origin` is the leader. Requires: the cluster has level 3.
 std::string encode_set_shard(NodeId origin, const SetShard& change);
@@ -133,10 +135,11 @@ inline bool is_set_shard(std::string_view record) {
 // Patches the leader's time into a record; `elapsed` is for those that have room for it. Requires:
 // a record, at least kRecordHeaderBytes long.
 void stamp_record(std::string& record, WallMs time, ElapsedMs elapsed = {});
-// The same where the record lies, if nobody else holds its block; else into a copy.
+// The same, in place if `record` is the only owner of its block, and otherwise in a copy.
 void stamp_record(SharedBytes& record, WallMs time, ElapsedMs elapsed = {});
 
-// Reads a record: its header at once, then its transactions one by one, not looked into.
+// Reads a record: the header at construction, then the transactions one by one, without decoding
+// them.
 class RecordReader {
  public:
   explicit RecordReader(std::string_view record);
@@ -160,13 +163,13 @@ class RecordReader {
   uint32_t left_ = 0;
 };
 
-// kInvalid, saying why, unless `record` is one whole record and its transactions are whole, too.
-// Whether the origin may send it is the caller's question.
+// Returns kInvalid with a reason unless `record` is exactly one well-formed record with well-formed
+// transactions. The caller must check whether the origin may send it.
 Status check_record(std::string_view record);
 
-// Calls `touched(const Operation&)` for each operation of the record that may change something, in
-// order: what readers of these keys must wait for. False: the record is bad, from there on, as
-// check_record() would say.
+// Calls `touched(const Operation&)`, in order, for each operation of the record that may change
+// something. Readers of these keys must wait for the record. Stops and returns false where
+// check_record() would find the record malformed.
 template <class F>
 bool for_each_change(std::string_view record, F&& touched) {
   RecordReader reader(record);

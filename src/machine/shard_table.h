@@ -13,7 +13,7 @@
 
 namespace ram::machine {
 
-// The newest rows, for the store's writer. Nothing: a row is malformed.
+// Returns the newest rows, for the store's writer, or nullopt if a row is malformed.
 std::optional<ShardTable> shard_table_of(const store::Store& store);
 ShardTable shard_table_of(const store::Reading& reading);
 

@@ -1,4 +1,4 @@
-// What StateLoader makes of the pieces that FrozenState wrote (snapshot_codec.cc).
+// StateLoader, which loads the snapshot pieces that FrozenState wrote (snapshot_codec.cc).
 #include <algorithm>
 #include <utility>
 

@@ -140,7 +140,7 @@ std::unique_ptr<Machine> StateSalvager::finish() {
   return loader_.give_up();
 }
 
-// They may have keys that their tables lack, and the other way round.
+// A key order may have keys that its table lacks, and the other way round.
 void StateSalvager::forget_key_orders() {
   Machine& machine = *loader_.machine_;
   Tables& tables = machine.tables_;

@@ -22,7 +22,7 @@ namespace ram::machine {
 class StateSalvager {
  public:
   struct Losses {
-    // Nothing: the first piece is lost, which also has the snapshot's log index.
+    // Unset if the first piece is lost. That piece also has the snapshot's log index.
     std::optional<uint64_t> keys;
     // The made-up names of the tables whose own names are lost.
     std::vector<std::string> renamed_tables;
@@ -35,7 +35,7 @@ class StateSalvager {
   void add(std::string_view piece);
   // Once, after the last piece.
   std::unique_ptr<Machine> finish();
-  // Nothing: the snapshot was whole. Requires: finish() was called.
+  // Returns nullopt if the snapshot was complete. Requires: finish() was called.
   const std::optional<Losses>& losses() const { return losses_; }
 
  private:

@@ -24,7 +24,7 @@ namespace ram::machine {
   for (const auto& table : tables_.all()) {
     if (!is_system_table(table->name)) all.push_back(table.get());
   }
-  // Each node has them in an order of its own.
+  // The order of the tables differs between nodes, so they are sorted for the sink.
   if (sink != nullptr) std::ranges::sort(all, {}, &Tables::Table::name);
   for (Tables::Table* const table : all) clear(*table, revision, sink);
 }

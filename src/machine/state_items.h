@@ -1,5 +1,4 @@
-// The items that a state is made of (snapshot_codec.h), as who writes it and who reads it name
-// them.
+// The item tags of a snapshot (snapshot_codec.h), shared by its encoder and its decoder.
 #pragma once
 
 #include <cstdint>

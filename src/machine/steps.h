@@ -1,8 +1,8 @@
-// The operations of a transaction, one after the other, alike where the log is applied (staging.h)
-// and where an attempt is worked out (attempt.h).
+// Runs the operations of a transaction in order. Applying the log (staging.h) and evaluating an
+// attempt (attempt.h) share this code.
 //
-// A step that fails alone leaves nothing behind but its reason, in the place of its first answer.
-// Any other failure, and lack of room, is the whole transaction's.
+// If an independent step (Step::kAlone) fails, it is undone, and its outcome replaces its first
+// answer. Any other failure, or an exceeded limit, fails the whole transaction.
 #pragma once
 
 #include <cstddef>
@@ -14,10 +14,10 @@
 
 namespace ram::machine {
 
-// `transaction` hands them out, as TransactionReader::next() does. `worker` does them:
+// `transaction` yields the operations, as TransactionReader::next() does. `worker` runs them:
 //   void begin_step(uint32_t alone)   the number of its first operation, from 1; 0: not alone
 //   Outcome operate(Operation& operation, AnswerWriter& answers)
-//   Outcome room(size_t answered)     with so many bytes of answers; kApplied: there is some left
+//   Outcome room(size_t answered)     kApplied if so many bytes of answers are within the limits
 //   void undo_step(size_t answered)   it had so many
 template <class Operations, class Worker>
 value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers, Worker& worker) {

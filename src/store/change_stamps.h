@@ -1,11 +1,11 @@
-// What leaves no trace in the tables: that a key which is not there was there meanwhile, and that
+// Tracks changes that the tables do not show: that an absent key existed for a while, and that
 // anything in a table changed.
 //
-// There are more names than anybody could remember, so each falls into one of some thousand marks,
-// by a hash that is the same at every node. A mark is the last revision that changed any of its
-// names: while it stays as it is, nothing happened to a name; when it does not, perhaps to another.
+// There are too many names to track each one, so they are hashed into a few thousand *marks*, with
+// the same hash on every node. A mark holds the last revision that changed any of its names. If the
+// mark is unchanged, so are its names. If it has changed, the cause may be another name.
 //
-// Loop thread only, but for at(), which is for any thread within an epoch.
+// Loop thread only, except for at(), which any thread may call within an epoch.
 #pragma once
 
 #include <algorithm>
@@ -22,28 +22,29 @@ class ChangeStamps {
  public:
   static constexpr size_t kCount = 4'096;
 
-  // The last revision that may have changed what has this hash; a reader's own, or a later one.
+  // Returns the last revision that may have changed a name with this hash. It can be later than the
+  // reader's own revision.
   Revision at(uint64_t hash) const {
-    // acquire: who finds a mark wiped finds what stands for all.
+    // acquire: a reader that sees a cleared mark also sees the new value of all_.
     const uint64_t own = marks_[hash % kCount].load(std::memory_order_acquire);
     return Revision(std::max(own, all_.load(std::memory_order_relaxed)));
   }
 
   void prefetch(uint64_t hash) const { __builtin_prefetch(&marks_[hash % kCount]); }
 
-  // By number. relaxed: the loop wrote them.
+  // Access by index. relaxed: only the loop thread writes the marks.
   Revision own(size_t mark) const { return Revision(marks_[mark].load(std::memory_order_relaxed)); }
   Revision all() const { return Revision(all_.load(std::memory_order_relaxed)); }
 
-  // relaxed: readers see it with the revision that is published afterwards, or before, and can
-  // tell.
+  // relaxed: a reader sees the mark at the latest with the revision that is published next. If it
+  // sees the mark earlier, it can detect that.
   void set(size_t mark, Revision revision) {
     marks_[mark].store(revision.value, std::memory_order_relaxed);
   }
-  // Anything may have changed.
+  // Marks every name as changed at `revision`.
   void set_all(Revision revision) {
     all_.store(revision.value, std::memory_order_relaxed);
-    // release: after what stands for them.
+    // release: orders these stores after the store to all_.
     for (auto& mark : marks_) mark.store(0, std::memory_order_release);
   }
 

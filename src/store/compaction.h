@@ -26,7 +26,7 @@ namespace ram::store {
 
 class Store;
 
-// Between the loop and other threads. The numbers are at most a heartbeat old.
+// Shared between the loop and other threads. The numbers are at most a heartbeat old.
 struct CompactionStatus {
   std::atomic<bool> is_requested{false};  // by any thread; the loop resets it when a pass starts
   std::atomic<bool> is_running{false};
@@ -87,7 +87,7 @@ class Compaction {
   std::vector<std::string> trees_;
   uint64_t tree_position_ = 0;
 
-  // Of the step at hand.
+  // The state of the current step.
   size_t budget_ = 0;
   size_t moved_ = 0;
 };

@@ -1,10 +1,10 @@
-// Things that end, nearest first: a heap whose members know their places.
+// A 4-ary min-heap of items by expiry time. Each item stores its own position in the heap.
 //
-// So each is found again at once when it is renewed or goes, and nothing stale is left behind.
-// Whoever is renewed mostly gets the latest end of all and stays near the bottom: that costs a few
-// steps; the worst case is the logarithm, to base 4, of the size.
+// So an item is found in O(1) when it is renewed or removed, and no stale entries remain. A renewed
+// item usually gets the latest expiry of all and stays near the bottom, which costs a few steps.
+// The worst case is O(log n).
 //
-// `T` has end_place() and set_end_place(uint32_t), which are this heap's alone. Ends that are equal
+// `T` has end_place() and set_end_place(uint32_t), which only this heap may use. Equal expiry times
 // come in any order. With `kOfFields` it uses field_place() and set_field_place() instead.
 //
 // Loop thread only.
@@ -39,15 +39,15 @@ class ExpiryHeap {
   }
 
   uint32_t size() const { return size_; }
-  // Its children, if there are any, stand at 4 * place + 1 and the three places after it; none ends
-  // before it.
+  // The children of `place`, if any, are at 4 * place + 1 and the next three positions. None of
+  // them expires earlier.
   const Member& at(uint32_t place) const { return slot(place); }
 
   void add(T& what, ElapsedMs at) {
     make_room();
     rise(size_++, {at, &what});
   }
-  // `what` takes the place, and perhaps moves on from there.
+  // Puts `what` at `place`, and then restores the heap order.
   void replace(uint32_t place, T& what, ElapsedMs at) {
     RAM_CHECK(place < size_);
     if (place > 0 && at < slot(parent_of(place)).at) {
@@ -60,17 +60,19 @@ class ExpiryHeap {
     RAM_CHECK(place < size_);
     const Member last = slot(--size_);
     if (place < size_) replace(place, *last.what, last.at);
-    // One chunk more is kept, so that a heap at the edge of one does not free and allocate in turn.
+    // Keeps one spare chunk, so that a heap at a chunk boundary does not keep freeing and
+    // allocating.
     while (size_ == 0 ? !chunks_.empty() : size_ + 2 * kChunk <= capacity()) free_last_chunk();
   }
 
   size_t bytes() const { return bytes_; }
-  // Its members are not needed by the newest state any more.
+  // Call this when the newest state no longer needs the heap's items.
   void abandon() {
     abandoned_ = true;
     blocks_.uncount_live(bytes_);
   }
-  // Frees its memory, a chunk for each of `budget`. True: more to do. Its members may be gone.
+  // Frees one chunk for each unit of `budget`, and returns true if more remain. The items may
+  // already be freed.
   bool dismantle(size_t& budget) {
     size_ = 0;
     for (; !chunks_.empty(); --budget) {
@@ -89,7 +91,8 @@ class ExpiryHeap {
   }
 
  private:
-  // The first chunk grows by doubling, the others are whole: no copy is ever large.
+  // The first chunk grows by doubling, and the others are allocated at full size. So no copy is
+  // large.
   static constexpr uint32_t kChunk = 2048;
   static constexpr uint32_t kFirst = 8;
 

@@ -80,7 +80,7 @@ class KeyUsage {
 
   size_t queued() const { return queued_.load(std::memory_order_relaxed); }
   std::vector<Touch> take_touches();
-  // Those of another node.
+  // Merges the touches of another node.
   void merge(std::span<const Touch> touches);
   // The keys that were written while this was on.
   uint64_t writes() const { return writes_; }

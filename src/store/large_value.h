@@ -1,10 +1,9 @@
-// A value of kLargeValueBytes or more, apart from its entry: versions of a key that differ in
-// something else, such as when it ends, have it in common, and who is told of a change keeps it
-// without a copy.
+// A value of kLargeValueBytes or more, stored outside its entry. Versions of a key that differ only
+// in something else, such as the TTL, share it. A receiver of a change can keep it without a copy.
 //
 // It lies at the start of the block that `bytes` share, and so needs no allocation of its own.
 //
-// Loop thread only, but for `bytes`, which is immutable, and `cardinality`.
+// Loop thread only, except for `bytes`, which is immutable, and `cardinality`.
 #pragma once
 
 #include <atomic>
@@ -35,7 +34,7 @@ struct LargeValue {
   std::atomic<uint64_t> cardinality = 0;  // cached by readers of a HyperLogLog; 0: unknown
   uint32_t holders = 1;                   // entries
 
-  // For whoever sums up what the store has, and is spared to look at all of it again.
+  // Cached for the store's digest, so that the bytes need not be hashed again.
   std::optional<uint64_t> hash;  // of the bytes, once it was needed
   uint64_t share = 0;            // of the newest entry that has this value
 };

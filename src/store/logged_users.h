@@ -21,7 +21,7 @@ namespace ram::store {
 
 class LoggedUsers {
  public:
-  using Row = std::optional<std::string>;  // nothing: the user is deleted
+  using Row = std::optional<std::string>;  // nullopt if the user is deleted
   using Rows = std::map<std::string, Row, std::less<>>;
 
   // `last` and `term` are those of the last entry that changes a user. Requires: no reader yet.

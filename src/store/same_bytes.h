@@ -1,5 +1,5 @@
-// Whether two names are the same, without a call for those of the usual lengths: the shorter a
-// lookup, the sooner the processor begins with the next.
+// Compares two names, without a function call for the usual lengths. A shorter lookup lets the
+// processor start the next one sooner.
 //
 // Thread-safe.
 #pragma once
@@ -10,14 +10,14 @@
 
 namespace ram::store {
 
-// Requires: both have `size` bytes, which are kPart to twice as many.
+// Requires: both have `size` bytes, and kPart <= size <= 2 * kPart.
 template <size_t kPart>
 bool same_at_both_ends(const char* a, const char* b, size_t size) {
   const size_t last = size - kPart;
   return std::memcmp(a, b, kPart) == 0 && std::memcmp(a + last, b + last, kPart) == 0;
 }
 
-// Goes by the size of `wanted`, which is known while `found` is still on its way from memory.
+// Branches on the size of `wanted`, which is known while `found` is still being loaded from memory.
 inline bool same_bytes(std::string_view wanted, std::string_view found) {
   const size_t size = wanted.size();
   if (found.size() != size) return false;

@@ -1,15 +1,16 @@
-// Blocks of up to 64 KiB, without a header each. Small ones lie in large pages once there are many.
+// A slab allocator for blocks of up to 64 KiB, without per-block headers. Small blocks use huge
+// pages once there are many.
 //
-// A *region* is one large page; its first small page describes its *slabs*, each of which is cut
-// into blocks of one size. So a block's address says whose it is, and lookups all over a large
-// table miss the cache, but seldom the processor's table of pages as well.
+// A *region* is one huge page. Its first small page describes its *slabs*, each of which is cut
+// into blocks of one size. So a block's address identifies its slab, and random lookups in a large
+// table miss the cache but seldom the TLB.
 //
 // A region has *narrow* slabs of 64 KiB, or *wide* ones of 128 KiB for blocks that would not divide
 // a narrow one well. Wide slabs have small pages, so the rest behind their last block is only
 // address space.
 //
-// A slab is full, or in one of the lists: of those of its size that have room, of the empty ones,
-// or of the bare ones, whose pages the system has. A region that is all bare is unmapped.
+// A slab is either full or in one of three lists: partly used slabs of its size, empty slabs, or
+// *bare* slabs, whose pages were returned to the system. A region with only bare slabs is unmapped.
 //
 // Compaction (compaction.h) *closes* as many slabs of a size as the free blocks of that size add up
 // to. The other slabs then have room for all their blocks. A closed slab hands out no block, and
@@ -62,8 +63,8 @@ class Slabs {
   // `within`: any address in a block that was handed out.
   static bool is_closed(const void* within);
 
-  // Gives the pages of an empty slab back to the system for each of `budget`, but for those that
-  // it `keeps` for what comes next. True: more to do.
+  // Returns the pages of one empty slab to the system for each unit of `budget`, except for the
+  // slabs that it `keeps` for reuse. Returns true if there is more to do.
   enum class Keeps : uint8_t { kSome, kNone };
   bool give_back(size_t& budget, Keeps keeps = Keeps::kSome);
   bool can_give_back(Keeps keeps = Keeps::kSome) const;

@@ -48,7 +48,8 @@ struct Tree : tree::Owner {
   uint64_t sweep_position = 0;
 };
 
-// A block that the newest state lost at `death`, which is counted like births.
+// A block that was removed from the newest state at `death`, which uses the same counter as
+// Block::birth.
 struct DeadBlock {
   const tree::Block* block;
   uint64_t death;
@@ -85,8 +86,8 @@ class Trees final : public tree::Allocator {
   void forget_subtrees() { subtrees_.clear(); }
   bool has_subtrees() const { return !subtrees_.empty(); }
 
-  // The work that freeing the blocks made since the last call will be. A writer that does as much
-  // keeps up with itself.
+  // Returns the work needed to free the blocks allocated since the last call. A writer that does
+  // this much work frees blocks as fast as it allocates them.
   size_t take_credit();
 
  private:

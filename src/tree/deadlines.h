@@ -33,8 +33,8 @@ std::vector<uint64_t> due_positions(const Version& version, ElapsedMs time, size
 
 // Call it after an edit. Requires: no reader can see the nodes of this `birth`.
 void update_deadlines(const Node& root, uint64_t birth);
-// Spares that call a look at every child of `parent`, if one `child` has changed and the result
-// follows from that. `of_parent` and `of_child` are the numbers that they had before.
+// Saves update_deadlines() a scan of all children of `parent`, if only `child` has changed and the
+// result follows from it. `of_parent` and `of_child` are their previous earliest deadlines.
 void infer_deadline(const Node& parent, uint64_t of_parent, const Node& child, uint64_t of_child);
 // Whether the earliest deadline of `node` is that of its children or elements.
 bool has_correct_deadline(const Node& node);

@@ -47,11 +47,11 @@ struct Shape {
   size_t children = kChildrenMax;  // at least 4
 };
 
-// What a draft has taken out of its tree, and older versions still have.
+// A block that a draft has removed from its tree, and that older versions still use.
 struct Replaced {
   const Block* block;
   bool with_children;  // a whole subtree was cut off
-  bool of_index;       // only a member index has it: it is no long member, and has none below it
+  bool of_index;  // only a member index uses it: it is not a long member, and has none below it
 };
 
 // The old bytes that Draft::overwrite() replaced at `offset` in the element at `position`.
@@ -140,8 +140,8 @@ class Draft {
   // Copies the blocks that `job` picks, and the paths to them, until its budget is spent. The
   // elements and the shape stay the same. It always makes progress. True: it has reached the end.
   bool relocate(Relocation& job);
-  // The caller now owns the blocks of version(), and those that `each` is told of. Once; no edit
-  // and no undo may follow. base() stays readable at least until Drafts::clear().
+  // Transfers the blocks of version(), and those passed to `each`, to the caller. Call it once; no
+  // edit or undo may follow. base() stays readable at least until Drafts::clear().
   void commit(FunctionRef<void(const Replaced&)> each);
 
  private:
@@ -232,7 +232,7 @@ class Drafts {
   size_t open_ = 0;
   size_t open_at_save_ = 0;
   std::vector<Draft*> edited_;        // since the saved point
-  std::vector<const Block*> unused_;  // to be freed when the edit at hand ends
+  std::vector<const Block*> unused_;  // to be freed when the current edit ends
   std::vector<const Block*> stack_;   // for walks
 };
 

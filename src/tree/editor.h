@@ -71,7 +71,7 @@ class Editor {
     Separator separator;  // to its left
     const Node* node;
   };
-  // What has become of a node: nothing, one node, or two.
+  // The result of editing a node: zero, one or two nodes.
   struct Parts {
     size_t size;
     std::array<Child, 2> child;

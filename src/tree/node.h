@@ -295,8 +295,8 @@ bool to_next_leaf(Path& path);
 void descend_to_edge(Path& path, size_t level, bool to_last);
 // The child of a keyed node in which `bound` belongs.
 size_t child_for(const Inner& node, const Bound& bound);
-// Asks for the first lines of a node, which a search reads in an order that the processor cannot
-// guess.
+// Prefetches the first cache lines of a node, because the processor cannot predict the order in
+// which a search reads them.
 [[gnu::always_inline]] inline void prefetch(const Node* node) {
   constexpr size_t kLineBytes = 64;
   constexpr size_t kLines = 12;

@@ -1,5 +1,5 @@
-// Asks for the blocks that several lookups or edits will read. It descends in all trees together, a
-// level at a time, so that their cache misses overlap.
+// Prefetches the blocks that several lookups or edits will read. It descends in all trees together,
+// a level at a time, so that their cache misses overlap.
 //
 // The trees and keys must stay valid until run() has returned. Not thread-safe.
 #pragma once
@@ -26,7 +26,7 @@ struct Target {
 class Prefetch {
  public:
   void add(const Version& version, const Target& target);
-  // Returns once the leaves have been asked for.
+  // Returns once the prefetches of the leaves have been issued.
   void run();
 
  private:

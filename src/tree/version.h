@@ -59,11 +59,11 @@ class Cursor {
 struct Version {
   uint64_t count() const;
   bool empty() const { return root == nullptr; }
-  // Of prefixes, keys, values and flags, and of their positions in a list. 0 if empty.
+  // A digest of the prefixes, keys, values and flags, and of their positions in a list. 0 if empty.
   uint64_t digest() const;
-  // Of all keys and values.
+  // The total size of all keys and values.
   uint64_t bytes() const;
-  // Of all blocks. It differs between nodes, so it must decide nothing in `apply`.
+  // The total size of all blocks. It differs between nodes, so it must decide nothing in `apply`.
   uint64_t memory_bytes() const;
 
   // By key, field or member. Requires: the order is not kPosition.
@@ -79,13 +79,13 @@ struct Version {
   // cursor_at(rank(bound) - 1). Requires: the order is not kPosition.
   Cursor cursor_from(const Bound& bound) const;
 
-  // kScored: the members in the order of their hashes, for scans. Pass each element of it to
-  // member_of(), which gives it with its score, or nothing if a large cut has left it behind. How
-  // many those are differs between nodes.
+  // For kScored: the members in hash order, for scans. Pass each element to member_of(), which
+  // returns it with its score, or nullopt if it is a stale leftover of a large cut. The number of
+  // stale members differs between nodes.
   Version member_index() const { return {.order = Order::kHashed, .root = index}; }
   std::optional<Element> member_of(const Element& indexed) const;
   uint64_t stale_members() const;
-  // About the part of memory_bytes() that those take.
+  // The approximate part of memory_bytes() that stale members take.
   uint64_t stale_bytes() const;
 
   // O(elements).

@@ -1,6 +1,6 @@
-// What a transaction answers: how it ended, and an answer to each of its operations.
+// The reply to a transaction: its outcome, and an answer for each of its operations.
 //
-// Answers travel only with a state (docs/formats/snapshot.md):
+// Answers are sent to other nodes only inside a snapshot (docs/formats/snapshot.md):
 //
 //   answers = answer*, where answer = 0:u8 (nothing) | 1:u8 number:zigzag | 2:u8 value:bytes
 //                                    | 3:u8 outcome:u8 (from level 1 on)
@@ -25,7 +25,7 @@
 
 namespace ram::value {
 
-// How a transaction ended. All but kApplied: no effect.
+// The outcome of a transaction. With any outcome but kApplied, it had no effect.
 enum class Outcome : uint8_t {
   kApplied = 0,
   kConditionFailed = 1,
@@ -50,7 +50,8 @@ inline constexpr uint8_t kOutcomes = 14;
 struct Answer {
   std::optional<std::string_view> value;
   int64_t number = 0;
-  // Why its step failed alone; the others of that step answer nothing.
+  // Why this operation's step failed, if it failed alone. The step's other operations have no
+  // answer.
   Outcome outcome = Outcome::kApplied;
 };
 
@@ -93,7 +94,7 @@ class AnswerWriter {
   void list(const AnswerList& list);
   void failed(Outcome outcome);
 
-  // Takes back what was answered since.
+  // A position to which the writer can be rolled back.
   struct Mark {
     size_t bytes;
     size_t nothings;
@@ -107,7 +108,7 @@ class AnswerWriter {
   std::string& out_;
   Reply* reply_ = nullptr;
   size_t shared_bytes_ = 0;
-  size_t nothings_ = 0;  // not written yet: perhaps all that follow are nothing, too
+  size_t nothings_ = 0;  // empty answers not written yet, because trailing ones are omitted
 };
 
 // One answer that consists of several. Lists can nest.
@@ -123,7 +124,8 @@ class AnswerList {
   void list(const AnswerList& list) { next().list(list); }
 
   uint32_t size() const { return size_; }
-  // Whether no transaction could answer it. The operation should stop, and fail with kTooLarge.
+  // Whether the list exceeds what any transaction may return. The operation should then stop, and
+  // fail with kTooLarge.
   bool is_too_large() const { return bytes_.size() > kTransactionBytesMax; }
 
  private:

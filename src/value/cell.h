@@ -1,9 +1,9 @@
-// A key while a transaction is worked out: operations find here what it holds, and leave here what
-// it is to hold. The state itself is not touched.
+// A Cell is the working copy of a key during a transaction. Operations read the key's value from
+// it, and write the new value to it. The store itself is not changed.
 //
-// A cell is a few plain words and may be copied: a copy stays good whatever is done to the cell
-// afterwards, since a string only ever grows at its end. The copy of a collection's cell is good
-// again after Work::undo(), and until the next Work::save(). Not thread-safe.
+// A cell is a few plain words, and may be copied. A copy stays valid whatever happens to the cell
+// afterwards, because a string only grows at its end. The copy of a collection's cell is valid
+// again after Work::undo(), until the next Work::save(). Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -42,8 +42,8 @@ class Cell {
  public:
   // The key does not exist.
   Cell() = default;
-  // It holds `value`, which lives until the transaction is applied. Who wants it for longer finds
-  // it in `whole`, if that is not null.
+  // The key holds `value`, which lives until the transaction is applied. If `whole` is not null, it
+  // shares the same bytes, for callers that need them longer.
   explicit Cell(std::string_view value, Revision revision = Revision(),
                 const std::optional<End>& end = std::nullopt, const SharedBytes* whole = nullptr,
                 Kind kind = Kind::kString)
@@ -54,7 +54,7 @@ class Cell {
         whole_(whole),
         revision_(revision),
         end_(end) {}
-  // It holds `tree`, which lives as long.
+  // The key holds `tree`, which lives until the transaction is applied.
   Cell(Kind kind, const tree::Version& tree, Revision revision, const std::optional<End>& end)
       : form_(Form::kTree), kind_(kind), tree_{&tree, nullptr}, revision_(revision), end_(end) {}
 
@@ -63,7 +63,7 @@ class Cell {
   Kind kind() const { return kind_; }
   bool is_collection() const { return kind_ != Kind::kString; }
   bool is_tree() const { return form_ == Form::kTree; }
-  // As the store's entry has it.
+  // The type byte, as in the store's entry.
   uint8_t type() const { return type_of(kind_, is_tree()); }
   // These require is_tree(). The draft is null until the tree is edited.
   const tree::Version& tree() const { return *tree_.version; }
@@ -88,30 +88,31 @@ class Cell {
     }
     return {};
   }
-  // The same, to be kept; null: a copy is needed for that.
+  // The same bytes in a form that can be kept, or null if keeping them requires a copy.
   const SharedBytes* whole() const {
     const bool is_it = whole_ != nullptr && !is_tree() && whole_->view().data() == value().data();
     return is_it ? whole_ : nullptr;
   }
   const std::optional<End>& end() const { return end_; }
-  // That last changed it; none if there is no such key, or this transaction changed it.
+  // The revision that last changed the key; none if the key is absent or this transaction changed
+  // it.
   Revision revision() const { return revision_; }
-  // Whether any operation wrote here, or erased.
+  // Whether any operation has written or erased the key.
   bool is_touched() const { return touches_ != 0; }
-  // Another number when one more did.
+  // A counter that changes with each such operation.
   uint32_t touches() const { return touches_; }
-  // From now on that is said of what comes next.
+  // Resets is_touched() and touches(), so that they describe only later operations.
   void settle() { touches_ = 0; }
-  // Why there is nothing any more, if an operation took it away.
+  // Why the key was removed, if an operation removed it.
   Gone why_gone() const { return why_gone_; }
   // Whether expired fields were removed from the hash, and nothing else has changed it. It then
   // keeps its owner.
   bool has_only_lost_fields() const { return why_gone_ == Gone::kExpired && exists(); }
   void note_only_lost_fields() { why_gone_ = Gone::kExpired; }
-  // Whose it is, if the last operation that wrote here says so; 0: nobody's.
+  // The owner that the last write gave the key, or 0 if it has none.
   uint64_t owner() const { return owner_; }
 
-  // Each of these keeps the end that there is. `value` lives until the transaction is applied.
+  // These all keep the key's TTL. `value` must live until the transaction is applied.
   void change(std::string_view value) {
     touch();
     form_ = Form::kBorrowed;
@@ -119,18 +120,18 @@ class Cell {
     size_ = value.size();
     borrowed_ = value.data();
   }
-  // To the decimal form of `number`.
+  // Sets the value to the decimal form of `number`.
   void change(int64_t number);
-  // Requires: it is no collection, and no paged string.
+  // Requires: the value is neither a collection nor a paged string.
   void append(std::string_view suffix, Work& work);
-  // To the value in `text`, one of `work`, or in its first `size` bytes; or to the tree of `draft`.
-  // Again after each edit of these.
+  // These set the value to `text` (a buffer of `work`), to its first `size` bytes, or to the tree
+  // of `draft`. Call them again after each edit of the buffer or draft.
   void change(Kind kind, std::string& text, Work& work) { change(kind, text, text.size(), work); }
   void change(Kind kind, std::string& text, size_t size, Work& work);
   void change(Kind kind, tree::Draft& draft, Work& work);
-  // To the value and the end of `other`, which is not used afterwards.
+  // Takes the value and the TTL of `other`, which must not be used afterwards.
   void take_over(const Cell& other);
-  // It counts as written.
+  // Marks the key as written.
   void touch() {
     ++touches_;
     why_gone_ = Gone::kErased;
@@ -174,11 +175,11 @@ class Cell {
   size_t size_ = 0;
   union {
     const char* borrowed_ = nullptr;
-    std::string* text_;  // whose first size_ bytes these are
+    std::string* text_;  // the value is its first size_ bytes
     char number_[20];
     Tree tree_;
   };
-  const SharedBytes* whole_ = nullptr;  // of the value that it began with
+  const SharedBytes* whole_ = nullptr;  // the shared bytes of the initial value
   Revision revision_;
   std::optional<End> end_;
   uint64_t owner_ = 0;
@@ -229,8 +230,8 @@ class Hand {
   uint64_t fills_ = 0;
 };
 
-// What the operations of a transaction have at hand: the time, and text that values are lengthened
-// in; and how much they copied. Reused from transaction to transaction.
+// The context of a transaction's operations: the time, buffers for growing values, and a count of
+// the bytes copied. It is reused from transaction to transaction.
 class Work {
  public:
   // What an element costs at least, if an operation examines or answers it.
@@ -248,7 +249,8 @@ class Work {
   // Bytes of values that were copied or lengthened.
   size_t bytes() const { return bytes_; }
   void spend(size_t bytes) { bytes_ += bytes; }
-  // A key is written again whose value, of `bytes`, stays as it is: then a large one is not copied.
+  // Charges for rewriting a key whose value, of `bytes`, is unchanged. A large value is free,
+  // because it is not copied.
   void spend_on_key(size_t bytes) { spend_on_copy(bytes < kLargeValueBytes ? bytes : 0); }
   // A value is copied for an edit. If it is too short to be a tree, that is not the caller's
   // choice, and only an eighth counts.
@@ -260,9 +262,10 @@ class Work {
   // Level 3 counts less work. An attempt always counts that way, and leaves a refusal to the log.
   bool counts_as_level_three() const { return now_.level >= kLevelThree || on_attempt(); }
 
-  // An empty one, which lives until reset().
+  // Returns an empty buffer that lives until reset().
   std::string& new_text();
-  // The same, but it has any size and content: that saves filling it before it is overwritten.
+  // The same, but with arbitrary size and content. That saves initializing bytes that will be
+  // overwritten.
   std::string& used_text();
   void reset(const Now& now = {}) {
     now_ = now;
@@ -306,7 +309,8 @@ class Work {
 
   // Runs an operation of a family.
   Outcome run(Cell& cell, const Operation& operation, AnswerWriter& answers);
-  // Of the operation that was run last. Empty or null: it has not called that function.
+  // These describe the last operation that ran. They are empty or null if it did not call
+  // name_event() or send_instead().
   std::string_view named_event() const { return event_; }
   const Operation* sent_instead() const;
 
@@ -366,7 +370,7 @@ class Work {
   size_t bytes_ = 0;
   size_t examined_bytes_ = 0;  // the part of that which the current operation has examined
   uint64_t parts_ = 0;
-  std::string_view event_;                           // of the operation at hand
+  std::string_view event_;                           // of the current operation
   std::vector<std::unique_ptr<std::string>> texts_;  // the first texts_used_; the rest keep space
   size_t texts_used_ = 0;
   tree::Allocator* const allocator_;

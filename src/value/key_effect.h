@@ -1,6 +1,7 @@
-// What one operation did to a key: for who is told of each, not only of what is left in the end.
+// What one operation did to a key. It is for listeners that need every operation, and not only the
+// transaction's final result.
 //
-// A value, with views of the record that it stands in.
+// A value, with views into the operation's record.
 #pragma once
 
 #include <string_view>
@@ -11,9 +12,9 @@ namespace ram::value {
 
 struct KeyEffect {
   Operation operation;
-  std::string_view called = {};  // an event (key_events.h); empty: that of its kind
-  bool was_there = false;        // the key, before
-  bool is_there = false;         // and after
+  std::string_view called = {};  // the event (key_events.h); empty for the operation's default
+  bool was_there = false;        // whether the key existed before the operation
+  bool is_there = false;         // and after it
 };
 
 }  // namespace ram::value

@@ -1,4 +1,4 @@
-// The time of a record, as its operations see it, and ends that are reckoned from it.
+// The time of a record as its operations see it, and the expiry times computed from it.
 //
 // Pure functions.
 #pragma once
@@ -16,16 +16,16 @@ struct Now {
   // The record's own stamps.
   ElapsedMs stamp{};
   WallMs wall{};
-  // The highest stamp so far. New ends are reckoned from here: if leaders ever disagreed, what one
-  // of them sets ends late by the clock of another, never early.
+  // The highest timestamp so far. New expiry times count from here. So if leaders' clocks disagree,
+  // a key can expire late, but never early.
   ElapsedMs elapsed{};
   Level level{};           // the cluster's
   bool is_import = false;  // then a deadline in the past is stored (tables/import_mode.h)
 };
 
-// None: beyond 64 bits.
+// Returns the expiry time for `until`, or nullopt if it overflows 64 bits.
 std::optional<End> end_of(const Until& until, const Now& now);
-// Whether a write that asks for `until`, which is `end`, erases its key instead.
+// Whether a write erases its key because the expiry time is already past. `end` is end_of(until).
 inline bool erases_key(const Until& until, const End& end, const Now& now) {
   return !until.is_same && end.at <= now.elapsed;
 }

@@ -4,9 +4,9 @@
 // condition does not hold, or an operation fails, none of it has an effect. Operations run in
 // order, each sees the ones before it. Conditions see the state before the transaction.
 //
-// From level 1 on its operations may stand in steps: one that fails can fail alone, and what came
-// before and after it still takes effect. What a step is on condition of are operations, too
-// (kIfAbsent and its like), which see what earlier ones did.
+// From level 1 on, operations can be grouped into steps. A step can fail alone, while the steps
+// before and after it still take effect. The conditions of a step are operations too (kIfAbsent and
+// similar), so they see the effects of earlier operations.
 //
 // Condition and Operation are views into the bytes they were decoded from (transaction_codec.h).
 #pragma once
@@ -20,8 +20,8 @@
 
 namespace ram::value {
 
-// The numbers below are in the log and in the state: never reused. What each means is said by its
-// row in operation_table.h.
+// The numbers below are stored in the log and in snapshots, so they are never reused. The rows in
+// operation_table.h define their meaning.
 enum class ConditionKind : uint8_t {
   kAbsent = 1,
   kPresent = 2,
@@ -41,7 +41,7 @@ struct Condition {
   ConditionKind kind = ConditionKind::kAbsent;
   std::string_view table;
   std::string_view key;
-  Revision revision;  // that last changed it
+  Revision revision;  // the revision that last changed the key or table
   // kRangeIs: `count` keys are at or above `key` and below `upper`, and `revision` is the highest
   // of theirs. An empty `upper` is no bound.
   std::string_view upper = {};
@@ -76,7 +76,7 @@ enum class OperationKind : uint8_t {
 };
 // The number of the first operation of a family.
 inline constexpr size_t kBasicOperations = 24;
-// No operation: in a head, it says that the number follows.
+// Not an operation. In a head byte, it means that the operation's number follows.
 inline constexpr size_t kLongHead = 31;
 
 // Operation::flags. The first operation of a command that uses the hand (cell.h) has this one.
@@ -84,51 +84,52 @@ inline constexpr uint32_t kEmptiesHand = 1;
 // From this bit on, each operation defines its own flags.
 inline constexpr uint32_t kFirstOwnFlag = 2;
 
-// Where an operation stands. What comes before any step takes all with it if it fails.
+// Whether an operation begins a step. If an operation before the first step fails, the whole
+// transaction fails.
 enum class Step : uint8_t {
-  kSame = 0,   // as the one before
-  kAlone = 1,  // begins a step that, if one of its operations fails, has no effect
-  kAll = 2,    // begins one that takes all with it
-  // The same, and a *portion*: what is changed from here on has a later revision, and is told
-  // apart. So one transaction carries what several callers did, one after the other.
+  kSame = 0,   // continues the current step
+  kAlone = 1,  // begins a step whose failure undoes only that step
+  kAll = 2,    // begins a step whose failure undoes the whole transaction
+  // Like kAll, and also begins a *portion*: the following changes get a later revision, and are
+  // reported separately. So one transaction can carry the writes of several callers, in order.
   kPortion = 3,
 };
 
-// When a key is to end: in so many milliseconds, or at a wall time; or when another does, which is
-// told as cluster time, and the wall time that people are told.
+// When a key is to expire: after a number of milliseconds, at a wall-clock time, or together with
+// another key. The last form has the cluster time, and the wall-clock time to show in replies.
 struct Until {
   int64_t ms = 0;
   bool is_wall = false;
-  bool is_after_all = false;  // if that is past, right after the transaction
+  bool is_after_all = false;  // if the time is past, expire right after the transaction
   bool is_same = false;
   int64_t same_wall_ms = 0;
 };
 
-// On what kSetEnd depends. A key without an end ends later than any other.
+// The condition of kSetEnd. A key without a TTL counts as expiring later than any other.
 enum class EndRule : uint8_t {
   kAlways = 0,
   kIfNone = 1,
   kIfSome = 2,
   kIfLater = 3,
   kIfEarlier = 4,
-  kIfSomeEarlier = 5,  // it has one, and the new one is earlier
+  kIfSomeEarlier = 5,  // the key has a TTL, and the new expiry is earlier
 };
 inline constexpr uint8_t kEndRules = 6;
 
-// Why a key went.
+// Why a key was removed.
 enum class Gone : uint8_t {
-  kErased = 0,  // somebody erased it
+  kErased = 0,  // it was deleted explicitly
   kExpired = 1,
-  kEvicted = 2,    // a cache made room
-  kOwnerGone = 3,  // it lived as long as who wrote it
+  kEvicted = 2,    // it was evicted to free memory
+  kOwnerGone = 3,  // it was ephemeral, and its owner is gone
 };
 inline constexpr uint8_t kGoneKinds = 4;
 
-// A key that has an owner, and its table, have at most so many bytes together: both are the name of
-// a row (value/tables/owned_rows.h).
+// The limit on the combined length of an ephemeral key and its table's name, because together they
+// form the key of a row (value/tables/owned_rows.h).
 inline constexpr size_t kOwnedNamesBytesMax = kKeyBytesMax - 2;
 
-// What is not among the operands of its kind is empty, or 0.
+// Fields that are not operands of the operation's kind are empty or 0.
 struct Operation {
   OperationKind kind = OperationKind::kGet;
   Step step = Step::kSame;

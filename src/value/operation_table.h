@@ -1,5 +1,5 @@
-// Every operation there is, a row each; and every condition. The rows of levels 0 and 1 are here,
-// and the others are in the source files of their families (operation_families.cc).
+// The table of all operations and conditions, with one row for each. The rows of levels 0 and 1 are
+// here, and the others are in the source files of their families (operation_families.cc).
 //
 // The codec, the machine, the node's estimates, what readers wait for and the table in
 // docs/formats/record.md follow these rows. Once a row is released, only its forecast may change.
@@ -23,8 +23,8 @@
 
 namespace ram::value {
 
-// What stands behind the table in the bytes of a part, in this order; transaction_codec.cc says
-// how.
+// The operands that follow the table name in an encoded condition or operation, in this order.
+// transaction_codec.cc has their encoding.
 enum class Operand : uint8_t {
   kNone,
   kKey,
@@ -40,12 +40,12 @@ enum class Operand : uint8_t {
 };
 using Operands = std::array<Operand, 3>;
 
-// What an operation is about, and what its readers wait for.
+// The scope of an operation. Readers of that scope wait for it.
 enum class Names : uint8_t {
   kOneKey,
   kTable,
   kEverything,
-  kChannel,  // whose name stands where others have a key; no part of the state
+  kChannel,  // the channel's name is in the key field; channels are not stored
 };
 
 enum class Effect : uint8_t {
@@ -54,11 +54,11 @@ enum class Effect : uint8_t {
   kGrows,    // may need more memory than before
 };
 
-// What an operation tells of what its key held before, to who asked for it.
+// How much an operation reveals to its caller about the key's previous value.
 enum class Tells : uint8_t {
-  kMuch,     // its answer, or whether it fails, depends on that
-  kNothing,  // and leaves nothing of it
-  kNoWord,   // but leaves some of it
+  kMuch,     // its answer, or whether it fails, depends on the previous value
+  kNothing,  // it reveals nothing, and keeps nothing of that value
+  kNoWord,   // it reveals nothing, but keeps some of that value
 };
 
 // What the operand kArguments of an operation must look like.
@@ -79,12 +79,12 @@ struct OperationRow {
   Effect effect = Effect::kReads;
   Level since{};
   std::string_view answer;
-  // Null: all that it names is erased; or, if that is a channel, is told what it says.
+  // If null, the operation erases everything in its scope or, for a channel, publishes its message.
   Outcome (*run)(Cell& cell, const Operation& operation, AnswerWriter& answers,
                  Work& work) = nullptr;
   Forecast forecast;
   Tells tells = Tells::kMuch;
-  std::string_view event = {};  // that Redis calls it: the letter of its class, a blank, its name
+  std::string_view event = {};  // the Redis keyspace event: class letter, space, name
   ArgumentRules arguments = {};
 };
 // An operation can replace its `event` with Work::name_event(). This one is never published.
@@ -111,11 +111,11 @@ constexpr OperationRow family_operation(Level since, OperationKind kind, std::st
           .arguments = arguments};
 }
 
-// What a condition is about: the revision that it compares with.
+// Which revision a condition compares with.
 enum class About : uint8_t {
-  kEntry,    // that last changed the key; none if there is no such key
-  kHistory,  // the same; if there is none, that of what may have been there (store/change_stamps.h)
-  kWholeTable,  // that last changed anything in the table
+  kEntry,       // the last change of the key; none if the key is absent
+  kHistory,     // the same, but for an absent key its mark (store/change_stamps.h)
+  kWholeTable,  // the last change of anything in the table
   kRangeRows,   // of a range of an ordered table; machine::KeyOrder checks such a condition
 };
 
@@ -125,7 +125,7 @@ struct ConditionRow {
   Operands operands{};
   Level since{};
   About about = About::kEntry;
-  // `found`: what it is about. Null for kRangeRows.
+  // `found` is the revision that About selects. Null for kRangeRows.
   bool (*holds)(Revision found, const Condition& condition) = nullptr;
 };
 
@@ -251,7 +251,7 @@ constexpr const OperationRow& row_of(OperationKind kind) {
 constexpr const ConditionRow& row_of(ConditionKind kind) {
   return rows::kConditions[static_cast<size_t>(kind)];
 }
-// For numbers that come from elsewhere: whether there is such a row.
+// Whether a number from untrusted input has a row.
 constexpr bool is_known(OperationKind kind) {
   return !row_of(kind).name.empty();
 }
@@ -282,11 +282,11 @@ constexpr bool may_change(OperationKind kind) {
 constexpr bool may_grow(OperationKind kind) {
   return row_of(kind).effect == Effect::kGrows;
 }
-// Else: a whole table, or all, or none.
+// False if the operation's scope is a table, all tables or a channel.
 constexpr bool names_key(OperationKind kind) {
   return row_of(kind).names == Names::kOneKey;
 }
-// Whether it stands in a table; else its table's name is empty.
+// Whether the operation has a table. If not, its table name is empty.
 constexpr bool names_table(OperationKind kind) {
   return row_of(kind).names == Names::kOneKey || row_of(kind).names == Names::kTable;
 }

@@ -1,4 +1,4 @@
-// The bytes of transactions.
+// The encoding of transactions.
 //
 // Grammar (base/codec.h has u8, varint, bytes; docs/formats/record.md has worked bytes):
 //
@@ -39,9 +39,9 @@
 
 namespace ram::value {
 
-// Append one part to a section. `section` holds nothing but earlier parts of the same sort. The
-// table, key and value are within their limits. Return the level that the part needs; the whole
-// needs the highest of its parts.
+// These append one condition or operation to `section`, which holds only earlier parts of the same
+// sort. They return the level that the part needs; a transaction needs the highest level of its
+// parts. Requires: the table, key and value are within their limits.
 Level encode(std::string& section, const Condition& condition);
 // The first operation is put behind `room` bytes that are left free (base/headroom_buffer.h).
 Level encode(std::string& section, const Operation& operation, size_t room = 0);
@@ -58,7 +58,8 @@ Level level_of(std::string_view transaction);
 // check_transaction(), because it takes a walk through them.
 bool has_valid_arguments(const Operation& operation);
 
-// kInvalid, saying why, unless `bytes` are one whole transaction, and need no higher level.
+// Returns kInvalid with a reason unless `bytes` is exactly one well-formed transaction that needs
+// no level above `highest`.
 Status check_transaction(std::string_view bytes, Level highest = kLevelOfThis);
 
 // Whether an operation of the transaction may need more memory than is used before.

@@ -257,7 +257,8 @@ inline bool TransactionReader::read(Operation& operation) {
   }
   const auto kind = static_cast<OperationKind>(number);
   const auto step = static_cast<Step>(head >> encoding::kStepShift);
-  // One by one: to assign a whole one takes longer than all the rest.
+  // Assigns field by field, because assigning a whole Operation costs more than the rest of the
+  // decoding.
   operation.kind = kind;
   operation.step = step;
   operation.rule = EndRule::kAlways;

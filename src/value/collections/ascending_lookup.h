@@ -14,8 +14,8 @@
 
 namespace ram::value {
 
-// The members of a large set or sorted set, as a set in the order of their hashes. Nothing: they
-// are not stored that way.
+// Returns the members of a large set or sorted set as a set in hash order, or nullopt if they are
+// not stored that way.
 inline std::optional<View> members_by_hash(const View& view) {
   if (!Views::is_tree(view)) return std::nullopt;
   const tree::Version tree = Views::tree_of(view);

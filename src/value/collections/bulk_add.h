@@ -1,5 +1,5 @@
-// Adds many elements with the same result as adding them one by one. Those that belong at the end
-// of a tree are written a leaf at a time, which is the usual case when a collection is copied.
+// Adds many elements with the same result as adding them one by one. Elements that belong at the
+// end of a tree are written a leaf at a time, which is the usual case when a collection is copied.
 //
 // Deterministic; not thread-safe.
 #pragma once

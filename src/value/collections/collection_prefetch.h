@@ -1,4 +1,4 @@
-// Asks for the memory that several operations on collections will read, before the first of them
+// Prefetches the memory that several operations on collections will read, before the first of them
 // runs. Otherwise each would wait for the cache at every level of its tree.
 //
 // The views and keys must stay valid until run() has returned. Not thread-safe.

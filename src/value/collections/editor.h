@@ -121,7 +121,8 @@ class Editor {
   std::string_view splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
                           const Element* added, const End* end = nullptr);
   Put put_inline(Kind kind, const Element& element);
-  // Nothing: the set is not packed, or no longer, and `member` is still to be put.
+  // Returns nullopt if the set is not packed or had to be unpacked. The caller must then add
+  // `member` itself.
   std::optional<Put> put_packed(std::string_view member);
   void erase_packed_range(uint64_t first, uint64_t count);
   // A copy of stored(), to be edited and given to the cell.

@@ -45,7 +45,7 @@ class PackedSet {
   size_t width_;
 };
 
-// Of an inline set that is not empty. Nothing: one of its members is no integer.
+// Packs an inline set that is not empty. Returns nullopt if a member is not an integer.
 std::optional<std::string> pack_set(std::string_view unpacked);
 // The result may exceed kInlineCollectionBytesMax.
 std::string unpack_set(std::string_view packed);

@@ -20,7 +20,7 @@ class Cell;
 
 class Views {
  public:
-  // Of a string or an inline collection.
+  // Returns the view of a string or an inline collection.
   static View of(Kind kind, std::string_view stored, Revision revision = {}, bool has_ttl = false) {
     View view;
     view.stored_ = stored;
@@ -44,8 +44,9 @@ class Views {
     return view;
   }
 
-  // Of the answer of kCapture for a key that exists. Nothing: it is a tree that this node has not
-  // kept. A tree is valid only while the caller has a Moment from before it committed the capture.
+  // Returns the view of a kCapture answer for an existing key, or nullopt for a tree that this node
+  // has not kept. A tree is valid only while the caller has a Moment from before it committed the
+  // capture.
   static std::optional<View> of_capture(int64_t type, std::string_view value);
 
   static bool is_tree(const View& view) { return view.is_tree_; }

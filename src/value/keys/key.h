@@ -1,4 +1,4 @@
-// What can be done to a key whatever it holds; as string.h.
+// Operations on a key of any kind. They follow the conventions of string.h.
 #pragma once
 
 #include <optional>
@@ -10,21 +10,21 @@
 namespace ram::value::key {
 
 Outcome erase(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
-// Erases it if nobody has written it since it was seen, and says why.
+// Erases the key if it has not been written since it was read, and records the reason.
 Outcome remove(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
-// It goes when that owner does, unless somebody writes it meanwhile.
+// Makes the key ephemeral: it is removed with that owner, unless it is overwritten first.
 Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 
-// ---- ends ----
+// ---- expiry ----
 
 // Whether the rule of `operation` lets `next` replace the deadline `old`.
 bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
             Level level);
-// An end that is past already erases the key.
+// An expiry time in the past erases the key.
 Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome drop_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
-// Erases it if it is due by the record's own stamp. So one that was renewed since it was named here
-// stays, and so does one that another leader's clock alone takes for due.
+// Erases the key if it has expired by the record's own timestamp. So the key stays if its TTL was
+// renewed after this operation was proposed, or if it has expired only by another leader's clock.
 Outcome expire(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome time_left(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome end_time(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);

@@ -1,9 +1,9 @@
 // Redis' keyspace notifications: messages that say what was done to a key.
 //
-// Which of them the cluster wants stands in a table of the system's own, so that all nodes tell the
-// same. What is told follows from the operations in the log. Where a command is more than its
-// operation says, as RENAME is more than a put, a message on kCalledChannel before that operation
-// says what it is called; nobody else hears it.
+// The enabled events are stored in a system table, so all nodes publish the same ones. Events are
+// derived from the operations in the log. Some commands cannot be recognized from their operation:
+// RENAME, for example, looks like a put. A message on kCalledChannel before the operation then
+// names the event. No subscriber receives that message.
 //
 // Values, and functions of their arguments.
 #pragma once
@@ -24,23 +24,25 @@ inline constexpr std::string_view kSettingsTable{kSettingsTableBytes.data(),
                                                  kSettingsTableBytes.size()};
 inline constexpr std::string_view kKeyEventsSetting = "notify-keyspace-events";
 
-// The letter of its class, a blank, its name: "$ setrange".
+// A message on this channel has the event's class letter, a space and its name: "$ setrange".
 inline constexpr std::string_view kCalledChannel = "__called__";
 
 class KeyEvents {
  public:
   using Publish = FunctionRef<void(std::string_view channel, std::string_view text)>;
 
-  // None.
+  // No events are enabled.
   KeyEvents() = default;
-  // Nothing: one of `letters` is none that Redis has.
+  // Parses a value of notify-keyspace-events. Returns nullopt if it has a letter that Redis does
+  // not know.
   static std::optional<KeyEvents> read(std::string_view letters);
 
-  // All letters, each once; and as Redis shows them, where A stands for many, and hides n.
+  // letters() returns each enabled letter once. text() returns them as Redis shows them, where A
+  // stands for many classes and hides n.
   std::string letters() const;
   std::string text() const;
 
-  // Whether anything is told; and whether of keys that were looked for and not found.
+  // Whether any events are published, and whether key misses are.
   bool any() const { return letters_ != 0 && (has('K') || has('E')); }
   bool have_misses() const { return any() && has('m'); }
 

@@ -34,7 +34,7 @@ struct BitField {
   // A copy of those bytes, padded with zeros.
   std::string bytes_in(const View& string) const;
   // Runs the operation on such a copy. Returns the integer for kGet, the old one for kSet and the
-  // sum for kAdd; or nothing after an overflow with kFail, which changes nothing.
+  // sum for kAdd; or nullopt after an overflow with kFail, which changes nothing.
   std::optional<int64_t> apply(std::string& bytes) const;
 
   Action action = Action::kGet;

@@ -12,7 +12,7 @@
 
 namespace ram::value {
 
-// What becomes of a bit `a` when `b` is joined to it. The numbers are in the log.
+// The bitwise operation that combines a bit `a` with a bit `b`. The numbers are stored in the log.
 enum class BitJoin : uint8_t {
   kOr = 0,
   kAnd = 1,

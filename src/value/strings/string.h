@@ -1,8 +1,8 @@
-// Strings: the values that every table had from the beginning, and what can be done to them.
+// The basic operations on string values.
 //
-// Each function is what one row of the table of operations does (operation_table.h): it finds what
-// its key holds in the cell, leaves there what it makes of it, and answers once. One that fails
-// leaves its cell as it was. A put replaces a collection; the others fail on it with kWrongKind.
+// Each function implements one row of operation_table.h. It reads the key's value from the cell,
+// writes the result to the cell, and gives one answer. A function that fails leaves the cell
+// unchanged. A put replaces a collection; the other operations fail on one with kWrongKind.
 //
 // Deterministic; not thread-safe.
 #pragma once
@@ -15,9 +15,9 @@
 namespace ram::value::string {
 
 Outcome put(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
-// As put(), with an end.
+// Like put(), but sets a TTL.
 Outcome put_until(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
-// As put(), with the end that there is.
+// Like put(), but keeps the key's TTL.
 Outcome put_keeping(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome exchange(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome append(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);

@@ -1,5 +1,5 @@
-// Where the replies stand that RAM.ONCE keeps: in a table of the system's own, which grows with
-// what clients do, as theirs.
+// The system table in which RAM.ONCE stores its replies. Like a client's table, it grows with
+// client activity.
 #pragma once
 
 #include <string_view>

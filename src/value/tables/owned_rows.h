@@ -1,9 +1,9 @@
-// Which keys have an owner, and go when it goes (ram/owner.h).
+// Tracks ephemeral keys, which are removed with their owner (ram/owner.h).
 //
-// An incarnation that has such keys has a table of the system's own, with a row for each: named by
-// the key and its table, it holds the number of the owner, which that node knows. It is written
-// with the key, so both have one revision. If the key has another by now it was written since, and
-// is nobody's.
+// Each incarnation that has ephemeral keys has a system table with one row for each of them. The
+// row's key is made of the key and its table, and its value is the owner's number on that node. The
+// row is written together with the key, so both have the same revision. If the revisions differ,
+// the key has been overwritten and has no owner.
 //
 // Pure functions.
 #pragma once
@@ -27,11 +27,10 @@ struct OwnedKey {
   std::string_view key;
   uint64_t owner = 0;
 };
-// The name of a row, and what it holds. Requires: the names are short enough
-// (kOwnedNamesBytesMax).
+// These return the key and the value of a row. Requires: the names fit into kOwnedNamesBytesMax.
 std::string owned_row(std::string_view table, std::string_view key);
 std::string owned_value(uint64_t owner);
-// What a row says, by views of it.
+// Decodes a row. The result points into the arguments.
 OwnedKey owned_key(std::string_view row, std::string_view value);
 
 }  // namespace ram::value
