@@ -47,7 +47,7 @@ class CandidateWait {
     bool is_lost = false;
   };
 
-  unsigned elections_ = 0;  // since a leader was heard
+  unsigned elections_ = 0;  // since this node last heard from a leader
   Election election_;
 };
 

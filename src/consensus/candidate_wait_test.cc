@@ -8,7 +8,7 @@
 namespace ram::consensus {
 namespace {
 
-// Of three voters, the first and the second are candidates, and the sync of a vote takes 1 s.
+// There are three voters. The first two are candidates, and syncing a vote takes 1 s.
 uint64_t wait_after_split_vote(NodeId self, NodeId rival, bool is_third_connected) {
   Configuration members;
   for (uint64_t id = 1; id <= 3; ++id) members.servers.push_back({NodeId(id), "", Role::kVoter});

@@ -6,8 +6,8 @@
 namespace ram::consensus {
 
 void ElectionTurn::on_own_pause(Instant now, Duration gap) {
-  // Further pauses in one silence count for more, because this node ran in between and heard
-  // nothing. Otherwise a CPU quota would double the time until its turn.
+  // Repeated pauses while the leader is silent count for more of the silence, because this node ran
+  // in between and heard nothing. Otherwise a CPU quota would double the time until its turn.
   const bool is_repeated = std::exchange(has_paused_, true) && gap < pace_.pre_vote_silence;
   silent_since_ += gap - std::min(gap, (is_repeated ? 2 : 1) * pace_.own_pause);
   if (gap < pace_.pre_vote_silence) return;
@@ -32,7 +32,7 @@ void ElectionTurn::on_pre_vote_granted(Instant now, NodeId candidate) {
 }
 
 void ElectionTurn::on_shorter_candidate(Instant now) {
-  // Of more voters, several would start at once, and split the vote.
+  // With more than three voters, several would start at once and split the vote.
   if (members_.voters() != 3) return;
   const Duration own_turn = pace_.first_turn + rank_of(self_) * pace_.turn_step;
   silent_since_ = std::min(silent_since_, now - own_turn);
@@ -46,7 +46,7 @@ bool ElectionTurn::take(Instant now) {
   return true;
 }
 
-// The leader, and a node that is no voter, come last.
+// The leader and non-voters rank last.
 int64_t ElectionTurn::rank_of(NodeId voter) const {
   int64_t rank = 0;
   for (const bool is_marked : {false, true}) {

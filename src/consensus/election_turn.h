@@ -54,7 +54,8 @@ class ElectionTurn {
     state_ = State::kOver;
     not_before_ = Instant::min();
   }
-  // True, once for each silence: the turn begins now.
+  // Returns true if this node's turn begins now, which happens once each time the leader falls
+  // silent.
   bool take(Instant now);
 
   // ---- questions ----
@@ -66,7 +67,8 @@ class ElectionTurn {
   }
   // Requires: is_enabled().
   bool is_leader_silent(Instant now) const { return now - silent_since_ >= pace_.pre_vote_silence; }
-  // The answers to this node's turn must be ignored, in favour of an earlier rank.
+  // Whether this node must ignore the answers to its pre-vote, in favour of a voter of earlier
+  // rank.
   bool has_yielded() const { return state_ == State::kYielded; }
 
  private:
@@ -84,7 +86,7 @@ class ElectionTurn {
   State state_ = State::kOver;
   NodeId leader_;
   Instant silent_since_{};   // moved forward by this node's own pauses
-  bool has_paused_ = false;  // in this silence
+  bool has_paused_ = false;  // since the leader fell silent
   Instant not_before_ = Instant::min();
   int64_t rank_ = 0;  // 0 until the first turn is due, so that a heartbeat need not compute it
 };

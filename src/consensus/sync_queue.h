@@ -27,7 +27,7 @@ class SyncQueue {
  public:
   using Outbox = std::vector<std::pair<NodeId, Message>>;
 
-  // Nothing has to wait for this term and vote, or for the entries up to `synced`.
+  // `term`, `voted_for` and the entries up to `synced` count as already synced.
   SyncQueue(Storage& storage, Safeguards& safeguards, Term term, NodeId voted_for, LogIndex synced)
       : storage_(storage),
         safeguards_(safeguards),
@@ -44,9 +44,9 @@ class SyncQueue {
   void on_snapshot_saved(LogIndex index) { synced_ = index; }
   void on_synced(Ticket ticket);
 
-  // Takes the messages out of `outbox` while the vote is not synced, and returns them afterwards.
+  // Takes the messages out of `outbox` while the vote is not synced, and puts them back once it is.
   void hold_or_release(Outbox& outbox);
-  // Drops the entries of `message` from the first that `log` lacks and that finds no room.
+  // Truncates `message` at the first entry that `log` lacks and that the disk has no space for.
   void trim_to_room(AppendEntries& message, const EntryLog& log) const;
   bool has_room(EntryKind kind, size_t bytes) const { return storage_.has_room(kind, 1, bytes); }
 
@@ -69,7 +69,7 @@ class SyncQueue {
   std::optional<Ticket> vote_ticket_;
   LogIndex synced_;
   std::deque<Append> appends_;  // neither field decreases
-  Outbox held_;                 // all of term_
+  Outbox held_;                 // all were sent in term_
 };
 
 }  // namespace ram::consensus

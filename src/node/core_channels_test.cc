@@ -1,4 +1,5 @@
-// Messages: to who subscribes at any node, after the data that they speak of, once, in one order.
+// Pub/sub: subscribers at any node get each message once, in the same order, and after the data
+// that was written with it.
 #include "node/testing/test_village.h"
 #include "value/keys/key_events.h"
 #include "value/testing/testing.h"
@@ -18,7 +19,7 @@ std::string publish(std::string_view channel, std::string_view text) {
 
 class Messages : public NodeCoreMembers {
  protected:
-  // Writes down what is heard at `at`, and whether its data is there.
+  // Records the messages received at node `at`, and whether their data is visible.
   Subscription listen(size_t at, std::string_view channel) {
     Result<Subscription> made = village.audience(at).subscribe(
         {ChannelKind::kPlain, channel}, [this, at](const Result<Message>& message) {
@@ -95,7 +96,7 @@ TEST_F(Messages, EventsOfKeysAreToldEverywhereInTheirPlace) {
       .kind = OperationKind::kPublish, .key = value::kCalledChannel, .value = "$ setrange"};
   write(2, Transaction().in("0").add("k", 1).operation(say).erase("k").erase("k").bytes());
   write(0, Transaction().in("0").operation(call).put("a", "1").put("a", "2").bytes());
-  // What fails has no events, and gives its name to nothing.
+  // A failed step produces no events, and its command name is not used for other events.
   write(1, Transaction().in("0").step().put("b", "1").operation(call).add("b", 1).bytes());
   write(1, Transaction()
                .in("0")
@@ -176,7 +177,7 @@ TEST_F(Messages, EachNodeKnowsHowManySubscribeInAll) {
   EXPECT_TRUE(village.until([&] { return is("c", 2) && is("d", 1); }));
   one = Subscription();
   EXPECT_TRUE(village.until([&] { return is("c", 1); }));
-  // The dead count for a while, and then no more; who comes hears of all.
+  // A dead node's subscribers count only for a while. A node that joins learns all counts.
   village.kill(1);
   EXPECT_TRUE(village.until([&] { return count(0, "c") + count(2, "d") == 0; }));
   const Subscription four = listen(0, "e");
@@ -207,7 +208,7 @@ TEST_F(CountedMessages, ASubscriptionIsConfirmedWhenAllNodesCountIt) {
   }
 }
 
-// Sending them takes longer than a silent member is waited for.
+// Sending the patterns takes longer than the wait for an unreachable member.
 TEST_F(CountedMessages, ManyPatternsAreCountedAndUncountedWhenThatIsConfirmed) {
   const Subscription anchor = listen(0, "c");
   const auto patterns_when_confirmed = [&] {

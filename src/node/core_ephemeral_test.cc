@@ -1,4 +1,5 @@
-// Keys that have owners: they go with them, soon, on every node, and no owner is the last to know.
+// Ephemeral keys are removed on every node soon after their owner ends, and the owner learns of the
+// loss first.
 #include <optional>
 
 #include "node/testing/test_village.h"
@@ -26,12 +27,12 @@ class Owned : public NodeCoreMembers {
                     .key = key,
                     .owner = owners::Owners::number_of(owner)});
   }
-  // At `at`, and when it was told that it has lost its keys.
+  // Creates an owner at node `at`, and records when it is notified that it has lost its keys.
   Owner owner(size_t at) {
     return village.owners(at).begin([this] { lost_at = village.now(); });
   }
   bool is_gone(size_t at, std::string_view key) { return village.in_memory(at, key) == "(absent)"; }
-  // How many rows others would have to look through for `of`.
+  // The number of rows that a sweep of node `of` would have to scan.
   size_t rows(size_t at, NodeId of) { return village.core(at).table_size(value::owned_table(of)); }
 
   std::optional<Instant> lost_at;

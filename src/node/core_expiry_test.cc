@@ -1,4 +1,4 @@
-// Keys that end: not early, and soon afterwards, on every node.
+// Keys with a TTL expire on every node: never early, and soon after their deadline.
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
 
@@ -16,7 +16,7 @@ class Endings : public NodeCoreMembers {
   }
   size_t ending(size_t at) { return village.ending(at); }
   bool all_gone() { return ending(0) + ending(1) + ending(2) == 0; }
-  // Returns as soon as another leads.
+  // Returns as soon as another node leads.
   void hand_over() {
     const size_t next = follower();
     const Ended ended = transfer(next, "n" + std::to_string(next));
@@ -55,7 +55,7 @@ TEST_F(Endings, ANewLeaderGoesOnWhereTheOldOneWas) {
   const size_t one = (dead + 1) % 3;
   ASSERT_TRUE(village.until([&] { return ending(one) == 0; }));
   EXPECT_GE(village.now() - begun, 2'000ms);
-  // What the last heartbeat did not tell, and the election, are not counted.
+  // Cluster time omits the time since the last heartbeat, and the election.
   EXPECT_LE(village.now() - begun, 2'600ms);
 }
 

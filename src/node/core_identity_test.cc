@@ -61,7 +61,7 @@ class Machines : public ::testing::Test {
   void start_three(const List& list = kThree) {
     for (size_t at = 0; at < 3; ++at) start(at, list);
   }
-  // As a running node's, as Node::set_join does.
+  // Changes the join list of a running node, as Node::set_join does.
   void set_list(size_t at, const List& list) {
     machines_.at(at).list = list;
     village.core(at).membership().suggest_addresses(list);
@@ -74,7 +74,7 @@ class Machines : public ::testing::Test {
   std::string stored_name(size_t at) { return *disk::stored_name(files(at)); }
 
   NodeStatus status(size_t at) { return village.core(at).status(village.now()); }
-  // The text of that reason; empty: the node does not have it.
+  // The text of that health reason, or an empty string if the node does not report it.
   std::string reason(size_t at, HealthCode code) {
     for (const HealthReason& one : status(at).reasons) {
       if (one.code == code) return one.text;
@@ -100,7 +100,7 @@ class Machines : public ::testing::Test {
   bool gets(size_t at, HealthCode code) {
     return soon([&] { return has(at, code); });
   }
-  // It serves, and has saved its id.
+  // Whether the node serves, and has saved its id.
   bool serves(size_t at) {
     return soon([&] { return is_ok(at) && village.core(at).node().has_disk(); });
   }

@@ -1,4 +1,4 @@
-// What becomes of a member that was being let in when the majority went.
+// What happens to a member that was being added when the quorum was lost.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -8,15 +8,15 @@
 namespace ram::node {
 namespace {
 
-// Two survive that know each other: a newcomer, and a voter that has the entry by which it came.
-// The newcomer has one entry more, of the leader after.
+// Two nodes survive that know each other: a new member, and a voter that has the entry that added
+// it. The new member has one more entry, from the next leader.
 TEST(CoreJoiners, OfTwoThatKnowEachOtherOneGoesOn) {
   Hamlet hamlet(5);
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   const size_t leader = hamlet.leader();
   const size_t next = hamlet.followers()[0], voter = hamlet.followers()[1];
   const auto lags = [&](size_t at) { return at < 5 && at != leader && at != next && at != voter; };
-  // Three of five have the change, and the leader does not hear so from one of them.
+  // Three of five nodes have the change, but one acknowledgement does not reach the leader.
   hamlet.passes = [&](size_t from, size_t to, PeerMessage& message) {
     return from != voter && !(lags(to) && holds_entries(message));
   };
@@ -26,7 +26,7 @@ TEST(CoreJoiners, OfTwoThatKnowEachOtherOneGoesOn) {
            hamlet.replica(at).latest().find(hamlet.id(newcomer)) != nullptr;
   };
   ASSERT_TRUE(hamlet.until([&] { return knows(newcomer) && knows(next) && knows(voter); }));
-  // Of all that speak to `next`, and hear it, only the newcomer gets its entries.
+  // Of the nodes that are connected to `next`, only the new member gets its entries.
   hamlet.passes = [&](size_t from, size_t to, PeerMessage& message) {
     return to == next || (from == next && (to == newcomer || !holds_entries(message)));
   };

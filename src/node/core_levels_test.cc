@@ -1,4 +1,4 @@
-// Members of two versions: what they may use together, and when that becomes more.
+// Clusters of mixed versions: which format level they use, and when it rises.
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
 
@@ -32,7 +32,7 @@ class Levels : public ::testing::Test {
     EXPECT_TRUE(village_->until([&] { return ended->has_value(); }));
     return **ended;
   }
-  // A new process in its place, after it has left.
+  // Replaces the node with a new process, after the old one has left.
   void replace(size_t at, Level level) {
     village_->core(at).membership().leave();
     ASSERT_TRUE(village_->until([&] { return !village_->lives(at); }));
@@ -97,7 +97,7 @@ TEST_F(Levels, RiseOneLevelAtATime) {
   EXPECT_EQ(village_->read(2, "k"), "v");
 }
 
-// Scans may go on at any node whose keys are in the order of the cluster.
+// A scan can continue at any node that orders its keys as the cluster does.
 TEST_F(Levels, KeysAreInOneOrderFromTheFoundingOn) {
   start({kNew, kNew, kNew});
   village_->kill(1);

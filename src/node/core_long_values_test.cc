@@ -1,4 +1,4 @@
-// Long values where links carry little: what takes its time is not sent again meanwhile.
+// Large values on slow links: a message that is still in transit is not sent again.
 #include "node/testing/test_village.h"
 
 #include "base/limits.h"
@@ -11,12 +11,12 @@ constexpr size_t kMiB = size_t{1} << 20;
 
 class LongValues : public ::testing::Test {
  protected:
-  // A node sends somewhat more than the slowest link is promised to carry, to all others together.
+  // A node's total bandwidth to all peers is slightly above the minimum that a link must have.
   void begin(Village& village) {
     ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
     village.limit_logs(kLinkBytesPerSecondMin * 5 / 4);
   }
-  // Writes 1 MiB at `at`; true when that is done.
+  // Writes 1 MiB at node `at`. The result becomes true when the write is done.
   std::shared_ptr<bool> write(Village& village, size_t at) {
     auto done = std::make_shared<bool>(false);
     village.core(at).submit(village.now(), put("k", std::string(kMiB, 'v')), kNever,
@@ -55,7 +55,7 @@ TEST_F(LongValues, ThatComeAgainAreNotSentOnAgain) {
 TEST_F(LongValues, ANewLeaderGoesOnWithWhatItsLogHas) {
   Village village(5);
   begin(village);
-  const size_t old = village.leader(), next = old == 0 ? 1 : 0;  // it is sent to first
+  const size_t old = village.leader(), next = old == 0 ? 1 : 0;  // the leader sends to it first
   const auto done = write(village, next);
   ASSERT_TRUE(village.until([&] { return is_logged(village, next); }));
   ASSERT_FALSE(*done);

@@ -1,4 +1,4 @@
-// How much the data may take, and what happens then.
+// The memory limit, and what happens when the data reaches it.
 #include "node/memory/memory_budget.h"
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
@@ -13,7 +13,7 @@ constexpr size_t kMiB = size_t{1} << 20;
 
 class Memory : public ::testing::Test {
  protected:
-  // Three nodes of which the last allows so much.
+  // Starts three nodes, the last with a memory limit of `last_allows`.
   void begin(size_t last_allows, WhenFull when_full = WhenFull::kRefuse) {
     for (size_t at = 0; at < 3; ++at) village.kill(at);
     for (size_t at = 0; at < 3; ++at) {
@@ -27,7 +27,7 @@ class Memory : public ::testing::Test {
     EXPECT_TRUE(village.until([&] { return ended->has_value(); }));
     return **ended;
   }
-  // Values of 16 KiB until one is refused: how many were not.
+  // Writes values of 16 KiB until one is refused. Returns how many were accepted.
   size_t fill(size_t at, size_t most, Status& refused) {
     for (size_t i = 0; i < most; ++i) {
       refused = write(at, Transaction().put("k" + std::to_string(i), value));
@@ -125,7 +125,7 @@ TEST_F(Memory, WhatEndsFirstMakesRoom) {
   EXPECT_EQ(village.read(1, "stays"), value);
   EXPECT_EQ(village.read(1, "k0"), "(absent)");
   EXPECT_EQ(village.read(1, "k" + std::to_string(kWrites - 1)), value);
-  // No more than is needed goes.
+  // No more keys are evicted than necessary.
   EXPECT_GE(village.ending(1), 6 * kMiB / value.size());
   uint64_t evicted = 0;
   for (size_t at = 0; at < 3; ++at) {

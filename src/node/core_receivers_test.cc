@@ -1,4 +1,4 @@
-// What becomes of a member that waits for a state when those who have it go.
+// What happens to a member that waits for a snapshot when the nodes that have it fail.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -9,7 +9,8 @@
 namespace ram::node {
 namespace {
 
-// One of three fell behind the log, and no piece of the state that it asks for arrives.
+// One of three nodes has fallen behind the log, and no piece of the snapshot that it requests
+// arrives.
 class Receiver : public ::testing::Test {
  protected:
   static CoreLimits limits() {
@@ -52,7 +53,7 @@ TEST_F(Receiver, GetsTheStateFromWhoLeavesIfNobodyElseHasIt) {
   EXPECT_EQ(hamlet.value(receiver, "late"), "v");
 }
 
-// It joined while nobody told the receiver, and took the place of another.
+// The sender joined without the receiver's knowledge, and replaced another member.
 TEST_F(Receiver, GetsTheStateFromAMemberThatItNeverHeardOf) {
   hamlet.passes = [this](size_t, size_t to, PeerMessage& message) {
     return to != receiver || !std::holds_alternative<StatePiece>(message);
@@ -99,7 +100,7 @@ TEST_F(Receiver, GoesOnFromTheStateBeforeWhenAllOthersAreDead) {
   EXPECT_EQ(hamlet.value(joiner, "late"), "w");
 }
 
-// The leader died before it told anybody that what the state is to have is stable.
+// The leader died before it announced that the entries in the snapshot are stable.
 TEST(ReceiverOfThree, GetsWhatTheDeadLeaderHadMadeVisible) {
   CoreLimits limits;
   limits.log_entries = 40;
@@ -137,8 +138,8 @@ TEST(ReceiverOfThree, GetsWhatTheDeadLeaderHadMadeVisible) {
   EXPECT_EQ(hamlet.value(receiver, "late"), "v");
 }
 
-// Of two that survive, one has a whole state and a log that ends before the state that the other
-// was to get.
+// Two nodes survive. One has a complete state, and a log that ends before the snapshot that the
+// other was waiting for.
 TEST(ReceiverOfFive, DoesNotStandInTheWayOfWhoHasMore) {
   CoreLimits limits;
   limits.log_entries = 40;

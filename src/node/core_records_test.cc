@@ -1,4 +1,4 @@
-// Where the bytes of records lie on their way into the log.
+// Which buffers hold the bytes of a record until it is in the log.
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// What a node lets go of, and when: old versions, and its log.
+// When a node frees old versions and log entries.
 
 #include <gtest/gtest.h>
 
@@ -36,7 +36,7 @@ TEST(CoreUpkeep, WritesThatComeAloneCauseNoBarrierEachAndLeaveNothing) {
   for (size_t at = 0; at < 3; ++at) EXPECT_EQ(village.old_bytes(at), 0U) << at;
 }
 
-// The least and the most that a log has while `writes` values of `bytes` come.
+// The smallest and largest size of a log during `writes` writes of `bytes` each.
 struct Span {
   size_t entries_least = SIZE_MAX;
   size_t entries_most = 0;

@@ -1,5 +1,5 @@
-// Changes: to who watches at any node, after they are visible, once, in one order; and on from a
-// place at another node.
+// Watches at any node get each change once, in the same order, and after it is visible. A watch can
+// resume from its position at another node.
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
 
@@ -10,7 +10,7 @@ using value::testing::Transaction;
 
 class WatchersOfACore : public NodeCoreMembers {
  protected:
-  // Writes down what is heard at `at`, and whether it is there.
+  // Records the changes received at node `at`, and whether they are visible.
   Watch watch(size_t at, const std::optional<Place>& after = {}) {
     const auto listener = [this, at](const Result<Change>& change) {
       if (!change.ok()) {
@@ -72,7 +72,7 @@ TEST_F(WatchersOfACore, GoOnElsewhereWhenTheirNodeDies) {
   tell();
   EXPECT_EQ(heard[second], "b=2 c=3 a= ");
 
-  // Who comes back has another history, which begins with the state that it received.
+  // A node that returns has a new history, which begins at the snapshot that it received.
   village.start(first);
   ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
   EXPECT_EQ(village.watches(first).watch({}, last[first], {}).status().code(), Code::kInvalid);

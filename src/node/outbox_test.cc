@@ -1,4 +1,4 @@
-// When a node sends its messages, and which it can do without.
+// When a node sends its messages, and which ones it can omit.
 #include "node/outbox.h"
 
 #include <gtest/gtest.h>

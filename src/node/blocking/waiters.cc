@@ -191,7 +191,7 @@ void Waiters::admit_early() {
 
 Instant Waiters::next_deadline() const {
   if (!arrived_.empty() || !unsettled_.empty() || !changed_.empty()) return Instant::min();
-  // Those that are overdue wait for a reply or a change, either of which brings a turn.
+  // An overdue waiter needs no timer: it waits for a reply or a change, and either triggers a turn.
   const auto next = by_deadline_.upper_bound(turned_at_);
   return next == by_deadline_.end() ? kNever : next->first;
 }
@@ -253,8 +253,8 @@ void Waiters::look(Queues::iterator queue, Instant now) {
   }
 }
 
-// A new waiter must learn the current state of its keys. If nobody is ahead of it, a pop does that
-// in the same round trip that serves it. A read barrier costs less than a pop that will find
+// A new waiter must learn the current state of its keys. If no waiter is ahead of it, a pop does
+// that in the same round trip that serves it. A read barrier costs less than a pop that will find
 // nothing.
 void Waiters::greet(const Pointer& waiter, Instant now, bool is_idle_leader) {
   if (!waiter->is_active() || waiter->popped_in_ || waiter->result_) return;
@@ -274,7 +274,7 @@ void Waiters::greet(const Pointer& waiter, Instant now, bool is_idle_leader) {
     if (!status.ok()) waiter->result_ = status;
     unsettled_.push_back(waiter);
   };
-  // The time behind earlier writes does not count.
+  // The time spent waiting for earlier writes does not count towards the deadline.
   const Duration waited = std::max(now - waiter->arrived_at_, Duration::zero());
   const Instant deadline = std::min(request.barrier_deadline, kNever - waited) + waited;
   port_.read_barrier(now, deadline, request.barrier_needs_quorum, on_barrier);
@@ -356,17 +356,17 @@ void Waiters::on_popped(const Pointer& waiter, const Status& status, const value
   }
   waiter->is_current_ = true;
   if (reply->outcome == value::Outcome::kOverloaded) return;  // it took nothing, and tries again
-  // The key may have got another kind instead of the element, which does not end a wait.
+  // The key may have got a value of another type instead of the element. That does not end a wait.
   if (was_speculative && reply->outcome == value::Outcome::kWrongKind) return;
   Result<bool> served = waiter->accept(*reply);
   waiter->holds_elements_ = served.ok() && *served;
   if (!served.ok() || *served) waiter->result_ = std::move(served);
   if (!waiter->is_active()) return repair(*waiter);
-  // It has had to wait, even if a later push is applied before the next turn.
+  // The waiter counts as blocked, even if a later push is applied before the next turn.
   if (named_all_keys && !waiter->is_started_ && !waiter->result_) waiter->on_blocked();
 }
 
-// ---- the end of a waiter ----
+// ---- ending a waiter ----
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it may erase the caller's pointer
 void Waiters::end(Pointer waiter, const Result<bool>& result) {
@@ -403,8 +403,8 @@ void Waiters::repair(Waiter& waiter) {
   repairs_.emplace(waiter.last_pop_, std::move(transaction));
 }
 
-// That of the last pop first, which restores the order of a list. So they wait for the pops that
-// were in flight, which may need repairs too.
+// Repairs are sent in the reverse order of their pops, which restores the order of a list. They
+// therefore wait for the pops that were in flight, which may need repairs too.
 void Waiters::send_repairs() {
   if (pops_ended_ < repairs_after_) return;
   for (const auto& one : std::exchange(repairs_, {})) {

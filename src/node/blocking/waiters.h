@@ -44,10 +44,10 @@
 
 namespace ram::node {
 
-// The waiters of one node may wait for so many keys together, or for one with each KiB of the
+// The waiters of one node may wait for this many keys in total, or for one key per KiB of the
 // memory limit if that is more.
 inline constexpr size_t kWaitedKeysMin = size_t{1} << 20;
-// The most for one waiter. The node's thread handles all of them in one step.
+// The most keys that one waiter may name. The loop thread handles all of them in one step.
 inline constexpr size_t kKeysOfWaiterMax = 10'000;
 
 // The groups whose waiters pop the elements of a list or a sorted set, as in kind_name().
@@ -58,21 +58,22 @@ class Waiter;
 
 class Waiters {
  public:
-  // What the waiters need of their node.
+  // The interface through which the waiters use their node.
   class Port {
    public:
     using PopDone = std::function<void(const Status&, const value::Reply*)>;
 
-    // Not OK: the node is no member, or has no quorum.
+    // Returns an error if the node is not a member, or has no quorum.
     virtual Status refusal(Instant now) const = 0;
     virtual bool is_leaving() const = 0;
-    // Writes are numbered as they arrive, from 1. These are the last number, and whether a write up
-    // to `arrival` has yet to be sent.
+    // Writes are numbered from 1 as they arrive. These return the last number, and whether any
+    // write up to `arrival` is still unsent.
     virtual uint64_t last_arrival() const = 0;
     virtual bool has_unsent_writes(uint64_t arrival) const = 0;
-    // Ahead of the unsent writes, without a deadline, and even if memory is full. A repair is also
-    // sent while the node leaves. The pops of a series reach the log in one record. Those that do
-    // not fit end with OK and no reply, and have not been sent.
+    // Both send a transaction ahead of the unsent writes, without a deadline, and even if memory is
+    // full. A repair, which gives popped elements back, is also sent while the node is leaving. The
+    // pops of a series reach the log in one record. A pop that does not fit into that record is not
+    // sent, and ends with OK and no reply.
     virtual void submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
                             PopDone done) = 0;
     virtual void submit_repair(HeadroomBuffer transaction, PopDone done) = 0;
@@ -85,15 +86,16 @@ class Waiters {
 
   // `port` outlives this.
   explicit Waiters(Port& port) : port_(port) {}
-  // Existing waiters stay.
+  // Lowering the limit does not end existing waiters.
   void set_memory_limit(size_t bytes) { memory_limit_ = bytes; }
 
   // ---- calls ----
 
   void add(Instant now, std::shared_ptr<Waiter> waiter);
-  // Ends it unserved, unless a pop in flight serves it.
+  // Ends the waiter without an element, unless its pop in flight returns one.
   void stop(const std::shared_ptr<Waiter>& waiter);
-  // Ends it now if it has not ended, and gives back what it has taken or will take.
+  // Ends the waiter now if it is still active, and gives back the elements that it has popped or
+  // that its pop in flight returns.
   void cancel(const std::shared_ptr<Waiter>& waiter);
   // Ends all waiters. Requires: the Port has called all its callbacks.
   void close();
@@ -105,14 +107,13 @@ class Waiters {
   void on_cleared(std::string_view table);
   // A snapshot was installed.
   void on_all_changed();
-  // A waiter for a key of another slot ends with not_served(), after the reply to its pop in
-  // flight.
+  // Waiters for keys outside `served` end with not_served(), after the reply to any pop in flight.
   void set_served(SlotRange served);
 
   // ---- this node's writes, in the order in which they are sent (waiters_writes.cc) ----
 
-  // Whether the next write must wait. `arrival` is 0 for one that goes ahead, which never waits.
-  // The node has applied its writes up to `applied`.
+  // Whether the next write must wait. `arrival` is 0 for a write that skips the queue
+  // (Queueing::goes_ahead), which never waits. The node has applied its own writes up to `applied`.
   bool holds(std::string_view transaction, uint64_t arrival, Sequence applied);
   // Requires: the last call of holds() was for this write.
   void on_sent(std::string_view transaction, Sequence sequence);
@@ -133,7 +134,8 @@ class Waiters {
   // What this node's writes in flight may add to a key.
   struct Additions {
     void add(const value::Operation& operation, uint64_t count);
-    // How many of them `operation` can reach. Adding other members to a sorted set reaches none.
+    // How many of the added elements `operation` can affect. Adding other members to a sorted set
+    // affects none.
     uint64_t exposed_to(const value::Operation& operation) const;
 
     Sequence last;
@@ -141,14 +143,14 @@ class Waiters {
     std::set<size_t> members;  // their hashes
     bool has_unlisted = false;
   };
-  // Of the unserved waiters of a queue that arrived before some write.
+  // Describes the unserved waiters of a queue that arrived before a given write.
   struct Demand {
     bool exists = false;
-    uint64_t unclaimed = 0;  // the elements of the key, if one of them has sent no pop for it
+    uint64_t unclaimed = 0;  // the key's elements, if such a waiter has sent no pop for the key
   };
   struct Queue {
     Additions additions;
-    uint64_t announced = 0;  // the elements of the pushes that were sent since the last look
+    uint64_t announced = 0;  // the elements of the pushes sent since the last look()
     std::list<Place> places;
     bool is_changed = false;  // it is in changed_
   };
@@ -160,7 +162,8 @@ class Waiters {
     bool only_reads = false;
     Text group = {};
   };
-  // The hash comes first, so that a search compares few strings. Collisions cost only those.
+  // Compares the hash first, so that a search compares few strings. A collision only costs a string
+  // comparison.
   struct ByName {
     using is_transparent = void;
     template <class Left, class Right>
@@ -183,20 +186,21 @@ class Waiters {
   void for_each_queue(std::string_view table, std::string_view key, VisitQueue visit);
   void for_each_queue(std::string_view table, VisitQueue visit);
   void mark(Queues::iterator queue);
-  // Whether it can send its only pop at once, because nothing has to precede that.
+  // Whether the waiter can send its only pop at once, because nothing has to precede that pop.
   bool can_skip_queues(const Waiter& waiter);
   void admit_early();
   void settle(const Pointer& waiter, Instant now);
   void expire(Instant now);
   void look(Queues::iterator queue, Instant now);
   void greet(const Pointer& waiter, Instant now, bool is_idle_leader);
-  // Marks the places that its next pop may name, and returns their keys.
+  // Marks the places that the waiter's next pop may name, and returns their keys.
   std::vector<std::string_view> choose_keys(const Waiter& waiter, bool all_keys) const;
   // Whether a pop that is sent now cannot overtake a blocked waiter in this queue.
   bool is_next(const Link& link) const;
-  // `all_keys`: also those for which earlier waiters are ahead of it.
+  // With `all_keys`, the pop also names the keys for which earlier waiters are queued.
   void pop(const Pointer& waiter, Instant now, bool all_keys);
-  // For an element that is on its way to the key of `place`. Returns whether others may follow.
+  // Sends a pop behind a push in flight to the key of `place`. Returns whether later waiters may do
+  // the same.
   bool pop_speculatively(const Place& place, Instant now);
   void send_pop(const Pointer& waiter, Instant now, HeadroomBuffer transaction);
   void on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply);
@@ -212,7 +216,7 @@ class Waiters {
 
   Port& port_;
   SlotRange served_ = kAllSlots;
-  Queues queues_;  // an empty one is removed when it is looked at
+  Queues queues_;  // look() removes empty queues
   Deadlines by_deadline_;
   size_t waited_keys_ = 0;
   size_t memory_limit_ = 0;
@@ -224,17 +228,17 @@ class Waiters {
   std::vector<Queues::iterator> changed_;
   // Transactions that give elements back, by the number of their pop.
   std::map<uint64_t, std::string, std::greater<>> repairs_;
-  // They wait for a barrier or for an earlier waiter's pop, either of which brings a turn.
+  // These wait for a read barrier or for an earlier waiter's pop. Either one triggers a turn().
   std::vector<Pointer> postponed_;
 
   uint64_t pops_sent_ = 0;
   uint64_t pops_ended_ = 0;
-  uint64_t repairs_after_ = 0;  // they are sent when so many pops have ended
+  uint64_t repairs_after_ = 0;  // repairs are sent once this many pops have ended
 
-  bool next_write_adds_ = false;       // to a key with waiters
+  bool next_write_adds_ = false;       // the next write adds to a key with waiters
   std::optional<Instant> hold_until_;  // set while a write waits for pops to be sent
 
-  uint64_t series_ = 0;  // the number of the pops that one look at a queue sends together
+  uint64_t series_ = 0;  // numbers the groups of pops that one look() sends together
   Instant turned_at_ = Instant::min();
 };
 
@@ -245,7 +249,7 @@ class Waiter {
   struct Request {
     std::string table;
     std::vector<std::string> keys;
-    uint64_t count = 1;  // 0: it only reads
+    uint64_t count = 1;  // 0: the waiter only reads
     std::string group = {};
     Instant deadline = kNever;
     Instant barrier_deadline = kNever;  // for the read barrier that it may need first
@@ -261,12 +265,12 @@ class Waiter {
   virtual bool start() = 0;
   virtual void on_blocked() {}
   virtual uint64_t available(std::string_view key) const = 0;
-  // An empty transaction: it is served without one.
+  // Returns an empty transaction if the waiter is served without a write.
   virtual Result<HeadroomBuffer> take(std::span<const std::string_view> keys) = 0;
   virtual Result<bool> accept(const value::Reply& reply) = 0;
-  // Empty: there is nothing to give back.
+  // Returns an empty string if there is nothing to give back.
   virtual std::string give_back() = 0;
-  // Called once. True: it was served.
+  // Called once. The result is true if the waiter was served.
   virtual void done(const Result<bool>& result) = 0;
 
  private:
@@ -279,16 +283,16 @@ class Waiter {
   std::optional<Waiters::Deadlines::iterator> by_deadline_;  // until it ends
   uint64_t writes_before_ = 0;                               // Port::last_arrival() when it arrived
   Instant arrived_at_{};
-  uint64_t last_pop_ = 0;               // its number
+  uint64_t last_pop_ = 0;               // the number of its last pop
   std::optional<uint64_t> popped_in_;   // the series of its pop in flight
-  std::optional<Result<bool>> result_;  // with which it is about to end
+  std::optional<Result<bool>> result_;  // set when it is about to end
   bool is_current_ = false;             // the store has all writes acknowledged before the call
   bool is_started_ = false;             // it has been current, and found no reason to fail
   bool is_early_ = false;               // it is in early_
-  bool is_speculating_ = false;         // with its pop in flight
+  bool is_speculating_ = false;         // its pop in flight is speculative
   bool is_stopped_ = false;
   bool is_postponed_ = false;    // it is in postponed_
-  bool holds_elements_ = false;  // that have not been given back
+  bool holds_elements_ = false;  // it has popped elements and not given them back
 };
 
 }  // namespace ram::node

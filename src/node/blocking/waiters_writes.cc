@@ -15,7 +15,7 @@ namespace {
 
 using value::ElementEffect;
 
-// A waiter that sees elements and never gets one must not stop the node's writes.
+// A waiter that sees elements but never gets one must not block the node's writes forever.
 constexpr Duration kHoldForWaiterMax = std::chrono::milliseconds(500);
 
 // Calls each(member) with the members of a kSortedSetAdd.
@@ -159,7 +159,7 @@ bool Waiters::pop_speculatively(const Place& place, Instant now) {
     for (const Link& link : waiter->links_) link.place->is_popped = false;
     return false;
   }
-  // A move that fails for its destination is told so only while the element is still there.
+  // A move reports an error about its destination only while the source still has the element.
   const bool is_move = moves_an_element(transaction->view());
   waiter->is_speculating_ = true;
   send_pop(waiter, now, std::move(*transaction));

@@ -10,8 +10,8 @@
 namespace ram::node {
 namespace {
 
-// Rows of keys that were written since are looked for when there may be so many, and as many as all
-// that there were when they were last looked for.
+// A row is stale if its key was written again. A node sweeps its own rows once they number this
+// many plus twice what the last sweep left.
 constexpr size_t kStaleRowsMin = 1'000;
 
 }  // namespace
@@ -27,7 +27,7 @@ EphemeralKeys::EphemeralKeys(NodeId self, std::shared_ptr<owners::Owners> owners
       again_(std::move(again)),
       losses_(self, *owners_, [this](uint64_t owner) { lose(owner); }) {}
 
-// ---- our owners ----
+// ---- the owners at this node ----
 
 void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) {
   if (owners_->is_empty()) {
@@ -52,7 +52,8 @@ void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) 
   }
   if (!lease_.wants_proof(now, rules_.ask_every)) return;
   lease_.ask(now);
-  // A leader that has handed over still answers by its lease, while its successor already counts.
+  // The barrier needs a quorum: a leader that has handed over still answers from its lease, while
+  // its successor already counts the owner timeout.
   asker.add(kNever, /*quorum=*/true,
             [this](const Status& status) { lease_.on_answer(status.ok() && !is_marked()); });
 }
@@ -65,14 +66,14 @@ void EphemeralKeys::lose(uint64_t owner) {
   end_owners();
 }
 
-// Any record of this node does it.
+// Any record from this node clears its silence mark.
 void EphemeralKeys::clear_mark(OwnRecords& own) {
   if (std::exchange(clears_mark_, true)) return;
   own.add(value::encode_transaction(0, {}, 0, {}), kNever,
           [this](const Status&, const value::Reply*) { clears_mark_ = false; });
 }
 
-// Returns how many there were.
+// Returns the number of owners that it has ended.
 size_t EphemeralKeys::end_all_owners() {
   lease_.end();
   losses_.clear();
@@ -114,9 +115,10 @@ Instant EphemeralKeys::next_deadline() const {
   return lease_.is_held() ? lease_.until(rules_.lease) : kNever;
 }
 
-// Who is here now ends later, and then all that was taken in before is looked through.
+// An owner that exists now can only end later, and the sweep that follows its end covers every
+// write that was accepted before.
 Status EphemeralKeys::admit(std::string_view transaction) const {
-  if (value::level_of(transaction) == kLevelZero) return {};  // which knows no owners
+  if (value::level_of(transaction) == kLevelZero) return {};  // level 0 has no owners
   value::TransactionReader reader(transaction);
   for (value::Operation operation; reader.next(operation);) {
     if (operation.kind != value::OperationKind::kOwn || owners_->has(operation.owner)) continue;
@@ -127,14 +129,15 @@ Status EphemeralKeys::admit(std::string_view transaction) const {
   return {};
 }
 
-// ---- what owners leave ----
+// ---- removing the keys of ended owners ----
 
 void EphemeralKeys::end_owners() {
   have_ended_ = true;
   again_();
 }
 
-// Whether this node is to end what the owners at another have, if it leads as of `now`.
+// Whether this node must remove the keys of the owners at `origin`, provided that it still leads at
+// `now`.
 bool EphemeralKeys::is_given_up(Instant now, NodeId origin, const Surroundings& node) const {
   if (node.leads_in && origin == dead_origin_) return true;
   const Instant silent_since =
@@ -142,8 +145,8 @@ bool EphemeralKeys::is_given_up(Instant now, NodeId origin, const Surroundings& 
   return node.leads_in && origin != self_ && now - silent_since >= rules_.timeout;
 }
 
-// Until when a majority knows that it does. One that was deposed, and has not heard of it, hears
-// nobody; and what it proposes may take effect long afterwards.
+// Until when a quorum has confirmed that this node leads. A deposed leader that does not know it
+// yet hears from no node, and the removals that it proposes may take effect much later.
 Instant EphemeralKeys::led_until(const Surroundings& node) const {
   return led_in_ == node.leads_in ? led_until_ : Instant();
 }
@@ -160,10 +163,11 @@ void EphemeralKeys::make_sure_of_leading(Instant now, const Surroundings& node) 
   });
 }
 
-// None: nobody's.
+// Returns the node whose rows to sweep next, or a null id if there is none.
 NodeId EphemeralKeys::whose_rows_are_due(Instant now, const Surroundings& node) {
   const store::Store& store = node.slot.current();
-  // Others first: theirs come to an end, while ours may be due again and again.
+  // Other nodes come first, because their rows run out, while this node's may be due again and
+  // again.
   for (const auto& [origin, session] : node.machine.sessions().all()) {
     if (!is_given_up(now, origin, node) || rows_of(store, origin) == 0) continue;
     if (is_given_up(led_until(node), origin, node)) return origin;
@@ -177,10 +181,10 @@ NodeId EphemeralKeys::whose_rows_are_due(Instant now, const Surroundings& node) 
 void EphemeralKeys::turn(Instant now, const Surroundings& node) {
   if (is_marked() && !node.leaves) clear_mark(node.own);
   if (proposes_) return;
-  // Between sweeps: one that is under way may have passed their rows, and would never get on while
-  // owners end all the time.
+  // Ended owners are handled between sweeps. A running sweep may already have passed their rows,
+  // and restarting it would make no progress while owners keep ending.
   if (!sweep_.whose() && !own_are_due_ && std::exchange(have_ended_, false)) {
-    // When this has taken effect, so has all that they wrote.
+    // Once this empty write is applied, so are all writes of the ended owners.
     propose(value::encode_transaction(0, {}, 0, {}), node.own,
             [this](bool is_applied) { (is_applied ? own_are_due_ : have_ended_) = true; });
     return;
@@ -192,7 +196,7 @@ void EphemeralKeys::turn(Instant now, const Surroundings& node) {
     sweep_.begin(due);
   }
   const bool is_own = sweep_.whose() == self_;
-  // Who is heard again has told its owners, and others may have come since.
+  // A node that is reachable again has notified its old owners, and may have new ones.
   if (!is_own && !is_given_up(led_until(node), sweep_.whose(), node)) return sweep_.drop();
   std::string removals =
       sweep_.next(node.slot, [&](uint64_t owner) { return !is_own || !owners_->has(owner); });
@@ -215,7 +219,7 @@ void EphemeralKeys::propose(std::string transaction, OwnRecords& own,
   own.add(std::move(transaction), kNever,
           [this, &own, then = std::move(then)](const Status& status, const value::Reply*) {
             proposes_ = false;
-            // Full disks refuse an empty write, but it has nothing to wait for in an empty queue.
+            // Full disks refuse even an empty write. It is not needed if no other write is pending.
             const bool is_needless =
                 reason_of(status) == Reason::kDisksFull && own.in_flight() + own.waiting() == 0;
             if (then) then(status.ok() || is_needless);

@@ -1,9 +1,9 @@
-// What becomes of keys that have owners (ram/owner.h): a node ends what its own leave, and, while
-// it leads, what those of silent nodes do; and it tells its own before anybody else may do so
-// (owner_lease.h).
+// Removes ephemeral keys whose owner (ram/owner.h) is gone. Each node removes the keys of its own
+// owners that have ended. The leader also removes the keys of the owners at unreachable nodes. A
+// node notifies its owners of the loss before any other node may remove their keys (owner_lease.h).
 //
-// What is to go is removed by ordinary writes (sweep.h), one after the other: each looks at what
-// the one before left.
+// The removals are ordinary writes (sweep.h). They are sent one at a time, so each is computed from
+// the result of the previous one.
 //
 // One thread.
 #pragma once
@@ -34,22 +34,22 @@ namespace ram::node {
 
 class EphemeralKeys {
  public:
-  // `owners` may be null: there never are any. `again` has the node make another pass.
+  // `owners` may be null if the node never has owners. `again` makes the node run another pass.
   EphemeralKeys(NodeId self, std::shared_ptr<owners::Owners> owners, const SilenceMarks& marks,
                 Log& log, std::function<void()> again);
 
   struct Rules {
-    Duration timeout{};  // of the cluster: what a node's owners have goes when it is silent so long
-    Duration lease{};    // after a proof that it was not, our owners have theirs for that time
-    Duration ask_every{};  // for such a proof
+    Duration timeout{};    // cluster-wide: the keys of a node that is silent this long are removed
+    Duration lease{};      // how long local owners keep their keys after a proof of contact
+    Duration ask_every{};  // the interval between requests for such a proof
   };
-  // This node is a member of a cluster that has these.
+  // Call it when this node becomes a member of a cluster with these rules.
   void enter(const Rules& rules) { rules_ = rules; }
 
-  // ---- our owners ----
+  // ---- the owners at this node ----
 
-  // Once in each pass. `why_lost`: they cannot keep what they have; null: nothing speaks against
-  // it.
+  // Call it once in each pass. `why_lost` is the reason why the owners cannot keep their keys, or
+  // null if there is none.
   void watch(Instant now, const char* why_lost, FenceAsker& asker);
   void lose_all(const std::string& why);
   // This node's clock may have stood still for `gap`. That counts like a pause of the process.
@@ -57,23 +57,23 @@ class EphemeralKeys {
   // Ends the owners of keys in stopped or unserved slots. Call it before a read barrier passes the
   // change: a split's child counts the owner timeout from its election, so no later proof holds.
   void follow_shard(const machine::Machine& machine);
-  // When they lose what they have, if no leader answers until then; kNever: there are none.
+  // When the owners lose their keys unless a leader answers first; kNever if there are no owners.
   Instant next_deadline() const;
 
-  // Whether a write may be taken in. kInvalid: it names an owner that is not here, or not any more:
-  // nothing would end that key.
+  // Whether a write may be accepted. Returns kInvalid if it names an owner that does not exist at
+  // this node, because nothing would ever remove that key.
   Status admit(std::string_view transaction) const;
 
-  // The sink for a record of `origin` that is about to be applied; it passes all on to `next`. Both
-  // may be null.
+  // Returns the sink for a record of `origin` that is about to be applied. The sink forwards every
+  // change to `next`. Both may be null.
   machine::ChangeSink* begin_record(NodeId origin, machine::ChangeSink* next) {
     return lease_.is_held() ? losses_.begin(origin, next) : next;
   }
   LossWatch& losses() { return losses_; }
 
-  // ---- what owners leave ----
+  // ---- removing the keys of ended owners ----
 
-  // Some of ours have gone, and all that they wrote was handed in.
+  // Some local owners have ended, and all their writes have been submitted.
   void end_owners();
   // The owners of this earlier incarnation have died with it, so their keys need no timeout.
   void on_owners_dead(NodeId origin) {
@@ -81,19 +81,19 @@ class EphemeralKeys {
     dead_origin_ = origin;
     is_due_ = true;
   }
-  // With each heartbeat: there may be more to remove.
+  // Call it with each heartbeat, to check for more keys to remove.
   void beat() { is_due_ = true; }
 
   struct Surroundings {
     const machine::Machine& machine;
     const store::StoreSlot& slot;
-    const Admission& admission;  // knows who is silent, where this node leads
+    const Admission& admission;  // at the leader, it knows which nodes are silent
     OwnRecords& own;
     FenceAsker& asker;
-    Term leads_in;  // and has an entry of that term committed; none: it does not lead
-    bool leaves;    // nothing of ours is to stay
+    Term leads_in;  // the term that this node leads and has committed an entry in; else 0
+    bool leaves;    // this node is leaving, and must leave no ephemeral keys behind
   };
-  // Once in each pass in which writes may be sent.
+  // Call it once in each pass in which writes may be sent.
   void turn(Instant now, const Surroundings& node);
 
  private:
@@ -116,18 +116,18 @@ class EphemeralKeys {
 
   OwnerLease lease_;
   LossWatch losses_;
-  bool clears_mark_ = false;  // a write for that is under way
+  bool clears_mark_ = false;  // a write that clears the silence mark is in flight
   bool has_logged_why_lost_ = false;
 
-  bool have_ended_ = false;   // some of ours, perhaps with writes on their way
-  bool own_are_due_ = false;  // ours are looked through until nothing is found
-  size_t own_kept_ = 0;       // rows that were left then
-  bool is_due_ = false;       // others' may be
+  bool have_ended_ = false;   // local owners have ended, perhaps with writes in flight
+  bool own_are_due_ = false;  // this node's rows are swept until a sweep finds nothing
+  size_t own_kept_ = 0;       // the rows that remained after that sweep
+  bool is_due_ = false;       // other nodes' rows may need a sweep
   NodeId dead_origin_;
   Sweep sweep_;
-  bool proposes_ = false;  // something for a sweep is under way
+  bool proposes_ = false;  // a write for a sweep is in flight
 
-  Instant led_until_{};  // as a majority confirmed, in term led_in_
+  Instant led_until_{};  // a quorum confirmed that this node led until then, in term led_in_
   Term led_in_;
   bool asks_who_leads_ = false;
 };

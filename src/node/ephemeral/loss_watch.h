@@ -1,8 +1,8 @@
-// Finds the owners at this node that lose a key: it expires, is evicted, or is deleted or written
-// by somebody else.
+// Finds the owners at this node that lose a key: the key expires, is evicted, or is deleted or
+// overwritten by another client.
 //
-// It sees each change while a record is applied, and passes it on to the next sink. A change in one
-// of this node's own records is judged when its reply comes, which tells who wrote it.
+// It sees each change while a record is applied, and forwards it to the next sink. A change in one
+// of this node's own records is judged when the reply arrives, which identifies the writer.
 //
 // One thread.
 #pragma once
@@ -50,11 +50,11 @@ class LossWatch final : public machine::ChangeSink {
   void clear() { tables_.clear(); }
 
  private:
-  // When a change to an owned key is the owner's own.
+  // The condition under which a change to an owned key counts as made by its owner.
   enum class OwnIf : uint8_t {
     kNever,    // it came from another node, or from expiry or eviction
     kNamed,    // the write names the owner as its writer
-    kUnnamed,  // the same, or it names nobody and the owner does not require that
+    kUnnamed,  // the same, or it names no writer and the owner allows that
   };
   struct Change {
     Revision revision;
@@ -90,7 +90,7 @@ class LossWatch final : public machine::ChangeSink {
   bool is_local_ = false;
   uint32_t portion_ = 0;
   machine::ChangeSink* next_ = nullptr;
-  std::deque<Change> changes_;  // to owned keys, and not judged yet; by revision
+  std::deque<Change> changes_;  // changes to owned keys that are not judged yet, by revision
 };
 
 }  // namespace ram::node

@@ -1,17 +1,19 @@
-// How long this node can be sure that nobody else ends the keys that its owners have.
+// How long this node can be sure that no other node removes the ephemeral keys of its owners.
 //
-// A leader ends the keys of a node that it has not heard for the owner timeout, T. While this node
-// has owners it asks the leader for fences. Say it asked at s, by its own clock, and was answered:
+// A leader removes the keys of a node that it has not heard from for the owner timeout, T. While
+// this node has owners, it sends read barriers to the leader as proofs of contact. Suppose that it
+// sent one at time s, by its own clock, and got an answer:
 //
-// - Who answered has heard it at s or later.
-// - Nobody else led when the question came, as a majority confirmed the leader afterwards. So any
-//   later leader began after s, and counts from there.
+// - The leader that answered has heard from this node at s or later.
+// - No other node led when the request arrived, because a quorum confirmed the leader afterwards.
+//   So any later leader took office after s, and counts T from then.
 // - A leader may also count from when it applied a silence mark (membership/silence_marks.h). An
 //   answer is a proof only if this node is not marked then, so that time is after s, too.
 //
-// Each waits for T by his clock. That is T/(1+epsilon) by ours at least, from s on; and somewhat
-// before it is over our owners are told. An owner that has just begun has nothing yet, and what it
-// writes is heard, too: so its time counts from then.
+// Each leader waits for T by its own clock. By this node's clock that is at least T/(1+epsilon)
+// from s, and this node notifies its owners shortly before that time is over. A new owner has no
+// keys yet, and the leader hears from this node through the owner's writes. So the lease can start
+// when the first owner is created.
 //
 // One thread.
 #pragma once
@@ -24,22 +26,22 @@ namespace ram::node {
 
 class OwnerLease {
  public:
-  // Somebody has begun while there was nobody, or everybody has gone.
+  // The first owner was created, or the last one has ended.
   void begin(Instant now) { sure_from_ = now; }
   void end() { sure_from_ = kNone; }
   bool is_held() const { return sure_from_ != kNone; }
 
-  // Requires: is_held(); nobody ends anything sooner than `span` after a proof.
+  // Requires: is_held(), and no leader removes a key sooner than `span` after a proof.
   Instant until(Duration span) const { return sure_from_ + span; }
 
-  // Our clock has missed `gap`, so the proofs, and the question under way, are older than it shows.
-  // Requires: is_held().
+  // This node's clock has missed `gap`, so the proofs and the request in flight are older than the
+  // clock shows. Requires: is_held().
   void age_by(Duration gap) {
     sure_from_ -= gap;
     asked_ -= gap;
   }
 
-  // Whether to ask for another proof now; one is under way at a time.
+  // Whether to ask for another proof now. Only one request is in flight at a time.
   bool wants_proof(Instant now, Duration every) const {
     return is_held() && !asks_ && now - std::max(asked_, sure_from_) >= every;
   }
@@ -47,7 +49,7 @@ class OwnerLease {
     asks_ = true;
     asked_ = now;
   }
-  // What was asked last was answered; or nobody will answer it.
+  // The last request was answered, or has failed.
   void on_answer(bool is_proof) {
     asks_ = false;
     if (is_held() && is_proof) sure_from_ = std::max(sure_from_, asked_);

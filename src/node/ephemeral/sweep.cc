@@ -11,7 +11,7 @@
 namespace ram::node {
 namespace {
 
-// A pass looks at so many rows: some 0.2 ms, and what it removes holds up nobody.
+// The rows that one pass scans. That takes about 0.2 ms, and the removals delay no other write.
 constexpr size_t kRowsAtOnce = 1'000;
 
 class Removals {

@@ -1,12 +1,12 @@
-// A look through what one node's owners have (value/tables/owned_rows.h), some rows at a time, for
-// what is to go: keys whose owner has gone, with their rows; and rows of keys that were written
-// since, which are nobody's.
+// An incremental scan of the rows that list one node's ephemeral keys (value/tables/owned_rows.h).
+// It finds two things to remove: keys whose owner is gone, together with their rows; and stale
+// rows, whose key was written again since.
 //
-// A removal names what was seen, and takes nothing that was written meanwhile. So it does not
-// matter who proposed it, how late it comes, or whether it is lost: what is left is found the next
-// time. Who wants to be sure looks until nothing is found.
+// A removal is conditional on the revision that the scan saw, so it never deletes a later write. It
+// therefore does not matter which node proposes a removal, how late it arrives, or whether it is
+// lost: the next sweep finds what is left. To be sure, repeat the sweep until it finds nothing.
 //
-// One thread, that of the store's writer.
+// Only on the thread that writes the store.
 #pragma once
 
 #include <cstddef>
@@ -19,21 +19,22 @@
 
 namespace ram::node {
 
-// How many keys the owners at `origin` have, with those that were written since.
+// The number of ephemeral keys of the owners at `origin`, including stale rows.
 size_t rows_of(const store::Store& store, NodeId origin);
 
 class Sweep {
  public:
   void begin(NodeId whose);
   void drop() { whose_ = NodeId(); }
-  // None: none is under way.
+  // The node whose rows are being swept, or a null id if no sweep is running.
   NodeId whose() const { return whose_; }
 
-  // Removals of what is found among the next rows; empty: nothing is. Requires: whose().
+  // Scans the next rows, and returns a transaction with their removals, or an empty string if there
+  // are none. Requires: whose().
   std::string next(const store::StoreSlot& slot, FunctionRef<bool(uint64_t owner)> has_gone);
-  // That was all.
+  // Whether the scan has reached the last row.
   bool is_over() const { return is_over_; }
-  // There was something to remove, or to look at again.
+  // Whether the scan has found anything to remove, even if it did not fit into the transaction.
   bool has_found() const { return has_found_; }
 
  private:

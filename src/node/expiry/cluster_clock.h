@@ -1,19 +1,22 @@
-// Cluster time at one node: what it heard of it, and what it makes of it while it leads.
+// Cluster time at one node: the time that it has heard from leaders, and the clock that it runs
+// while it leads.
 //
-// A leader counts on from the latest that it knows, by a clock that nobody slews: never back, and
-// never faster than time. So what ends by it ends late, when leaders change, and never early. When
-// it did not run itself for longer than others wait for a leader, that does not count either:
-// nobody could renew anything meanwhile.
+// A leader counts on from the latest time that it knows, using a raw clock that is never slewed.
+// Cluster time thus never goes back and never runs faster than real time, so a failover makes keys
+// expire late, never early. If the leader is paused for longer than followers wait for a leader,
+// the excess does not count either, because no client could renew a TTL meanwhile.
 //
-// What a leader told may be ahead of the log: it stamped nothing yet, or what it stamped is lost.
-// Another that led at the same time may have been behind it, and have let a key begin by its own
-// time; that key would end early by the first one's. Hence the rule: what was told counts only
-// while the last entry of our log is of the term in which it was told. Then that leader's log had
-// all that ours has, and its time is not ahead of any stamp in it by more than has passed since.
+// The time that a leader announced may be ahead of the log: the leader may not have stamped an
+// entry yet, or its entries may be lost. A concurrent leader may have had an earlier time, and have
+// started a TTL by it. That key would expire early by the first leader's time. So an announced time
+// counts only while the last entry of this node's log is from the term of the announcement. In that
+// case the announcing leader's log had every entry of this one, and its time is not ahead of any
+// stamp there by more than the real time that has passed since.
 //
-// So what was told is lost to a leader whose predecessor had no time to tell it again, and to one
-// that has just joined. While keys have ends the log is therefore kept near the time: who begins to
-// lead stamps what it was told, and a stamp follows whenever the last is old (stamp_interval.h).
+// A new leader therefore cannot use the announced time if its predecessor had no time to announce
+// it again, or if it has just joined. To limit that loss, the log is kept close to cluster time
+// while any key has a TTL: a new leader stamps the time that it has heard, and stamps again
+// whenever the last stamp is old (stamp_interval.h).
 //
 // One thread.
 #pragma once
@@ -29,32 +32,34 @@ namespace ram::node {
 
 class ClusterClock {
  public:
-  // With --count-downtime, a new leader adds a longer gap since the last stamp, by its wall clock.
+  // With --count-downtime, a new leader adds the wall-clock time since the last stamp if that is
+  // longer than this.
   static constexpr std::chrono::milliseconds kDowntimeMin = std::chrono::seconds(10);
 
-  // The leader of `term` said so. Words of one term may overtake one another.
+  // The leader of `term` has announced `time`. Messages of one term may arrive out of order.
   void hear(Term term, ElapsedMs time) {
     if (term < told_in_) return;
     told_ = term == told_in_ ? std::max(told_, time) : time;
     told_in_ = term;
   }
 
-  // We lead in `term`. `stamped`: the highest stamp in our log, the last entry of which, before our
-  // own, is of `last_term`. `raw`: Clock::raw(), now.
+  // This node starts to lead in `term`. `stamped` is the highest stamp in its log, and `last_term`
+  // is the term of the last entry before its own. `raw` is the current Clock::raw().
   void lead(Term term, Term last_term, ElapsedMs stamped, Duration raw) {
     led_in_ = term;
     from_ = last_term && last_term == told_in_ ? std::max(stamped, told_) : stamped;
     since_ = asked_ = raw;
   }
   bool leads_in(Term term) const { return term == led_in_; }
-  // Requires: we lead, in the term that was said last; asked more often than each `absence`.
+  // Requires: this node leads in the term last passed to lead(). If two calls are more than
+  // `absence` apart, the excess counts as a pause.
   ElapsedMs now(Duration raw, Duration absence) {
     since_ += std::max(raw - asked_ - absence, Duration::zero());
     asked_ = std::max(asked_, raw);
     const auto passed = std::chrono::floor<std::chrono::milliseconds>(asked_ - since_).count();
     return ElapsedMs(static_cast<int64_t>(from_) + std::max<int64_t>(passed, 0));
   }
-  // The last that was told.
+  // The latest time that a leader has announced.
   ElapsedMs told() const { return told_; }
   Term told_in() const { return told_in_; }
 

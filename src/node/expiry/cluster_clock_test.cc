@@ -28,7 +28,7 @@ TEST(ClusterClock, CountsOnFromTheHighestStamp) {
   EXPECT_EQ(clock.now(9s, 1h), ElapsedMs(501)) << "never back";
 }
 
-// Nobody could renew what ended meanwhile.
+// No client could renew a TTL during the pause.
 TEST(ClusterClock, DoesNotCountTimeInWhichThisNodeDidNotRun) {
   ClusterClock clock;
   clock.lead(Term(2), Term(1), ElapsedMs(500), 10s);
@@ -40,12 +40,13 @@ TEST(ClusterClock, DoesNotCountTimeInWhichThisNodeDidNotRun) {
 TEST(ClusterClock, GoesOnFromWhatWasToldInTheTermOfTheLastEntry) {
   ClusterClock clock;
   clock.hear(Term(4), ElapsedMs(700));
-  clock.hear(Term(4), ElapsedMs(650));  // overtaken
+  clock.hear(Term(4), ElapsedMs(650));  // arrives out of order
   clock.lead(Term(5), Term(4), ElapsedMs(500), 0s);
   EXPECT_EQ(clock.now(0s, 1h), ElapsedMs(700));
 }
 
-// The leader of term 4 was ahead of the one of term 5, which let keys begin by its own time.
+// The clock of the leader of term 4 was ahead of that of term 5, which started TTLs by its own
+// time.
 TEST(ClusterClock, WhatWasToldInAnotherTermWouldEndKeysEarly) {
   ClusterClock clock;
   clock.hear(Term(4), ElapsedMs(700));

@@ -12,14 +12,15 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// What the clocks of leader and loop may differ by in this time does not matter.
+// The longest wait between checks. The leader's and the loop's clocks drift negligibly in this
+// time.
 constexpr milliseconds kLookAgain = std::chrono::minutes(1);
 
-// Of keys that end by `until`, nearest first: as many as one record holds, and `more`.
+// Adds the keys that expire by `until`, soonest first: as many as fit into one record, plus `more`.
 void add_due_keys(RemovalRecords& removals, const store::Store& store, ElapsedMs until,
                   size_t per_record, size_t more) {
   store.due(until, per_record + more, [&](const store::Table& table, const store::Entry& entry) {
-    if (removals.has_full_record()) {  // the first is full early if keys are long
+    if (removals.has_full_record()) {  // long keys fill the first record early
       if (more == 0) return;
       --more;
     }
@@ -56,7 +57,7 @@ std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t 
   const uint64_t added_fields = ends_at_round_ ? field_ttls_set - field_ttls_at_round_ : 0;
   ends_at_round_.reset();
   if (!store.has_deadlines()) return {};
-  // Whole milliseconds: what began late in one lasts until that much into another.
+  // Times are whole milliseconds. A TTL that began late in one lasts equally far into its last.
   const ElapsedMs passed{static_cast<int64_t>(time) - 1};
   if (const ElapsedMs next = store.next_deadline(); next > passed) {
     const int64_t left = static_cast<int64_t>(next) - static_cast<int64_t>(time);

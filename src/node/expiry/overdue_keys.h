@@ -8,7 +8,8 @@
 // The same goes for hash fields. A command that names fields has only those removed. One that reads
 // a whole hash gets one bounded removal, and its caller checks again after that.
 //
-// Any thread. It holds a Reading, so keep it short. Use it only if StoreSlot::is_expiry_near().
+// Any thread. It holds a Reading, so keep it short-lived. Use it only if
+// StoreSlot::is_expiry_near().
 #pragma once
 
 #include <optional>
@@ -24,12 +25,12 @@
 
 namespace ram::node {
 
-// The fields of a hash on which a read depends. Nothing: all of them.
+// The fields of a hash on which a read depends, or nullopt for all fields.
 using ReadFields = std::optional<std::span<const std::string_view>>;
 
 class OverdueKeys {
  public:
-  // `age`: how long ago the command began. What has become due since then may stay.
+  // `age` is how long ago the command began. Keys that have expired since then may stay.
   explicit OverdueKeys(const store::StoreSlot& slot, Duration age = {});
 
   // For a read. Returns whether the key is overdue, or one of `fields` if it holds a hash.
@@ -39,11 +40,12 @@ class OverdueKeys {
   // Checks each key that the transaction names, unless it only expires that key.
   void check_transaction(std::string_view transaction);
 
-  // Transactions that remove what is overdue. Empty: there are none.
+  // Returns the transactions that remove the overdue keys and fields, if there are any.
   std::vector<std::string> take_removals() { return removals_.take(); }
 
-  // Other removals are under way, so check() adds none that could not finish with its hash. Many
-  // readers of one large hash would otherwise fill the log together.
+  // Set it while other removals are in flight. Then check() skips a hash that has more overdue
+  // fields than one removal takes. Many readers of one large hash would otherwise fill the log
+  // together.
   bool skips_backlogs = false;
 
  private:
@@ -52,7 +54,7 @@ class OverdueKeys {
   bool is_overdue(const store::Entry& entry) const {
     return entry.ends() && entry.end()->at < now_;
   }
-  // For what depends only on whether the key exists.
+  // For an operation that depends only on whether the key exists.
   void check_existence(std::string_view table, std::string_view key);
   void check_operation(const value::Operation& operation);
   bool check_fields(std::string_view table, const store::Entry& hash,

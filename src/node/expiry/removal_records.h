@@ -19,7 +19,7 @@ class RemovalRecords {
  public:
   explicit RemovalRecords(size_t items_max = kExpiredPerRecordMax) : items_max_(items_max) {}
 
-  // `items`: the keys or fields that it removes at most.
+  // `items` is the most keys or fields that `removal` deletes.
   void add(const value::Operation& removal, size_t items = 1) {
     level_ = std::max(level_, value::encode(operations_, removal));
     ++count_;

@@ -32,8 +32,8 @@ inline bool is_any_stopping(const LocalNode& node, const Departure& departure, I
   return departure.begun() || !departure.is_the_last(now, node.timeouts());
 }
 
-// The interval at a leader. Any member that stops may be the one that takes the quorum with it, and
-// --count-downtime tells an outage from a failover by the age of the last stamp.
+// The interval at a leader. It is shortest while a member stops, because that may end the quorum,
+// and with --count-downtime, which tells an outage from a failover by the age of the last stamp.
 inline std::chrono::milliseconds stamp_interval(const LocalNode& node, const Departure& departure,
                                                 Instant now) {
   if (is_any_stopping(node, departure, now) || node.options().count_downtime) {

@@ -18,8 +18,8 @@ constexpr size_t kRunBytes = 8;
 // Each step of the search compares parts that are this much shorter than those of the last.
 constexpr size_t kFanOut = 16;
 
-// Appends `offset:varint run:bytes` for the parts of `now` that differ from `old`, which is as
-// long. Both begin at `offset`. Stops once `runs` exceeds `bytes_max`.
+// Appends `offset:varint run:bytes` for the parts of `now` that differ from `old`. Both have the
+// same length, and begin at `offset`. Stops once `runs` exceeds `bytes_max`.
 void append_differences(std::string_view old, std::string_view now, size_t offset, size_t bytes_max,
                         std::string& runs) {
   const size_t step = std::max(now.size() / kFanOut, kRunBytes);
@@ -35,7 +35,7 @@ void append_differences(std::string_view old, std::string_view now, size_t offse
   }
 }
 
-// Nothing: `now` is shorter, or its runs exceed `bytes_max`.
+// Returns nullopt if `now` is shorter than `old`, or if the runs exceed `bytes_max`.
 std::optional<std::string> runs_between(std::string_view old, std::string_view now,
                                         size_t bytes_max) {
   if (now.size() < old.size() || now.size() - old.size() > bytes_max) return std::nullopt;
@@ -67,7 +67,7 @@ struct DeltaHistory::Delta {
   }
 
   std::shared_ptr<const Delta> previous;
-  SharedBytes base;  // if there is none
+  SharedBytes base;  // only in the first delta of a chain
   std::string runs;
 };
 

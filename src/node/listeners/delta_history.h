@@ -44,7 +44,7 @@ class DeltaHistory {
   struct Chain {
     uint64_t key_hash = 0;
     SharedBytes base;                   // until the first delta takes it
-    std::string newest;                 // from then on
+    std::string newest;                 // set once there is a delta
     std::shared_ptr<const Delta> last;  // shared with the history, and with the next delta
     size_t deltas = 0;
     bool is_base_stored = false;

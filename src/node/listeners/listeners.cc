@@ -47,7 +47,7 @@ Cause cause_of(const value::Cell& cell) {
 
 }  // namespace
 
-// ---- a state ----
+// ---- changes of the whole state ----
 
 void Listeners::enter(ClusterId cluster, Revision revision) {
   audience_.open();
@@ -80,8 +80,8 @@ void Listeners::follow_shard(const machine::Machine& machine) {
   const SlotRange owned = self ? self->range : kAllSlots;
   has_other_shards_ = !machine.shards().map.empty() || (self && self->split);
   has_unserved_keys_ = self && (self->unswept || served != owned);
-  // A shard that has lost its data knows only `default`, with all rights. Those who subscribed then
-  // must not receive what is published at the other shards.
+  // A shard that has lost its data has only the user `default`, with all rights. Clients that
+  // subscribed in that state must not receive what is published at the other shards.
   if (!std::exchange(is_shard_, self.has_value()) && self && self->epoch > 0) {
     audience_.end_all(Status::unavailable("this shard has been repaired; subscribe again"));
   }
@@ -107,7 +107,7 @@ void Listeners::close() {
   watches_.ring();
 }
 
-// ---- a record ----
+// ---- applying a record ----
 
 machine::ChangeSink* Listeners::begin(const SharedBytes& record, const machine::Machine& machine) {
   machine_ = &machine;

@@ -1,8 +1,9 @@
-// Who listens at this node: to messages and to events of keys (channels/subscriptions.h), and to
-// all that changes (changes/watches.h, node/blocking/waiters.h).
+// Notifies the listeners at this node: subscribers to messages and keyspace events
+// (channels/subscriptions.h), watches (changes/watches.h) and blocking calls
+// (node/blocking/waiters.h).
 //
-// They are told what a record says when it is visible. Where something was missed, since a state
-// took the place of entries, or the cluster is another, all of them end, and hear why.
+// Listeners hear of a record once it is visible to readers. If the node skips records, because it
+// installs a snapshot or joins another cluster, subscriptions and watches end with the reason.
 //
 // One thread.
 #pragma once
@@ -40,40 +41,41 @@ class Listeners final : public machine::ChangeSink {
 
   bool is_empty() const { return waiters_.empty() && audience_.is_empty() && watches_.is_empty(); }
 
-  // Subscriptions and watches may take a share of it.
+  // Subscriptions and watches may use a share of the memory limit.
   void set_memory_limit(size_t bytes) {
     audience_.set_memory_limit(bytes);
     watches_.set_memory_limit(bytes);
   }
 
-  // ---- a state ----
+  // ---- changes of the whole state ----
 
-  // This node is a member of `cluster` from now on, with a state as of `revision`.
+  // This node has become a member of `cluster`, with a store at `revision`.
   void enter(ClusterId cluster, Revision revision);
-  // Call this before the store of the cluster to enter becomes visible. Then a reader that sees
-  // that store, and afterwards asks for the node's position, is not told the former cluster.
+  // Call this before the new cluster's store becomes visible. Then a reader that sees that store,
+  // and afterwards asks for the node's position, does not get a position in the former cluster.
   void prepare_to_enter() { watches_.history().forget_cluster(); }
-  // A newer one, as of `revision`, took the place of entries.
+  // The node has installed a snapshot at `revision`, and skipped the entries before it.
   void on_state(ClusterId cluster, Revision revision);
-  // This node goes on without the others.
+  // This node continues without the other members, after a loss of quorum.
   void on_recovery();
   // The row `self` of a shard may have changed.
   void follow_shard(const machine::Machine& machine);
-  // This incarnation is over.
+  // This incarnation has ended.
   void close();
 
-  // ---- a record ----
+  // ---- applying a record ----
 
-  // `record` is about to be applied by `machine`. Who is to hear of it meanwhile; null: nobody is.
+  // `machine` is about to apply `record`. Returns the sink for its changes, or null if there is no
+  // listener.
   machine::ChangeSink* begin(const SharedBytes& record, const machine::Machine& machine);
-  // While the log is replayed from the disk, subscribers are told nothing.
+  // While the log is replayed from disk, subscribers receive nothing.
   void set_replaying(bool is_replaying) { is_replaying_ = is_replaying; }
-  // It was applied.
+  // The record has been applied.
   void end();
-  // And is visible. `record` is still there.
+  // The record is visible: delivers its messages and events. Requires: `record` is still alive.
   void tell();
   bool has_messages() const { return !deeds_.empty(); }
-  // So are all that were visible in this pass.
+  // Wakes the watches for all records that became visible in this pass.
   void ring() { watches_.ring(); }
 
   // Compaction has moved blocks of the key's tree, and will free those of `old`.
@@ -88,9 +90,9 @@ class Listeners final : public machine::ChangeSink {
   size_t history_bytes() const { return watches_.history().real_bytes(); }
   // The part of history_bytes() that is log records, which the log may hold too.
   size_t history_pinned_record_bytes() const { return watches_.history().pinned_record_bytes(); }
-  // Bounds history_bytes(), at once and until the next call. The newest record's changes stay.
+  // Bounds history_bytes(), at once and until the next call. The newest record's changes are kept.
   void bound_history(size_t real_bytes) { watches_.history().bound(real_bytes); }
-  // Frees at most `count` allocations that the history has released. True: there are more.
+  // Frees at most `count` allocations that the history has released. Returns true if more remain.
   bool give_back(size_t count) { return watches_.history().give_back(count); }
 
  private:
@@ -111,12 +113,12 @@ class Listeners final : public machine::ChangeSink {
   bool is_replaying_ = false;
   bool is_shard_ = false;  // the shard table has `self`
   bool has_other_shards_ = false;
-  bool has_unserved_keys_ = false;  // nobody hears of their changes
+  bool has_unserved_keys_ = false;  // listeners do not hear of changes to those keys
   SlotRange served_ = kAllSlots;
   SlotRange owned_ = kAllSlots;                // with the slots of a granted child
-  const machine::Machine* machine_ = nullptr;  // of the record at hand
+  const machine::Machine* machine_ = nullptr;  // applies the current record
   const SharedBytes* record_ = nullptr;
-  std::vector<value::KeyEffect> deeds_;  // in it, messages too, and not told yet
+  std::vector<value::KeyEffect> deeds_;  // its events and messages, not delivered yet
 };
 
 }  // namespace ram::node

@@ -61,7 +61,7 @@ class PagedHistory::UndoLog {
     runs_[number - first_].is_needed = false;
     for (; !runs_.empty() && !runs_.front().is_needed; ++first_) runs_.pop_front();
   }
-  // From now on the newest version is `last`. Empty: it is lost, and all others with it.
+  // Makes `last` the newest version. If `last` is empty, that version and all others are lost.
   void detach(std::string last) {
     const std::lock_guard lock(mutex_);
     newest_ = {};
@@ -117,7 +117,7 @@ class PagedHistory::UndoLog {
   tree::Version newest_;  // empty once the key is deleted or replaced
   std::string last_;
   std::deque<Run> runs_;
-  uint64_t first_ = 0;  // the number of the first of them
+  uint64_t first_ = 0;  // the number of runs_.front()
 };
 
 class PagedHistory::Value final : public changes::DeferredValue {

@@ -59,7 +59,7 @@ class PagedHistory {
   class Value;
   using LogsByKey = std::map<std::string, std::weak_ptr<UndoLog>, std::less<>>;
 
-  // The log whose newest version is `pages`, or else a new one.
+  // Returns the undo log whose newest version is `pages`, or else a new one.
   std::shared_ptr<UndoLog> log_of(std::string_view table, std::string_view key,
                                   const tree::Version& pages);
   void detach(std::string_view table, std::string_view key);
@@ -70,7 +70,7 @@ class PagedHistory {
   // By table. The values in the history own the logs.
   std::map<std::string, LogsByKey, std::less<>> logs_;
   std::shared_ptr<UndoLog> series_;  // of the draft that is not committed yet
-  size_t logged_ = 0;                // of that draft's overwritten()
+  size_t logged_ = 0;                // how much of that draft's overwritten() is logged
   size_t additions_until_sweep_ = 0;
   size_t copy_bytes_left_ = kCopyBytesPerRecordMax;
 };

@@ -9,7 +9,7 @@
 namespace ram::node {
 namespace {
 
-// Without changes, a member sends an empty update once in so many heartbeats. See
+// Without changes, a member sends an empty update once in this many heartbeats. See
 // Timeouts::subscriber_counts_lifetime.
 constexpr uint64_t kQuietBeatsMax = 8;
 
@@ -91,7 +91,8 @@ void SubscriberCounts::send_update(Instant now, NodeId member, bool even_if_unch
   Receiver& receiver = receivers_[member];
   SubscriberUpdate message;
   if (receiver.question) {
-    // Only the question is repeated, so that a slow or dead member is sent little.
+    // Repeat only the request for an acknowledgement, so that a slow or dead member gets little
+    // data.
     if (now - receiver.asked < node_.timeouts().heartbeat_gap_min) return;
   } else {
     const auto counts = audience_.counts();

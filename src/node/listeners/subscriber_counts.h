@@ -4,8 +4,9 @@
 // One update is in flight to each member. Its acknowledgement says what the member has, and so what
 // to send next. Changes go out with the next heartbeat, or at once if a subscriber waits for them.
 //
-// Below level 4, buckets are broadcast instead, and a member asks for what it lacks. That question
-// is the acknowledgement: while a subscriber waits, the sender claims one more change than it has.
+// Below level 4, buckets are broadcast instead, and a member asks for the changes that it lacks.
+// That request serves as the acknowledgement. To trigger it while a subscriber waits, the sender
+// claims one more change than it has.
 //
 // Loop thread only.
 #pragma once
@@ -34,7 +35,7 @@ class SubscriberCounts {
   SubscriberCounts(const SubscriberCounts&) = delete;
   SubscriberCounts& operator=(const SubscriberCounts&) = delete;
 
-  // With each heartbeat, and in each pass. Both require a replica.
+  // Call beat() with each heartbeat, and turn() in each pass. Both require a replica.
   void beat(Instant now);
   void turn(Instant now);
   // `member` has restarted, and numbers its changes anew.
@@ -49,7 +50,7 @@ class SubscriberCounts {
 
  private:
   struct Waiters {
-    uint64_t change;  // that the others must have
+    uint64_t change;  // the change that the other members must acknowledge
     Instant since;
     std::vector<std::function<void()>> done;
   };

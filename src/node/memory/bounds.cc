@@ -38,7 +38,7 @@ size_t old_versions_max(const LocalNode& node, size_t kept) {
   if (!shares.is_tight()) return usual;
   const size_t most = shares.store() + kept;
   const size_t left = most - std::min(most, node.slot().held_bytes());
-  // Holes may use up the store's share for a while, and no view could then get anywhere.
+  // Fragmentation may use up the store's share for a while, and then no view could make progress.
   return std::min(usual, std::max(left, shares.old_versions / 2));
 }
 

@@ -12,11 +12,12 @@ namespace ram::node {
 
 class LocalNode;
 
-// `usual`, lowered where a share is smaller.
+// Returns `usual`, with each limit lowered to its share if that is smaller.
 CoreLimits limits_within(CoreLimits usual, const MemoryShares& shares);
 
-// The old versions that one transfer, save or dump may keep, given that it keeps `kept` now. In a
-// tight room that depends on what the store holds, so all of them together stay within its share.
+// The bytes of old versions that one snapshot transfer, save or dump may keep, given that it keeps
+// `kept` now. If memory is tight, that depends on the size of the store, so that together they stay
+// within the store's share.
 size_t old_versions_max(const LocalNode& node, size_t kept);
 
 }  // namespace ram::node

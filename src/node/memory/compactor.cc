@@ -7,16 +7,17 @@ namespace ram::node {
 namespace {
 namespace compactor {
 
-// A pass is worthwhile if it frees this share of the data, and this much more. With the rounding of
-// block sizes, the slabs then stay below 1.2 times the data.
+// A pass is worthwhile if it frees 1/kSpareOneIn of the data plus kSpareBytesMin. With the rounding
+// of block sizes, the slabs then stay below 1.2 times the data.
 constexpr size_t kSpareOneIn = 12;
 constexpr size_t kSpareBytesMin = size_t{4} << 20;
 
-// Before a pass, unless the memory grows meanwhile. It doubles while passes do not help.
+// The delay before a pass, unless memory use grows meanwhile. It doubles while passes do not help.
 constexpr Duration kDelay = std::chrono::seconds(1);
 constexpr int kDoublingsMax = 3;
 
-// A quarter of the time, in units of some 100 ns. A step that comes late makes up for a few.
+// The budget is in units of about 100 ns, so steps take a quarter of the time. A late step makes up
+// for a few missed ones.
 constexpr Duration kStepInterval = std::chrono::milliseconds(1);
 constexpr size_t kStepBudget = 2'500;
 constexpr int64_t kIntervalsPerStepMax = 3;
@@ -24,7 +25,7 @@ constexpr int64_t kIntervalsPerStepMax = 3;
 }  // namespace compactor
 }  // namespace
 
-// The status is relaxed throughout: each field is a statistic by itself.
+// All accesses to the status are relaxed: each field is an independent statistic.
 void Compactor::beat(Instant now) {
   store::Store& store = node_.slot().current();
   store::Compaction& compaction = store.compaction();

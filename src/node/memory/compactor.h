@@ -1,8 +1,9 @@
 // Decides when the store is compacted (store/compaction.h), and paces the steps.
 //
-// A pass starts on MEMORY PURGE, or when it would give back a good part of the memory. It does not
-// start at once, because the holes of a burst of deletes often fill or empty by themselves. Near a
-// ceiling it does, and writes pay for further steps (store/compaction_ceiling.h).
+// A compaction pass starts on MEMORY PURGE, or when it would free a good part of the memory. It
+// starts after a delay, because the holes left by a burst of deletes often fill or empty by
+// themselves. Near a memory ceiling it starts at once, and writes trigger further steps
+// (store/compaction_ceiling.h).
 //
 // Loop thread only.
 #pragma once
@@ -24,12 +25,13 @@ class Compactor {
   Compactor(LocalNode& node, Listeners& listeners)
       : node_(node), listeners_(listeners), status_(node.slot().compaction_status()) {}
 
-  // The most that StoreSlot::held_bytes() should be; SIZE_MAX: no ceiling. Before each beat().
+  // Sets the target maximum of StoreSlot::held_bytes(), or SIZE_MAX for none. Call it before each
+  // beat().
   void set_ceiling(size_t held_bytes) { ceiling_.set(held_bytes); }
-  // With each heartbeat.
+  // Call it with each heartbeat.
   void beat(Instant now);
-  // Once in each turn, after records were applied. Like a write, it invalidates what Store::find()
-  // has returned.
+  // Call it once in each turn, after records were applied. Like a write, it invalidates what
+  // Store::find() has returned.
   void after_apply(Instant now) {
     if (ceiling_.is_set()) keep_below_ceiling(now);
   }
@@ -57,7 +59,7 @@ class Compactor {
   // Since when a pass has been worthwhile, and the memory of the store then.
   Instant worthwhile_since_ = kNever;
   size_t held_bytes_then_ = 0;
-  int passes_in_a_row_ = 0;  // after which another was still worthwhile
+  int passes_in_a_row_ = 0;  // consecutive passes after which another was still worthwhile
 };
 
 }  // namespace ram::node

@@ -26,7 +26,7 @@ class Compacting : public ::testing::Test {
     ASSERT_TRUE(village.until([&] { return ended->has_value(); }));
     ASSERT_TRUE((*ended)->ok());
   }
-  // Writes so many MiB, and deletes 19 of every 20 values.
+  // Writes `mebibytes` MiB, and deletes 19 of every 20 values.
   void fragment(size_t value_bytes, size_t mebibytes) {
     const size_t keys = (size_t{1} << 20) / value_bytes;
     for (const bool erases : {false, true}) {

@@ -56,7 +56,7 @@ class SizeOverlay {
     return row.holds(revision_of(use_of(condition.table), condition.key), condition);
   }
 
-  // False: the operation is a condition of its step, and does not hold.
+  // Returns false if the operation is a condition of its step, and does not hold.
   bool apply(const value::Operation& operation);
   void set(std::string_view table, std::string_view key, const value::Cell& cell) {
     const auto bytes =
@@ -127,7 +127,8 @@ class SizeOverlay {
   std::map<std::string_view, TableUse> tables_;
   bool has_cleared_all_ = false;
   bool removes_elements_ = false;
-  // The key whose value is in the hand. It counts there until it is placed, as its step may fail.
+  // The key whose value is being moved. The value counts towards that key until it is stored at its
+  // destination, because its step may fail.
   struct Lifted {
     TableUse* use = nullptr;  // null: there is none
     std::string_view key;
@@ -226,7 +227,7 @@ void SizeOverlay::clear(std::string_view table) {
                     .value_bytes = -table_bytes(store_, table)};
 }
 
-// A second one is ignored, which errs towards more growth.
+// A second call is ignored, which errs towards more growth.
 void SizeOverlay::clear_all() {
   if (has_cleared_all_) return;
   has_cleared_all_ = true;

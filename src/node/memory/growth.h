@@ -41,12 +41,13 @@ struct Growth {
 // Cost: a lookup for each key. Requires: `transaction` is well formed.
 Growth growth_of(const store::Store& store, std::string_view transaction);
 
-// Growth::data with the real effect on collections. Nothing: that is unknown, as for
-// machine::dry_run(). Cost: as much as applying the transaction.
+// Returns Growth::data with the real effect on collections, or nullopt if machine::dry_run() cannot
+// determine it. Cost: as much as applying the transaction.
 std::optional<int64_t> measure_growth(const store::Store& store, std::string_view transaction);
 
-// An upper bound of the growth, whatever the store holds; except that a patch counts the zeros
-// that it adds to its string as that is now. Cost: O(1), or at level 2 O(operations).
+// An upper bound of the growth, whatever the store holds. The exception is a patch, whose zero
+// padding is computed from the current length of its string. Cost: O(1), or at level 2
+// O(operations).
 int64_t growth_bound_of(const store::Store& store, std::string_view transaction);
 
 // What an operation other than a patch adds to that bound, besides its own bytes.

@@ -21,7 +21,7 @@ namespace {
 
 constexpr ElapsedMs kWheneverItEnds{INT64_MAX};
 
-// How many keys an eviction found as it had seen them.
+// The number of keys that an eviction removed, because they were unchanged since it chose them.
 uint64_t removed_by(const value::Reply& reply) {
   uint64_t removed = 0;
   value::AnswerReader reader(reply);
@@ -39,7 +39,7 @@ class Eviction {
     return bytes_ >= bytes_wanted_ || count_ == kExpiredPerRecordMax ||
            operations_.size() >= kRecordBytesWanted;
   }
-  // Does nothing once it is enough.
+  // Does nothing once is_enough().
   void add(const store::Table& table, const store::Entry& entry) {
     if (is_enough()) return;
     level_ = value::encode(operations_, {.kind = value::OperationKind::kRemove,
@@ -150,7 +150,7 @@ void MemoryBudget::follow_policy(const store::Store& store, Log& log) {
   if (evicts_by_sampling(when_full_)) sample(store, 0);
 }
 
-// Once, and again only if there was room in between. Caches are full as a rule.
+// Warns once, and again only if memory use has dropped in between. A cache is normally full.
 void MemoryBudget::warn(size_t bytes, Log& log) {
   const size_t hundredth = std::max<size_t>(limit_.bytes / 100, 1);
   const bool was = std::exchange(nearly_full_, bytes > (nearly_full_ ? 80U : 90U) * hundredth);
@@ -176,7 +176,8 @@ void MemoryBudget::report(const consensus::Configuration* members, const store::
                                               table_bytes(store, value::kScriptCacheTable));
 }
 
-// Views stop at the store's share. This is above that, and above one overwritten value.
+// Views stop keeping old versions at the store's share. This bound is above that share, and above
+// the size of one overwritten value.
 void MemoryBudget::set_shares(const MemoryShares& shares) {
   old_versions_max_ = shares.is_tight() ? std::max(shares.data / 6 + 2 * shares.old_versions,
                                                    kValueBytesMax + shares.old_versions)

@@ -44,7 +44,8 @@ class MemoryBudget {
   void look(const consensus::Configuration& members, const store::Store& store, Log& log);
   void set_shares(const MemoryShares& shares);
   const MemoryLimit& limit() const { return limit_; }
-  // The one that was set for the cluster at run time, or else the one that this node started with.
+  // The eviction policy that was set for the cluster at run time, or else the one that this node
+  // started with.
   WhenFull policy() const { return when_full_; }
   bool has_cluster_policy() const { return has_cluster_policy_; }
   // This node's own limit, which may be higher than the cluster's.
@@ -55,10 +56,10 @@ class MemoryBudget {
   void report(const consensus::Configuration* members, const store::Store& store,
               NodeStatus& status) const;
 
-  // For the writes that are sent in this pass.
+  // Returns the gate for the writes that are sent in this pass.
   MemoryGate gate(const consensus::Configuration& members, const store::Store& store, Log& log);
 
-  // What this node has to write.
+  // This node's pending writes.
   struct Writes {
     size_t waiting_bytes = 0;
     bool are_in_flight = false;
@@ -72,7 +73,7 @@ class MemoryBudget {
     return when_full_ != WhenFull::kRefuse && may_have_to_evict_ &&
            store.memory_bytes() - store.limbo_bytes() > limit_.bytes;
   }
-  // The eviction has ended. Null: it may have had no effect.
+  // The eviction has ended. `reply` is null if it may have had no effect.
   void on_evicted(const value::Reply* reply);
 
  private:
@@ -86,16 +87,17 @@ class MemoryBudget {
 
   const NodeId self_;
   const size_t started_with_;
-  size_t described_limit_ = started_with_;  // higher while that does not apply (memory_limit.h)
+  // Higher than started_with_ while that does not apply (memory_limit.h).
+  size_t described_limit_ = started_with_;
   bool has_warned_of_option_ = false;
   WhenFull when_full_;
   bool has_cluster_policy_ = false;
   MemoryLimit limit_;
-  Revision limits_changed_at_;  // as of limit_
-  bool nearly_full_ = false;    // and the log has a warning
+  Revision limits_changed_at_;  // when limit_ was computed
+  bool nearly_full_ = false;    // a warning has been logged
   // This node has written, or the limit has changed, since the data was last seen to fit.
   bool may_have_to_evict_ = false;
-  size_t evicting_bytes_ = 0;  // that the eviction in flight frees; 0: there is none
+  size_t evicting_bytes_ = 0;  // what the eviction in flight frees; 0 if there is none
   uint64_t evicted_keys_ = 0;
   size_t members_ = 1;
   size_t old_versions_max_ = SIZE_MAX;

@@ -29,7 +29,7 @@ std::string kibibytes(int64_t bytes) {
   return std::to_string(bytes >> 10) + " KiB";
 }
 
-// A clean-up is not refused for the reply that RAM.ONCE keeps of it.
+// A write that frees memory is not refused because of the reply that RAM.ONCE stores for it.
 int64_t net_of(const Growth& growth) {
   return growth.data < 0 ? growth.data : growth.data + growth.replies;
 }
@@ -80,7 +80,8 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
   replies_room_ = signed_bytes(limit.replies_bytes()) - table_bytes(store, value::kOnceTable);
   const int64_t far_over = most + most / kWindowsDivisor;
   is_far_over_ = data_ > far_over && signed_bytes(data_bytes(store)) > far_over;
-  // Snapshot transfers slow the writers before this. A reader that keeps a Moment does not.
+  // Snapshot transfers slow the writers down before this bound. A reader that keeps a read snapshot
+  // (Moment) does not.
   const int64_t old_max = std::min(std::max(most / 4, signed_bytes(kViewKeptBytesMin)),
                                    signed_bytes(rules.old_versions_max));
   has_too_many_old_versions_ = signed_bytes(store.memory_bytes()) > std::max(most, data_) + old_max;
@@ -140,8 +141,9 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   const Verdict send{Action::kSend, footprint_of(growth, bound)};
   const int64_t net = net_of(growth);
   if (!is_far_over_ || in_flight.bound + bound <= window_when_over_) return send;
-  // Writes in flight can make an estimate too low: two may count on deleting the same key. That
-  // must not add up, so from here on a write waits for them, and for eviction to catch up.
+  // Writes in flight can make an estimate too low: two may count on deleting the same key. These
+  // errors must not add up, so from here on a write waits for the writes in flight, and for
+  // eviction to catch up.
   const bool waits_for_eviction = net > 0 && window_when_over_ > 0;
   return in_flight.bound > 0 || waits_for_eviction ? Verdict{Action::kWait} : send;
 }

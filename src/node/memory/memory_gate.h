@@ -6,8 +6,8 @@
 //
 // Far from the limit, a write is charged its upper bound, which needs no lookup. Near the limit its
 // net growth decides (growth.h), so a write that does not grow the data is always sent. A write is
-// refused only when no write in flight may have been overestimated; until then it waits. One that
-// also removes elements is first tried out, to see how much that frees.
+// refused only when no write in flight may have been overestimated; until then it waits. A write
+// that also removes elements first gets a dry run, which shows how much it frees.
 //
 // A cache admits a write if evicting keys can make room. The eviction follows the write
 // (memory_budget.h), so only real growth evicts.
@@ -30,7 +30,7 @@ namespace ram::node {
 struct Footprint {
   int64_t bound = 0;  // the most that they can add
   int64_t grows = 0;  // the estimated net growth of those that grow it
-  int64_t frees = 0;  // and the same of those that shrink it
+  int64_t frees = 0;  // the same for those that shrink it
 
   void add(const Footprint& other, int64_t times = 1) {
     bound += times * other.bound;
@@ -45,9 +45,9 @@ class MemoryGate {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
     bool may_evict = true;               // false: the cluster level is too low
-    size_t pinned_bytes = 0;             // if it samples: the data that cannot be evicted
-    size_t evicting_bytes = 0;           // that this node's eviction in flight frees
-    size_t old_versions_max = SIZE_MAX;  // in a tight room
+    size_t pinned_bytes = 0;             // with sampling: the data that cannot be evicted
+    size_t evicting_bytes = 0;           // what this node's eviction in flight frees
+    size_t old_versions_max = SIZE_MAX;  // bounded only if memory is tight
   };
   enum class Action : uint8_t {
     kSend,
@@ -89,7 +89,7 @@ class MemoryGate {
   int64_t window_;
   int64_t window_when_over_;  // keeps the writes of all nodes slower than the eviction
   int64_t replies_room_;
-  bool is_far_over_;  // the limit, by more than the windows explain
+  bool is_far_over_;  // over the limit by more than the windows explain
   bool has_too_many_old_versions_;
 };
 

@@ -69,7 +69,7 @@ class LimitedCluster {
     return pipeline(
                1, [&](size_t) { return transaction; }, 1, allow_oom) == 1;
   }
-  // With twice as much as fits.
+  // Writes twice as much as fits.
   size_t fill(size_t nodes = 3) {
     return pipeline(
         2 * kLimit / kValueBytes,

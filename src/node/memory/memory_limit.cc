@@ -22,12 +22,12 @@ size_t cluster_limit(const consensus::Configuration& members, const store::Store
   return least_memory(members, store, NodeId(), SIZE_MAX).bytes;
 }
 
-// 0: it has no limit.
+// Returns 0 if the member has no limit.
 size_t memory_option_of(const MemberDescription& member) {
   return member.unapplied_limit != 0 ? member.unapplied_limit : member.memory_bytes_max;
 }
 
-// Nothing if the member's option applies, or CONFIG SET has replaced it.
+// Returns nullopt if the member's option applies, or if CONFIG SET has replaced it.
 std::optional<MemberDescription> with_unapplied_limit(const consensus::Server& server,
                                                       const store::Store& store) {
   std::optional<MemberDescription> member = decode_description(server.description);
@@ -101,7 +101,7 @@ void choose_limit(MemberDescription& wanted, NodeId incarnation, NodeId member,
   apply_memory_option(wanted);
   const size_t option = wanted.memory_bytes_max;
   if (incarnation_of(*server) == incarnation) {
-    // It has been judged.
+    // The limit of this incarnation has already been decided.
     if (before->memory_bytes_max != option && wanted.level > kLevelZero) {
       wanted.memory_bytes_max = before->memory_bytes_max;
       wanted.unapplied_limit = before->unapplied_limit;

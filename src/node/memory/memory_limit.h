@@ -4,10 +4,10 @@
 // the replicated state (value/tables/memory_tables.h), so it survives a failover and reaches new
 // members.
 //
-// No start of a node puts the limit below the data. A joiner with such a limit is refused. A member
-// that resumes keeps the limit that it had, and its description names the option that does not
-// apply. The leader applies those options once every member has been given a lower one. An option
-// that has not changed since CONFIG SET replaced it does not count as given.
+// Starting a node never puts the limit below the size of the data. A joining node with such a limit
+// is refused. A member that resumes keeps its previous limit, and its description names the option
+// that was not applied. The leader applies those options once every member has been given a lower
+// limit. An option that has not changed since CONFIG SET replaced it does not count as given.
 //
 // Loop thread only.
 #pragma once
@@ -25,7 +25,7 @@ namespace ram::node {
 
 struct MemoryLimit {
   size_t bytes = 0;
-  std::string whose;  // the name of the member; empty: our own
+  std::string whose;  // the member that sets the limit; empty for this node
 
   // The part of it that the replies of RAM.ONCE may take.
   size_t replies_bytes() const { return bytes / 4; }
@@ -54,11 +54,13 @@ std::optional<MemberDescription> lower_limit(const consensus::Server& server,
                                              const consensus::Configuration& members,
                                              const store::Store& store);
 
-// These are for people, and empty if nothing is wrong. The option of `server` does not apply.
+// Returns a message for the operator if the memory option of `server` is not applied, or else an
+// empty string.
 std::string unapplied_limit_note(const consensus::Server& server,
                                  const consensus::Configuration& members,
                                  const store::Store& store);
-// The same, and the data is more than the `fitting_bytes` of its machine, so it must not serve.
+// The same, but only if the data also exceeds the `fitting_bytes` of its machine, so that it must
+// not serve.
 std::string why_no_room(const consensus::Server& server, size_t fitting_bytes,
                         const consensus::Configuration& members, const store::Store& store);
 

@@ -1,5 +1,5 @@
-// Finds the keys to evict by sampling: those that rank lowest in store/key_usage.h. While that is
-// off, they are the least recently written.
+// Finds the keys to evict by sampling: those that rank lowest in store/key_usage.h. While usage
+// tracking is off, those are the least recently written keys.
 //
 // Every key of the clients' tables has the same chance to be in a sample. Ephemeral keys are left
 // out: their owners rely on them.
@@ -15,7 +15,7 @@
 
 namespace ram::node {
 
-// Keys that are sampled for each one that is evicted.
+// The number of keys that are sampled for each evicted key.
 inline constexpr size_t kSamplesPerEviction = 16;
 
 struct OldestKeys {

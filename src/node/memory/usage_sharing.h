@@ -21,7 +21,7 @@ class UsageSharing {
   // Both outlive this.
   UsageSharing(LocalNode& node, const MemoryBudget& memory) : node_(node), memory_(memory) {}
 
-  // In each pass, and with each heartbeat. Both require a replica.
+  // Call turn() in each pass, and beat() with each heartbeat. Both require a replica.
   void turn() {
     if (is_on_ || memory_.policy() >= WhenFull::kAllKeysLru) [[unlikely]]
       update(/*is_heartbeat=*/false);
@@ -37,7 +37,7 @@ class UsageSharing {
   const MemoryBudget& memory_;
   bool is_on_ = false;
   size_t sent_ = 0;              // touches, since the last heartbeat
-  uint64_t writes_at_beat_ = 0;  // KeyUsage::writes() then
+  uint64_t writes_at_beat_ = 0;  // KeyUsage::writes() at the last heartbeat
 };
 
 }  // namespace ram::node

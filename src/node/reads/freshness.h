@@ -1,7 +1,9 @@
-// Until when readers see all that was acknowledged, whether or not there is a lease now.
+// Tracks how fresh local reads are: the latest time such that readers see every write acknowledged
+// by then. It stays valid after the read lease has ended.
 //
-// While our lease holds, all that was acknowledged is in our log (docs/internals/read-leases.md
-// G2): once what is in it now is visible, so is all that was acknowledged by now.
+// While this node's lease holds, every acknowledged write is in its log
+// (docs/internals/read-leases.md G2). So once the current log is visible, so is every write that
+// has been acknowledged by now.
 //
 // One thread.
 #pragma once
@@ -14,7 +16,8 @@ namespace ram::node {
 
 class Freshness {
  public:
-  // Once in each pass. `last` is in the log, `applied` visible; `leased`: our lease holds.
+  // Call it once in each pass. `last` is the last index of the log, `applied` is the last visible
+  // one, and `leased` says whether this node's lease holds.
   void look(Instant now, LogIndex last, LogIndex applied, bool leased) {
     if (sample_.index && applied >= sample_.index) {
       shown_until_ = sample_.at;
@@ -22,7 +25,7 @@ class Freshness {
     }
     if (!sample_.index && leased) sample_ = {last, now};
   }
-  // The log is another.
+  // The log has been replaced.
   void restart() { sample_ = {}; }
   Instant shown_until() const { return shown_until_; }  // lease::kNoLease: not known
 
@@ -32,7 +35,7 @@ class Freshness {
     Instant at;
   };
 
-  Sample sample_;  // of the log, under a lease
+  Sample sample_;  // the end of the log, sampled under a lease
   Instant shown_until_ = lease::kNoLease;
 };
 

@@ -24,7 +24,7 @@ class PendingRecords {
  public:
   struct List {
     uint64_t first = 0;               // all records with a lower number are visible, or were lost
-    uint64_t last = 0;                // of the newest record so far
+    uint64_t last = 0;                // the number of the newest record so far
     std::vector<SharedBytes> newest;  // they end with that record
   };
 
@@ -32,7 +32,8 @@ class PendingRecords {
 
   // relaxed: a record that the loop adds before it sees this counts as unlisted.
   void request() { is_requested_.store(true, std::memory_order_relaxed); }
-  // The pending records with a number above `after`. Empty: a record above `applied` is not listed.
+  // Returns the pending records with a number above `after`, or nullopt if a record above `applied`
+  // is not listed.
   std::optional<List> list(uint64_t after, LogIndex applied) const;
 
   // ---- the loop ----
@@ -44,7 +45,7 @@ class PendingRecords {
     // release: as the cells of the read gate.
     unlisted_.store(index.value, std::memory_order_release);
   }
-  // Requires: all up to `applied` is visible.
+  // Requires: all records up to `applied` are visible.
   void drop_up_to(LogIndex applied) {
     if (!records_.empty()) [[unlikely]]
       pop(applied);

@@ -1,6 +1,6 @@
-// The round trips between the leader and the members, and whether they leave a lease without gaps
-// (docs/internals/read-leases.md section 6). The leader measures them. Only the lowest recent one
-// of each member counts, so load is not mistaken for distance.
+// Measures the round trips between the leader and the members, and decides whether they allow a
+// read lease without gaps (docs/internals/read-leases.md section 6). Only the lowest recent round
+// trip of each member counts, so load is not mistaken for distance.
 //
 // One thread.
 #pragma once
@@ -24,7 +24,8 @@ class RoundTrips {
 
   // Call it with each heartbeat.
   void measure(const Context& context, const lease::LeaderLease& leader);
-  // One fast round trip proves a link fast. Slow ones must last, because the member may be busy.
+  // One fast round trip proves that a link is fast. Slow round trips count only if they persist,
+  // because the member may just be busy.
   bool is_measured(const Context& context, NodeId member, const lease::Times& times) const;
   // Duration::max() if it is not measured.
   Duration lowest_of(NodeId member) const;
@@ -36,7 +37,8 @@ class RoundTrips {
   // ---- at any node ----
 
   void on_report(const Context& context, const SlowLink& link);
-  // What the cluster lacks for local reads, for people; empty: nothing.
+  // Returns a message that tells the operator what local reads need, or an empty string if they
+  // work.
   std::string advice(Instant now, const consensus::Configuration& members,
                      const lease::Times& times) const;
 

@@ -15,7 +15,7 @@
 namespace ram::node {
 namespace {
 
-// The cells of so many keys are prefetched before the first of them is written.
+// The cells of this many keys are prefetched before the first of them is written.
 constexpr size_t kTouchedAtOnce = 32;
 
 }  // namespace

@@ -1,5 +1,5 @@
-// Which keys the entries of the log touch: noted for readers before any message says that we have
-// them (docs/internals/read-leases.md R2).
+// Notes in the read gate which keys the log's entries touch. That happens before any message
+// acknowledges those entries (docs/internals/read-leases.md R2).
 //
 // One thread.
 #pragma once
@@ -17,16 +17,16 @@ class TouchedKeys {
  public:
   explicit TouchedKeys(ReadGate& gate) : gate_(gate) {}
 
-  // Up to here keys are noted, or nobody reads by them.
+  // The entries up to this index have their keys noted, or no reader depends on them.
   LogIndex last() const { return last_; }
   void note(const consensus::EntryLog& log, LogIndex from, const store::Store& store);
-  // False: it is a record that check_record() refuses.
+  // Returns false for a record that check_record() refuses.
   bool note(LogIndex index, const consensus::LogEntry& entry, const store::Store& store);
-  // All of the entry was looked through when its keys were noted, and is good.
+  // Whether the whole entry was parsed and found valid when its keys were noted.
   bool is_checked(LogIndex index) const { return first_good_ <= index && index <= last_good_; }
-  // Nobody reads by what is noted here.
+  // Skips the entries of `log`, because no reader depends on their keys being noted.
   void pass_over(const consensus::EntryLog& log) { last_ = log.last(); }
-  // What was in the log above `last` is not any more.
+  // The log was truncated after `last`.
   void forget_above(LogIndex last) {
     last_ = std::min(last_, last);
     last_good_ = std::min(last_good_, last);

@@ -1,5 +1,5 @@
-// The reads that wait at this node: for what the leader says that they must see (fences.h), or for
-// an entry of the log that touches their keys (applied_waits.h).
+// The reads that wait at this node: for a read barrier (fences.h), or for a log entry that touches
+// their keys (applied_waits.h).
 //
 // One thread.
 #pragma once
@@ -19,23 +19,24 @@ class WaitingReads {
  public:
   using Done = FenceDone;
 
-  // Of all reads that did not just look into memory.
+  // Counts the reads that could not be answered from memory at once.
   struct Counts {
-    uint64_t asked = 0;   // the leader
-    uint64_t waited = 0;  // for an entry
+    uint64_t asked = 0;   // sent a read barrier to the leader
+    uint64_t waited = 0;  // waited for a log entry
     uint64_t refused = 0;
   };
 
   void refuse(const Status& why, const Done& done);
-  // Until the leader has answered, and that is visible here. `quorum`: no lease is to answer it.
+  // Waits until the leader has answered a read barrier, and its index is visible here. With
+  // `quorum`, the leader must not answer from its lease.
   void ask(Instant deadline, bool quorum, Done done);
-  // Until the entry at `index` is visible, as that at `applied` is now.
+  // Waits until the entry at `index` is visible. `applied` is the last visible index.
   void wait(LogIndex index, LogIndex applied, Instant deadline, Done done);
 
   void on_applied(LogIndex applied) { entries_.on_applied(applied); }
-  // What was in the log above `last` is not any more.
+  // The log was truncated after `last`.
   void forget_above(LogIndex last);
-  // Ends those that are past their deadline; returns the next one, or kNever.
+  // Ends the reads that are past their deadline. Returns the next deadline, or kNever.
   Instant expire(Instant now);
   void fail_all(const Status& why);
 

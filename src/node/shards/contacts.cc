@@ -25,7 +25,7 @@ std::string operator_address(const ShardRow& row) {
   return printable(leader->client);
 }
 
-// `call` is the recent one of that shard, or null.
+// `call` is that shard's recent call, or null.
 void add_silence(const ShardRow& row, const ShardCall* call, NodeStatus& status) {
   const auto add = [&](const std::string& what, const std::string& advice) {
     add_health_reason(status, HealthCode::kShardSilent, "shard " + row.name + what, advice);
@@ -105,7 +105,7 @@ void ShardContacts::send(Instant now) {
   }
 }
 
-// ---- hearing ----
+// ---- receiving ----
 
 void ShardContacts::on_message(Instant now, const Peer&, const Heading&,
                                const ShardCallMessage& message) {
@@ -163,7 +163,8 @@ const ShardContacts::Heard* ShardContacts::call_of(ClusterId cluster) const {
   return found == heard_.end() ? nullptr : &found->second;
 }
 
-// A shard that was recovered, or has lost its data, calls as another cluster than the map's.
+// A shard that was recovered, or has lost its data, calls with a cluster id that differs from the
+// one in the map.
 const ShardContacts::Heard* ShardContacts::newest_call_as(const std::string& name) const {
   const Heard* newest = nullptr;
   for (const auto& [cluster, heard] : heard_) {

@@ -1,6 +1,7 @@
-// Whether this shard hears the others, and what they say of themselves (docs/internals/shards.md).
-// It sends the calls, and finds the health codes shard-silent, shard-differs and shard-rival.
-// Nothing here changes a map, or stops a shard.
+// Tracks whether this shard hears from the other shards, and what they report
+// (docs/internals/shards.md). It sends the periodic status messages ("calls"), and detects the
+// health codes shard-silent, shard-differs and shard-rival. It never changes a map or stops a
+// shard.
 //
 // All methods but on_message() require a replica. One thread.
 #pragma once
@@ -27,7 +28,7 @@ class ShardContacts {
                 const Reporter& reporter, const MemoryBudget& memory)
       : node_(node), log_(log), hints_(hints), reporter_(reporter), memory_(memory) {}
 
-  // With each heartbeat of a node that has --shard, or a `self`.
+  // Call it with each heartbeat of a node that has --shard, or a `self` row.
   void beat(Instant now);
   void on_hint(Instant now, const ShardHint& hint);
   void on_message(Instant now, const Peer& from, const Heading& heading,
@@ -35,7 +36,7 @@ class ShardContacts {
 
   // The recent calls of other clusters.
   std::vector<ShardCall> calls(Instant now) const;
-  // Adds the other shards, and the reasons that concern them.
+  // Adds the other shards and their health reasons to `status`.
   void report(Instant now, NodeStatus& status) const;
 
  private:
@@ -45,7 +46,7 @@ class ShardContacts {
     Instant rival_until = Instant::min();
   };
   struct Watched {
-    Instant hinted;  // or when this node began to expect hints
+    Instant hinted;  // the last hint, or when this node began to expect hints
     Instant differs_since = kNever;
   };
 
@@ -63,7 +64,8 @@ class ShardContacts {
   const Reporter& reporter_;
   const MemoryBudget& memory_;
   DefinitionsDigest digest_;
-  // By cluster, this one too. The last call of a cluster in the map is kept, for its nodes' names.
+  // By cluster, including this one. The last call of a cluster in the map is kept, because it has
+  // the names of that cluster's nodes.
   std::map<ClusterId, Heard> heard_;
   std::map<std::string, Watched> watched_;  // the shards that must send this node hints
   Instant next_call_{};

@@ -1,4 +1,4 @@
-// Which nodes a shard admits, and which of them found a child (docs/internals/shards.md).
+// Which nodes a shard admits, and which of them bootstrap its child (docs/internals/shards.md).
 //
 // Pure functions.
 #pragma once
@@ -17,9 +17,10 @@ namespace ram::node {
 // Whether a node with `options` is a copy in the shard of `table`.
 bool is_copy_in(const ShardTable& table, const CoreOptions& options);
 
-// Why a node with this --shard, which may be empty, cannot be an ordinary member. Empty: it can.
+// Why a node with this --shard, which may be empty, cannot be an ordinary member. Returns an empty
+// string if it can.
 std::string why_wrong_shard(const ShardTable& table, const std::string& shard);
-// Why `joiner` is refused. Empty: it is not.
+// Why `joiner` is refused. Returns an empty string if it is admitted.
 std::string why_shard_refuses(const machine::Machine& machine, const MemberDescription& joiner,
                               size_t memory_limit);
 // Whether the leader must remove `server`, although it may be running.

@@ -11,7 +11,7 @@ namespace ram::node {
 namespace {
 
 constexpr Duration kHintWarningInterval = std::chrono::minutes(1);
-// A repair jumps far enough above a revision in a map if that is at most this old.
+// The revision in a map may lag by this much, and a repair still jumps far enough above it.
 constexpr uint64_t kMapRevisionLagMax = uint64_t{1} << 30U;
 
 bool differ_beyond_version(ShardRow one, const ShardRow& other) {
@@ -62,8 +62,9 @@ void ShardHints::send(Instant now) {
   for (const std::string& address : unmapped) node_.peers().post(address, NodeId(), full);
 }
 
-// A shard that has moved may know only this follower. It hears from the leader once that has logged
-// its row. The hint goes as a reply, so that it is neither answered nor passed on again.
+// A shard that has moved may know only this follower. The leader contacts that shard once it has
+// logged the shard's row. The hint is marked as a reply, so that it is neither answered nor
+// forwarded again.
 void ShardHints::pass_to_leader(ShardHint hint) {
   if (std::exchange(hint.is_reply, true) || node_.leads() || !node_.leader()) return;
   if (!is_news(hint.sender) || log_.own_row().supersedes(hint.sender)) return;

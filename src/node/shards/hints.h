@@ -19,13 +19,14 @@ class ShardHints {
   // The references outlive this object.
   ShardHints(LocalNode& node, ShardLog& log) : node_(node), log_(log) {}
 
-  // With each heartbeat, and after each hint or change of the table. Both require a replica.
+  // Call beat() with each heartbeat, and turn() after each hint or change of the table. Both
+  // require a replica.
   void beat(Instant now);
   void turn(Instant now);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ShardHint& hint);
 
   void note_caller(Instant now, const ShardCaller& caller);
-  // Those that have called since then. A shard in doubt forgets none.
+  // The shards that have called since `since`. A shard in doubt remembers all callers.
   std::vector<ShardCaller> callers(Instant since = Instant::min()) const;
   // For how long this node has been the leader.
   Duration listened(Instant now) const;
@@ -45,7 +46,7 @@ class ShardHints {
 
   LocalNode& node_;
   ShardLog& log_;
-  ShardMap heard_;                   // and not compared with the table yet
+  ShardMap heard_;                   // rows received, and not yet compared with the table
   std::map<ClusterId, Call> calls_;  // by split id
   ShardRow sent_;
   Instant next_send_{};

@@ -23,7 +23,8 @@ class ParentSearch {
   }
   // Probes the addresses of `list`, and forgets old answers.
   void ask(Instant now, const std::vector<std::string>& list);
-  // By the answers. Without any, as when the parent has moved, by the calls of other shards.
+  // Decides by the answers to the probes. If there are none, as when the parent has moved, it
+  // decides by the calls of other shards.
   bool has_shard_started() const;
   // The addresses at which this node can ask to become a copy.
   std::vector<std::string> parents() const;
@@ -39,7 +40,7 @@ class ParentSearch {
     bool has_started = false;
   };
 
-  // Of shards that serve, and that name this node's shard.
+  // The times of calls from serving shards that name this node's shard.
   struct Calls {
     Instant first;
     Instant last;

@@ -1,5 +1,5 @@
-// Sends each PUBLISH that this node took to the leaders of the other shards, and logs theirs. A
-// message arrives there at most once, and in its sender's order.
+// Forwards each PUBLISH that this node accepted to the leaders of the other shards, and logs the
+// messages that they forward. A message arrives at most once, and in its sender's order.
 //
 // One thread.
 #pragma once
@@ -21,7 +21,7 @@ class PublishForwarding {
 
   // The machine is applying `record`, which has published `message`.
   void on_published(std::string_view record, const value::Operation& message);
-  // In each pass, after the applied writes have their replies.
+  // Call it in each pass, after the applied writes have their replies.
   void turn() {
     if (!published_.empty()) send();
   }

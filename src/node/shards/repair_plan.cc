@@ -9,7 +9,7 @@
 namespace ram::node {
 namespace {
 
-// More than a shard can have used up since the last version that others know of it.
+// More revisions than a shard can have used since the last version that other shards know.
 constexpr uint64_t kRepairRevisionJump = uint64_t{1} << 40U;
 
 bool has_row_at(const std::vector<ShardRow>& rows, const ShardRow& row) {
@@ -50,7 +50,7 @@ class RepairPlanner {
                                .change = {.revision_floor = revision_floor()}};
       return RepairStep{.kind = Kind::kLoad, .request = raise, .slots = self->range};
     }
-    // A new revision of its row voids any grant that is on its way to a child or grandchild.
+    // A new revision of this shard's row voids any grant in flight to a child or grandchild.
     for (const ShardReport* other : others_) {
       const std::optional<ShardSelf>& child = other->table.self;
       if (child && child->state == ShardState::kWaiting &&
@@ -167,8 +167,8 @@ class RepairPlanner {
     return row.cluster == input_.own.cluster || std::ranges::any_of(others_, is_it);
   }
 
-  // Its members may be stale, and the shard may run elsewhere. So this holds only for a shard that
-  // is known to have started, which keeps its slots.
+  // The row's members may be stale, and the shard may run elsewhere. So this is true only for a
+  // shard that is known to have started, which keeps its slots.
   bool has_lost_data(const ShardRow& row) const {
     const ShardRow* const newest = find_shard(started_, row.name);
     if (newest == nullptr || newest->split_id != row.split_id) return false;
@@ -298,8 +298,8 @@ class RepairPlanner {
   }
 
   Revision revision_floor() const {
-    // A restore raises the empty shard's own revision, and the jumps must not add up. Neither must
-    // those of the shards after a total loss.
+    // A restore raises the empty shard's own revision, and these jumps must not add up. Neither may
+    // the jumps of several shards after a total loss.
     if (has_never_served()) return input_.restore->floor;
     Revision highest = input_.restore ? Revision() : input_.own.own.version.revision;
     for (const ShardReport* other : others_) {
@@ -340,7 +340,7 @@ class RepairPlanner {
   const std::string& name_;
   ClusterId deployment_;
   std::vector<const ShardReport*> others_;
-  std::vector<ShardRow> named_;  // by anybody, so each has to answer
+  std::vector<ShardRow> named_;  // the shards that any report names; each has to answer
   ShardMap started_;
 };
 

@@ -1,6 +1,6 @@
-// Decides how a shard gets out of doubt. Such a shard may have forgotten a split, so it keeps only
-// the slots that no other shard has started to serve. Its new epoch supersedes any shard among
-// these that the repair has not found.
+// Plans the repair of a shard in doubt. Such a shard may have forgotten a split, so it keeps only
+// the slots that no other shard has started to serve. Its new epoch supersedes any shard within
+// those slots that the repair has not found.
 //
 // The caller does the step that plan_repair() returns, notes the result in its RepairInput, and
 // calls again. After any failed request it starts over with a new report. All requests are
@@ -31,8 +31,8 @@ struct RepairInput {
   std::vector<ClusterId> fenced;
   // Read before the answers. It orders this repair after those that no answer remembers.
   WallMs time{};
-  // Of `asked`, those whose leader has not answered, but:
-  std::vector<ShardRow> empty;    // all members have, with has_no_data()
+  // The next two list shards of `asked` whose leader has not answered.
+  std::vector<ShardRow> empty;    // all members have answered, with has_no_data()
   std::vector<ShardRow> refused;  // a node has refused the login, the command or TLS
   bool has_definitions = false;
   std::optional<Restore> restore;  // implies `accept_loss`
@@ -45,9 +45,10 @@ struct RepairStep {
     kAsk,     // add `shard` to `asked`, and the report of its leader, if any, to `answers`
     kFence,   // send `request` to the leader of `shard`, and add `request.cluster` to `fenced`
     kSend,    // send `request` to the own leader, and start over
-    // Only for a shard without `self`. Each of their writes must expect that it is still absent.
-    // Make its definitions equal to what all `sources` have alike, also by deleting. Without
-    // sources, take those of the dump. Then set `has_definitions`.
+    // The next two are only for a shard without `self`, and each of their writes must be
+    // conditional on `self` still being absent.
+    // Make the shard's definitions equal to those that all `sources` share, deleting any others.
+    // Without sources, take those of the dump. Then set `has_definitions`.
     kDefine,
     // From level 5 on, send `request` to the own leader, so that no key gets a revision that a
     // client may have kept. Load the dump's keys of `slots`, set `loaded_into` and `loaded` in the
@@ -69,8 +70,8 @@ inline bool has_no_data(const ShardReport& node, const std::string& shard) {
   return node.has_no_data && node.own.name == shard;
 }
 
-// `ram shard repair --also` outside doubt. Returns the requests for the leaders of `one` and of
-// `other` that give each the row of the other.
+// Plans `ram shard repair --also` for a shard that is not in doubt. Returns the requests for the
+// leaders of `one` and of `other` that give each the row of the other.
 Result<std::pair<ShardRequest, ShardRequest>> plan_introduction(const ShardReport& one,
                                                                 const ShardReport& other);
 

@@ -33,8 +33,9 @@ struct Restore {
   }
 };
 
-// `leaders` has the report of each leader that answers, that of the typed node's shard first.
-// `filled` names those without `self` that have keys, other than from a restore of this file.
+// `leaders` has the report of each leader that answers. The first is from the shard of the node
+// that the operator named. `filled` names the shards without `self` that have keys, other than from
+// a restore of this file.
 //
 // Returns the index of the shard to fill, or nothing once every slot is served, and sets
 // `restore.survivors`. kUnavailable: wait, and ask again. Other errors tell the operator what to

@@ -35,16 +35,16 @@ class ShardLog {
 
   // This node leads, and has applied the entries of all earlier leaders.
   bool leads() const;
-  // It has applied its own changes, too.
+  // This node leads, and has also applied its own changes.
   bool may_propose() const { return leads() && proposals_.empty(); }
-  // Logs a change of the `self` that is applied now. It may be lost.
+  // Logs a change that is based on the currently applied `self` row. The change may be lost.
   void propose(Instant now, std::optional<ShardSelf> next, ShardMap rows = {});
   // `done` may be null. OK: the change has taken effect.
   void submit(Instant now, const SetShard& change, Instant deadline, FenceDone done);
 
   // A `set shard` record was applied.
   void on_applied(LogIndex index, Term term, bool had_effect);
-  // With each heartbeat.
+  // Call it with each heartbeat.
   void expire(Instant now);
   // The leader has changed, or this node stops.
   void stop();

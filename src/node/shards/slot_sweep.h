@@ -23,7 +23,7 @@ namespace ram::node {
 
 class SlotSweep {
  public:
-  // All outlive this, and `own` ends its writes before this is destroyed.
+  // The references outlive this object, and `own` ends its writes before this is destroyed.
   SlotSweep(LocalNode& node, ShardLog& log, OwnRecords& own) : node_(node), log_(log), own_(own) {}
 
   // Takes one step if `self` is marked as unswept, and wakes the node for the next. It starts over

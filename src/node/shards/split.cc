@@ -64,7 +64,8 @@ void Split::on_forked(Instant now) {
   campaign_gap_ = kFirstCampaignGap;
 }
 
-// A pre-vote that has passed raises the term. Repeating a real election could prevent its end.
+// A successful pre-vote raises the term, which ends these retries. Restarting a real election could
+// keep it from finishing.
 void Split::campaign(Instant now) {
   if (node_.leader() || node_.replica().term() != forked_in_ || node_.no_quorum(now)) {
     next_campaign_ = kNever;

@@ -24,8 +24,8 @@ class Split {
 
   // This node has become a member of the child.
   void on_forked(Instant now);
-  // After each heartbeat, message and change of the table, and in each pass of a waiting child.
-  // Requires: a replica.
+  // Call it after each heartbeat, message and change of the table, and in each pass of a waiting
+  // child. Requires: a replica.
   void turn(Instant now);
   Instant next_deadline() const { return next_campaign_; }
   const std::string& why_cancelled() const { return why_cancelled_; }

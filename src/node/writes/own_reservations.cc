@@ -16,8 +16,8 @@ namespace {
 
 // A long reservation lasts at most this many times the last run, in case its holder hangs.
 constexpr int kRunsPerLongReservation = 10;
-// One wasted long reservation may be chance. After more, other writers get this many times its
-// length without another.
+// One wasted long reservation may be chance. After more, similar ones are refused for
+// kRestPerWastedTime times its length, so that other writers can run.
 constexpr uint32_t kWastedAllowed = 1;
 constexpr int kRestPerWastedTime = 10;
 

@@ -2,11 +2,12 @@
 // "Reservations").
 //
 // Callers queue here, and the leader is asked only for the first of them. From the grant on, this
-// node's other writes are paused. The caller is told once this node has caught up: it has applied
+// node's other writes are paused. The caller may run once this node has caught up: it has applied
 // the leader's log as of the grant, and all its own writes in flight.
 //
-// A run above Timeouts::reserved_run gets a long reservation, which this node renews at the leader.
-// After two long ones in a row were wasted, runs of a similar length get none for a while.
+// A transaction that runs longer than Timeouts::reserved_run gets a long reservation, which this
+// node renews at the leader. After two long reservations in a row were wasted, transactions of a
+// similar length get none for a while.
 //
 // One thread. Callbacks may call add() and release().
 #pragma once
@@ -88,7 +89,7 @@ class OwnReservations {
   // The long reservations in a row that ran out of time, or whose commit failed.
   struct Wasted {
     uint32_t count = 0;
-    Duration run_time{};  // that the last one was asked for
+    Duration run_time{};  // the run time that the last one was requested for
     Instant refuse_until{};
   };
 
@@ -100,7 +101,7 @@ class OwnReservations {
   std::optional<Held> held_;  // of the first in queue_ while it catches up
   std::optional<Long> long_;
   Wasted wasted_;
-  Instant next_deadline_ = kNever;  // of queue_; none is earlier
+  Instant next_deadline_ = kNever;  // no deadline in queue_ is earlier
 };
 
 }  // namespace ram::node

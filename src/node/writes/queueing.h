@@ -6,9 +6,10 @@
 namespace ram::node {
 
 struct Queueing {
-  // It outlasts its deadline until the node has applied none of its own writes for this long.
+  // The write waits beyond its deadline until the node has applied none of its own writes for this
+  // long.
   Duration patience{};
-  // It is sent before the ordinary writes that wait, so it must not depend on them.
+  // The write is sent before the ordinary writes that wait, so it must not depend on them.
   bool goes_ahead = false;
 };
 

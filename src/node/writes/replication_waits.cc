@@ -50,7 +50,7 @@ void ReplicationWaits::stop() {
   end_if([](const Wait&) { return true; });
 }
 
-// Callbacks last: they may do as they like.
+// The callbacks run last, so they may safely call this object.
 void ReplicationWaits::end_if(FunctionRef<bool(const Wait&)> is_over) {
   const auto kept = std::stable_partition(waits_.begin(), waits_.end(),
                                           [&](const Wait& wait) { return !is_over(wait); });

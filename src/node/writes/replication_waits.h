@@ -1,7 +1,8 @@
-// Who waits until so many other members have what was visible here when he asked.
+// The callers that wait, as in Redis's WAIT, until a number of other members have every write that
+// was visible here at the time of the call.
 //
-// A leader knows what each has. Others ask it, again with each heartbeat; its answer is good for
-// all who asked for that entry or an earlier one.
+// The leader knows how much of the log each member has. Other nodes ask it, and ask again with each
+// heartbeat. One answer serves all callers that wait for that entry or an earlier one.
 //
 // One thread.
 #pragma once
@@ -24,18 +25,19 @@ class ReplicationWaits {
  public:
   using Done = std::function<void(size_t copies)>;
 
-  // Calls `done` once: when `wanted` members have the log up to `index`, or at the deadline, with
-  // how many do. Too many wait: at once.
+  // Calls `done` once, with the number of members that have the log up to `index`: when that
+  // reaches `wanted`, or at the deadline. If too many callers wait already, it calls `done` at
+  // once.
   void add(LogIndex index, size_t wanted, Instant deadline, Done done);
   // Asks the leader, unless that is this node.
   void ask(const Context& context) const;
   void on_answer(const CopiesAnswer& answer);
 
-  // Once in each pass: ends those who have enough.
+  // Call it once in each pass. It ends the waits that have enough copies.
   void turn(const consensus::Replica& replica);
-  // Ends those who are past their deadline; returns the next one, or kNever.
+  // Ends the waits that are past their deadline. Returns the next deadline, or kNever.
   Instant expire(Instant now);
-  // As if all were past it.
+  // Ends all waits, as if their deadlines had passed.
   void stop();
 
  private:
@@ -52,7 +54,7 @@ class ReplicationWaits {
   std::vector<Wait> waits_;  // by index
 };
 
-// How many members have the log up to `index`, without `but`. Requires: `replica` leads.
+// How many members other than `but` have the log up to `index`. Requires: `replica` leads.
 uint64_t copies_elsewhere(const consensus::Replica& replica, LogIndex index, NodeId but);
 
 }  // namespace ram::node

@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// One of two founders, which hears nothing.
+// One of two initial voters. It receives no messages.
 struct LoneReplica final : consensus::Transport, consensus::StateMachine {
   LoneReplica() {
     const auto voter = consensus::Role::kVoter;

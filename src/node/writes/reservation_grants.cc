@@ -50,7 +50,7 @@ std::vector<ReservationGrants::Held> ReservationGrants::end_if_over(
   // A release travels on another link than records, and may overtake them.
   const bool is_released =
       current_->released_at && logged(current_->grant.holder) >= *current_->released_at;
-  // During a long one, several origins can fill their windows of records in flight.
+  // During a long reservation, several origins can fill their windows of records in flight.
   constexpr size_t kWindows = 4;
   const size_t bytes_max =
       current_->renewed == kNever ? held_bytes_max_ : kWindows * held_bytes_max_;

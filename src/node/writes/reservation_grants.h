@@ -32,7 +32,7 @@ class ReservationGrants {
   struct Grant {
     NodeId holder;
     Nonce id;
-    LogIndex index;  // the leader's last one when the reservation began
+    LogIndex index;  // the leader's last index when the reservation began
   };
 
   struct Totals {
@@ -47,7 +47,7 @@ class ReservationGrants {
 
   // A node that is in the queue keeps its place, also for another `id`.
   void on_request(Instant now, NodeId node, Nonce id, Duration length);
-  // Extends it to `length` from now. Returns false if it is not the current one.
+  // Extends the reservation to `length` from now. Returns false if it is not the current one.
   bool on_renewal(Instant now, NodeId node, Nonce id, Duration length);
   // The reservation ends once the log has the holder's writes up to number `last`.
   void on_release(NodeId node, Nonce id, Sequence last);

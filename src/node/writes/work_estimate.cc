@@ -64,7 +64,7 @@ WriteSurvey WorkEstimator::survey_operations(const store::Store& store,
     if (row.names == value::Names::kEverything) {
       found.work += store.table_count() * value::cost::kClearedTable;
     }
-    // If it also adds nothing to its key, there is no need to hash that.
+    // If an operation of fixed work adds nothing to its key, the key need not be hashed.
     if (row.forecast.work == value::fixed_work && operation.value.empty() && operation.count == 0)
       continue;
     const store::Key key = store.key(operation.key);

@@ -1,7 +1,8 @@
-// The origin's estimate of the work that it takes to apply a transaction. It closes records and
-// bounds those in flight, so that no pipeline fails with kOverloaded or stalls the nodes.
+// Estimates, at the node that sends a transaction, the work of applying it. The estimate decides
+// when a record is closed and bounds the records in flight, so that no pipeline fails with
+// kOverloaded or stalls the nodes.
 //
-// It adds up what the rows of the operations say, in the unit of value/key_work.h.
+// It adds up the forecasts in the operation table, in the unit of value/key_work.h.
 //
 // The sizes of values come from the store, and from this node's earlier writes that are not applied
 // yet. The unapplied writes of other nodes are unknown.
@@ -59,8 +60,8 @@ class WorkEstimator {
   static constexpr size_t kPlainWork = 2'048;
   static constexpr size_t kSlots = 1'024;
 
-  // For all keys with the same hash. It covers two generations of writes, and older ones are
-  // applied.
+  // Shared by all keys with the same hash. A slot covers two generations of writes; older writes
+  // are already applied.
   struct Slot {
     uint64_t generation = 0;
     value::Additions all;

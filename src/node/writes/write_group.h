@@ -32,8 +32,8 @@ class WriteGroup {
   WriteGroup& operator=(const WriteGroup&) = delete;
   virtual ~WriteGroup() = default;
 
-  // Exactly one of these two is called for each write. `reply` lives as long as the call. The group
-  // may hold replies back until flush(), which follows the last one that is known.
+  // Exactly one of these two is called for each write. `reply` is valid only during the call. The
+  // group may buffer replies until flush(), which follows the last reply that is available.
   virtual void on_reply(uint32_t index, const value::Reply& reply) = 0;
   virtual void on_failure(uint32_t index, const Status& why) = 0;
   virtual void flush() = 0;
@@ -55,7 +55,8 @@ class WriteGroup {
     for (uint32_t index = 0; index < count; ++index) on_failure(index, why);
   }
 
-  // Each behind its length, as in a record. Freed when the last one is packed.
+  // Each transaction is prefixed with its length, as in a record. The buffer is freed when the last
+  // one is packed.
   HeadroomBuffer transactions;
   uint32_t count = 0;
   Instant deadline = kNever;
@@ -70,7 +71,7 @@ class WriteGroup {
 // One write with a callback.
 class SingleWrite final : public WriteGroup {
  public:
-  // OK with the reply, which lives as long as the call, or why not with null.
+  // Gets OK and the reply, which is valid only during the call, or an error and null.
   using Done = std::function<void(const Status&, const value::Reply*)>;
 
   SingleWrite(HeadroomBuffer&& transaction, Instant until, Done&& done) : done_(std::move(done)) {
