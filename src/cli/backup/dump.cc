@@ -1,5 +1,5 @@
-// `ram dump`: all tables as of one moment, as a stream of Redis commands (docs/formats/dump.md)
-// or as an RDB file.
+// `ram dump`: a snapshot of all tables, as a stream of Redis commands (docs/formats/dump.md) or as
+// an RDB file.
 
 #include <fcntl.h>
 #include <poll.h>
@@ -55,7 +55,7 @@ Status cannot_write(const std::string& what) {
   return Status::unavailable("cannot write " + what + ": " + std::strerror(errno));
 }
 
-// Standard output, or a file that has its name only once it is whole.
+// Standard output, or a file that gets its final name only when it is complete.
 class DumpFile {
  public:
   explicit DumpFile(std::string name) : name_(std::move(name)) {}
@@ -90,7 +90,7 @@ class DumpFile {
       const ssize_t written = ::write(file_, bytes.data(), bytes.size());
       if (written >= 0) {
         bytes.remove_prefix(static_cast<size_t>(written));
-      } else if (errno == EAGAIN) {  // whoever gave it to us does not want to block
+      } else if (errno == EAGAIN) {  // the inherited descriptor is non-blocking
         pollfd wanted{.fd = file_, .events = POLLOUT, .revents = 0};
         (void)poll(&wanted, 1, -1);
       } else if (errno != EINTR) {
@@ -240,7 +240,8 @@ Status dump_files(const DumpFlags& flags) {
       "directory of another node, or check the data and the users before you rely on it");
 }
 
-// The variables are no mistake: a container has them for its other commands.
+// Environment variables are not a usage error, because a container sets them for its other
+// commands.
 bool has_login_flags(const CredentialFlags& flags) {
   const auto is_typed = [](const std::string& value, const char* variable) {
     const char* const inherited = std::getenv(variable);

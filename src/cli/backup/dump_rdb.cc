@@ -41,7 +41,7 @@ uint64_t count_in(std::string_view word) {
 // A server allocates each of its `databases`, so it could not start from a file with any number.
 constexpr uint64_t kDatabasesMax = 1'000'000;
 
-// Nothing if SELECT cannot name the table in Redis.
+// Returns nullopt if SELECT cannot name the table in Redis.
 std::optional<uint64_t> database_of(std::string_view table) {
   const uint64_t number = count_in(table);
   if (number >= kDatabasesMax || std::to_string(number) != table) return std::nullopt;

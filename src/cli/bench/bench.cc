@@ -68,7 +68,7 @@ Result<Members> connect(const BenchPlan& plan, const BenchShards& shards, KeyOrd
   return members;
 }
 
-// Has all threads carry `load`, and waits for them.
+// Runs `load` on all threads, and waits for them.
 Result<Tally> carry(Load& load, Members& members, uint64_t seed,
                     const std::function<void(uint64_t answers)>& tell) {
   std::vector<std::unique_ptr<LoadWorker>> crews;

@@ -1,4 +1,4 @@
-// `ram bench`: how fast servers of the Redis protocol are.
+// `ram bench`: a benchmark for any server of the Redis protocol.
 
 #include <algorithm>
 #include <memory>

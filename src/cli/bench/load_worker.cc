@@ -18,16 +18,17 @@ using std::chrono::nanoseconds;
 using std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-// Without any answer for so long, none will come.
+// After this long without any reply, the servers count as unresponsive.
 constexpr nanoseconds kReplyTimeout = 30s;
-// How often it looks whether it is to stop.
+// How often a worker checks whether it should stop.
 constexpr int kGlanceMs = 100;
-// What was due before the end is sent for so long after it: it has waited longest.
+// Requests that were due before the end of the run are still sent for this long after it, because
+// they have waited longest.
 constexpr nanoseconds kOvertime = 1s;
 
 }  // namespace
 
-// ---- what was seen ----
+// ---- results ----
 
 void Tally::add(const Tally& other) {
   for (size_t act = 0; act < kActs; ++act) latencies[act].add(other.latencies[act]);
@@ -43,7 +44,7 @@ uint64_t Tally::answers() const {
   return answers;
 }
 
-// ---- its connections ----
+// ---- connections ----
 
 LoadWorker::LoadWorker(Load& load, std::vector<Member>& members, size_t number, uint64_t seed)
     : load_(load),
@@ -93,7 +94,7 @@ Status LoadWorker::run() {
           std::string("no reply for 30 s") +
           (load_.wait.empty() ? "" : "; check that there are as many replicas as --wait says"));
     }
-    // What is due while all connections are busy waits for an answer.
+    // A request that is due while all connections are busy waits for the next reply.
     const int timeout_ms = goes_on && !free_.empty() ? timeout_ms_until(due, now) : kGlanceMs;
     const int ready = epoll_wait(poll_, events.data(), events.size(), timeout_ms);
     if (ready < 0 && errno != EINTR) return Status::unavailable("cannot wait for replies");

@@ -162,7 +162,7 @@ Connection::Progress Connection::pull(std::string& input) {
   while (const size_t read = session_->read(plain)) input.append(plain, read);
   const bool ended = session_->ended() || !session_->failure().empty();
   const bool broken = push({}) == Progress::kEnded;
-  // What came with the end is to be read first; the next call says that it has ended.
+  // The caller first gets the bytes that arrived before the end; the next call returns kEnded.
   return (ended || broken) && input.size() == before ? Progress::kEnded : Progress::kDone;
 }
 

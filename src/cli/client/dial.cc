@@ -26,7 +26,7 @@ using std::chrono::steady_clock;
 
 using AddressList = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 
-// The error of the system's resolver, and what it found.
+// The result of the system's resolver: its error code and the addresses.
 using Answer = std::pair<int, AddressList>;
 
 Answer ask(const std::string& host, const std::string& port, int flags) {
@@ -62,7 +62,7 @@ Result<AddressList> resolve(const std::string& address, steady_clock::time_point
                              "; check the name and the port");
 }
 
-// 0, or why `socket` could not be connected.
+// Returns 0, or the reason why `socket` could not connect.
 int connect_within(int socket, const addrinfo& to, steady_clock::time_point until) {
   if (connect(socket, to.ai_addr, to.ai_addrlen) == 0) return 0;
   if (errno != EINPROGRESS) return errno;
@@ -73,7 +73,8 @@ int connect_within(int socket, const addrinfo& to, steady_clock::time_point unti
   return error;
 }
 
-// The first of `candidates` that answers; -1 with errno of the last otherwise.
+// Connects to the first of `candidates` that answers. If none does, it returns -1, with the errno
+// of the last.
 int connect_any(const addrinfo* candidates, steady_clock::time_point until) {
   int count = 0;
   for (const addrinfo* at = candidates; at != nullptr; at = at->ai_next) ++count;

@@ -19,7 +19,7 @@ int write_all(int descriptor, std::string_view text) {
     const ssize_t written = write(descriptor, text.data(), text.size());
     if (written >= 0) {
       text.remove_prefix(static_cast<size_t>(written));
-    } else if (errno == EAGAIN) {  // whoever gave it to us does not want to block
+    } else if (errno == EAGAIN) {  // the inherited descriptor is non-blocking
       pollfd wanted{.fd = descriptor, .events = POLLOUT, .revents = 0};
       (void)poll(&wanted, 1, -1);
     } else if (errno != EINTR) {

@@ -11,7 +11,7 @@ namespace {
 constexpr std::chrono::milliseconds kShowEvery{200};
 
 void say(std::string_view text) {
-  // Nobody needs it: if it cannot be written, it is not.
+  // The progress line is optional, so a failed write is ignored.
   [[maybe_unused]] const ssize_t written = write(STDERR_FILENO, text.data(), text.size());
 }
 

@@ -59,7 +59,8 @@ std::optional<std::string> value_of_flag(const std::vector<std::string>& words,
   return std::nullopt;
 }
 
-// What to do instead of `flag`, which `app` does not have and which `value` follows. Or nothing.
+// Returns advice for `flag`, which `app` does not have; empty if there is none. `value` is the word
+// after the flag.
 std::string instead_of(const std::string& flag, const std::string& value, const CLI::App& app) {
   if (const std::optional<Meant> meant = meant_by(flag, value)) {
     const std::string option = "--" + std::string(meant->option);

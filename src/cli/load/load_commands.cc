@@ -151,7 +151,7 @@ bool CommandReader::more() {
   return !ended_;
 }
 
-// Each byte is moved once at most, as what stays is no more than what goes.
+// Each byte moves at most once, because the buffer keeps no more bytes than it drops.
 void CommandReader::drop_read() {
   if (at_ < buffer_.size() - at_) return;
   buffer_.erase(0, at_);

@@ -52,7 +52,7 @@ Result<std::string> source_password(const std::string& path) {
   if (path.empty()) return std::string();
   Result<std::vector<std::string>> passwords = access::read_passwords(path);
   if (passwords.ok()) return std::move(passwords->front());
-  // Somebody else chose this password, so it may look like a comment.
+  // This password is the source's, so it may look like a comment.
   const Result<std::string> text = read_text_file(path, kPasswordFileBytesMax);
   std::istringstream lines(text.ok() ? *text : "");
   std::string last;

@@ -34,11 +34,12 @@ constexpr size_t kGroupWritesMax = 50'000;
 constexpr size_t kExamplesMax = 20;
 constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
-// For whoever has closed all connections without an answer: what listens there may be no node.
+// The timeout for a server that has closed every connection without a reply, and so may not be a
+// ram node.
 constexpr std::chrono::milliseconds kPatienceWithStrangers{3'000};
 
-// What goes into no transaction, and may be done twice: users, functions, and a command that fills
-// a transaction by itself.
+// Whether the command is sent outside a transaction, and so may run twice. That holds for users,
+// functions, and a command that fills a transaction by itself.
 bool goes_alone(const resp::Command& command, size_t bytes) {
   return !command.is_data_command() || bytes > kTransactionBytesMax - 2 * kBytesAtOnce;
 }
@@ -68,7 +69,7 @@ std::string position_key(SlotRange range, const std::string& source) {
   return "{" + std::to_string(tag) + "}" + source;
 }
 
-// ---- asking ----
+// ---- requests ----
 
 Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
   const auto begun = steady_clock::now();
@@ -140,7 +141,7 @@ Status LoadTarget::run(std::string_view table, resp::Words words, RespValue& rep
   });
 }
 
-// ---- from the first to the last ----
+// ---- the steps of a load ----
 
 Status LoadTarget::reconnect() {
   Result<RespClient> node = connect_();
@@ -258,7 +259,7 @@ void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string 
 }
 
 Status LoadTarget::flush() {
-  // What the node refuses is known only afterwards: a transaction without writes says it then.
+  // Refusals are known only after a batch, so a further transaction without writes stores them.
   for (bool is_due = !waiting_.empty() || (imports_ && reached_() != position()); is_due;) {
     Counts counted_before = not_taken_;
     DamagedKeys damaged_before = damaged_;

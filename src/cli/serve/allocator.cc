@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string_view>
 
-// Of jemalloc's interface: null where the process has none.
+// jemalloc's control function. It is null if the process does not use jemalloc.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
                                              void* new_value, size_t new_bytes);
 
@@ -37,8 +37,8 @@ std::optional<size_t> allocator_figure(const char* name) {
 
 std::string settle_allocator() {
   if (mallctl != nullptr) {
-    // Pages that were freed go back to the system from a thread of jemalloc's own, and go back also
-    // when the process is idle. Should that fail, they go back from ours.
+    // jemalloc's background thread returns freed pages to the system, even while the process is
+    // idle. If that thread cannot start, our own threads return them.
     bool on = true;
     (void)mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
     const char* version = "";

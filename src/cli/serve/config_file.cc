@@ -38,7 +38,7 @@ std::string assignment(std::string_view name, const std::string& value) {
   return line + '"';
 }
 
-// What to do about `name`, which is no option, with its `value`. Empty: no advice.
+// Returns advice for the unknown option `name` with its `value`; empty if there is none.
 std::string advice_for_unknown(std::string_view name, const std::string& value) {
   const std::optional<Meant> meant = meant_by(name, value);
   const OptionRow* const row = meant ? find_option(meant->option) : nullptr;

@@ -26,7 +26,7 @@ using resp::kBootstrapTable;
 
 constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
-// Nodes that are started together need some time to say what they have.
+// Nodes that are started together need some time to report their dumps.
 constexpr auto kNoHurry = 3s;
 constexpr std::string_view kFloorKey = "floor";  // in kBootstrapTable
 
@@ -39,7 +39,7 @@ Answer await_answer(const Ask& ask) {
   return result.get();
 }
 
-// The part of `text` up to the next blank, which it loses.
+// Removes the part of `text` up to the next blank, and returns it.
 std::string_view take_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));
   text.remove_prefix(std::min(word.size() + 1, text.size()));
@@ -62,7 +62,7 @@ uint64_t count_keys(Node& node) {
   return keys;
 }
 
-// The cluster was empty, so whatever it has evicted or lacks is of the file.
+// The cluster was empty, so any evicted or missing key came from the file.
 KeyLosses losses_of(Node& node, const FedFile& fed, uint64_t kept_keys) {
   KeyLosses losses{.expired = fed.expired_keys};
   const Result<NodeStatus> status = node.status();
@@ -88,7 +88,7 @@ bool is_within_restore_margin(const NodeStatus& status) {
 
 }  // namespace
 
-// ---- what stands at the key ----
+// ---- the key's value ----
 
 std::string encode(const BootstrapState& state) {
   std::string text = "1 " + std::to_string(state.writes) + " " + std::to_string(state.loader) +

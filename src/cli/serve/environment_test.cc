@@ -29,7 +29,7 @@ TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
 TEST(Environment, AWrongValueIsToldWithItsVariable) {
   EXPECT_TRUE(
       Read({"RAM_MAX_MEMORY=4gig"}).wrong.starts_with("RAM_MAX_MEMORY: '4gig' is not a size; "));
-  // Else a node whose list was not set would be a cluster of one.
+  // Otherwise a node whose join list was left unset would form a cluster of one.
   EXPECT_TRUE(Read({"RAM_JOIN="}).wrong.starts_with("RAM_JOIN: '' is empty; "));
 }
 

@@ -23,7 +23,7 @@ Duration interval(size_t allowance_bytes) {
   return allowance_bytes == Purger::kNoAllowance ? kIntervalWithRoom : kInterval;
 }
 
-// Of all threads.
+// The minor page faults of all threads.
 int64_t page_faults() {
   rusage usage{};
   (void)getrusage(RUSAGE_SELF, &usage);

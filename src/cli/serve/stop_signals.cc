@@ -18,7 +18,7 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Within which signals are one wish.
+// Signals within this time count as one request.
 constexpr std::chrono::seconds kOneWish{1};
 
 std::string name_of(int number) {
@@ -33,7 +33,7 @@ bool has_terminal() {
   return true;
 }
 
-// Whether SIGHUP may say that a terminal is gone: nohup has it ignored.
+// Whether SIGHUP can mean that the terminal has closed. Under nohup the signal is ignored.
 bool is_bound_to_terminal() {
   struct sigaction action {};
   RAM_CHECK(sigaction(SIGHUP, nullptr, &action) == 0);
@@ -109,17 +109,17 @@ void StopSignals::read_again() {
 void StopSignals::end_at_once(int number) const {
   log_(Severity::kWarning, "asked again, so exiting at once signal=" + name_of(number));
   flush_stderr();
-  // By the signal, so that whoever waits for this process sees why it ended.
+  // Exit by the signal, so that the parent sees why this process ended.
   (void)signal(number, SIG_DFL);
   pthread_sigmask(SIG_UNBLOCK, &set_, nullptr);
   (void)raise(number);
-  // The first process of a container is still here: no signal has a default effect on it.
+  // Only the first process of a container gets here, because signals have no default action on it.
   std::_Exit(128 + number);
 }
 
 void let_orphans_go() {
   if (getpid() != 1) return;
-  // From now on the kernel does it; those that ended before are waiting.
+  // The kernel reaps later orphans. Those that have already exited still need to be reaped.
   (void)signal(SIGCHLD, SIG_IGN);
   while (waitpid(-1, nullptr, WNOHANG) > 0) {
   }

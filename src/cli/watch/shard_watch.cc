@@ -98,7 +98,7 @@ Result<std::vector<RespValue>> ShardWatch::ask() {
   return std::move(reply->items[1].items);
 }
 
-// Empty: the node does not say. A watch that has started can do without.
+// Empty if the node does not list its shard. A watch that has started can continue without it.
 Result<std::optional<WatchedShard>> ShardWatch::ask_own_shard() {
   refresh_at_ = std::chrono::steady_clock::now() + kWatchRefreshInterval;
   const Result<std::vector<WatchedShard>> shards = list_watched_shards(*node_);

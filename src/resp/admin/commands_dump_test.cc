@@ -77,7 +77,7 @@ TEST_F(Dump, IsOneMomentOfAllTables) {
   ask("SET d 4");
   TestClient& client = connect();
   EXPECT_EQ(ask(client, "RAM.DUMP START\r\n"), "+OK\r\n");
-  // What comes later is not in it, whatever becomes of the tables.
+  // The dump has no later writes, whatever happens to the tables.
   ask("FLUSHALL");
   ask("SET e 5");
   const std::string piece = ask(client, "RAM.DUMP NEXT\r\n");
@@ -220,7 +220,7 @@ TEST_F(Dump, NobodyIsAnsweredWhileTheClusterIsFoundedFromOne) {
     settle();
   };
   commit(Batch().put(kBootstrapTable, kBootstrapKey, "1"));
-  // Also where nobody was told of a dump.
+  // The same holds at a node that was started without a dump.
   make_front({});
   EXPECT_EQ(ask("GET a"), wait);
   EXPECT_NE(ask("RAM.STATUS").find("$7\r\njoining\r\n"), std::string::npos);

@@ -33,7 +33,7 @@ TEST_F(Sentinel, LeavesOutWhomClientsCannotReach) {
   EXPECT_EQ(ask("SENTINEL SENTINELS mymaster"), "*0\r\n");
 }
 
-// Members tell an address without TLS, and this client needs one with it.
+// Members advertise an address without TLS, and this client needs one with TLS.
 TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
   for (const auto& [way, host] :
        {std::pair("10.0.0.1:6380", "10.0.0.1"), std::pair("0.0.0.0:6380", "127.0.0.1")}) {
