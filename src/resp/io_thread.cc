@@ -18,7 +18,7 @@ constexpr size_t kCopyBytesMax = size_t{64} << 10;
 constexpr std::string_view kNotPlain =
     "-ERR this port speaks TLS: redis-cli --tls, or a URL that begins with rediss://\r\n";
 constexpr Duration kDrainCheckEvery = std::chrono::milliseconds(5);
-// A client that vanished without a word is noticed after so long.
+// A client that vanishes without closing its connection is detected after this time.
 constexpr Duration kDeadAfter = std::chrono::minutes(5);
 constexpr Duration kReservedIdleMax = std::chrono::seconds(2);
 
@@ -68,7 +68,7 @@ class IoThread::Peer final : public Wire {
                           connection_.kill();
                           thread_.on_closed(id_);
                         }},
-                   // Half of what it may always leave unread (output_budget.h).
+                   // Half of the output that a client may always leave unread (output_budget.h).
                    {.drained_below = std::min(limits.output_bytes_max, limits.turn_bytes_max) / 2},
                    std::move(arrival.tls));
   }

@@ -65,7 +65,7 @@ class IoThread {
   void add(Arrival arrival);
   // Includes connections that were added and have not reached the thread yet.
   size_t connection_count() const { return connection_count_.load(std::memory_order_relaxed); }
-  // Those of them that are reserved.
+  // How many of those connections are reserved.
   size_t reserved_count() const { return reserved_count_.load(std::memory_order_relaxed); }
   // Makes the reserved connections ordinary ones.
   void release_reserved();

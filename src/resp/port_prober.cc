@@ -15,10 +15,11 @@
 namespace ram::resp {
 namespace {
 
-// A port is silent after so many steps. A stall of this thread counts as only one.
+// A port counts as silent after a fixed number of steps. A stall of this thread counts as only one
+// step.
 constexpr Duration kProbeStep = std::chrono::milliseconds(50);
 constexpr int kProbeSteps = 6;
-// Longer than those steps, so that it never decides.
+// Longer than all steps together, so that the dial timeout never decides the result.
 constexpr Duration kProbeDialPatience = std::chrono::minutes(1);
 
 class PortProbe {
@@ -28,7 +29,7 @@ class PortProbe {
     const Result<net::Address> parsed = net::Address::parse(address);
     if (!parsed.ok()) return;
     resolver_.ask(*parsed, [this](Result<std::vector<net::Endpoint>> endpoints) {
-      // The name of a container goes when the container does.
+      // A container's host name stops resolving when the container ends.
       if (!endpoints.ok()) return done_(PortState::kClosed);
       dialler_.dial(std::move(*endpoints), kProbeDialPatience,
                     std::bind_front(&PortProbe::on_dialled, this));

@@ -1,5 +1,5 @@
-// A connection that is blocked until a key has something for it: BLPOP, XREAD BLOCK and their
-// relatives. The node keeps the queue (ram/blocking.h). This ties a call in it to a connection.
+// Blocks a connection until a key has data for it: BLPOP, XREAD BLOCK and their relatives. The node
+// keeps the queue of waiting calls (ram/blocking.h). This file ties such a call to a connection.
 //
 // Loop thread only.
 #pragma once
@@ -25,8 +25,9 @@ class BlockingCommand : public Consumer {
   // On the connection's thread, after it has ended. The keys whose contents a client may cache.
   virtual std::vector<Looked> keys_read() const { return {}; }
 
-  // On the connection's thread. Returns false if it has had to wait already. Otherwise `waiting` is
-  // stopped as soon as it has to. The caller must end that with forget_waiting().
+  // Call it on the connection's thread. Returns false if the command has already had to wait.
+  // Otherwise `waiting` is stopped as soon as the command would block, until the caller calls
+  // forget_waiting(), which it must do.
   bool stop_when_blocked(const Waiting& waiting);
   void forget_waiting();
 

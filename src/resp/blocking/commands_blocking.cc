@@ -267,8 +267,8 @@ void write_popped(const Pop& pop, string_view key, const Answer& answer, Reply& 
   });
 }
 
-// Requests of one command. Each pop is a portion, and all fail unless each chooses the same key as
-// it did in this node's snapshot.
+// Pipelined requests of the same command. Each pop is a portion of the transaction. All of them
+// fail unless each chooses the same key as it did in this node's snapshot.
 class PipelinedPops final : public PopGroup {
  public:
   PipelinedPops(string_view table, Kind kind) : table_(table) {
@@ -279,7 +279,7 @@ class PipelinedPops final : public PopGroup {
     pops_.reserve(kUsualPops);
   }
 
-  // Returns false, with nothing changed, unless the earlier pops leave it an element.
+  // Returns false, and changes nothing, if the earlier pops leave no element for this request.
   bool add(const Moment& moment, const Request& request) {
     constexpr size_t kKeysMax = 128;
     if (sources_.size() + request.keys.size() > kKeysMax) return false;
@@ -414,7 +414,7 @@ class PipelinedPops final : public PopGroup {
                          .second = guard});
   }
 
-  // A portion begins with an empty hand.
+  // Each portion starts with an empty value::Hand, the register that carries a moved element.
   void append_pop(const Pop& pop, string_view key, int64_t guard) {
     if (pop.kind == Kind::kSortedSet) {
       const uint32_t end = pop.score_end == ScoreEnd::kHighest ? value::kScorePopsHighest : 0;

@@ -186,8 +186,8 @@ class WaitingGroupRead final : public BlockingCommand {
     const bool fails = std::ranges::any_of(
         keys_, [&](const std::string& key) { return available(moment, key) == kFails; });
     is_blocked_ |= !fails;
-    // Behind other waiters it has sent nothing yet. It must show that its consumer is alive, but
-    // may not take their entries.
+    // A call that is queued behind other waiters has sent no read yet. It must show that its
+    // consumer is alive, but must not take their entries.
     only_checks_in_ = !fails && !has_checked_in_ && Level{Detail::level(moment)} >= kLevelThree;
     return fails || only_checks_in_;
   }
@@ -249,7 +249,7 @@ class WaitingGroupRead final : public BlockingCommand {
   }
 
  private:
-  // What is available of a key without the group: the read is sent, and fails.
+  // The result of available() for a key that lacks the group. The read is then sent, and fails.
   static constexpr uint64_t kFails = UINT64_MAX;
 
   const std::string table_;

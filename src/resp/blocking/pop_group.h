@@ -31,10 +31,10 @@ class PopGroup : public Consumer, public SingleTry {
  protected:
   KeyWait options_{.keys = {}, .count = 0};  // no key twice
   Batch batch_;
-  std::vector<Answer> answers_;  // to that, if it was applied
+  std::vector<Answer> answers_;  // the answers to batch_, if it was applied
 
  private:
-  // The node starts a call that could not pop at once.
+  // The node calls start() only if the group could not pop at once.
   bool start(const Moment&) final { return is_late_ = true; }
   uint64_t available(const Moment&, std::string_view) const final { return UINT64_MAX; }
   Batch take(const Moment& moment, std::span<const std::string_view> keys) final;

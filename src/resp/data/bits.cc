@@ -17,14 +17,14 @@ namespace {
 // With Redis' default settings.
 constexpr uint64_t kRedisStringBytesMax = uint64_t{512} << 20;
 
-// Of a byte, from its bit `first` on, counted from the highest.
+// Keeps the bits of `byte` from bit `first` on. Bit 0 is the most significant.
 uint8_t from_bit(char byte, uint64_t first) {
   return static_cast<uint8_t>(static_cast<uint8_t>(byte) & (0xffU >> first));
 }
 
 uint64_t count_ones_in_piece(std::string_view value, uint64_t first, uint64_t last) {
   const uint64_t end = last + 1;
-  // All of the bytes that they begin and end in, but for what is outside of them there.
+  // Count whole bytes, and subtract the bits of the first and last byte that lie outside the range.
   const std::string_view bytes = value.substr(first / 8, (end + 7) / 8 - first / 8);
   const uint64_t count = value::byte_kernels().count_ones(bytes);
   const auto before = static_cast<uint8_t>(static_cast<uint8_t>(bytes.front()) ^

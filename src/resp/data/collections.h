@@ -21,7 +21,7 @@ namespace ram::resp {
 // Writes what follows an element's key in a reply: its value or its score. Null: nothing follows.
 using WriteDetail = void (*)(Reply& out, const Element& element);
 
-// All of HSCAN, SSCAN or ZSCAN. HSCAN has the option NOVALUES.
+// Implements HSCAN, SSCAN and ZSCAN. HSCAN has the option NOVALUES.
 void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail);
 
 // For a count of INT64_MIN.
@@ -30,12 +30,14 @@ inline constexpr std::string_view kRandomCountOutOfRange =
 
 // HRANDFIELD, SRANDMEMBER or ZRANDMEMBER without a count: one key, or null.
 void reply_random_element(const View& view, Reply& reply);
-// With a count: that many different elements, or with a negative one, elements that may repeat.
-// RESP3 has an array for each element with a detail. It calls stream(), so it must come last.
+// The same commands with a count: that many distinct elements. With a negative count, elements may
+// repeat. In RESP3, each element with a detail is an array. This calls stream(), so it must be the
+// last thing that a handler does.
 void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64_t count,
                            WriteDetail detail);
 
-// Call it before deadlines are copied out of `key`. Those that this attempt has set are then final.
+// Call it before field deadlines are copied out of `key`. The deadlines that this attempt has set
+// are final from then on.
 void note_field_ttls_read(const Attempt& attempt, std::string_view table, std::string_view key);
 
 // A collection that an Update has computed, and that replaces whatever a key holds.
@@ -51,7 +53,7 @@ class Replacement {
   // Copies the element. Returns false once there are too many; store() then
   // fails, and the caller should stop. Requires: its key was not added before.
   bool add(const Element& element);
-  // In place of that, for all fields of a hash that has TTLs.
+  // Use this instead of add() for all fields of a hash that has field TTLs.
   bool add_with_ttl(const value::HashField& field);
   uint64_t size() const { return size_; }
 
@@ -62,7 +64,7 @@ class Replacement {
 
  private:
   bool is_too_large() const;
-  // The arguments for one more element, and what follows once it is in them.
+  // open_chunk() returns the writer for one more element. Call count_added() after writing it.
   value::ArgumentWriter& open_chunk();
   bool count_added(uint64_t parts);
   // These add the edits that replace the key. The second returns false if it is over a limit.

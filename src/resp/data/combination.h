@@ -34,7 +34,7 @@ class Combination {
     // The result is ordered like a sorted set. Otherwise it has no scores and no order.
     bool has_scores = false;
     Aggregate aggregate = Aggregate::kSum;
-    uint64_t members_max = UINT64_MAX;  // without scores: it ends after so many
+    uint64_t members_max = UINT64_MAX;  // without scores: it stops after this many members
   };
 
   // At most how many lookups the whole result takes.
@@ -69,13 +69,13 @@ class Combination {
   Plan plan_;
   value::StringCopies copies_;  // those of a call may not outlive its slice
   const size_t bytes_max_;
-  size_t budget_ = 0;  // that is left of this slice
+  size_t budget_ = 0;  // the lookups left in this slice
 
   size_t sources_to_visit_;
   size_t source_ = 0;  // the next element to visit
   uint64_t rank_ = 0;
   uint64_t count_ = 0;  // of the result so far
-  size_t bytes_ = 0;    // of `gathered_`, as a reply at least
+  size_t bytes_ = 0;    // a lower bound on the reply size of `gathered_`
 
   // One for each source, if all are walked in the order of their hashes.
   std::vector<value::AscendingLookup> walks_;

@@ -1,4 +1,4 @@
-// BITFIELD BITFIELD_RO: numbers of any width in a value.
+// BITFIELD BITFIELD_RO: integers of any bit width within a string.
 #include <optional>
 #include <string>
 #include <vector>
@@ -48,7 +48,7 @@ BitField take_field(Args& args, BitField::Overflow overflow) {
   return field;
 }
 
-// Nothing: it has written the error.
+// On failure, writes the error and returns nullopt.
 std::optional<std::vector<BitField>> parse_fields(Words words, Reply& error) {
   using Overflow = BitField::Overflow;
   Args args(words, error, 2);

@@ -33,7 +33,7 @@ void getbit(ReadCall& call, Reply& reply) {
   reply.integer(value::bits_at(found.piece(*at / 8), *at % 8, 1));
 }
 
-// Nothing: it has written the error.
+// On failure, writes the error and returns nullopt.
 std::optional<value::BitField> parse_setbit(Words words, Reply& error) {
   constexpr std::string_view kNotABit = "ERR bit is not an integer or out of range";
   Args args(words, error, 2);
@@ -66,7 +66,7 @@ void setbit_of_whole_value(UpdateCall& call, Reply& reply) {
   if (field) reply.integer(run_fields_on_whole_value(call, {&*field, 1}).front().value_or(0));
 }
 
-// ---- many ----
+// ---- ranges of bits ----
 
 enum class Unit : uint8_t { kByte, kBit };
 
@@ -80,7 +80,7 @@ int64_t size_in(Unit unit, const View& string) {
   return static_cast<int64_t>(unit == Unit::kBit ? 8 * string.bytes() : string.bytes());
 }
 
-// The bits of what is not empty.
+// Converts a range to bit offsets. Requires: the range is not empty.
 Range in_bits(Range range, Unit unit) {
   if (unit == Unit::kBit) return range;
   return {.first = 8 * range.first, .last = 8 * range.last + 7};
@@ -88,7 +88,8 @@ Range in_bits(Range range, Unit unit) {
 
 void bitcount(ReadCall& call, Reply& reply) {
   Args args(call.words, reply, 2);
-  // Redis 8 and Valkey disagree on a start without an end, so an absent key answers as in 7.0.
+  // Redis 8 and Valkey disagree on a start without an end. For an absent key, ram replies like
+  // Redis 7.0.
   if (args.left() == 1 && parse_i64(call.words[2]) &&
       !call.view(call.words[1], Kind::kString).exists()) {
     return reply.integer(uint64_t{0});
@@ -142,7 +143,7 @@ struct Source {
   View string;
 };
 
-// The result comes from joining these to an empty string in turn, except for kOne.
+// Combining these sources in order with an empty string gives the result, except for kOne.
 std::vector<Source> sources_of(const UpdateCall& call, Operator how, Words keys) {
   BitJoin join = BitJoin::kOr;
   if (how == Operator::kAnd) join = BitJoin::kAnd;
@@ -181,8 +182,9 @@ std::string combine(Operator how, const std::vector<Source>& sources) {
   return bits;
 }
 
-// Whether each node should compute the result, which is `size` long. That counts as work, which the
-// other commands of a block or script may need. Requests that share a commit can run again alone.
+// Whether each node should compute the result of `size` bytes itself. That uses up the
+// transaction's work limit, which the other commands of a MULTI or script may need. Requests that
+// only share a commit can run again alone.
 bool is_cheaper_to_repeat(const UpdateCall& call, uint64_t size, size_t sources) {
   constexpr size_t kSourcesMax = 8;
   const uint64_t work = size + sources * value::work_of_combining(size);

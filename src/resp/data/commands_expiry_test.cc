@@ -1,5 +1,5 @@
-// What commands answer that have to do with ends. That it is what Redis answers, word for word, is
-// seen to by tests/resp/test_differential.py.
+// The replies of the TTL commands. tests/resp/test_differential.py checks that they match those of
+// Redis exactly.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -44,7 +44,7 @@ TEST_F(CommandsExpiry, TimesAreTold) {
   EXPECT_EQ(ask("TTL a"), ":-1\r\n");
 }
 
-// What a client sends before it hears of the first runs after it, and sees it.
+// RAM.CAS sets a TTL with PX, keeps it with KEEPTTL, and otherwise removes it.
 TEST_F(CommandsExpiry, CasGivesKeepsAndDropsTheEnd) {
   EXPECT_EQ(ask("RAM.CAS a 0 1 PX 1500"), ":1\r\n");
   EXPECT_EQ(ask("PTTL a"), ":1500\r\n");
@@ -61,7 +61,7 @@ TEST_F(CommandsExpiry, AnotherNameHasTheVerySameEnd) {
   ask("SET a 1 PXAT 1700000200500");
   for (int i = 0; i < 20; ++i) {
     clock_.pass(3ms);
-    fake_node().pass(1ms);  // the clocks run apart
+    fake_node().pass(1ms);  // the clocks drift apart
     ask(i % 2 == 0 ? "RENAME a b" : "RENAME b a");
   }
   EXPECT_EQ(ask("COPY a c"), ":1\r\n");

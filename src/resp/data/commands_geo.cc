@@ -161,7 +161,7 @@ class RequestParser {
         may_store_(may_store),
         args_(words, error, source_position(form, may_store) + 1) {}
 
-  // Empty after it has written the error.
+  // On failure, writes the error and returns nullopt.
   std::optional<Request> parse() {
     if (form_ == Form::kSearch) {
       request_.destination_at = may_store_ ? 1 : 0;

@@ -1,9 +1,9 @@
-// LCS: the longest text that is left of two values when characters are taken out of both.
+// LCS: the longest common subsequence of two strings.
 //
-// Each character of the first value has a row of bits, one for each character of the second: 0
-// where that makes the longest text of all up to there longer by one. A row comes of the one before
-// it, 64 characters at a time (Hyyrö, "Bit-parallel LCS-length computation revisited", 2004); and
-// from the last one back the rows say which of several such texts Redis would find.
+// Each character of the first string has a row of bits, one for each character of the second. A bit
+// is 0 where that character makes the LCS of the two prefixes one longer. Each row is computed from
+// the previous one, 64 characters at a time (Hyyrö, "Bit-parallel LCS-length computation
+// revisited", 2004). Backtracking from the last row picks the same subsequence as Redis does.
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -27,7 +27,7 @@ constexpr size_t kWordBits = 64;
 // The product of the two lengths. With its defaults, Redis refuses everything above it, too.
 constexpr uint64_t kPairsMax = uint64_t{1} << 27U;
 
-// A part that both have, without a gap.
+// A contiguous match between the two strings.
 struct Run {
   uint64_t a = 0;  // where it begins
   uint64_t b = 0;
@@ -41,7 +41,7 @@ class Rows {
       : width_((b.size() + kBits - 1) / kBits),
         words_(std::make_unique_for_overwrite<Word[]>((a.size() + 1) * width_)) {
     // Where each character of `a` is in `b`.
-    std::array<uint16_t, 256> numbers{};  // of its row in `places`; 0 for all that `a` lacks
+    std::array<uint16_t, 256> numbers{};  // each character's row in `places`; 0 if `a` lacks it
     uint16_t count = 1;
     for (const char c : a) {
       uint16_t& number = numbers[static_cast<uint8_t>(c)];
@@ -62,7 +62,8 @@ class Rows {
     }
   }
 
-  // Whether, of the first `a` and `b` characters, the last one of the second value counts.
+  // For prefixes of lengths `a` and `b`: whether the last character of the second one makes their
+  // LCS longer.
   bool counts(size_t a, size_t b) const {
     return (uint64_t{words_[a * width_ + (b - 1) / kBits]} >> (b - 1) % kBits & 1U) == 0;
   }
@@ -86,7 +87,7 @@ class Rows {
   const std::unique_ptr<Word[]> words_;
 };
 
-// The parts that make up the text, the last one first.
+// The matches that make up the LCS, the last one first.
 template <class Word>
 std::vector<Run> runs_of(string_view a, string_view b) {
   std::vector<Run> runs;
@@ -122,7 +123,7 @@ struct Wanted {
   bool length = false;
   bool places = false;
   bool sizes = false;
-  uint64_t size_min = 0;  // of parts that are told
+  uint64_t size_min = 0;  // shorter matches are not reported
 };
 
 Wanted parse_options(Args& args) {

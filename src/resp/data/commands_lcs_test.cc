@@ -1,4 +1,4 @@
-// LCS against the table that others fill, one pair of characters after the other.
+// Compares LCS with the textbook algorithm, which fills a table one pair of characters at a time.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -21,7 +21,8 @@ class Lcs : public FrontTest {
   }
 };
 
-// What is longer when the last characters differ is followed: the first value's way if both are.
+// Where the last characters differ, backtracking follows the longer LCS. On a tie, it drops a
+// character of `b`.
 std::string model(const std::string& a, const std::string& b) {
   std::vector<std::vector<size_t>> lengths(a.size() + 1, std::vector<size_t>(b.size() + 1));
   for (size_t i = 1; i <= a.size(); ++i) {

@@ -83,9 +83,9 @@ void lpos(ReadCall& call, Reply& reply) {
       each_element(list, is_forward ? 0 : list.size() - 1,
                    std::min(list.size(), options.compared_max), options.direction);
 
-  // The count of the stream is that of all matches so far, also those of earlier slices.
+  // The progress counts all matches so far, including those of earlier slices.
   uint64_t matches = call.progress != nullptr ? call.progress->count : 0;
-  uint64_t position = 0;  // of the element at hand
+  uint64_t position = 0;  // of the current element
   const auto source = [&](uint64_t cursor, size_t most, auto visit) {
     uint64_t compared = cursor;
     const uint64_t next = elements(cursor, most, [&](const Element& element) {

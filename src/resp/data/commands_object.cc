@@ -1,4 +1,4 @@
-// OBJECT: what Redis tells of how it keeps a value, as far as that says anything here.
+// OBJECT: reports how Redis would store a value, as far as that applies to ram.
 #include <optional>
 
 #include "resp/protocol/numbers.h"
@@ -9,7 +9,7 @@ namespace ram::resp {
 namespace {
 namespace object_family {
 
-// How Redis keeps a string that was set.
+// The encoding that Redis gives a string after SET.
 std::string_view encoding_of_string(const View& string) {
   constexpr size_t kEmbeddedBytesMax = 44;
   if (string.bytes() > kEmbeddedBytesMax) return "raw";
@@ -23,7 +23,8 @@ bool is_compact(const View& view, uint64_t elements_max, Fits fits) {
   return all;
 }
 
-// How Redis 7.0, with its default configuration, keeps a value that was written at once.
+// The encoding that Redis 7.0, with its default configuration, gives a value that was written in
+// one command.
 std::string_view encoding_of(const View& view) {
   const auto is_short = [](const Element& element) {
     return element.key.size() <= 64 && element.value.size() <= 64;

@@ -70,8 +70,8 @@ uint64_t take_limit(Args& args) {
   return static_cast<uint64_t>(args.integer_in(0, INT64_MAX, "ERR LIMIT must not be negative"));
 }
 
-// Each PREFIX narrows the range, so the right to the first one is enough. A request in which that
-// word is no option is refused by its handler.
+// Each PREFIX narrows the range, so the right to the first prefix is enough. If that word is not
+// really an option, the handler refuses the request.
 template <KeyUse how>
 AccessNeeds needs_prefix(Words words) {
   AccessNeeds needs{.key_use = how, .key_prefix = ""};

@@ -1,4 +1,4 @@
-// RENAME RENAMENX COPY MOVE: a value, and the time it has left, goes to another key.
+// RENAME RENAMENX COPY MOVE: move or copy a value, with its TTL, to another key.
 #include <optional>
 #include <string>
 
@@ -52,7 +52,8 @@ void move_string(UpdateCall& call, std::string_view from, std::string_view event
   put(call, to, held);
 }
 
-// A write is preceded by only one removal of due fields. An attempt waits for all.
+// Only one batch of expired fields is removed before a write. An attempt waits until all are
+// removed.
 bool may_have_many_due_fields(const View& found) {
   return found.kind() == Kind::kHash && found.size() > kExpiredPerRecordMax &&
          value::earliest_field_deadline(found).has_value();

@@ -121,7 +121,7 @@ constexpr std::string_view kBadChecksum = "ERR DUMP payload version or checksum 
 constexpr std::string_view kBadData = "ERR Bad data format";
 constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
 
-// To decode a longer payload of a collection would delay the other clients.
+// Decoding a longer payload of a collection on the loop would delay the other clients.
 constexpr size_t kPayloadOnLoopBytesMax = size_t{1} << 20;
 constexpr rdb::PayloadLimits kLimitsOnWorker{.words = 8 * kTransactionParts,
                                              .bytes = kStagedBytesMax};
@@ -170,7 +170,7 @@ class RestoreCommands final : public rdb::CommandSink {
   }
 
   ResultShare* results = nullptr;
-  bool has_memory = true;  // as that says
+  bool has_memory = true;  // as the ResultShare reports
   bool has_field_ttls = false;
   EditSize size;
   std::string refusal;  // empty: none

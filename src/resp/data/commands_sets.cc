@@ -1,4 +1,4 @@
-// Commands on one set, and SMOVE. Those that combine sets are in commands_combinations.cc.
+// Commands on one set, and SMOVE. The commands that combine sets are in commands_combinations.cc.
 #include <optional>
 #include <random>
 

@@ -24,7 +24,7 @@ using value::StreamId;
 
 // ---- XGROUP ----
 
-// Returns false if the operation has run.
+// Writes the error of a failed operation. Returns false if the operation has succeeded.
 bool write_xgroup_error(const BatchResult& result, Reply& reply) {
   if (result.outcome != Outcome::kApplied) {
     reply.error(result.outcome == Outcome::kExists ? "BUSYGROUP Consumer Group name already exists"
@@ -156,7 +156,7 @@ void xack(WriteCall& call, Reply&) {
 
 // ---- XCLAIM and XAUTOCLAIM ----
 
-// Returns false if the operation has run.
+// Writes the error of a failed operation. Returns false if the operation has succeeded.
 bool write_claim_error(const BatchResult& result, Reply& reply) {
   const std::optional<StreamLack> lack = lack_in(result.answers[0]);
   if (!lack) return false;

@@ -145,7 +145,7 @@ void xpending(ReadCall& call, Reply& reply) {
 
 // ---- XINFO ----
 
-// Empty after it has written the error.
+// On failure, writes the error and returns nullopt.
 std::optional<StreamView> stream_of(ReadCall& call, Reply& reply) {
   const StreamView view(call.view(call.words[2], Kind::kStream));
   if (view.exists()) return view;
@@ -164,7 +164,8 @@ void write_group_position(Reply& out, const StreamGroup& group, const StreamSumm
   lag ? out.integer(std::max<int64_t>(*lag, 0)) : out.null();
 }
 
-// Seven fields. There is no radix tree, but clients expect its two: they count batches of entries.
+// Writes seven fields. ram has no radix tree, but clients expect the two radix-tree fields, so
+// those count batches of entries.
 void write_summary(Reply& out, const StreamSummary& summary) {
   const uint64_t batches = (summary.length + value::kStreamTrimBatch - 1) / value::kStreamTrimBatch;
   out.field("length", summary.length);

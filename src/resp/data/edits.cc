@@ -35,11 +35,12 @@ void set_value(UpdateCall& call, std::string_view key, std::string_view value,
   call_it(call, event);
   const std::optional<Found> found = call.attempt.get(call.table, key);
   Batch& step = Detail::begin_step(call.attempt);
-  // Members of 0.1 know no word for keys that have an end, nor have them.
+  // Members of version 0.1 lack the operation that keeps a TTL. Their keys have no TTLs either, so
+  // it is used only for a key that has one.
   found && found->ends ? step.put_keeping_end(call.table, key, value)
                        : step.put(call.table, key, value);
   if (BatchResult* result = nullptr; Detail::apply_step(call.attempt, result).ok()) return;
-  // The attempt has no room left: not for this either, which makes all of it fail.
+  // The attempt is full. This put does not fit either, which makes the whole transaction fail.
   call.attempt.put(call.table, key, value);
 }
 

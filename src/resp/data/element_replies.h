@@ -23,7 +23,7 @@ struct ElementRange {
   uint64_t count = 0;
 };
 
-// `header` and `advice` are those of stream(). Like that, this must be the last thing that a
+// `header` and `advice` are as in stream(). Like stream(), this must be the last thing that a
 // handler does.
 void reply_with_elements(ReadCall& call, Reply& reply, const View& view, const ElementRange& range,
                          ElementParts parts, void (*header)(Reply& out, uint64_t count),

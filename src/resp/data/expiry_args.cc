@@ -46,7 +46,7 @@ std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now) {
   if (unit.in_seconds && __builtin_mul_overflow(time, 1000, &ms)) return std::nullopt;
   const std::chrono::milliseconds whole(ms);
   if (unit.is_wall) return Until(std::chrono::sys_time<std::chrono::milliseconds>(whole));
-  // Redis reckons by the wall clock.
+  // Redis checks for overflow against the wall clock.
   if (ms > std::numeric_limits<int64_t>::max() - static_cast<int64_t>(now)) return std::nullopt;
   return Until(whole);
 }

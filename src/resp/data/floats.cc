@@ -12,7 +12,7 @@
 namespace ram::resp {
 namespace {
 
-// As many as Redis takes; the largest number has 4 933 digits.
+// The longest input that Redis accepts. The largest number has 4,933 digits.
 constexpr size_t kFloatDigitsMax = size_t{5} << 10;
 
 // Digits with at most one point. Both operands of the division are exact, so it rounds as strtold
@@ -39,7 +39,8 @@ std::optional<long double> parse_short_decimal(std::string_view word) {
   return is_negative ? -number : number;
 }
 
-// As "%.17Lf". That is slow, so integers do it if 64 bits hold either side of the point.
+// Formats like "%.17Lf". printf is slow, so this uses integers if each side of the point fits into
+// 64 bits.
 std::string_view with_17_decimals(long double number, std::array<char, kFloatDigitsMax>& digits) {
   constexpr uint64_t kScale = 100'000'000'000'000'000;
   constexpr uint64_t kHalf = uint64_t{1} << 63U;

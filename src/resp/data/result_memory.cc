@@ -17,14 +17,14 @@ void ResultShare::begin_run(size_t memory_limit) {
   refusal_.clear();
 }
 
-// The gate admits staged values up to the limit, and one transaction beside them if that deletes
-// what it stores.
+// The memory gate admits staged values up to the limit. It admits one more transaction if that
+// transaction deletes what it stores.
 bool ResultShare::fits_alone() const {
   return memory_limit_ == 0 || bytes_ - std::min(bytes_, kTransactionBytesMax) <= memory_limit_;
 }
 
-// The total is what one transaction may have, or a quarter of a large limit. A result that later
-// commands can read is in memory twice.
+// The total may reach the limit for one transaction, or a quarter of a large memory limit. A result
+// that later commands can read is in memory twice.
 bool ResultShare::fits_beside(size_t of_others) const {
   if (memory_limit_ == 0 || of_others == 0 || turn_.owns_lock()) return true;
   const size_t staged = std::max(std::min(memory_limit_, kStagedBytesMax), memory_limit_ / 4);

@@ -28,7 +28,7 @@ class ResultMemory {
   std::mutex turn_;
 };
 
-// What the runs of one worker have of it. Use it only on that thread.
+// One worker's share of the ResultMemory. Use it only on that worker's thread.
 class ResultShare {
  public:
   // The references outlive this. With `takes_turn`, it blocks while another share has the turn.
@@ -56,7 +56,7 @@ class ResultShare {
   bool needs_turn() const { return needs_turn_; }
 
  private:
-  // The total is updated in such steps, so small results never touch it.
+  // The total is updated in steps of this size, so small results never touch it.
   static constexpr size_t kStepBytes = size_t{1} << 20;
 
   bool grow();

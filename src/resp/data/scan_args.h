@@ -14,7 +14,7 @@ namespace ram::resp {
 
 inline constexpr std::string_view kInvalidCursor = "ERR invalid cursor";
 
-// As Redis reads it, which is more lenient than with other numbers: "00" is a cursor, and "".
+// Parses a cursor as Redis does, more leniently than other numbers: "00" and "" are valid.
 inline std::optional<uint64_t> parse_cursor(std::string_view word) {
   if (word.empty()) return 0;
   const bool negative = word.starts_with('-');

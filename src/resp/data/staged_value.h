@@ -23,7 +23,7 @@ struct EditSize {
     parts += more.parts;
     bytes += more.bytes;
   }
-  // Applying so much takes a node about 15 ms.
+  // A node takes about 15 ms to apply a part of this size.
   bool fills_a_part() const { return parts >= 48'000 || bytes >= (size_t{2} << 20); }
   // Whether they fit into a transaction, after the edits of `attempt` if that is not null.
   bool fits(const Attempt* attempt) const;

@@ -190,7 +190,7 @@ void add_group_read(Batch& batch, std::string_view table, const StreamRead& read
   }
   const DeliveryShare share = delivery_share(read.count, read.keys.size());
   for (size_t i = 0; i < read.keys.size(); ++i) {
-    // Redis stands for `>` with the highest id.
+    // Redis represents `>` by the highest id.
     const value::StreamId after = parse_stream_id(read.ids[i]).value_or(value::kHighestStreamId);
     uint32_t flags = std::exchange(first, 0);
     if (read.is_no_ack) flags |= value::kStreamNoAck;

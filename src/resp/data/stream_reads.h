@@ -23,10 +23,10 @@ struct StreamRead {
   bool is_no_ack = false;
 };
 
-// Empty after it has written the error.
+// On failure, writes the error and returns nullopt.
 std::optional<StreamRead> parse_stream_read(Words words, bool has_group, Reply& error);
 
-// The most that a read with this COUNT delivers of each of its keys. They share the limits of one
+// The most that a read with this COUNT delivers from each key. The keys share the limits of one
 // operation, so that the read always fits into a transaction.
 struct DeliveryShare {
   uint64_t entries;

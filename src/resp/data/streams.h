@@ -35,7 +35,7 @@ value::StreamId to_range_end(Args& args, std::string_view word);
 Words take_id_list(Words words, Args& args, std::string_view not_positive,
                    std::string_view too_few);
 
-// The errors for what is longer than ram allows.
+// The errors for input that is longer than ram allows.
 std::string stream_name_too_long();
 std::string stream_entry_too_long();
 

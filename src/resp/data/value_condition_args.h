@@ -20,7 +20,7 @@ struct ValueCondition {
   uint32_t flags = 0;  // of value::kIfValue
   std::string_view operand = {};
 
-  // Nothing if `word` is none of the four options.
+  // Returns nullopt if `word` is none of the four options.
   static std::optional<ValueCondition> named(std::string_view word) {
     constexpr uint32_t kDiffers = value::kIfValueDiffers;
     constexpr uint32_t kByDigest = value::kIfValueByDigest;

@@ -25,9 +25,9 @@ namespace ram::resp {
 inline constexpr std::chrono::milliseconds kStall{100};
 using OnStall = FunctionRef<void()>;
 
-// Where a thread waits for a commit. A Waiter notifies under its lock, so the thread would often
-// wake only to block on that. These are never destroyed, and can be notified after the wait is
-// over. Threads may share one.
+// A place where a thread waits for a commit. A Waiter notifies under its lock, so the thread would
+// often wake only to block on that lock. These objects are never destroyed, so they can be notified
+// after the wait is over. Threads may share one.
 struct CommitSignal {
   static CommitSignal& of_this_thread() {
     static auto* const all = new std::array<CommitSignal, 16>;

@@ -31,8 +31,8 @@ bool has_kinds(const Node& node) {
   return Level{Detail::level(node.moment())} >= kLevelTwo;
 }
 
-// For these the operation `get` is enough, which costs less. Its failure says that the key holds a
-// collection. A read of a part or of the length is none of them: `get` copies a paged string.
+// For these reads the cheaper operation `get` is enough. It fails if the key holds a collection.
+// Reads of a part or of the length are excluded, because `get` copies a paged string.
 bool reads_one_string(const Deferred& read) {
   const Command& command = read.command();
   return (command.group == Group::kString || command.group == Group::kBitmap) &&
@@ -40,8 +40,9 @@ bool reads_one_string(const Deferred& read) {
          count_keys(command, read.words()) == 1;
 }
 
-// False if a tree was captured, and this node has received a snapshot instead of the log entry. Or
-// if the level rose after capture() chose `get`, and that has met a collection.
+// Returns false if a tree was captured, but this node received a snapshot instead of the log entry.
+// Also returns false if the format level rose after capture() chose `get`, and `get` found a
+// collection.
 bool is_readable(const BatchResult& step) {
   return step.outcome == Outcome::kApplied &&
          std::ranges::all_of(step.answers, [](const Answer& answer) {
@@ -49,7 +50,8 @@ bool is_readable(const BatchResult& step) {
          });
 }
 
-// A logged transaction is preceded by only one removal of due fields. An attempt waits for all.
+// Only one batch of expired fields is removed before a logged transaction. An attempt waits until
+// all are removed.
 [[gnu::noinline]] bool has_many_due_fields(const Deferred& read, const Node& node) {
   const Moment now = node.moment();
   bool has_many = false;

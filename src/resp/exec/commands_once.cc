@@ -1,8 +1,8 @@
 // RAM.ONCE: a command that a client may send again when it does not know whether it took effect.
 //
-// Its reply stands in a table of the system's own, under the token that the client chose, and gets
-// there in the same transaction: who comes with the token again, at whichever node, is told the
-// same and changes nothing.
+// The reply is stored in a system table, under a token that the client chose, in the same
+// transaction as the command. A retry with that token, at any node, gets the stored reply and
+// changes nothing.
 //
 // Each user has its own tokens. Nodes of version 0.2.0 know only one row for a token, and a retry
 // may reach such a node, or follow a first try there. So the table has three kinds of rows:
@@ -31,9 +31,10 @@ namespace once_family {
 
 constexpr std::chrono::hours kKeptFor{1};
 constexpr size_t kKeptReplyMax = size_t{64} << 10;
-// So that the name of a reply's user never expires, or is evicted, before the reply.
+// The row with the user's name lives longer, so that it never expires or is evicted before the
+// reply.
 constexpr auto kUserKeptFor = kKeptFor + std::chrono::minutes(1);
-// Begins the keys that are not tokens.
+// The prefix of the keys that are not tokens.
 constexpr std::string_view kReserved{"\0ram.once\0", 10};
 
 std::string user_key(std::string_view token) {
@@ -66,8 +67,8 @@ ReplyRow find_reply(const UpdateCall& call, std::string_view token) {
   return {.key = std::string(token), .found = first};
 }
 
-// So that a token that two commands have by mistake answers neither for the other.
-// A script is the same by its text and by its name: clients go from one to the other.
+// Hashes the request, so that a token that is reused for another command by mistake does not return
+// the wrong reply. EVAL and EVALSHA of one script hash alike, because clients switch between them.
 std::string name_of(std::string_view table, const Command& command, Words words) {
   std::vector<std::string_view> meant(words.begin(), words.end());
   std::string sha;
@@ -83,7 +84,7 @@ std::string name_of(std::string_view table, const Command& command, Words words)
   return script::sha1_of(said);
 }
 
-// Null, and the error is written: it is no such command.
+// Returns the command to run. Writes an error and returns null if RAM.ONCE cannot run it.
 const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
   const Command* const command = find_command(words);
   const auto runs_here = [may_run_scripts](const Command& one) {
@@ -133,8 +134,8 @@ void once(UpdateCall& call, Reply& reply) {
   call.over_limit = run.over_limit;
   call.needs_worker = run.needs_worker;
   if (call.needs_worker) return;
-  // An error has changed nothing, and may be another one the next time; but a script may have done
-  // something before it.
+  // An error reply is not stored: the command has changed nothing, and a retry may end differently.
+  // A script is the exception, because it may have written before it failed.
   const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-") ||
                            answer == "-ERR Function not found\r\n";
   if (!did_nothing) {

@@ -22,7 +22,7 @@ class CommitDelay {
  public:
   static constexpr Duration kDelayMax = std::chrono::milliseconds(2);
   static constexpr int kDelayPerBusy = 3;
-  // In groups.
+  // These lengths are numbers of groups.
   static constexpr size_t kTrial = 16;
   static constexpr size_t kPeriod = 256;
   static constexpr size_t kPeriodMax = 16'384;
@@ -57,7 +57,7 @@ class CommitDelay {
   }
 
  private:
-  // Of the trials. One alone is too noisy, so earlier ones count too, with less weight.
+  // Totals over the trials. One trial is too noisy, so earlier ones count too, with less weight.
   struct Sums {
     double answered = 0;
     double returned = 0;

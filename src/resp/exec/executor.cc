@@ -88,8 +88,8 @@ void Executor::refuse(std::string why) {
   stage_ = Stage::kFinished;
 }
 
-// The log knows an absent key only by a stamp that it shares with other keys. If only those have
-// changed, the transaction starts again, in the next turn.
+// The log tracks an absent key only by a change stamp that it shares with other keys. If only those
+// other keys have changed, the transaction starts again in the next turn.
 void Executor::on_watch_failed() {
   attempt_.reset();
   port_.release();
@@ -305,7 +305,7 @@ bool Executor::run_attempt(Budget budget) {
   const bool needs_preparation = policy_.prepare(*attempt, time).has_value();
   const RetryPolicy::Step next = policy_.on_run({attempt->changes(), needs_preparation});
   if (next == RetryPolicy::Step::kPrepare) {
-    start_worker();  // which commits what has to come first
+    start_worker();  // the worker commits what has to come first
   } else if (next == RetryPolicy::Step::kCommit) {
     Batch batch = attempt->batch();
     transaction_->guard(batch);
@@ -329,7 +329,8 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& n
     const Instant now = context_.clock->now();
     const auto index = static_cast<size_t>(&one - transaction_->commands.data());
     if (std::ranges::binary_search(sharing_.starts, index)) {
-      // The rest is left to the next commit, before the slice ends within a request.
+      // Leave the remaining requests to the next commit, so that the slice does not end in the
+      // middle of one.
       if (now >= slice_end - kScriptSlice / 4 || run_->bytes() >= context_.turn_bytes_max) {
         dropped_from = index;
         return false;

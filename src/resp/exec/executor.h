@@ -72,7 +72,7 @@ class Executor {
  public:
   struct Options {
     bool tracks_rows;   // the client caches, and a command reads a range
-    Duration patience;  // for starting again, from the first time
+    Duration patience;  // how long it may keep restarting, counted from the first restart
   };
   // What the connection may still do in this turn.
   struct Budget {
@@ -142,7 +142,7 @@ class Executor {
   // Removes the requests from this command on.
   void drop_requests(size_t start);
   void restart_unshared();
-  // For a failure that has applied nothing, and may be that of another request.
+  // Handles a failure that applied nothing, and that another request of the list may have caused.
   void refuse_unless_shared(std::string why);
 
   void on_watch_failed();
@@ -169,7 +169,7 @@ class Executor {
 
   std::unique_ptr<Attempt> attempt_;  // while commands run on it
   std::optional<AttemptRun> run_;
-  RetryPolicy policy_;  // whatever takes waiting or a second commit is left to a worker
+  RetryPolicy policy_;  // a retry that needs a wait or a second commit moves to a worker
   std::vector<Looked> looked_;
 
   std::optional<Instant> first_restart_;

@@ -20,7 +20,7 @@ namespace function_bootstrap {
 
 constexpr std::chrono::seconds kLoadTimeMax{10};
 
-// A library that loads can only log.
+// While a library loads, it can do nothing but log.
 class SilentHost final : public script::Host {
  public:
   void call(Words, int, std::string&) override { RAM_CHECK(false); }

@@ -13,7 +13,7 @@
 
 namespace ram::resp {
 
-// From its first line. Error: kInvalid.
+// Reads the library's name from the first line of its source. Error: kInvalid.
 Result<std::string> name_of_library(std::string_view source);
 // Whether the library loads without the names that only Valkey and ram have. It runs the library's
 // top-level code, on any thread. Requires: name_of_library() accepts `source`.

@@ -22,7 +22,8 @@ namespace ram::resp {
 
 inline constexpr size_t kLibrariesMax = 1'000;
 inline constexpr size_t kFunctionsMax = 10'000;
-// Of sources, names and descriptions. FUNCTION RESTORE must be able to take all in one argument.
+// The limit on all sources, names and descriptions together. FUNCTION RESTORE must be able to take
+// them in one argument.
 inline constexpr size_t kLibrariesBytesMax = size_t{15} << 20;
 
 struct FunctionLibrary {

@@ -16,14 +16,15 @@
 namespace ram::resp {
 namespace {
 
-// The write that a request stands for: RAM.IN runs another.
+// The command that a request really runs: RAM.IN wraps another one.
 const Command& command_meant(const Command& command, Words words) {
   const Command* const inner =
       command.is<WriteHandler>() ? wrapped_command(command, words) : nullptr;
   return inner == nullptr ? command : *inner;
 }
 
-// A script can make such words, and may catch the error. Other limits are those of the transaction.
+// A script can build an oversized key or value, and may catch the error. The other limits apply to
+// the whole transaction.
 bool has_oversized_word(const Command& command, Words words) {
   bool found = std::ranges::any_of(words, [](auto word) { return word.size() > kValueBytesMax; });
   for_each_key(command, words, [&](std::string_view key) { found |= key.size() > kKeyBytesMax; });

@@ -44,7 +44,7 @@ class RunningFunctions {
     std::vector<std::string> words;
     Instant began;
   };
-  // Of the call that has run longest.
+  // Reports the call that has run longest.
   std::optional<Report> oldest() {
     const std::lock_guard lock(mutex_);
     if (calls_.empty()) return std::nullopt;

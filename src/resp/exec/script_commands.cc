@@ -21,9 +21,9 @@
 namespace ram::resp {
 namespace {
 
-// What took long will do so again: it is put aside at once, for so long.
+// A slow script is likely to be slow again. For this long, it goes straight to the slow pool.
 constexpr Duration kStaysSlow = std::chrono::seconds(10);
-// Unless it was only kept waiting by a busy machine: each quick run takes so much off.
+// Each quick run shortens that time by this much, because a busy machine may have caused the delay.
 constexpr Duration kForgiven = std::chrono::milliseconds(100);
 // A script that has been quick before counts as slow only if it overruns twice within this time.
 constexpr Duration kOverrunsWithin = std::chrono::seconds(1);
@@ -33,7 +33,7 @@ constexpr Duration kCompileAllowance = 2 * kQuickCompile;
 // Preemption extends a slice by at most this: a few time slices of the kernel.
 constexpr Duration kPreemptionMax = std::chrono::milliseconds(20);
 constexpr size_t kSlowMax = 1'000;
-// To read a longer source takes long by itself.
+// Merely reading a longer source is slow.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
 
 // Whether it is a write that full memory must refuse. A script that RAM.ONCE runs decides for
@@ -297,7 +297,7 @@ void ScriptCommands::select_function(const StoredFunction& function) {
 }
 
 std::optional<std::string> ScriptCommands::select_by_name(std::string_view name) {
-  // After a flush, only what is stored counts.
+  // After a flush in this attempt, only stored scripts count.
   if (current_ != nullptr && current_->program.function.empty() && current_->program.sha == name &&
       !has_flushed_) {
     return std::nullopt;
@@ -344,13 +344,14 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
     due += std::min(*compiling, run.compile_allowance);
     slice_end_ += std::min(*compiling, run.compile_allowance);
   }
-  // Also if it was done by then: somebody was told that nothing of it is applied.
+  // A kill counts even if the script had finished, because the client that sent it was told that
+  // nothing is applied.
   if (stop_.exchange(true)) ending = script::Ending::kStopped;
   if (job.writes && !known->writes) known->writes = true;
   if (job.writes && !run.program.allows_oom) job.allows_oom = false;
   job.writes |= wrote_before;
   if (ending == script::Ending::kTime && has_slice(job)) {
-    // It, and not what came before it.
+    // Blame this script only if it took most of the slice itself.
     if (due - began > tries_->slice / 2) late_ = known;
     return End::kLate;
   }
@@ -364,7 +365,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   if (host_.is_too_much()) {
     return on_too_large(job, script_is_too_large() + "; nothing was applied. Split it");
   }
-  // What is remembered is forgotten with a flush before it.
+  // A flush earlier in this attempt will drop the remembered scripts, so this one is stored.
   if (!is_function && tries_->may_add && (has_flushed_ || sources_.is_wanted(run.program.sha))) {
     keep(run.program, job);
   } else {

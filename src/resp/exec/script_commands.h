@@ -30,7 +30,7 @@ namespace ram::resp {
 
 struct StoredFunction;
 
-// What a script may have in memory, of its own values.
+// The memory limit for a script's own values.
 inline constexpr size_t kScriptBytesMax = size_t{128} << 20;
 // The time slice of a script while others wait behind it. Most scripts take a few microseconds.
 inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
@@ -103,7 +103,7 @@ class ScriptCommands {
   }
 
  private:
-  // just_now_ if it is set, which it then no longer is; otherwise the clock.
+  // Returns and clears just_now_ if it is set. Otherwise reads the clock.
   Instant take_time();
   // Adds the time for which the job was preempted to its slice. Returns the end of the slice.
   Instant extend_slice();
@@ -117,7 +117,7 @@ class ScriptCommands {
   End admit(ScriptJob& job, const Deferred& next);
   End run_scripted(ScriptJob& job, const Deferred& command, std::string& reply);
   End run_script(ScriptJob& job, const Deferred& command, Version version, std::string& reply);
-  // Each sets current_. The last two return the error line if they cannot, and else nothing.
+  // Each sets current_. The last two return an error line on failure, and nullopt on success.
   void select_function(const StoredFunction& function);
   std::optional<std::string> select_by_name(std::string_view name);
   std::optional<std::string> select_by_source(std::string_view source);

@@ -17,14 +17,16 @@
 namespace ram::resp {
 namespace {
 
-// Of what goes together: beyond, the others have the next turn.
+// Limits on the run time and the command bytes of a group. The jobs beyond them wait for the next
+// group.
 constexpr Duration kTogether = std::chrono::milliseconds(4);
 constexpr size_t kTogetherBytes = size_t{1} << 20;
 
-// Whether what it watches has not changed, and does not until this takes effect.
+// Whether the job's watched keys are unchanged. If so, the attempt commits only if they stay
+// unchanged.
 bool keeps_watched(const ScriptJob& job, Attempt& attempt) {
   if (job.said->watches.empty()) return true;
-  // Its run refuses it, and leaves the attempt untouched.
+  // The job will be refused when it runs, without touching the attempt.
   if (job.context.is_shard && !serves_slots(attempt, job.said->slots())) return true;
   Batch conditions;
   job.said->guard(conditions);
@@ -70,8 +72,9 @@ void ScriptGroup::run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& la
   }
 }
 
-// False: all that are left have to run again, as somebody has left who had done something. However
-// many do, the first time shows it; who does so later has those behind it wait for the next turn.
+// Returns false if the remaining jobs must run again, because a removed job has touched the
+// attempt. The first run continues after such a removal, so that it finds all such jobs at once. A
+// later run stops there, and defers the jobs behind it to the next group.
 bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later,
                            bool is_first) {
   const Instant began = clock_.now();
@@ -118,7 +121,8 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
 bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool has_others,
                         Jobs& later) {
   if (!keeps_watched(job, attempt)) {
-    // It was changed; or will be, by those before, if they take effect: that is seen next time.
+    // A watched key has changed. If the attempt has edits, an earlier job may have changed it, and
+    // that job may not commit. The next group then decides.
     if (attempt.changes()) {
       later.push_back(std::move(job));
     } else {
@@ -130,8 +134,9 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   using End = ScriptCommands::End;
   End end = commands_.run(job);
   if (end == End::kLate && is_first) {
-    // Perhaps the processor was elsewhere. That it is in time now says little, as it finds what it
-    // did itself: whoever is late again when all run anew is slow.
+    // The thread may have been preempted, so the job gets a second run. That run sees the job's own
+    // edits, so being fast proves little. The whole group therefore runs again, and a job that is
+    // late then counts as slow.
     is_clean_ = false;
     end = commands_.run(job);
   }
@@ -142,10 +147,12 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   const bool is_row = has_several(job);
   if (end == End::kDone) {
     if (!is_clean_ || (!has_others && !is_row)) return true;
-    // Not if commands of it failed since others had spent what an attempt can hold.
+    // If the attempt is full, the job's commands may have failed only because of the other commands
+    // in it.
     if (!Detail::is_spent(attempt)) return true;
   }
-  // Not if it ended at a limit only for what somebody did who has left.
+  // A refusal is final only if no removed job has touched the attempt. Otherwise that job's edits
+  // may be why this one hit a limit.
   const bool is_told = is_clean_ && end == End::kRefused;
   is_clean_ &= !commands_.has_begun();
   if (end == End::kWrites) {

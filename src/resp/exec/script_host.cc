@@ -20,7 +20,7 @@
 namespace ram::resp {
 namespace {
 
-// What an attempt remembers of a command, beside its words.
+// The approximate overhead of one command in an attempt, in addition to its words.
 constexpr size_t kCommandBytes = 64;
 // The edits of a script near the limit are counted once for this many bytes of commands.
 constexpr size_t kRecountBytes = size_t{1} << 20;
@@ -74,7 +74,7 @@ class ScriptCall final : public ControlCall {
   lines.insert(lines.end(), line.begin(), line.end());
 }
 
-// Of the commands that read, or change nothing.
+// The limit on the total size of a script's commands that read or change nothing.
 constexpr size_t kScriptReadBytesMax = 4 * kTransactionBytesMax;
 
 }  // namespace
@@ -124,17 +124,18 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   }
   if (command->has(kInScripts)) return run_control(*command, words, to);
   if (!command->is_data_command()) return to.error(kNotAllowed);
-  // As Redis has it, who publishes does.
+  // As in Redis, publishing counts as a write.
   const bool writes = !command->has(kReadonly);
   if (writes && !may_write_) {
     return to.error("ERR Write commands are not allowed from read-only scripts.");
   }
   job_->writes |= writes;
   job_->strays = job_->strays || (!writes && !has_named_keys_of(*command, words));
-  // Others would have to run again with it, for writes that are nothing to them.
+  // A read of a whole table conflicts with every write to it. The other jobs of the group would
+  // have to run again for writes that do not concern them.
   if (!writes && !command->keys.any() && !may_look_at_all_) {
     wants_to_be_alone_ = true;
-    return to.error("ERR tables are looked through elsewhere");  // where it runs next
+    return to.error("ERR tables are looked through elsewhere");  // the job runs again alone
   }
   if (shares_revision_ && command->has(kReadsRevision)) {
     const View found = outer_->attempt.peek(table_, words[1]);
@@ -153,7 +154,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
     written_bytes_ -= bytes + kRecountBytes;
     read_bytes_ += bytes + kRecountBytes;
   }
-  // Of what is read only the names are kept, and once.
+  // Reads have a higher limit, because the attempt keeps only their key names, once each.
   is_too_much_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > kScriptReadBytesMax;
   if (is_too_much_) {
     return to.error(script_is_too_large());

@@ -33,7 +33,7 @@ inline bool is_script(const Command& command) {
   return command.is<Scripted>();
 }
 
-// The context of a request, and what a worker cannot look up at the front.
+// The context of a request, plus the values that a worker cannot look up at the front.
 struct JobContext : RequestContext {
   bool asks_for_looks = false;
   bool is_monitored = false;

@@ -38,10 +38,10 @@ inline std::string thread_name_of(PoolId pool) {
 // Why a job needs a pool.
 enum class PoolReason : uint8_t {
   kWrites,
-  kOnlyReads,  // so far, and its group is late, has stalled or has failed
-  kIsSlow,     // or it must run alone for another reason
+  kOnlyReads,  // it has only read so far, and its group is late, has stalled or has failed
+  kIsSlow,     // it is slow, or must run alone for another reason
   kConflicts,
-  kMustSplit,  // into its commands, which were merely pipelined together
+  kMustSplit,  // its commands were merely pipelined together, and must run separately
   kIsNew,
 };
 
@@ -52,7 +52,7 @@ struct JobTraits {
   bool names_contended_key = false;
 };
 
-// Nothing: the job goes to no pool, and each of its commands becomes a new job.
+// Returns nullopt if the job must be split: each of its commands then becomes a new job.
 constexpr std::optional<PoolId> choose_pool(JobTraits job, PoolReason reason) {
   const auto pool = [&job](ScriptPool kind) { return PoolId{job.has_scripts, kind}; };
   switch (reason) {

@@ -67,7 +67,7 @@ class ScriptQueue {
   }
 
   std::vector<ScriptJob> jobs_;
-  size_t taken_ = 0;  // the first so many have been moved out
+  size_t taken_ = 0;  // this many jobs at the front have been moved out
   size_t bytes_ = 0;
 };
 

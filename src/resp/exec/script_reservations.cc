@@ -18,7 +18,7 @@ namespace {
 
 // After this many groups in a row without a sign of contention, the next one runs optimistically.
 constexpr uint32_t kGroupsInAdvance = 8;
-// And after this many in any case.
+// After this many groups, one runs optimistically even if there is contention.
 constexpr uint32_t kGroupsBetweenProbes = 64;
 // A cluster that grants no reservations is not asked again for this long.
 constexpr Duration kUnavailableFor = std::chrono::milliseconds(100);
@@ -39,8 +39,8 @@ bool names_key_changed_after(const ScriptJob& job, const Moment& moment, uint64_
   });
 }
 
-// The timeout of a request also limits a long reservation. That must cover a whole run and its
-// commit, but little more: the node then notices a script that has run into its limit.
+// The timeout of a request also limits a long reservation. It must cover a whole run and its
+// commit, but little more, so that the node notices a script that has reached its time limit.
 Duration slow_request_timeout(const ScriptJob& job, Duration run_time, Duration patience) {
   const Duration limit = job.context.script_timeout;
   const bool may_reach_limit = has_scripts(*job.said) && run_time > limit / 10;
@@ -62,7 +62,7 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
                                  Duration patience, OnStall on_stall) {
   if (!is_needed(jobs, tries, patience)) return false;
   const bool is_contended = tries.pool == ScriptPool::kContended;
-  // Jobs of the contended pool come with conflicts from another pool, or of earlier jobs.
+  // A job of the contended pool has already conflicted in another pool, or earlier jobs have.
   const uint32_t conflicts = policy_.conflicts() + (is_contended ? kConflictsBeforeReservation : 0);
   const Duration timeout =
       is_contended ? patience : slow_request_timeout(jobs[0], policy_.run_time(), patience);
@@ -103,8 +103,9 @@ void ScriptReservations::before_run(const ScriptTries& tries) {
 
 void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) const {
   if (tries.may_add) tries.has_added |= turns_.take(attempt);
-  // Nobody else writes, so one guard can replace those of a table's keys, of which a slow job may
-  // have a million. If a reservation has failed the job before, key guards have the better chance.
+  // No other client writes during a reservation, so one table guard can replace the key guards, of
+  // which a slow job may have a million. If the job has already failed in a reservation, key guards
+  // are more likely to succeed.
   if (held_ && tries.pool == ScriptPool::kSlow && !StagedUpload::is_needed(attempt) &&
       policy_.conflicts() <= kConflictsBeforeReservation) {
     Detail::guard_unchanged_tables(attempt, attempt.revision());

@@ -68,7 +68,7 @@ class ScriptReservations {
   std::optional<Reservation> held_;
   uint64_t last_revision_ = 0;  // of this worker's commits
   uint32_t groups_in_advance_ = 0;
-  uint32_t groups_until_probe_ = 0;  // no less than that
+  uint32_t groups_until_probe_ = 0;  // never less than groups_in_advance_
   bool was_uncontended_ = false;     // the last group has committed without a reservation
   std::optional<Instant> unavailable_until_;
 };

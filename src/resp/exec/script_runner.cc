@@ -27,12 +27,12 @@ namespace ram::resp {
 namespace {
 
 constexpr Duration kAllItHas = std::chrono::hours(24);
-// More would not be done sooner: a few cores are all there are.
+// More threads would not finish sooner, because there are only a few cores.
 constexpr size_t kSlowThreadsMax = 4;
-// What goes together at most: as much as a round trip to the others is worth.
+// The most jobs in one group: about as much work as is worth one round trip to the other nodes.
 constexpr size_t kTogetherMax = 512;
-// So long those that name a contended key go where the others are that do: from two pools they
-// would outrun each other.
+// For this long, all jobs that name a contended key go to the contended pool. If they ran in two
+// pools, they would keep conflicting with each other.
 constexpr Duration kStaysContended = std::chrono::seconds(1);
 
 // The hash of the first key. A script that declares no keys is known by its name or its source.
@@ -127,7 +127,7 @@ ScriptRunner::~ScriptRunner() {
     }
   }
   threads_.clear();
-  // Who is told may have more that waits, in any of them.
+  // Answering a job may queue another one in any pool, so repeat until all pools are empty.
   for (bool found = true; found;) {
     found = false;
     for (Pool* const pool : all_) {
@@ -209,7 +209,7 @@ void ScriptRunner::note_contended(const ScriptJob& job, Instant now) {
   any_contended_until_ = std::max(any_contended_until_, *until);
 }
 
-// As far as is known: who is wrong there is passed on.
+// This is a guess from earlier runs. A job that writes after all moves to another pool.
 bool ScriptRunner::only_reads(const Deferred& said) {
   const Command& command = said.command();
   if (command.has(kReadonly)) return true;
@@ -285,7 +285,7 @@ std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& w
                                                size_t most) {
   std::vector<ScriptJob> jobs = pool.jobs.take(most);
   if (!worker.is_contended()) return jobs;
-  // In reservations they no longer conflict, but they would in the writing pool.
+  // These jobs do not conflict within reservations, but they would in the writing pool.
   const Instant now = clock_.now();
   for (const ScriptJob& job : jobs) note_contended(job, now);
   return jobs;
@@ -351,7 +351,7 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
 void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   const size_t count = row->said->commands.size();
   std::vector<std::string>& replies = row->replies.each;
-  // They wait for the last of them.
+  // The replies are held until the last command has finished, so their total size is limited.
   size_t bytes = 0;
   for (const std::string& reply : replies) bytes += reply.size();
   while (bytes > kClientOutputBytesMax && replies.size() < count) {
@@ -364,7 +364,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   auto said = std::make_shared<Transaction>();
   said->table = next.table();
   RAM_CHECK(said->add(next.command(), next.words()));
-  // Each has as much time as if it had been asked for now.
+  // Each command gets the full timeout, counted from now.
   const Instant now = clock_.now();
   run({.said = std::move(said),
        .context = row->context,

@@ -1,4 +1,4 @@
-// The threads of scripts, against the stand-in for a node.
+// The script threads, against a fake node.
 #include "resp/exec/script_runner.h"
 
 #include <gtest/gtest.h>
@@ -19,7 +19,7 @@ namespace ram::resp {
 namespace {
 namespace script_runner_test {
 
-// Time passes as it is looked at, by whichever thread.
+// A clock that advances each time any thread reads it.
 class PassingClock final : public Clock {
  public:
   Instant now() const override { return Instant(std::chrono::microseconds(now_ += 10)); }
@@ -34,7 +34,7 @@ class ScriptRunning : public testing::Test {
   ScriptRunning() : node_(std::move(*Node::start({.name = "n1"}))) { fake_node().serve(); }
 
   std::future<std::string> run(const std::string& source) { return run_row({source}); }
-  // Scripts that came together: their replies are one.
+  // Runs pipelined scripts, and returns their replies concatenated.
   std::future<std::string> run_row(const std::vector<std::string>& sources) {
     std::vector<std::vector<std::string_view>> commands;
     commands.reserve(sources.size());

@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kRememberedMax = 500;  // and as many older ones
 constexpr size_t kRememberedBytesMax = size_t{16} << 20;
 constexpr size_t kWantedMax = 1'000;
-// Longer ones are not looked for where others wait.
+// Longer sources are not looked up on a thread where other clients wait.
 constexpr size_t kLookedUpBytesMax = 16'384;
 
 }  // namespace

@@ -19,7 +19,7 @@
 
 namespace ram::resp {
 
-// Beyond these, SCRIPT LOAD fails. It does not fail for the memory limit.
+// SCRIPT LOAD fails beyond these limits. The memory limit does not make it fail.
 inline constexpr size_t kScriptsMax = 10'000;
 inline constexpr size_t kScriptsBytesMax = size_t{32} << 20;
 // Beyond these, cached scripts are evicted.

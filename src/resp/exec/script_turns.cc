@@ -13,13 +13,13 @@ namespace {
 
 constexpr auto kTurnsTableBytes = system_table_name("turns");
 constexpr std::string_view kTurnsTable{kTurnsTableBytes.data(), kTurnsTableBytes.size()};
-// Holds the name of whose turn it is, or nothing.
+// Holds the name of the worker whose turn it is, or an empty value.
 constexpr std::string_view kTurnKey = "turn";
 
-// Some round trips.
+// The length of a turn: a few round trips.
 constexpr Duration kTurn = std::chrono::milliseconds(5);
 constexpr Duration kPollInterval = std::chrono::microseconds(200);
-// As often somebody may be outrun by chance.
+// A worker asks for a turn after this many conflicts. Fewer can happen by chance.
 constexpr uint32_t kChances = 4;
 
 }  // namespace
@@ -48,7 +48,7 @@ void ScriptTurns::on_outrun(uint32_t times) {
   is_asked_ = true;
   Batch batch;
   batch.put(kTurnsTable, kTurnKey, name_);
-  // If it fails, so be it.
+  // The turn is only a hint, so a failure is ignored.
   (void)committed(node_, std::move(batch), kTurn * 20);
 }
 

@@ -23,12 +23,12 @@
 namespace ram::resp {
 namespace {
 
-// Who only reads gets so long in any case: others may have used up its time.
+// The minimum time that a read-only job gets, because other jobs may have used up its timeout.
 constexpr Duration kToRead = std::chrono::milliseconds(100);
-// So often a group may be outrun before those are looked for who are the reason.
+// After this many conflicts of a group, each job is tried alone to find the ones that conflict.
 constexpr uint32_t kOutrunsTogether = 3;
 
-// Nothing was applied, perhaps for what went with it.
+// Whether nothing was applied, for a reason that another job of the same commit may have caused.
 bool may_be_anothers(const Status& why) {
   return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory ||
          reason_of(why) == Reason::kSlotNotServed;
@@ -39,7 +39,8 @@ void refuse_job(ScriptJob& job, std::string why) {
   job.answer();
 }
 
-// Nothing: it is no script, or it names too many.
+// The keys that the job's script declares. Returns nullopt if the job is not a single script, or if
+// numkeys is invalid or too large.
 std::optional<Words> named_keys(const ScriptJob& job) {
   const Deferred& said = job.said->commands[0];
   if (job.said->commands.size() != 1 || !runs_script(said.command())) return std::nullopt;
@@ -71,7 +72,7 @@ size_t count_commands(const ScriptWorker::Jobs& jobs) {
   return count;
 }
 
-// What all of them ask for.
+// The strictest read mode among the jobs.
 Reads reads_of(const ScriptWorker::Jobs& jobs) {
   const auto is_stale = [](const ScriptJob& job) { return job.context.reads == Reads::kStale; };
   if (std::ranges::all_of(jobs, is_stale)) return Reads::kStale;
@@ -140,7 +141,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     on_progress(jobs, tries);
   }
   drop_late(jobs, tries);
-  // Its read barrier may need a write, which must not wait for the reservation.
+  // The lookup's read barrier may need a write, which must not wait for the reservation.
   reservations_.run([&] { look_up(jobs, tries); });
   policy_.set_fresh(node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt}));
   while (!jobs.empty()) {
@@ -151,7 +152,8 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     std::optional<Batch> batch;
     const Step step = run(jobs, batch, tries, later);
     if (std::exchange(tries.awaits_pops, false)) {
-      // The node sends its pops ahead of this write. If it fails, so will what follows.
+      // The node sends its pending pops ahead of this empty write. A failure can be ignored,
+      // because the next step then fails too.
       const auto on_stall = [&] { pass_on_readers(jobs, later); };
       if (committed(node_, Batch(), patience_of(jobs), on_stall).ok()) on_progress(jobs, tries);
       tries.has_awaited_pops = true;
@@ -182,8 +184,8 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
   return later;
 }
 
-// Makes one attempt, and sets `batch` if the next step commits one. Each job has a deadline of its
-// own, so drop_late() gives up, and the policy gets no time limit here.
+// Makes one attempt, and sets `batch` if the next step commits one. The policy gets no time limit
+// here: each job has its own deadline, which drop_late() enforces.
 RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries,
                                     Jobs& later) {
   reservations_.before_run(tries);
@@ -251,8 +253,8 @@ std::optional<Batch> ScriptWorker::prepare(Attempt& attempt, const Jobs& jobs,
   return policy_.prepare(attempt, tries.time);
 }
 
-// Each is a transaction of its own, all in one round trip. None of them is left. In the reading
-// pool, this separates the jobs that have read an expired key.
+// Runs each job as its own transaction, commits all of them in one round trip, and leaves `jobs`
+// empty. In the reading pool, this separates the jobs that have read an expired key.
 // Requires: policy_.is_fresh().
 void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   const bool only_reads = tries.pool == ScriptPool::kReading;
@@ -296,7 +298,8 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
-      // What is invalid may not be without what was added to it: that is found out there, too.
+      // The batch may be invalid only because of added bookkeeping writes. The next pool finds that
+      // out too.
       give_up(alone[0]);
     } else {
       work_apart(alone, done.status(), tries, later);
@@ -304,7 +307,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   }
 }
 
-// What Attempt::prepare() asked for. The jobs that are left run again.
+// Commits the batch that Attempt::prepare() asked for. The jobs that remain then run again.
 void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs),
                                                        [&] { pass_on_readers(jobs, later); });
@@ -326,7 +329,8 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
   }
 }
 
-// False: it may in another attempt. Else there are only those left that did.
+// Commits `batch`. Returns false if the jobs should run again. Otherwise only the jobs that were
+// applied remain in `jobs`.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
   Instant sent = clock_.now();
@@ -368,7 +372,8 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   return false;
 }
 
-// Commits the parts of large values first. That is no round trip, so it advances `sent`.
+// Commits the parts of large values first. The upload does not count as part of the round trip, so
+// it advances `sent`.
 Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant& sent,
                                          OnStall on_stall) {
   const std::unique_ptr<StagedUpload> upload = std::move(upload_);
@@ -384,7 +389,8 @@ Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant
   return reservations_.commit(std::move(batch), patience, on_stall);
 }
 
-// They were refused, perhaps for what one of them did: each is told by itself.
+// Handles a failed commit. One job may have caused the failure, so each is retried, passed on or
+// refused separately.
 void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later) {
   const bool is_alone = jobs.size() == 1;
   for (ScriptJob& job : std::exchange(jobs, {})) {
@@ -402,8 +408,8 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
   }
 }
 
-// Answers those that read only what they named, if nobody is writing that just now: like GET, they
-// wait for nothing.
+// Answers the scripts that read only their declared keys, if no write to those keys is pending.
+// Like GET, they need no read barrier.
 void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   const auto rest = std::stable_partition(jobs.begin(), jobs.end(), [this](const ScriptJob& job) {
     const std::optional<Words> keys = named_keys(job);
@@ -425,7 +431,7 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   }
 }
 
-// Waits until this node has all that was acknowledged before now. False: all were refused.
+// Waits for a read barrier. If it fails, refuses all jobs and returns false.
 bool ScriptWorker::fence(Jobs& jobs, const ScriptTries& tries) {
   const Status passed = fenced(node_, {.reads = reads_of(jobs), .timeout = patience_of(jobs)});
   if (!passed.ok()) {
@@ -435,7 +441,8 @@ bool ScriptWorker::fence(Jobs& jobs, const ScriptTries& tries) {
   return passed.ok() && policy_.on_barrier() == Step::kRun;
 }
 
-// Sees to it that what is asked for by name is known if it was loaded anywhere.
+// Makes sure that this node knows each script that the jobs name by SHA-1, if any node has loaded
+// it.
 void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
   std::vector<std::string> names;
   for (const ScriptJob& job : jobs) {
@@ -458,17 +465,18 @@ void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
     // Writes are tracked by key, whatever their table, so this covers cached scripts too.
     if (!node_.may_read(value::kScriptsTable, keys,
                         {.reads = Reads::kLocal, .timeout = std::nullopt})) {
-      // If it fails, so will what follows.
+      // A failure can be ignored, because the next step then fails too.
       if (fenced(node_, {.reads = Reads::kLocal, .timeout = patience_of(jobs)}).ok()) {
         on_progress(jobs, tries);
       }
     }
   }
-  // In any case: what these bring is not to be forgotten for a flush before them.
+  // Always catch up with SCRIPT FLUSH first, so that an earlier flush cannot drop the scripts that
+  // these jobs add.
   sources_.follow(node_.moment());
 }
 
-// What the most patient of them has left.
+// The time until the latest deadline among the jobs.
 Duration ScriptWorker::patience_of(const Jobs& jobs) const {
   const Instant now = clock_.now();
   Duration patience = std::chrono::milliseconds(1);
@@ -483,12 +491,14 @@ bool ScriptWorker::may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant n
          });
 }
 
-// Who was outrun had better be told that than be left in doubt.
+// For a job that has conflicted, a definite error is better than a commit that times out with an
+// unknown outcome.
 bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
   return job.is_outrun && !policy_.has_time(budget_of(job, now));
 }
 
-// Those that have waited too long for their turn. Perhaps they only want to read.
+// Removes the jobs that are out of time. A job that has not written may be read-only, so it moves
+// to the reading pool. The others are refused.
 void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
   const Instant now = clock_.now();
   std::erase_if(jobs, [&](ScriptJob& job) {

@@ -1,4 +1,4 @@
-// Scripts that wait at the same time, against the stand-in for a node.
+// Groups of scripts that wait at the same time, against a fake node.
 #include "resp/exec/script_worker.h"
 
 #include <gmock/gmock.h>
@@ -22,7 +22,7 @@ namespace ram::resp {
 namespace {
 namespace script_worker_test {
 
-// Time passes as it is looked at.
+// A clock that advances each time it is read.
 class PassingClock final : public Clock {
  public:
   Instant now() const override { return now_ += std::chrono::microseconds(10); }
@@ -44,7 +44,7 @@ class CountingLog final : public Log {
 class ScriptWorking : public testing::Test {
  protected:
   using Jobs = ScriptWorker::Jobs;
-  // What was not answered.
+  // The jobs that were not answered.
   struct Left {
     Jobs later;
     Jobs writing;
@@ -56,12 +56,12 @@ class ScriptWorking : public testing::Test {
 
   ScriptWorking() : node_(std::move(*Node::start({.name = "n1"}))) { fake_node().serve(); }
 
-  // A script, perhaps of who watches a key, and the place for its reply.
+  // Adds a script job, optionally with a watched key, and a slot for its reply.
   void add(std::vector<std::string> words, std::chrono::milliseconds patience = kPatience,
            std::string_view watched = {}) {
     add_exec({std::move(words)}, patience, watched);
   }
-  // The same for several commands: the reply is all of theirs.
+  // The same for several commands, whose replies are concatenated.
   void add_exec(const std::vector<std::vector<std::string>>& commands,
                 std::chrono::milliseconds patience = kPatience, std::string_view watched = {}) {
     auto said = std::make_shared<Transaction>();
@@ -108,7 +108,7 @@ class ScriptWorking : public testing::Test {
     const std::optional<Found> found = moment.get("0", key);
     return found ? std::string(found->value) : "none";
   }
-  // Somebody else writes before that many of the next commits.
+  // Another client writes before each of the next `times` commits.
   void come_between(int times) {
     fake_node().write_status = [times]() mutable {
       if (!fake_node().is_reserved && times-- > 0) {
@@ -204,7 +204,7 @@ TEST_F(ScriptWorkingOnManyKeys, AGroupWithoutTimeForTwoCommitsGetsKeyGuards) {
   EXPECT_EQ(value("late"), "1");
 }
 
-// It conflicts with every write: that is not to have the others run again.
+// A read of a whole table conflicts with every write. That must not make the other jobs run again.
 TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
   add_script(kAdd);
   add_script("return redis.call('DBSIZE')");
@@ -216,7 +216,7 @@ TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
   EXPECT_EQ(replies_[1], ":1\r\n");
 }
 
-// Else what a later one writes would have the revision that an earlier one was told.
+// Otherwise a later job's write would have the revision that an earlier job has returned.
 TEST_F(ScriptWorking, WhoIsToldARevisionHasItsOwn) {
   add({"RAM.CAS", "c", "0", "v"});
   add_script(kAdd);
@@ -342,7 +342,7 @@ TEST_F(ScriptWorking, WhatOnlyReadsSendsNothing) {
   work();
   EXPECT_EQ(replies_[0], "$1\r\nv\r\n");
   EXPECT_EQ(fake_node().commits, 0U);
-  // It has to ask whether its moment is an old one, unless it holds a lease.
+  // Without a read lease, it needs a read barrier to know that its snapshot is current.
   EXPECT_EQ(fake_node().fences, 1U);
   fake_node().lease = true;
   add_script("return redis.call('GET', KEYS[1])");
@@ -657,7 +657,7 @@ TEST_F(ScriptWorking, AWriterThatIsRefusedHarmsNoOther) {
   EXPECT_EQ(replies_, (std::vector<std::string>{":1\r\n", ":2\r\n"}));
 }
 
-// Who only reads asked for nothing that could be in doubt.
+// A read-only script has no write whose outcome could be unknown.
 TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
   fake_node().write_status = [] { return Status::unknown_outcome("perhaps"); };
   add_script(kAdd);
@@ -671,7 +671,7 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
   EXPECT_EQ(fake_node().commits, 1U);
 }
 
-// Others write all the time, but not that.
+// Other clients write all the time, but not to the declared key.
 TEST_F(ScriptWorking, WhoReadsWhatItNamedWaitsForNobody) {
   fake_node().key_lease = true;
   add_script("return redis.call('GET', KEYS[1])");
@@ -732,7 +732,7 @@ TEST_F(ScriptWorking, WhoSendsSlowOnesIsPutAsideWhateverTheirText) {
   EXPECT_FALSE(is_put_aside("return 1", 7));
   EXPECT_TRUE(is_put_aside("for i = 1, 1e7 do end return 1", 7));
   EXPECT_TRUE(is_put_aside("return 2", 7));
-  // Not what is known to be quick, nor what others send.
+  // This affects neither scripts that are known to be quick, nor the scripts of other clients.
   EXPECT_FALSE(is_put_aside("return 1", 7));
   EXPECT_FALSE(is_put_aside("return 3", 8));
 }

@@ -21,7 +21,7 @@ StagedUpload::~StagedUpload() {
   node_.commit(std::move(calls), {});
 }
 
-// One at a time, so that this node's other writes go between them.
+// Commits one part at a time, so that this node's other writes can go between them.
 Result<BatchResult> StagedUpload::run(Duration timeout) {
   for (Batch& part : parts_) {
     Result<BatchResult> done = committed(node_, std::move(part), timeout);

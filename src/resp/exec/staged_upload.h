@@ -19,7 +19,8 @@ class StagedUpload {
  public:
   static bool is_needed(const Attempt& attempt) { return StagedParts::has_any(attempt); }
 
-  // Takes the parts out of `attempt`. Requires: that is only destroyed afterwards.
+  // Takes the parts out of `attempt`. Requires: the caller does nothing more with `attempt` but
+  // destroy it.
   StagedUpload(Node& node, Attempt& attempt, bool allows_oom);
   StagedUpload(const StagedUpload&) = delete;
   StagedUpload& operator=(const StagedUpload&) = delete;
@@ -27,9 +28,9 @@ class StagedUpload {
 
   Duration expected_time() const { return std::ssize(parts_) * std::chrono::milliseconds(15); }
 
-  // Blocks, for at most `timeout` for each part. Unless the result is kApplied, it stands for that
-  // of the attempt, which must not be committed. No error means "perhaps applied". Requires: the
-  // attempt has ended.
+  // Blocks for at most `timeout` per part. Any result but kApplied is also the result of the
+  // attempt, which must then not be committed. An error never leaves the outcome unknown. Requires:
+  // the attempt has ended.
   Result<BatchResult> run(Duration timeout);
 
  private:

@@ -40,7 +40,7 @@ SlotRange Transaction::slots() const {
 }
 
 bool Transaction::add(const Command& command, Words words) {
-  // Nothing of it will be applied.
+  // The transaction will not run, so the command need not be stored.
   if (is_refused) return true;
   size_t more = sizeof(Deferred) + table.size();
   for (const std::string_view word : words) more += sizeof(std::string_view) + word.size();
@@ -62,7 +62,7 @@ bool Transaction::watch(const Moment& moment, std::string_view of, std::string_v
                         std::shared_ptr<const uint64_t> written) {
   const size_t more = sizeof(decltype(watches)::value_type) + of.size() + key.size();
   if (bytes + more > kTransactionBytesMax) return false;
-  // Who watches a key twice wants to know what happens from the first time on.
+  // If a key is watched twice, changes count from the first WATCH.
   const bool is_new =
       watches
           .try_emplace({std::string(of), std::string(key)},
@@ -87,7 +87,7 @@ bool Transaction::renew(const Moment& moment, uint64_t followed_to) {
     const uint64_t change = moment.last_change(name.first, name.second);
     if (change == watch.change) continue;
     if (watch.written == nullptr || *watch.written > watch.revision) return false;
-    // A later stamp may yet turn out to be this key's.
+    // A stamp after `followed_to` may still turn out to come from a write to this key.
     if (change <= followed_to) watch.change = change;
   }
   return has_absent;
@@ -96,7 +96,7 @@ bool Transaction::renew(const Moment& moment, uint64_t followed_to) {
 void Transaction::guard(Batch& batch) const {
   for (const auto& [name, watch] : watches) {
     const auto& [of, key] = name;
-    // Where it does, a word that older members know.
+    // For a key that exists, use the condition that older members understand too.
     watch.exists ? batch.if_revision(of, key, watch.change)
                  : batch.if_unchanged(of, key, watch.change);
   }

@@ -1,4 +1,4 @@
-// MULTI, EXEC and WATCH over the machine of a real node, in every order of answers.
+// MULTI, EXEC and WATCH on the real state machine, with the node's answers in every order.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -23,20 +23,20 @@ using testing::StartsWith;
 
 class Transactions : public FrontTest {
  protected:
-  // What EXEC says to `lines`, each of which is a command.
+  // Runs `lines`, one command each, in a MULTI. Returns the reply to EXEC.
   std::string run(TestClient& client, const std::string& lines) {
     const std::string replies = ask(client, "MULTI\r\n" + lines + "EXEC\r\n");
     const size_t last = replies.rfind("+QUEUED\r\n");
     return last == std::string::npos ? replies.substr(5) : replies.substr(last + 9);
   }
-  // Somebody else does so before each of the next writes.
+  // Another client commits `write` before each of the next `times` writes.
   static void come_between(int times, const Batch& write) {
     fake_node().write_status = [times, write]() mutable {
       if (times-- > 0) (void)fake_node().cluster().commit(Batch(write));
       return Status();
     };
   }
-  // What it is told until that ends so: other threads work on it.
+  // Collects replies until they end with `end`. They come from worker threads.
   std::string all_of(TestClient& client, std::string_view end) {
     std::string replies;
     while (!replies.ends_with(end)) {
@@ -61,7 +61,7 @@ TEST_F(Transactions, AreAppliedTogetherAndAnswerEachCommand) {
   EXPECT_EQ(ask("EXEC"), "-ERR EXEC without MULTI\r\n");
 }
 
-// Nothing can come between, and so nobody has to try again: one commit, whatever others do.
+// A logged transaction cannot conflict, so it takes one commit whatever other clients do.
 TEST_F(Transactions, WritesAndReadsOfKeysAreOneCommit) {
   ask("SET n 5");
   const size_t commits = fake_node().commits;
@@ -219,7 +219,8 @@ TEST_F(Transactions, WhatOnlyReadsIsOfOneMomentAndSendsNoWrite) {
   EXPECT_GT(fake_node().fences, 0u);
 }
 
-// The walk sees a moment; if somebody writes until it is committed, it is another.
+// The scan reads a snapshot. If another client writes before the commit, it runs again on a new
+// one.
 TEST_F(Transactions, WhatLooksAtAWholeTableRunsAgainWhenThatChanges) {
   TestClient& client = connect();
   come_between(1, Batch().put("0", "theirs", "1"));
@@ -240,7 +241,7 @@ TEST_F(Transactions, FailAsAWholeWhenTheNodeDoes) {
   EXPECT_EQ(ask("GET a"), "$-1\r\n");
 }
 
-// As members of 0.1 would have it: steps are more than they can read.
+// Members of version 0.1 cannot decode steps.
 TEST_F(Transactions, DoWithoutStepsWhereTheLogHasNone) {
   connect();
   int refused = 0;
@@ -253,7 +254,7 @@ TEST_F(Transactions, DoWithoutStepsWhereTheLogHasNone) {
   EXPECT_EQ(run("SET a 1 EX 5\r\n"), "-ERR needs ram 0.2 on all nodes\r\n");
 }
 
-// ---- commands that are attempts ----
+// ---- commands that run as optimistic transactions ----
 
 TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
   ask("SET a 1");
@@ -270,7 +271,7 @@ TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
   EXPECT_EQ(ask("INCRBYFLOAT a 1"), "-INDOUBT perhaps\r\n");
 }
 
-// A node hears nothing of the time while no key ends and nobody writes.
+// A node gets no update of the cluster time while no key expires and no client writes.
 TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
   fake_node().write_status = [] {
     fake_node().pass(std::chrono::seconds(3));
@@ -279,7 +280,7 @@ TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
   run("SET t v PX 2000\r\nRENAME t a\r\nCOPY a b\r\nSET c v\r\nPEXPIRE c 2000\r\nMOVE c u\r\n");
   EXPECT_EQ(ask("PTTL a\r\nPTTL b"), ":2000\r\n:2000\r\n");
   EXPECT_EQ(ask(connect(), "SELECT u\r\nPTTL c\r\n"), "+OK\r\n:2000\r\n");
-  // One that was there before stays the very same, though it looks like a new one.
+  // An existing deadline is kept exactly, even if it looks like a new one.
   fake_node().write_status = [] {
     fake_node().pass(std::chrono::milliseconds(500));
     return Status();
@@ -311,7 +312,7 @@ TEST_F(Transactions, AnAttemptRunsAgainWhenOthersCameBetween) {
   EXPECT_GT(fake_node().commits, commits + 1);
 }
 
-// Then it runs where scripts do, whose attempts let each other go ahead.
+// It moves to the script threads, where conflicting transactions take turns.
 TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
   ask("SET a ....");
   TestClient& client = *clients_.front();
@@ -477,7 +478,7 @@ TEST_F(Transactions, AChangeThatIsUnderWayIsSeen) {
   }
 }
 
-// Who does not look at the answer must not overwrite what he has not seen.
+// A client that ignores the reply to WATCH must not overwrite a change that it has not seen.
 TEST_F(Transactions, AfterAWatchThatWasRefusedNothingIsApplied) {
   TestClient& client = connect();
   const auto refuse = [&](const std::string& key, const char* why) {
@@ -490,7 +491,7 @@ TEST_F(Transactions, AfterAWatchThatWasRefusedNothingIsApplied) {
   fake_node().fence_status = no_majority;
   refuse("k", "no majority");
   refuse(std::string(kKeyBytesMax + 1, 'k'), "a key is at most");
-  // Where there are users, it is their rights that are asked for first.
+  // If there are users, their rights are checked first.
   ask(connect(), "ACL SETUSER app on >pw ~k +@all\r\n");
   EXPECT_EQ(ask(client, "AUTH app pw\r\n"), "+OK\r\n");
   refuse("other", "NOPERM");

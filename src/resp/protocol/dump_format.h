@@ -1,6 +1,6 @@
-// The bytes of a dump: Redis commands, each an array of bulks (docs/formats/dump.md). Its first
-// says what it is, its last that it is whole; both are ECHOs, which change nothing wherever they
-// are run.
+// The format of a dump: Redis commands, each an array of bulk strings (docs/formats/dump.md). The
+// first command identifies the dump, and the last shows that it is complete. Both are ECHOs, so
+// they change nothing on any server.
 //
 // Pure functions.
 #pragma once
@@ -49,12 +49,12 @@ inline void append_command(std::string& out, std::initializer_list<std::string_v
   append_command<std::initializer_list<std::string_view>>(out, words);
 }
 
-// Which format, and the moment that it is of: a UTC time whose order is that of its characters.
+// The format version, and the time of the snapshot in UTC. The times sort correctly as text.
 struct DumpHead {
   uint64_t version = 0;
   std::string_view time;
 };
-// Nothing: `word`, of an ECHO, is no head of a dump.
+// Returns nullopt if `word`, the argument of an ECHO, is not the head of a dump.
 inline std::optional<DumpHead> parse_dump_head(std::string_view word) {
   if (!word.starts_with(kDumpHead)) return std::nullopt;
   word.remove_prefix(kDumpHead.size());
@@ -115,9 +115,9 @@ inline std::string dump_time(int64_t ms) {
   return std::string(text, size) + "." + fraction.substr(1) + "Z";
 }
 
-// True if Redis, too, has a table of this name (SELECT), as it comes configured. Keys of others are
-// written behind RAM.IN, which Redis refuses one by one: SELECT it would refuse once, and put them
-// into the table before.
+// Whether Redis, with its default configuration, has a database of this name. Keys of other tables
+// are written with RAM.IN, so Redis refuses each of them. With SELECT, Redis would refuse only that
+// command, and put the keys into the previous database.
 constexpr bool is_redis_table(std::string_view name) {
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
   if (name.size() == 1) return is_digit(name[0]);

@@ -1,5 +1,5 @@
-// What a shard says about its part of a dump, in the first reply to RAM.DUMP NEXT. All of it is of
-// the snapshot that the part is read from.
+// A shard's description of its part of a dump, sent in the first reply to RAM.DUMP NEXT. It
+// describes the snapshot that the part is read from.
 //
 // Pure functions.
 #pragma once
@@ -22,7 +22,8 @@ inline constexpr std::string_view kDumpNeedsShards =
 struct DumpPart {
   ShardSelf self;  // with the effective state; the keys that follow are those of its range
   ShardMap map;
-  // The rest is only in answer to START SHARD DEFINITIONS, and is of the time of that request.
+  // The remaining fields are set only after START SHARD DEFINITIONS, as of the time of that
+  // request.
   std::vector<std::pair<std::string, std::string>> settings = {};  // as CONFIG GET shows them
   std::vector<std::string> rivals = {};  // the text of each reason `shard-rival`
 };

@@ -15,8 +15,8 @@ namespace ram::resp {
 
 inline constexpr std::string_view kNotAScore = "ERR value is not a valid float";
 
-// What strtod() reads, "inf" and "0x10" too, with nothing around it. Not NaN, and nothing that is
-// too large or too small for a double.
+// Accepts what strtod() does, including "inf" and "0x10", with nothing around it. Rejects NaN, and
+// numbers that overflow or underflow a double.
 std::optional<double> parse_score(std::string_view word);
 // The bound of a range, after its "(". It may also be empty, start with blanks, or be out of range.
 std::optional<double> parse_score_bound(std::string_view word);

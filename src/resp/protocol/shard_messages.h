@@ -11,8 +11,8 @@
 
 namespace ram::resp {
 
-// Only `with_calls` does it have `calls`, `has_no_data` and the copies' `client`, which 0.4.0
-// cannot read.
+// `calls`, `has_no_data` and the copies' `client` are included only if `with_calls` is set, because
+// version 0.4.0 cannot read them.
 std::string encode_shard_report(const ShardReport& report, bool with_calls = false);
 std::optional<ShardReport> decode_shard_report(std::string_view bytes);
 

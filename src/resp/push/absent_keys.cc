@@ -12,7 +12,7 @@ std::shared_ptr<const uint64_t> AbsentKeys::follow(std::string_view table, std::
     place_.revision = std::min(place_.revision, revision);
   }
   std::shared_ptr<uint64_t>& written = tables_[std::string(table)][std::string(key)];
-  // What was read before was not searched for this key.
+  // The changes that were read earlier were not checked for this key.
   if (written == nullptr) written = std::make_shared<uint64_t>(place_.revision);
   return written;
 }

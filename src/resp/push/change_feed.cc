@@ -22,7 +22,7 @@ Status ChangeFeed::open() {
 }
 
 void ChangeFeed::close() {
-  watch_.reset();  // from here on no other thread is left
+  watch_.reset();  // after this, no other thread calls the listener
   ended_ = {};
   has_news_ = false;
 }

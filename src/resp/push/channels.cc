@@ -12,7 +12,7 @@
 namespace ram::resp {
 namespace {
 
-// Counts itself for as long as anybody has it.
+// A message whose size counts towards a total for as long as it exists.
 class Counted {
  public:
   Counted(std::string bytes, std::shared_ptr<size_t> all)
@@ -143,7 +143,7 @@ void Channels::drop(SubscribersByTopic::iterator place) {
   by_topic_.erase(place);
 }
 
-// ---- what is told ----
+// ---- delivery ----
 
 SharedBytes Channels::encode(const Topic& topic, const Completed::Heard& heard,
                              Version version) const {

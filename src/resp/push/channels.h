@@ -73,7 +73,8 @@ class Channels {
   void dismiss_all(std::string_view why);
   // Closes the subscribers of all topics that may match a keyspace notification.
   void dismiss_key_event_subscribers(std::string_view why);
-  // Ends the subscriptions to shard channels outside `range`, after the messages on their way.
+  // Ends the subscriptions to shard channels outside `range`, after the messages in flight are
+  // delivered.
   void end_outside(SlotRange range);
   // Delivers a message only to the subscribers on this front.
   void tell_here(std::string_view channel, std::string_view text);

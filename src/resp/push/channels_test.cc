@@ -1,4 +1,4 @@
-// What is published, and who of a server's clients hears it.
+// Pub/sub: which clients of a server receive a published message.
 #include "resp/push/channels.h"
 
 #include <gtest/gtest.h>
@@ -59,7 +59,7 @@ TEST_F(ChannelsTest, PublishStandsInTransactions) {
   EXPECT_EQ(heard(one), "");
   EXPECT_EQ(say(two, "EXEC"), "*2 +OK :1");
   EXPECT_EQ(heard(one), "*3 message a 1");
-  // Where it is all that changes anything, and where others came between.
+  // PUBLISH as the only effect of a transaction, and in a transaction that conflicts.
   say(two, "WATCH k");
   say(two, "MULTI");
   say(two, "GET k");
@@ -223,7 +223,7 @@ TEST_F(ChannelsTest, ARightThatIsTakenAwayEndsWhatItAllowed) {
   EXPECT_EQ(heard(one), "");
 }
 
-// As another node did.
+// The right is revoked through another node.
 TEST_F(ChannelsTest, ARightThatIsTakenAwayElsewhereIsMissedWithinASecond) {
   say(one, "SUBSCRIBE news");
   front_->acl().users().set_passwords({std::string(64, '0')});

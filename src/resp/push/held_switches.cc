@@ -71,7 +71,7 @@ void HeldSwitches::on_probed(const PortStates& states) {
     hangs |= state == PortState::kSilent && suspects_.contains(address);
     if (state != PortState::kClosed) continue;
     closed_.insert(address);
-    // Only once, because a firewall may refuse this node for good.
+    // A closed port counts only once, because a firewall may refuse this node permanently.
     has_ended |= !closed_before.contains(address);
   }
   suspects_.clear();

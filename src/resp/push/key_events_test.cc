@@ -1,4 +1,4 @@
-// Redis' keyspace notifications, as clients ask for them and hear them.
+// Redis' keyspace notifications: how clients enable and receive them.
 #include <gtest/gtest.h>
 
 #include "resp/testing/test_support.h"
@@ -8,7 +8,7 @@ namespace {
 
 class KeyEventsTest : public FrontTest {
  protected:
-  // What is told of a command: "set a, expire a".
+  // The events that a command causes, such as "set a, expire a".
   std::string told(std::string_view line) {
     ask(asking, std::string(line) + "\r\n");
     std::string all;

@@ -19,8 +19,8 @@ constexpr std::string_view kOdown = "+odown";
 constexpr std::string_view kReplica = "+slave";
 constexpr std::string_view kSentEvents[] = {kSwitchMaster, kSdown, kSdownEnds, kOdown, kReplica};
 
-// What Sentinel tells of, behind a sign. (Some libraries say replica for slave.) All else that
-// begins with one is a channel like others: a telephone number.
+// Sentinel's event names, which follow a + or - sign. Some libraries say replica for slave. Any
+// other name that begins with a sign, such as a telephone number, is an ordinary channel.
 constexpr std::string_view kEvents[] = {"switch-master",
                                         "sdown",
                                         "odown",
@@ -133,7 +133,7 @@ SentinelEvents::SentinelEvents(Node& node, std::shared_ptr<Completions> completi
 bool SentinelEvents::is_known(const Topic& topic) {
   if (topic.kind == ChannelKind::kSharded) return false;
   const std::string_view name = topic.name;
-  if (name == "switch-master") return true;  // node-redis forgets the sign, of this one
+  if (name == "switch-master") return true;  // node-redis omits the sign for this event
   for (const std::string_view sign : {"+", "-", "[-+]", "[+-]"}) {
     if (!name.starts_with(sign)) continue;
     return std::ranges::find(kEvents, name.substr(sign.size())) != std::end(kEvents);

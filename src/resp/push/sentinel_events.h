@@ -49,7 +49,7 @@ struct SentinelEvent {
 
 class SentinelEvents {
  public:
-  // Stands for the number of a subscription (Completed::Heard).
+  // The subscription number that these events use in Completed::Heard.
   static constexpr uint64_t kNumber = 0;
 
   // The references outlive this.
@@ -66,13 +66,14 @@ class SentinelEvents {
   // The subscribed topics that match some event.
   const std::set<Topic>& topics() const { return topics_; }
 
-  // Asks the node for its view. A Completed::Heard with kNumber says that it has come.
+  // Asks the node for its view. A Completed::Heard with kNumber signals that the view has arrived.
   void poll();
   // True if a subscriber of `topic` could miss an event, as there is no view to compare with yet.
   bool lacks_view_for(const Topic& topic) const;
-  // As poll(); then Completed::counted has `client`, also if the node has no view.
+  // Like poll(), and then adds `client` to Completed::counted, even if the node has no view.
   void poll_for(uint64_t client);
-  // Takes views that have come, up to one that differs from the one before. False: there is none.
+  // Consumes the views that have arrived, up to the first that differs from its predecessor.
+  // Returns false if none differs.
   bool update();
   // The views around the last change.
   const SentinelView& before() const { return before_; }

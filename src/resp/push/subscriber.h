@@ -66,7 +66,7 @@ class Subscriber {
   virtual bool wants_more() = 0;
   // Output is held back while state().uncounted is not 0. This says that it has become 0.
   virtual void release_output() = 0;
-  // Closes the connection after its pending output. A client with watches is told `why`.
+  // Closes the connection after its pending output. A client with watches receives `why` first.
   virtual void dismiss(std::string_view why) = 0;
 
   // The number of the last command that has no reply yet, but may already have taken effect or read

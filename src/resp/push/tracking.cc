@@ -12,7 +12,7 @@
 
 namespace ram::resp {
 
-// What clients are to forget. Its bytes are made once for each protocol.
+// An invalidation message. It is encoded once for each protocol version.
 struct Invalidation {
   std::string table;
   std::string key;
@@ -43,8 +43,8 @@ std::shared_ptr<Invalidation> invalidation_of(std::string_view table, std::strin
   return one;
 }
 
-// Whether nobody else changed anything meanwhile. It is not enough that the last change is its own:
-// that may build on another's, as APPEND does.
+// Whether the client itself wrote every revision in the range. Writing the last one is not enough,
+// because that write may build on another client's, as APPEND does.
 bool has_written_all(const TrackingState& tracked, uint64_t first, uint64_t last) {
   for (uint64_t revision = first; revision <= last; ++revision) {
     if (!tracked.has_written(revision)) return false;
@@ -344,7 +344,8 @@ void Tracking::on_answered(Subscriber& subscriber, uint64_t written) {
     Invalidation& what = *tracked->late.front().what;
     if (!subscriber.has_answered(tracked->late.front().behind)) {
       if (seen == 0 || what.revision > seen) return;
-      // It must stay for the remaining replies, but may stand for this write's invalidation, too.
+      // The invalidation must stay queued for the remaining replies, but it may also cover this
+      // write.
       if (what.is_all || (what.revision == 0 && !subscriber.has_answered(tracked->last_block))) {
         return send(subscriber, *everything());
       }
@@ -377,7 +378,8 @@ void Tracking::drop_cache(Subscriber& subscriber) {
 
 void Tracking::send(Subscriber& subscriber, Invalidation& what) {
   TrackingState& tracked = *subscriber.state().tracked;
-  // BCAST tells names of keys that the client has not asked for: only those that it might read.
+  // BCAST reveals key names that the client has not asked for, so it sends only keys that the
+  // client may read.
   const bool is_unasked = tracked.broadcasts && !what.is_all;
   if (is_unasked && !subscriber.may_read(what.table, what.key)) return;
   Subscriber* const to = tracked.redirect == 0 ? &subscriber : find(tracked.redirect);

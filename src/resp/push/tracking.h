@@ -126,9 +126,10 @@ class Tracking {
   ChangeFeed feed_;  // closed: no client tracks, or the node has no history
   Place place_;      // all changes up to here have been read
   // Numbers of records, as in PendingRange.
-  uint64_t first_pending_ = 1;   // as of the last scan
-  uint64_t scanned_ = 0;         // up to here, each client has its awaited_record
-  uint64_t awaited_by_all_ = 0;  // it concerned too many clients
+  uint64_t first_pending_ = 1;  // as of the last scan
+  uint64_t scanned_ = 0;        // up to here, each client has its awaited_record
+  // A record that concerned too many clients to track them one by one.
+  uint64_t awaited_by_all_ = 0;
   // The read barrier of a sweep has failed. Shared, because the node may answer when this is gone.
   const std::shared_ptr<std::atomic<bool>> was_cut_off_ = std::make_shared<std::atomic<bool>>();
 };

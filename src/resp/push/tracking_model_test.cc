@@ -1,7 +1,7 @@
-// Clients that keep what they read, and forget what CLIENT TRACKING says. Whatever the order in
-// which things happen between them, the server and the node: in the end nobody has an old value,
-// and no reply overtakes the invalidation for a write that was acknowledged before its request. A
-// write of a key that nobody caches delays nobody.
+// A model of clients that cache what they read, and drop what CLIENT TRACKING invalidates. For
+// every order of events between the clients, the server and the node: no client ends with a stale
+// value, and no reply overtakes the invalidation for a write that was acknowledged before its
+// request. A write of a key that no client caches delays no client.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -46,10 +46,10 @@ char take_reply(std::string_view& bytes, std::vector<std::string>& words) {
   return type;
 }
 
-// What a reply is about.
+// The request that a reply belongs to.
 struct Asked {
-  std::vector<std::string> read = {};  // it has their values
-  std::string written = {};            // that has this value then; empty: nothing is
+  std::vector<std::string> read = {};  // the keys whose values the reply has
+  std::string written = {};            // the key that is set to `value`; empty: none
   std::string value = {};
   size_t acknowledged = 0;  // how many writes were acknowledged when it was sent
 };

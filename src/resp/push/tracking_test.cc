@@ -1,4 +1,5 @@
-// CLIENT TRACKING: who caches a key is told when it changes, and never before what it had read.
+// CLIENT TRACKING: a client that caches a key gets an invalidation when the key changes, and never
+// before the reply to its read.
 #include <gtest/gtest.h>
 
 #include "resp/push/tracking.h"
@@ -160,7 +161,7 @@ TEST_F(TrackingTest, OnesOwnWritesAreKnownWithNoloop) {
   EXPECT_EQ(say(one, "DEL a"), ":1\r\n");
   say(two, "SET a 2");
   EXPECT_EQ(one.replies(), stale("a"));
-  // While a write of its own is under way, the change may be that one.
+  // While the client's own write is in flight, the change may come from that write.
   say(one, "GET a\r\nGET b");
   two.type("SET b 3\r\n");
   front_->turn();

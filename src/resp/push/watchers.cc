@@ -30,7 +30,7 @@ Place place_of(const WatchReader& reader) {
   return std::max(reader.from, reader.cohort->place, is_earlier);
 }
 
-// What a watch takes, about.
+// The approximate memory use of a watch.
 size_t watch_bytes(const Watched& watched) {
   constexpr size_t kBesideNames = 512;
   return kBesideNames + watched.table.size() + watched.key.size();
@@ -66,7 +66,7 @@ Result<Place> Watchers::begin(Subscriber& subscriber, const Watched& watched,
     reader.subscriber = &subscriber;
     join(reader, live_);
   }
-  // Its other watches go back with it, and skip what they have sent.
+  // The client's other watches rewind too, and skip the changes that they have already sent.
   if (is_earlier(start, place_of(reader))) {
     leave(reader);
     reader.from = start;
@@ -133,7 +133,7 @@ bool Watchers::can_resume(WatchReader& reader) {
   return false;
 }
 
-// Of the waiting clients that have room.
+// Forms a cohort from the waiting clients that have room in their output.
 void Watchers::form_cohort() {
   std::vector<WatchReader*> ready;
   for (const uint64_t client : waiting_) {

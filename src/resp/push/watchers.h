@@ -110,7 +110,8 @@ class Watchers {
   WatchCohort live_;
   std::list<WatchCohort> behind_;  // the first has the next turn
   std::set<uint64_t> waiting_;
-  // A cohort is formed only when all others have had a turn, so that a crowd needs few of them.
+  // A new cohort is formed only after all others have had a turn, so that many lagging clients
+  // share few cohorts.
   size_t turns_until_next_cohort_ = 0;
   uint64_t turn_ = 0;
   std::array<Encoded, 2> encoded_;  // in each protocol

@@ -14,7 +14,7 @@ namespace ram::resp {
 namespace {
 
 class WatchersTest : public ListenersTest {
-  // Places without their cluster.
+  // Removes the cluster from each position.
   std::string_view told(std::string_view line) const override {
     return line.substr(0, line.find('@'));
   }
@@ -82,7 +82,7 @@ TEST_F(WatchersTest, WhatCannotBeIsRefused) {
   say(one, "MULTI");
   say(one, "RAM.WATCH a");
   EXPECT_EQ(say(one, "EXEC"), "*1 -ERR RAM.WATCH is not allowed inside MULTI");
-  // In RESP2 a client that watches something says nothing else.
+  // In RESP2, a client with a watch cannot send ordinary commands.
   say(one, "RAM.WATCH a");
   EXPECT_TRUE(say(one, "GET a").starts_with("-ERR Can't execute 'get'"));
   EXPECT_EQ(say(one, "RESET"), "+RESET");
@@ -110,7 +110,7 @@ TEST_F(WatchersTest, TakesTheRightToReadWhatIsWatched) {
   EXPECT_EQ(say(one, "RAM.WATCH app:y"), "1");
   say(two, "SET app:y 1");
   EXPECT_EQ(heard(one), "*3 ram.change app:y *5 2 put 0 app:y 1");
-  // What is taken away is not heard any more.
+  // After its right is revoked, the client gets no more changes.
   say(two, "ACL SETUSER app resetkeys ~other");
   say(two, "SET app:y 2");
   EXPECT_EQ(heard(one), "");

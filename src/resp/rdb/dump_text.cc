@@ -66,7 +66,7 @@ void DumpText::function_library(std::string_view source) {
 }
 
 void DumpText::user(std::string_view name, std::string_view rules) {
-  // Every version of `ram load` looks behind RAM.IN. Redis refuses it, and so keeps its own users.
+  // Every version of `ram load` unwraps RAM.IN. Redis refuses it, and so keeps its own users.
   std::vector<std::string_view> words = {"RAM.IN", "0", "ACL", "SETUSER", name, "reset"};
   while (!rules.empty()) {
     words.push_back(rules.substr(0, rules.find(' ')));

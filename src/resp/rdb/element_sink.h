@@ -31,7 +31,7 @@ struct PendingEntry {
 class ElementSink {
  public:
   virtual void hash_field(std::string_view field, std::string_view value) = 0;
-  // In place of that, for all fields of a hash in which some have a TTL. `deadline` is in
+  // Used instead for all fields of a hash in which some field has a TTL. `deadline` is in
   // milliseconds since 1970.
   virtual void hash_field_with_ttl(std::string_view field, std::string_view value,
                                    std::optional<int64_t> deadline) = 0;

@@ -44,7 +44,7 @@ class KeyCommands final : public ElementSink {
   // Milliseconds since 1970; empty if the key has no TTL.
   using Deadline = std::optional<int64_t>;
 
-  // A command is closed when it has so many elements, or before it would pass so many bytes.
+  // A command is closed when it has this many elements, or before it would exceed this many bytes.
   static constexpr size_t kElementsMax = 1'000;
   static constexpr size_t kBytesMax = size_t{256} << 10;
 

@@ -20,7 +20,7 @@ std::string sealed(std::string bytes) {
   return bytes;
 }
 
-// The commands, or why there are none.
+// Returns the commands, or the error.
 std::string restored(const std::string& payload) {
   RecordedCommands commands;
   const Status read = read_payload(payload, "k", commands);
@@ -47,7 +47,7 @@ TEST(RdbPayload, TheLastElementDoesNotReachIntoTheVersion) {
   EXPECT_EQ(restored(sealed("\x01\x01\xc1x")), "Bad data format");
 }
 
-// What redis-server 7.0.15 says to DUMP.
+// The reply of redis-server 7.0.15 to DUMP.
 TEST(RdbPayload, AStringIsWrittenAndReadAsRedisDoes) {
   const std::pair<std::string, std::string> kDumps[] = {
       {"", "\0\0\n\0]\x9b\\@\x0f\x7f\xa2\xda"s},
@@ -85,7 +85,7 @@ TEST(RdbPayload, SaysWhatIsWrong) {
                                   "\0\xc3\0\x05"s, "\0\xc3\x01\x05\x20"s}) {
     EXPECT_EQ(restored(sealed(body)), "Bad data format");
   }
-  // Nothing is made room for before it is known to be allowed.
+  // No memory is allocated before the size has been checked.
   EXPECT_EQ(restored(sealed("\0\xc3\x01\x80\xff\xff\xff\xff\x20"s)),
             "left out: " + std::string(kTooLarge) + "\n");
 }

@@ -91,7 +91,7 @@ bool PayloadWriter::seal_some(size_t bytes) {
     append_little_endian(body_, lowest_version_of(type_), 2);
     close_piece();
     std::string head(1, static_cast<char>(type_));
-    // The deadlines count from 1 at this time.
+    // The base time of the field deadlines. Each is stored as its offset from this time, plus 1.
     if (type_ == kHashWithTtls) append_little_endian(head, 1, 8);
     append_length(head, count_);
     pieces_.front().insert(0, head);

@@ -75,7 +75,8 @@ class PayloadWriter final : public ElementSink {
 
   uint8_t type_ = 0;
   uint64_t count_ = 0;  // of elements, or of a stream's nodes
-  // What follows that count: full pieces, and the open one. The type and count come first at last.
+  // The bytes after that count: the full pieces, and the open one. The type and the count are
+  // prepended at the end.
   std::vector<std::string> pieces_;
   size_t piece_bytes_ = 0;
   std::string body_;

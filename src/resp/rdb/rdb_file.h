@@ -14,7 +14,7 @@
 
 namespace ram::resp::rdb {
 
-// Whether a file that begins with `head` is meant to be one.
+// Whether a file that begins with `head` claims to be an RDB file.
 bool is_rdb(std::string_view head);
 
 struct FileInfo {

@@ -21,7 +21,7 @@ std::string file_of(const std::string& items, const std::string& magic = "REDIS0
   return file;
 }
 
-// The commands, or why there are none.
+// Returns the commands, or the error.
 std::string read_all(const std::string& file) {
   Input input(file, UINT64_MAX);
   RecordedCommands commands;

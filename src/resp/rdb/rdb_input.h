@@ -37,7 +37,7 @@ class Input {
   bool ok() const { return status_.ok(); }
   const Status& status() const { return status_; }
   void fail(Status why);
-  // Fails with a message that has the position, and `what` is wrong there.
+  // Fails with a message that gives the position and says `what` is wrong there.
   void damaged(std::string_view what);
 
   bool is_in_memory() const { return source_ == nullptr; }

@@ -75,7 +75,7 @@ class CollectionReader {
     }
     std::optional<int64_t> deadline;
     if (type == kHashWithTtls) {
-      // It counts from 1 at the earliest deadline.
+      // The stored number is the offset from the earliest deadline, plus 1. 0 means no TTL.
       const uint64_t later = input_.length();
       if (later != 0) deadline = static_cast<int64_t>(earliest_deadline_ + later - 1);
     }

@@ -23,7 +23,8 @@ std::vector<access::CatalogueRow> catalogue_rows() {
   return rows;
 }
 
-// With keys, or without (DBSIZE, SCAN). A command that works without a cluster is about the node.
+// Whether the command uses a table, with keys or without (DBSIZE, SCAN). A command that works
+// without a cluster concerns only the node.
 bool touches_table(const Command& command) {
   return command.keys.any() ||
          ((command.has(kReadonly) || command.has(kWrite)) && !command.has(kLoading));

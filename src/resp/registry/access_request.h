@@ -1,4 +1,4 @@
-// What a request of a client is to access rules: which command, tables, keys and channels.
+// Translates a request for the ACL check: which command, tables, keys and channels it uses.
 //
 // Not thread-safe; the catalogue is.
 #pragma once
@@ -12,13 +12,13 @@
 
 namespace ram::resp {
 
-// The command table, as rights see it: both number commands alike.
+// The command table in the form that ACL rules use. Both give each command the same number.
 const access::Catalogue& catalogue();
 
 class AccessRequest {
  public:
-  // Whether `rights` allow `words`, which `command` is the row of, in `table`. What the verdict
-  // names is one of the words.
+  // Checks whether `rights` allow the request `words` in `table`. `command` is the request's row in
+  // the command table. The name in the verdict refers to one of the words.
   access::Verdict check(const access::Rights& rights, const Command& command, Words words,
                         std::string_view table);
 

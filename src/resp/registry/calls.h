@@ -75,7 +75,7 @@ struct Looked {
   std::optional<uint64_t> revision;  // of its last change; empty if the key was absent
 };
 
-// A client that caches is told to forget everything after a read of more keys than this.
+// After a read of more keys than this, a caching client gets an invalidation of its whole cache.
 inline constexpr size_t kTrackedLooksMax = 10'000;
 
 // The state of a read that takes several turns (stream.h).
@@ -282,8 +282,8 @@ struct UpdateCall {
   std::string over_limit = {};
 
   bool names_events() const { return context.events.any(); }
-  // For a command that this one runs. The caller passes on its lookups, needs_worker and
-  // over_limit.
+  // The call for a command that this one runs. The caller must copy back its lookups, needs_worker
+  // and over_limit.
   UpdateCall nested(Words inner) const {
     return {.context = context,
             .attempt = attempt,

@@ -11,7 +11,7 @@ namespace {
 
 using std::string_view;
 
-// At each `separator` that stands in no brackets.
+// Splits `text` at each `separator` outside brackets.
 std::vector<string_view> split(string_view text, string_view separator) {
   std::vector<string_view> parts;
   size_t begin = 0;
@@ -28,7 +28,7 @@ std::vector<string_view> split(string_view text, string_view separator) {
   return parts;
 }
 
-// Words that are typed as they are have capitals, what stands for something else has none.
+// A token is typed literally, and is written in capitals. A placeholder is in lower case.
 bool is_token(string_view word) {
   return std::ranges::none_of(word, [](char c) { return c >= 'a' && c <= 'z'; });
 }
@@ -61,7 +61,7 @@ Argument as_one(std::vector<Argument> arguments) {
   return arguments.size() == 1 ? std::move(arguments[0]) : group("block", std::move(arguments));
 }
 
-// `repeated`, which was just read, may be said again and again.
+// Marks `repeated`, which was just parsed, as repeatable.
 void repeat(std::vector<Argument>& read, string_view repeated) {
   const std::vector<string_view> words = split(repeated, " ");
   const bool with_token = words.size() > 1 && is_token(words[0]);
@@ -93,7 +93,7 @@ std::vector<Argument> parse(string_view text) {  // NOLINT(misc-no-recursion): a
       for (const string_view one : split(word, "|")) words.push_back(pure_token(one));
       read.push_back(group("oneof", std::move(words)));
     } else if (is_token(word)) {
-      // It announces all that follows, unless that has a token itself.
+      // The token introduces the argument that follows, unless that argument has its own token.
       const auto behind = static_cast<size_t>(word.data() + word.size() - text.data());
       std::vector<Argument> rest = parse(text.substr(std::min(behind + 1, text.size())));
       if (rest.empty() || !rest[0].token.empty()) {

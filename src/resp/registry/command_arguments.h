@@ -1,6 +1,5 @@
-// What a command's words are, one by one: read from the line of syntax that its row of the table
-// has for people, so that the two cannot differ. COMMAND DOCS shows it, and redis-cli makes its
-// help and its hints of that.
+// The arguments of a command, for COMMAND DOCS. redis-cli builds its help and hints from them. They
+// are parsed from the syntax line in the command's row, so the two cannot differ.
 //
 //   key value [key value ...]    one argument and more of its kind
 //   [NX|XX]                      one of several words
@@ -25,11 +24,11 @@ struct Argument {
   std::string_view token;  // empty: none
   bool optional = false;
   bool multiple = false;
-  bool multiple_token = false;  // each behind the token anew
+  bool multiple_token = false;  // the token is repeated before each value
   std::vector<Argument> parts;  // of "oneof" and "block"
 };
 
-// None for a container: its subcommands have theirs.
+// Empty for a container command: only its subcommands have arguments.
 std::vector<Argument> arguments_of(const Command& command);
 
 }  // namespace ram::resp

@@ -12,7 +12,7 @@ namespace {
 
 std::string shown(const std::vector<Argument>& arguments, std::string_view between);
 
-// As redis-cli makes its help of what COMMAND DOCS says.
+// Formats an argument from COMMAND DOCS as the help of redis-cli does.
 std::string shown(const Argument& argument) {  // NOLINT(misc-no-recursion)
   std::string repeated;
   if (argument.type == "oneof") {

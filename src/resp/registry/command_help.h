@@ -1,4 +1,4 @@
-// HELP of a command that has subcommands: what their rows say.
+// The HELP subcommand, which is generated from the rows of the other subcommands.
 #pragma once
 
 #include <string_view>

@@ -9,7 +9,7 @@ namespace ram::resp {
 namespace {
 namespace monitor_line {
 
-// So that one large request neither stalls its thread nor closes the monitors.
+// These limits keep one large request from stalling its thread or closing the monitors.
 constexpr size_t kWordBytesMax = size_t{64} << 10;
 constexpr size_t kLineBytesMax = size_t{1} << 20;
 

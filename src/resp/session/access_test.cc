@@ -1,4 +1,4 @@
-// Who may do what, through a front: strangers, guests, and users with few rights.
+// Access control through a front: unauthenticated clients, guests, and users with few rights.
 #include <gtest/gtest.h>
 
 #include <string>
@@ -30,7 +30,7 @@ class AccessTest : public FrontTest {
   void set_password(std::string_view password) {
     front_->acl().users().set_passwords({access::hash_of(password)});
   }
-  // By somebody with all rights.
+  // Runs ACL SETUSER as a user with all rights.
   void set_user(const std::string& rules) {
     TestClient& admin = connect();
     if (!front_->acl().users().lets_anybody_in()) ask(admin, "AUTH secret\r\n");
@@ -104,7 +104,8 @@ TEST_F(AccessTest, AStrangerCanOnlySayWhoHeIs) {
   });
 }
 
-// The categories say what is to be: what reads and harms nobody.
+// The categories define the expected result: a guest may run the commands that read and are
+// harmless.
 TEST_F(AccessTest, AGuestCanDoWhatItsCategoriesSay) {
   set_password("secret");
   set_user("guest on nopass ~pub:* +@read -@dangerous -@admin");
@@ -183,7 +184,7 @@ TEST_F(AccessTest, AScriptMayNameNoKeyThatIsNotForItsUser) {
   EXPECT_TRUE(may("EVAL 'return 1' 9 c")) << "it is refused for what it is";
 }
 
-// As above; nothing that is not there is looked at.
+// The check must not read arguments that are missing.
 TEST_F(AccessTest, OfACommandThatLacksWordsNothingIsAsked) {
   set_user("app on >pw ~a db=0 +@all");
   for (const char* words : {"SELECT", "EVAL", "BITFIELD", "RAM.WATCH", "COPY a", "PUBLISH"}) {
@@ -200,7 +201,7 @@ TEST_F(AccessTest, NobodyHearsOfTablesThatAreNotForHim) {
   EXPECT_NE(ask(connect(), "INFO keyspace\r\n").find("\r\ndb0:keys=1,"), std::string::npos);
 }
 
-// What waits for EXEC is asked about where it will run.
+// A queued command is checked against the table in which it will run.
 TEST_F(AccessTest, ATransactionTakesNoRightsToAnotherTable) {
   set_user("app on >pw ~* db=0 +get +multi +exec +select (~* db=inbox +set +select)");
   TestClient& app = connect_as("app pw");
@@ -256,7 +257,7 @@ TEST_F(AccessTest, APasswordIsAskedForAsRedisAsksForIt) {
   EXPECT_EQ(ask(client, "CLIENT GETNAME\r\n"), "$1\r\nn\r\n");
 }
 
-// Clients come again by themselves when their connection closes, and say who they are then.
+// Clients reconnect by themselves when their connection closes, and then authenticate again.
 TEST_F(AccessTest, WhoIsLetInNoMoreIsToldAndItsConnectionCloses) {
   TestClient& anybody = connect();
   EXPECT_EQ(ask(anybody, "SET a 1\r\n"), "+OK\r\n");
@@ -298,7 +299,7 @@ TEST_F(AccessTest, ARightThatIsGoneByExecAppliesNothing) {
   EXPECT_EQ(ask(bob, "EXISTS a\r\n"), ":0\r\n");
 }
 
-// From memory alone it could not be known: another node may have taken a right away.
+// Local data is not enough, because another node may have revoked a right.
 TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   set_user("bob on >pw +@all ~*");
   TestClient& bob = connect_as("bob pw");
@@ -306,12 +307,12 @@ TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   bob.type("GET a\r\n");
   front_->turn();
   EXPECT_EQ(bob.replies(), "");
-  EXPECT_EQ(fake_node().run_fences(), 1u);  // of the look at bob; then that of the read
+  EXPECT_EQ(fake_node().run_fences(), 1u);  // for the lookup of bob; the read's barrier follows
   settle();
   EXPECT_EQ(bob.replies(), "$-1\r\n");
   fake_node().fence_status = [] { return Status::unavailable("no leader is known"); };
   EXPECT_EQ(ask(bob, "SET a 1\r\n"), "-CLUSTERDOWN no leader is known\r\n");
-  // What is about the node alone does not wait for others.
+  // A command that concerns only this node does not wait for other nodes.
   const size_t fences = fake_node().fences;
   EXPECT_EQ(ask(bob, "CLIENT GETNAME\r\n"), "$-1\r\n");
   EXPECT_EQ(fake_node().fences, fences);
@@ -372,7 +373,7 @@ TEST_F(AccessTest, WhatAStrangerMakesTheServerHoldIsBounded) {
   settle();
   EXPECT_LT(deaf.connection.output_bytes(), 20'000u);
   EXPECT_TRUE(deaf.wire.paused);
-  // Who says who he is may send what he likes, in the same breath.
+  // A client may pipeline a large request right behind its AUTH.
   EXPECT_EQ(ask(connect(), "AUTH secret\r\n" + request({"SET", "a", std::string(20'000, 'x')})),
             "+OK\r\n+OK\r\n");
 }
@@ -411,12 +412,12 @@ TEST_F(AccessTest, UsersAreListedAsRedisListsThem) {
   EXPECT_EQ(ask("ACL GENPASS 5").size(), 8u);
 }
 
-// There would be no other way in than to lose the data.
+// Otherwise the only way to regain access would be to lose the data.
 TEST_F(AccessTest, SomebodyIsLeftWhoMayChangeUsers) {
   const std::string nobody = "-ERR nobody would be left who may change users;";
   EXPECT_EQ(ask("ACL SETUSER default off").substr(0, nobody.size()), nobody);
   EXPECT_EQ(ask("ACL SETUSER default -@admin").substr(0, nobody.size()), nobody);
-  set_user("admin on +@all");  // without a password: no way in either
+  set_user("admin on +@all");  // it has no password, so it cannot log in either
   EXPECT_EQ(ask("ACL SETUSER default off").substr(0, nobody.size()), nobody);
   set_user("admin >pw");
   TestClient& admin = connect_as("admin pw");
@@ -443,7 +444,7 @@ TEST_F(AccessTest, OfTwoWhoShutEachOtherOutAtOnceOneStays) {
   }
 }
 
-// Nobody who names tables finds that of the users, and nobody who clears all clears it.
+// Clients cannot name the table of users, and clearing all tables does not clear it.
 TEST_F(AccessTest, UsersAreInNoTableOfTheClients) {
   set_user("bob on >pw +@all ~*");
   EXPECT_EQ(ask("SET a 1"), "+OK\r\n");

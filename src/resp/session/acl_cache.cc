@@ -20,10 +20,11 @@ AclCache::AclCache(const Node& node, std::shared_ptr<access::Users> users)
 
 void AclCache::look(CachedUser& cached) {
   cached.turn = turn_;
-  // Before the moment: what was acknowledged by now is in it.
+  // Check this before taking the snapshot, so that the snapshot has every write acknowledged so
+  // far.
   cached.is_current = is_current(cached.name);
   const Moment moment = node_.moment();
-  // The first state may have come since `default` was looked for in this turn.
+  // The node's first data may have arrived since `default` was looked up in this turn.
   if (revision_ == 0 && &cached != default_user_.get()) default_user_->turn = 0;
   revision_ = moment.revision();
   const std::optional<Found> found = find_user_row(moment, cached.name);

@@ -41,9 +41,11 @@ class BlockedCommand {
     // call its Finish, at the latest soon after that.
     std::function<void()> cancel;
     std::function<void(const Interruption&)> interrupt;
-    // Of a command that waits for keys, so that its rights can be checked again; otherwise null.
+    // Set for a command that waits for keys, so that its rights can be checked again; otherwise
+    // null.
     const Transaction* request = nullptr;
-    // Likewise. Has it end instead of waiting. Returns false if it has had to wait already.
+    // Set for the same commands. Makes the command finish instead of waiting. Returns false if it
+    // has already had to wait.
     std::function<bool()> finish_without_waiting = nullptr;
   };
 

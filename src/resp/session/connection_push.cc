@@ -1,4 +1,4 @@
-// What a client is sent without asking, and the limits on its unread output.
+// Push messages to a client, and the limits on its unread output.
 #include <algorithm>
 #include <initializer_list>
 #include <string>

@@ -24,7 +24,7 @@ bool is_plain_read(const Command& command) {
          !command.keys.are_scattered;
 }
 
-// Whether a turn's worth of such reads is short. DIGEST has kFast, but reads all of its string.
+// Whether a full turn of such reads is still short. DIGEST has kFast, but reads its whole string.
 bool is_brief_read(const Command& read, const View& found) {
   constexpr size_t kStringBytesMax = 4096;
   return read.has(kFast) && !value::Views::is_paged(found) &&
@@ -200,7 +200,7 @@ size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   return true;
 }
 
-// Only the first read: those behind it have waited for the same, and would fill the log.
+// Logs only the first read. The reads behind it waited for the same cause, and would fill the log.
 void DirectReads::log_if_slow(Reader& reader) {
   const Duration took = front_.recent_time() - reader.connection.client().active_at;
   reader.has_slow = front_.server().slow_log().is_slow(took);

@@ -19,14 +19,15 @@
 namespace ram::resp {
 namespace {
 
-// A batch ends at so many bytes, or after so many visits. A visit takes well under a millisecond.
+// A batch ends at this many bytes, or after this many visits. A visit takes well under a
+// millisecond.
 constexpr size_t kDumpBatchBytes = size_t{512} << 10;
 constexpr size_t kDumpVisitsMax = 8;
 constexpr size_t kDumpStepsPerVisit = 64;
 constexpr size_t kDumpKeysPerStep = 16;
 
-// The lists of ephemeral keys and of ordered tables; "0" and the others that Redis has too; the
-// rest; functions and settings; users.
+// The order of tables in a dump: the lists of ephemeral keys and of ordered tables; "0" and the
+// other databases that Redis has; the remaining tables; functions and settings; users.
 auto place_in_dump(const std::string& table) {
   return std::tuple(!value::is_owned_table(table), table != value::kKeyOrdersTable,
                     table == access::kUsersTable, is_system_table(table), !is_redis_table(table),

@@ -23,7 +23,8 @@ class DumpKeys {
     Status status;  // not OK: no further keys will come
     std::vector<value::FrozenKey> keys;
     bool is_last = false;
-    // Of the whole dump, from the first batch on that has keys or is the last.
+    // These describe the whole dump. They are valid from the first batch that has keys or is the
+    // last.
     bool has_more_than_strings = false;
     bool has_bags = false;   // never of a shard, which no Erlang node can join
     bool has_users = false;  // even if they are left out

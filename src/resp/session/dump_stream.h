@@ -1,8 +1,8 @@
 // Streams a snapshot of all tables, in pieces, as the commands that recreate it.
 //
-// While a dump runs, the node keeps what writers replace of that snapshot, and never slows them. So
-// the dump is aborted if its reader takes nothing for kPatience, or if the node has no room for
-// more of those old versions.
+// While a dump runs, the node keeps the old versions that writers replace, and never slows the
+// writers. So the dump is aborted if its client reads nothing for kPatience, or if the node has no
+// memory for more old versions.
 //
 // Loop thread only.
 #pragma once

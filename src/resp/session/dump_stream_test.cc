@@ -1,4 +1,4 @@
-// Dumps of collections, beside writers.
+// Dumps of collections, with concurrent writers.
 #include <cstddef>
 #include <string>
 #include <string_view>

@@ -1,8 +1,8 @@
 // Tasks that other threads have posted to one front.
 //
-// What a client can cause in any amount uses post_once(), which queues one task for each key, or
-// try_post(), which has a limit in bytes. post() is for questions, of which a connection or a timer
-// asks one at a time.
+// Tasks that a client can cause without limit use post_once(), which queues one task for each key,
+// or try_post(), which has a limit in bytes. post() is for queries, of which a connection or a
+// timer has only one open at a time.
 //
 // Thread-safe, except where noted.
 #pragma once

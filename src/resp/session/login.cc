@@ -141,7 +141,7 @@ std::string_view Login::why_unauthenticated() const {
   return is_untrusted ? kLocalOnly : kNoAuthentication;
 }
 
-// ---- on the way of a request ----
+// ---- checking a request ----
 
 // The user that the client is, or wants to log in as.
 std::string_view Login::name_in_question(const Command& command, Words words) const {
@@ -172,7 +172,8 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   // A memory-only node starts empty, which is a state that a stale read may see.
   const bool needs_data = (has_disk || command.has(kNoAuth)) &&
                           needs_loaded_data(command, words, client_.reads, cached);
-  // A cluster that nobody has written to looks the same as none: a read barrier tells them apart.
+  // An empty cluster looks the same as a node that has no data yet. A read barrier tells them
+  // apart.
   const bool may_lack_state = (is_guess || needs_data) && acl_.revision() == 0;
   // After a restart, the users may be in a part of the directory or log that is not applied yet.
   const bool may_be_loading = (has_disk || needs_data) &&
@@ -198,8 +199,8 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   const std::string_view name = name_in_question(command, words);
   const bool is_current = name == cached.name ? cached.is_current : acl_.is_current(name);
   if (is_current || position.request < looked_up_to_) return Admission::kTaken;
-  // Without a lease, only other nodes know what this one has missed. A command that does not need
-  // them anyway does not wait for them, and no command does while the cluster has no users.
+  // Without a lease, only other nodes know which changes this node has missed. A command waits for
+  // them only if it needs them anyway, and the cluster has users.
   const bool goes_by_what_is_known = !asks_others(command) || !acl_.has_users();
   if (goes_by_what_is_known && !acl_.has_lease() && !needs_barrier) return Admission::kTaken;
   fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);

@@ -11,7 +11,7 @@ namespace ram::resp {
 namespace {
 
 const Status kOkStatus;
-// So far ahead, in the order in which they will be used.
+// How many calls are prefetched, in the order in which they will be used.
 constexpr size_t kCallsPrefetched = 4;
 
 size_t bytes_of(const Result<BatchResult>& result) {
@@ -271,7 +271,8 @@ void NodeCalls::hand_over() {
   all_waiting_.publish(waiting_);
   all_writing_.publish(writing_bytes_);
   if (!may_gather()) submit_writes();
-  // After the commits, so that the reads do not wait for a pass of the node more than the writes.
+  // Request the barrier after the commits, so that the reads do not wait one more pass of the node
+  // than the writes.
   if (fence_wanted_) {
     fence_wanted_ = false;
     completions_->expect(1);

@@ -70,9 +70,9 @@ class NodeCalls {
   Batch& spare_batch() { return spare_batch_; }
   // Leaves `batch` empty.
   uint32_t commit(Caller& caller, Batch& batch, size_t bytes);
-  // The writes so far leave at the end of this turn.
+  // Makes the writes gathered so far go to the node at the end of this turn.
   void stop_gathering() { gathered_.until = Instant::min(); }
-  // They leave now, so that they precede the effects of whatever the caller does next.
+  // Sends them now, so that they precede the effects of whatever the caller does next.
   void submit_writes();
   uint32_t begin_call(Caller& caller);
   Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
@@ -128,7 +128,7 @@ class NodeCalls {
     Caller* caller = nullptr;  // null: abandoned
     bool done = false;
     size_t bytes = 0;  // of the request; when done, of the result without a shared value
-    // When done, it has `decoded` or the two others.
+    // When the call is done, its result is in `decoded`, or else in `reply` and `answer_bytes`.
     std::unique_ptr<Decoded> decoded;
     ShortReply reply;
     std::string answer_bytes;

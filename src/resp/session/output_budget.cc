@@ -30,8 +30,8 @@ void OutputBudget::end_turn() {
   const size_t rounded = unread_bytes() & ~(step - 1);
   const bool has_grown = rounded > all_.published();
   all_.publish(rounded);
-  // After the total. Another front must not take the bytes of closed clients for those of clients
-  // that read, or it would close its own.
+  // Publish this after the total. Otherwise another front could count the bytes of closed clients
+  // as those of clients that read, and close its own clients.
   stuck_.publish(own_stuck_bytes_);
   if (has_grown && all_unread_bytes() > options_.all_unread_bytes_max) {
     server_.fronts()->for_each(nullptr, [](FrontInbox& front) { front.wake(); });

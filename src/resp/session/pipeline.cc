@@ -55,7 +55,7 @@ void Pipeline::skip_answered(size_t bytes) {
   context_.version = client_.version;
   context_.reads = client_.reads;
   context_.no_touch = client_.no_touch;
-  context_.is_shard = is_shard_ && !client_.is_restoring;  // which needs no served slot
+  context_.is_shard = is_shard_ && !client_.is_restoring;  // a restore needs no served slot
   context_.is_redis_cluster = options.redis_cluster;
   context_.user_name = connection_.login().claimed().name;
   context_.owner = connection_.owner();

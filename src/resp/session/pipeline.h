@@ -300,8 +300,8 @@ class Pipeline {
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
   std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
   std::shared_ptr<Transaction> scripts_;     // the scripts parsed in this turn
-  Fifo<Block> blocks_;                       // but for the one in execution_
-  std::weak_ptr<Moment> blocks_moment_;      // that the latest of them share
+  Fifo<Block> blocks_;                       // the queued blocks, except the one in execution_
+  std::weak_ptr<Moment> blocks_moment_;      // the snapshot that the latest blocks share
   size_t blocks_sent_ = 0;
   // The requests of the open block whose OK or QUEUED waits for the replies of the queue.
   size_t unacknowledged_ = 0;

@@ -18,7 +18,8 @@ namespace ram::resp {
 namespace {
 
 constexpr size_t kPipelinedBlocksMax = 128;
-// Each Moment takes a reader's slot, and one for all blocks would hold back memory for ever.
+// Each Moment takes a reader slot, so blocks share one. But a single Moment for all blocks would
+// keep old versions in memory forever.
 constexpr size_t kBlocksPerMoment = 32;
 // Of a block's commands, and of the values that it reads.
 constexpr size_t kPipelinedBlockBytesMax = size_t{64} << 10;
@@ -68,7 +69,7 @@ bool Pipeline::fits_the_log(const Transaction& block, bool is_behind) const {
   uint64_t bytes = 0;
   bool may_grow = false;
   size_t taken_values = 0;
-  // The pending requests may add to them.
+  // The pending requests may make those values larger.
   uint64_t taken_bytes = is_behind ? parsed_ - queue_[0].begin : 0;
   for (const Deferred& one : block.commands) {
     const Command& command = one.command();

@@ -1,4 +1,5 @@
-// What a client is answered: from the front of the queue, as far as it is known.
+// The reply side of a pipeline: answers the commands at the front of the queue whose results are
+// known.
 #include <algorithm>
 #include <memory>
 #include <new>
@@ -76,7 +77,8 @@ void Pipeline::drain() {
   const size_t unsent = connection_.output_bytes() - output_.size();
   const size_t unread_max = front_.output_budget().connection_bytes_max();
   const auto may_answer = [&] {
-    // What has a Moment goes on with it, whether the client reads or not: it must not keep it.
+    // A command that holds a read snapshot continues even if the client does not read, so that it
+    // releases the snapshot.
     return output_.size() + unsent < unread_max || slow_ != nullptr || execution_ != nullptr ||
            !blocks_.empty();
   };
@@ -98,9 +100,10 @@ void Pipeline::drain() {
     if (has_failed && !front_.shard_router().has_moved(queued.slots)) {
       on_failed(*queued.command, client_);
     }
-    // Those behind it in a pipeline have waited for the same, and would fill the log.
+    // Log only the first slow command. The commands behind it waited for the same cause, and would
+    // fill the log.
     if (!has_slow) {
-      // What ran alone may have taken long here.
+      // An exclusive command may have run for long right here, so read the clock again.
       const Duration took = (queued.exclusive ? front_.clock().now() : begun) - queued.asked;
       has_slow = front_.server().slow_log().is_slow(took);
       if (has_slow) log_slow(queued, took);
@@ -180,8 +183,8 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
       return false;
     }
   }
-  // A read of many keys, or of much, takes several turns, and keeps its Moment for them: what it
-  // conflicts with waits for it.
+  // A read of many keys or much data takes several turns, and keeps its snapshot throughout.
+  // Commands that conflict with it wait.
   const bool own_moment =
       std::exchange(expects_long_read_, false) || read.exclusive || slow_ != nullptr;
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());

@@ -1,4 +1,4 @@
-// What a client sends: requests are parsed, refused, or put on their way.
+// The request side of a pipeline: parses requests, and refuses or dispatches them.
 #include <algorithm>
 #include <utility>
 
@@ -33,14 +33,15 @@ bool a_key_is_too_long(const Command& command, Words words) {
   return found;
 }
 
-// What browsers and scrapers say first: nobody of ours does.
+// Recognizes the start of an HTTP request, as from a browser or a scraper. No Redis client sends
+// this.
 bool is_http(Words words) {
   if (words[0] == "POST" || words[0] == "Host:") return true;
   const bool a_method = words[0] == "GET" || words[0] == "HEAD" || words[0] == "PUT";
   return a_method && words.size() == 3 && words[2].starts_with("HTTP/1.");
 }
 
-// A long request is read where it will stay.
+// Reserves space for a long request, so that it is read in place and never moved.
 void expect(Input& input, uint64_t end) {
   input.expect(end);
   if (end - input.end() < kLargePageBytes) return;
@@ -68,7 +69,7 @@ bool Pipeline::parse() {
       const Parser::Progress progress = parser_.next(input_.from(parsed_));
       if (progress == Parser::Progress::kIncomplete) {
         if (parser_.is_skipping()) [[unlikely]] {
-          // Queued commands hold the input before it, and so would keep all that is skipped.
+          // Queued commands pin the earlier input, which would keep all skipped bytes in memory.
           if (!queue_.empty()) break;
           parsed_ += parser_.take_skipped();
         }
@@ -116,7 +117,7 @@ bool Pipeline::dispatch() {
     return scripts_ == nullptr;
   }
   const Command* command = find_command(words);
-  // Only a script may join others.
+  // Only a script may join the scripts that are being collected.
   if (scripts_ != nullptr &&
       (command == nullptr || !command->is<Scripted>() || client_.skip_next_reply)) {
     return false;
@@ -132,7 +133,7 @@ bool Pipeline::dispatch() {
   };
   if (command == nullptr || !arity_fits(*command, words)) {
     if (is_http(words)) {
-      // What follows was never meant as commands.
+      // The rest of the input is HTTP, and must not run as commands.
       if (!refuse("ERR this port speaks the Redis protocol, not HTTP")) return false;
       connection_.close_after_reply();
       return true;
@@ -244,7 +245,8 @@ bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, 
     return !call.deferred();
   };
   if (command.has(kSubscribes)) {
-    // What confirms a subscription is a message like those that follow: CLIENT REPLY ends neither.
+    // A subscription's confirmation is a message like those that follow, and CLIENT REPLY
+    // suppresses neither.
     const bool replies_off = std::exchange(client_.replies_off, false);
     client_.skip_next_reply = false;
     reply(run);
@@ -339,7 +341,8 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
       return true;
     });
   }
-  // Members of version 0.1 know no steps. A transaction falls back to what they do know.
+  // Members of version 0.1 do not support steps. A transaction can fall back to operations that
+  // they support.
   if (call.has_steps) return dispatch_alone(command, words);
   const uint32_t index = connection_.commit(batch, parser_.size());
   enqueue({.command = &command,

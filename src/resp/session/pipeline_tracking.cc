@@ -16,8 +16,8 @@
 
 namespace ram::resp {
 
-// A read that has not begun will see the change. A call is alone in the queue. It may wait for
-// long, and knows of no key, unless it is a script.
+// A read that has not begun will see the change, so it does not count. A call is alone in the queue
+// and may wait for long. It uses no keys, so it counts only if it is a script.
 uint64_t Pipeline::under_way() const {
   if (writes_.has_any(done_)) return writes_.last();
   const bool runs_script =

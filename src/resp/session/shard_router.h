@@ -39,7 +39,7 @@ class ShardRouter {
   bool serves(SlotRange slots) const { return !served_.empty() && covers_slots(served_, slots); }
   // Whether another shard has some of them.
   bool has_moved(SlotRange slots) const;
-  // If a request for them has to wait for a split: when to ask again.
+  // If a request for these slots has to wait for a split, returns how soon to ask again.
   std::optional<Duration> hold_time(SlotRange slots) const;
   // The reply to a request that was not served, and waits no longer.
   std::string error_for(SlotRange slots) const;

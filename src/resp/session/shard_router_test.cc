@@ -81,7 +81,7 @@ class ShardRouting : public FrontTest {
     return client.replies();
   }
 
-  // The requests are on their way to the node when their slots are granted.
+  // The requests are in flight to the node when their slots are granted.
   void expect_overtaken(const std::string& requests, const std::string& replies) {
     set_state(ShardState::kServing);
     ask("MSET {a}text x {a}more y");

@@ -63,7 +63,7 @@ class SharedCommits : public FrontTest {
     EXPECT_TRUE(fake_node().cluster().commit(write).ok());
     return finish();
   }
-  // The next writes end so.
+  // The next writes end with these statuses.
   static void fail_writes(const std::vector<Status>& statuses) {
     fake_node().write_status = [statuses, next = size_t{0}]() mutable {
       return next < statuses.size() ? statuses[next++] : Status();

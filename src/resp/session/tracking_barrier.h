@@ -5,7 +5,7 @@
 // (push/tracking.h). The requests that have arrived together share one wait. A target of REDIRECT
 // waits for the keys of its sources, and until every I/O thread has passed on its invalidations.
 //
-// If the read barrier fails, the client is told to drop its whole cache, and its requests go on.
+// If the read barrier fails, the client's whole cache is invalidated, and its requests proceed.
 //
 // Loop thread only.
 #pragma once

@@ -9,9 +9,9 @@ namespace ram::resp {
 namespace {
 
 constexpr Duration kSame = std::chrono::minutes(1);
-// Of those listed last, so many may be the same again.
+// A new entry is compared with this many of the latest entries, to find a repeat.
 constexpr size_t kLookedAt = 10;
-// What clients name is kept short.
+// Names that clients supply are truncated to this length.
 constexpr size_t kLoggedNameBytesMax = 128;
 
 }  // namespace

@@ -23,8 +23,7 @@ double microseconds(Duration time) {
 
 // ---- latencies ----
 
-// The first four are a unit wide, and so are the next four; from there on each four are twice as
-// wide as those before them.
+// The first eight buckets are one unit wide. After that, the width doubles every four buckets.
 size_t Latencies::bucket_of(Duration each) {
   const int64_t nanoseconds = std::max<int64_t>(each.count(), 1);
   const auto units = static_cast<uint64_t>((nanoseconds - 1) / kUnit.count());

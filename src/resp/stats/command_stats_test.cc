@@ -52,7 +52,7 @@ TEST(Latencies, QuantilesAreTooLongByAQuarterAtMost) {
 
 class CommandStatsOfAFront : public FrontTest {
  protected:
-  // The line of INFO that begins so; empty: there is none.
+  // The line of INFO with this prefix; empty if there is none.
   std::string line(const std::string& section, const std::string& begin) {
     const std::string info = ask("INFO " + section);
     const size_t at = info.find("\n" + begin + ":");

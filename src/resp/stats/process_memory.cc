@@ -15,7 +15,7 @@ uint64_t page_bytes() {
 
 }  // namespace
 
-// From counters that the kernel keeps: it does not walk the process's memory, as for smaps.
+// Reads the kernel's counters. Unlike smaps, they need no walk of the process's memory.
 uint64_t resident_bytes() {
   const std::unique_ptr<FILE, int (*)(FILE*)> file(std::fopen("/proc/self/statm", "re"),
                                                    std::fclose);

@@ -1,9 +1,9 @@
-// For tests: what a cluster agrees on, without one. The machine itself, on a store, to which each
-// transaction is given as soon as it is there; and a time that goes on when it is told to.
+// For tests: the replicated state of a cluster, without replication. Each transaction is applied at
+// once, by the real state machine on a real store. Time advances only when the test says so.
 //
-// So whatever can be done to keys, this can. fake_node.h is the node in front of it.
+// So it supports every operation on keys. fake_node.h is the node in front of it.
 //
-// One thread at a time, but for what a Reading does with slot().
+// Use it from one thread at a time, except that a Reading may use slot() concurrently.
 #pragma once
 
 #include <chrono>
@@ -35,21 +35,21 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   FakeCluster();
 
   Result<BatchResult> commit(Batch batch);
-  // The same, of its bytes (value/transaction_codec.h).
+  // Like commit(), for an encoded transaction (value/transaction_codec.h).
   Result<BatchResult> apply(HeadroomBuffer transaction);
   void set_shard(const ShardSelf& self, const ShardMap& rows);
-  // Of what was applied last.
+  // The reply to the last transaction that was applied.
   const value::Reply& last_reply() const { return reply_; }
 
-  // Nothing goes by itself: a key that is due is there until it is removed.
+  // Advances the time. An expired key stays until remove_due() removes it.
   void pass(std::chrono::milliseconds time);
-  // As a leader does soon after; returns how many keys went.
+  // Removes the expired keys, as a leader would. Returns their number.
   size_t remove_due();
 
   const store::StoreSlot& slot() const { return slot_; }
   store::StoreSlot& slot() { return slot_; }
   channels::Subscriptions& audience() { return *audience_; }
-  // They are told at once, unless the test says when.
+  // Watches are notified at once, unless the test turns that off with tell_at_once().
   changes::Watches& watches() { return *watches_; }
   void tell_at_once(bool at_once) { tells_at_once_ = at_once; }
   void miss_changes();
@@ -78,9 +78,9 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   const std::shared_ptr<changes::Watches> watches_ =
       std::make_shared<changes::Watches>(size_t{1} << 20);
   bool tells_at_once_ = true;
-  std::vector<value::KeyEffect> deeds_;  // of the record at hand, and messages
-  BatchAccess::Expected expected_;       // of the batch at hand
-  value::Reply reply_;                   // of what was applied last
+  std::vector<value::KeyEffect> deeds_;  // of the current record, and its messages
+  BatchAccess::Expected expected_;       // of the current batch
+  value::Reply reply_;                   // to the last transaction applied
 };
 
 }  // namespace ram

@@ -14,7 +14,7 @@ using value::testing::Transaction;
 
 TEST(FakeCluster, KeysStayUntilTheyAreDueAndRemoved) {
   FakeCluster cluster;
-  // More than one removal names.
+  // More keys than one removal can name.
   constexpr size_t kKeys = 2'500;
   Transaction puts;
   for (size_t i = 0; i < kKeys; ++i) puts.put_for("k" + std::to_string(i), "v", 100);

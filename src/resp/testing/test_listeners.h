@@ -1,4 +1,4 @@
-// Two clients, one of which mostly hears what the other does.
+// A fixture with two clients. Usually one listens for the effects of the other's commands.
 #pragma once
 
 #include <string>
@@ -10,10 +10,10 @@ namespace ram::resp {
 
 class ListenersTest : public FrontTest {
  protected:
-  // Of a line that a client has: what is told.
+  // The part of a received line that tests compare.
   virtual std::string_view told(std::string_view line) const { return line; }
 
-  // As people would write it: strings without their lengths.
+  // Formats replies for reading: strings appear without their lengths.
   std::string brief(std::string_view bytes) const {
     std::string text;
     while (!bytes.empty()) {
