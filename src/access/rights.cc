@@ -15,8 +15,8 @@ bool matches_one(const std::vector<std::string>& patterns, string_view name) {
       patterns, [name](const std::string& pattern) { return glob_match(pattern, name); });
 }
 
-// Whether `pattern` is of all names that begin with `prefix`. Of one with brackets nobody wants to
-// find out: no.
+// Whether `pattern` matches all names that begin with `prefix`. To keep this simple, a pattern with
+// brackets or escapes counts as no.
 bool matches_all(string_view pattern, string_view prefix) {
   return pattern.ends_with('*') && pattern.find_first_of("[\\") == string_view::npos &&
          glob_match(pattern, prefix);
@@ -50,7 +50,8 @@ void Rights::Selected::apply(string_view rule, const Catalogue& catalogue) {
   rule.remove_prefix(1);
   if (rule.starts_with('@')) {
     const CategorySet category = category_of(rule.substr(1));
-    // A category that is unknown here: what it takes away may be anything.
+    // Revoking a category that this version does not know could mean any command, so it revokes
+    // all.
     const bool all =
         rule == "@all" || (category == 0 && !allow && !is_category_elsewhere(rule.substr(1)));
     for (size_t i = 0; i < catalogue.size(); ++i) {
@@ -96,7 +97,8 @@ Verdict Rights::Selected::check_names(const Request& request) const {
   }
   if (rules.all_channels) return {};
   for (const string_view channel : request.channels) {
-    // Whoever listens to a pattern hears all of it: it has to be allowed as it stands.
+    // A subscriber to a pattern receives every matching channel, so that exact pattern must be
+    // allowed.
     const bool allowed = request.channels_are_patterns
                              ? std::ranges::find(rules.channels, channel) != rules.channels.end()
                              : matches_one(rules.channels, channel);
@@ -126,7 +128,7 @@ Verdict Rights::check(const Request& request) const {
   for (const Selected& each : selected_) {
     const Verdict its = each.check(request);
     if (its.denial == Denial::kNone) return its;
-    // Of several reasons the one that came closest tells most.
+    // Report the denial of the selector that came closest to allowing the request.
     if (its.denial > verdict.denial) verdict = its;
   }
   return verdict;

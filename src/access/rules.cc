@@ -11,7 +11,7 @@ namespace {
 
 using std::string_view;
 
-// Redis' own words, as programs compare them.
+// Redis' exact messages, because programs compare them.
 constexpr string_view kSyntax = "Syntax error";
 constexpr string_view kUnknown = "Unknown command or category name in ACL";
 constexpr string_view kAfterAllKeys =
@@ -37,12 +37,12 @@ void join(std::string& line, string_view word) {
   line.append(word);
 }
 
-// ---- one rule: empty, or what is wrong with it ----
+// ---- single rules: each returns an error message, or an empty string ----
 
-// Nothing: any name is taken, as it was checked where it was given.
+// If null, any command name is accepted, because it was checked when the rule was set.
 using Names = const Catalogue*;
 
-// `rule` is a sign and what it is about, in lower case.
+// `rule` is a sign followed by a command or category, in lower case.
 void change_commands(Selector& selector, std::string rule) {
   std::vector<std::string>& rules = selector.commands;
   const string_view what = string_view(rule).substr(1);
@@ -50,13 +50,13 @@ void change_commands(Selector& selector, std::string rule) {
     rules = {std::move(rule)};
     return;
   }
-  // What is said of it now replaces what was said of it, and of its parts, before.
+  // The new rule replaces earlier rules for the same name and its subcommands.
   std::erase_if(rules, [what](string_view old) {
     old.remove_prefix(1);
     return old.starts_with(what) && (old.size() == what.size() || old[what.size()] == '|');
   });
   rules.push_back(std::move(rule));
-  // What agrees with the beginning says nothing new.
+  // A rule right after the initial +@all or -@all is redundant if it has the same sign.
   while (rules.size() > 1 && rules[1][0] == rules[0][0]) rules.erase(rules.begin() + 1);
 }
 
@@ -75,7 +75,7 @@ string_view apply_command(Selector& selector, string_view word, Names names) {
     const bool is_elsewhere = !found && names->is_elsewhere(container);
     if (!found && !is_elsewhere) return kUnknown;
     if (found) {
-      // Not a subcommand: the first argument with which alone the command is allowed.
+      // This is not a subcommand: the rule allows the command only with this first argument.
       if (what.find('|', bar + 1) != string_view::npos) return kFirstOfSubcommand;
       if (names->all_of(*found).size() > 1 || rule[0] == '-') return kUnknown;
       if (bar + 1 == what.size()) return kSyntax;
@@ -202,7 +202,7 @@ string_view apply(Rules& rules, string_view word, Names names) {
     while (!word.empty()) {
       const size_t end = std::min(word.find(' '), word.size());
       const string_view part = word.substr(0, end);
-      // Else the line that is made of it would end there.
+      // In the text form of the rules, the selector would end at this parenthesis.
       if (part.ends_with(')')) return kSyntax;
       const string_view wrong = part.empty() ? part : apply_to(selector, part, names);
       if (!wrong.empty()) return wrong;
@@ -220,7 +220,7 @@ Status too_many() {
                          std::to_string(kRulesBytesMax) + " bytes together");
 }
 
-// To be looked through for each of them. A word has several, in parentheses or with commas.
+// Every request searches the rules. One argument can hold several, in parentheses or with commas.
 bool are_too_many(std::span<const string_view> words) {
   size_t bytes = 0;
   size_t rules = words.size();
@@ -244,7 +244,7 @@ Status change_by(Rules& rules, std::span<const string_view> words, Names names,
   for (size_t i = 0; i < words.size(); ++i) {
     const string_view first = words[i];
     std::string word(first);
-    // A selector may come in pieces.
+    // A selector may span several arguments.
     while (first.starts_with('(') && !word.ends_with(')')) {
       if (++i == words.size()) {
         return Status::invalid("Unmatched parenthesis in acl selector starting at '" +
@@ -282,7 +282,7 @@ Status Rules::change(std::span<const string_view> words, const Catalogue& catalo
   return change_by(*this, words, &catalogue, bad);
 }
 
-// ---- as a line ----
+// ---- the text form ----
 
 std::string commands_text(const Selector& selector) {
   std::string line;
@@ -320,7 +320,7 @@ std::string selector_text(const Selector& selector) {
   std::string line = keys_text(selector);
   if (!selector.all_channels) join(line, "resetchannels");
   if (const std::string channels = channels_text(selector); !channels.empty()) join(line, channels);
-  // Redis has no word for it: so it is said only where it is not as there.
+  // Redis has no rules for tables, so print them only if they differ from Redis' behaviour.
   if (!selector.all_tables) {
     join(line, selector.tables.empty() ? "resetdbs" : tables_text(selector));
   }

@@ -34,7 +34,7 @@ bool are_users_known(const Status& barrier, bool has_state) {
 Account Account::read(std::string_view text) {
   const size_t end = std::min(text.find(' '), text.size());
   Result<Rules> rules = Rules::read(text.substr(std::min(end + 1, text.size())));
-  // What cannot be understood gives no rights.
+  // Rules that cannot be parsed grant no rights.
   return {std::string(text.substr(0, end)), rules.ok() ? std::move(*rules) : Rules()};
 }
 

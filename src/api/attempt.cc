@@ -21,11 +21,12 @@
 namespace ram {
 namespace {
 
-// To copy a shorter transaction costs less than to allocate memory for the next.
+// Copying a transaction below this size is cheaper than allocating memory for the next one.
 constexpr size_t kCopiedBytesMax = 512;
 
-// For each of `edits`, whether it puts a large value that a later one replaces, and none between
-// them needs: of one that is changed a hundred times, bit by bit, the last is enough. Empty: none.
+// Marks each of `edits` that puts a large value which a later edit replaces, with no edit between
+// them that needs it. If a value is changed a hundred times, only the last version is sent. Returns
+// an empty vector if there are none.
 std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
   using Does = value::OperationKind;
   const auto is_large = [](const value::Operation& edit) {
@@ -33,7 +34,7 @@ std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
   };
   if (edits.size() < 2 || std::ranges::none_of(edits, is_large)) return {};
   std::vector<bool> replaced(edits.size());
-  // In the same portion; by table and key.
+  // The tables and keys that a later edit of the same portion puts.
   std::set<std::pair<std::string_view, std::string_view>> put_later;
   for (size_t i = edits.size(); i-- > 0;) {
     if (i + 1 < edits.size() && edits[i + 1].step == value::Step::kPortion) put_later.clear();
@@ -196,7 +197,7 @@ Batch Attempt::batch() const {
   const std::vector<bool> replaced = replaced_values(edits);
   for (size_t i = 0; i < edits.size(); ++i) {
     value::Operation edit = edits[i];
-    // The put itself stays: it is an event, and says what becomes of the end.
+    // The put itself stays, because it causes an event and determines the key's TTL.
     if (!replaced.empty() && replaced[i]) edit.value = {};
     BatchAccess::edit(batch, edit);
     if (!edits_->writers.empty() && (i == 0 || edit.step == value::Step::kPortion)) {

@@ -14,7 +14,7 @@
 namespace ram {
 namespace {
 
-// Their lookups wait for memory together.
+// Rows are looked up in batches of this size, so that their cache misses overlap.
 constexpr size_t kRowsAtOnce = 64;
 
 Status table_is_not_ordered() {

@@ -74,8 +74,8 @@ class ListenerScope {
 
 }  // namespace
 
-// Changes come on the node's watch thread. This has a thread of its own to start over on, because
-// that waits for as long as the node has no quorum.
+// Changes arrive on the node's watch thread. Restarts after an interruption run on a separate
+// thread, because they block for as long as the node has no quorum.
 struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   Inside(Table of, TableAccess::Followed what) : table(std::move(of)), followed(std::move(what)) {}
 
@@ -109,7 +109,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
         "handled; handle it faster, or raise watch_history_bytes");
   }
 
-  // One try after an interruption. Nothing: there is no point in another.
+  // Tries once to resume after an interruption. Returns nullopt if further tries are pointless.
   std::optional<Status> start_over(const std::stop_token& stop) {
     const ListenerScope scope(table);
     Node& node = TableAccess::node(table);
@@ -120,7 +120,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
     std::optional<Status> status = fenced.wait(stop);
     if (!status || !status->ok()) return status;
     status = load_and_watch();
-    // The listener has a new snapshot, and would take it for current.
+    // The listener has received a new snapshot, and would otherwise assume that it is current.
     if (!status->ok()) report(*status);
     return status;
   }

@@ -1,4 +1,4 @@
-// When keys end: Table::expire, persist and time_to_live.
+// TTLs of keys: Table::expire, persist and time_to_live.
 
 #include <algorithm>
 #include <chrono>
@@ -14,7 +14,7 @@ namespace {
 
 using Time = std::optional<std::chrono::nanoseconds>;
 
-// With the condition its answer is whether the key exists, not whether it had an end.
+// With this condition, the result says whether the key exists, not whether it had a TTL.
 Batch persist_batch(std::string_view table, std::string_view key) {
   Batch batch;
   batch.if_present(table, key).persist(table, key);

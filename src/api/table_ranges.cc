@@ -131,7 +131,7 @@ void Table::erase_range(KeyRange keys, uint64_t limit, WriteOptions options,
                         Callback<Result<uint64_t>> callback) {
   if (!TableAccess::inside(*this).admits(callback)) return;
   if (Status status = check_read(name_, {}); !status.ok()) return callback(std::move(status));
-  // Shared by the attempts and their end.
+  // Shared by the attempts and the completion callback.
   const auto erased = std::make_shared<Result<uint64_t>>(uint64_t{0});
   node_->transact([erased, name = name_, keys = std::move(keys),
                    limit](Attempt& attempt) { *erased = attempt.erase_range(name, keys, limit); },

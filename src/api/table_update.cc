@@ -15,7 +15,7 @@ namespace {
 
 using Changes = std::function<std::string(std::string_view)>;
 
-// What is changed, and what became of it.
+// The arguments and the result of one update.
 struct Update {
   std::string key;
   std::string absent;
@@ -37,7 +37,8 @@ struct Update {
     wrong = check_size("value", value.size(), kValueBytesMax);
     if (!wrong.ok()) return;
     Batch put;
-    // Only then: it is more than a cluster with older members understands.
+    // Keep the TTL explicitly only if there is one, because older members do not understand that
+    // operation.
     if (ends && !options.time_to_live) {
       put.put_keeping_end(table, key, value);
       if (options.owner != nullptr) put.own(table, key, *options.owner);

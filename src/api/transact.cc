@@ -1,4 +1,4 @@
-// Node::transact: attempts, until one takes effect.
+// Node::transact: retries an optimistic transaction until an attempt takes effect.
 //
 // RetryPolicy decides what follows each step. An attempt that changes nothing waits only for the
 // keys that it has read, and then checks them again. If one has changed, the next attempt may read
@@ -48,8 +48,8 @@ class Trials {
  public:
   using End = Result<uint64_t>;
   using Passage = typename Inside::Passage;  // then on_passed()
-  // A Batch is to be committed: then on_committed(). A Duration is to pass: then resume().
-  // A reservation is to be requested: then on_reserved().
+  // The caller's next action. Batch: commit it, then call on_committed(). Duration: wait that long,
+  // then call resume(). ReservationOptions: request a reservation, then call on_reserved().
   using Next = std::variant<End, Passage, Batch, Duration, ReservationOptions>;
 
   Trials(Node& node, Inside& inside, Program program, const WriteOptions& options)
@@ -196,11 +196,11 @@ class Trials {
   Status no_reservation_;           // the last refusal
   CallTime time_;
   Instant sent_{};                   // the last commit
-  std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment
+  std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have read a stale snapshot
 };
 
-// Does what `trials` say is `next`, and all that follows. They are shared by the callbacks of their
-// steps. Node's thread.
+// Performs the step `next` of `trials` and all later steps, on the node's thread. The callbacks of
+// the steps share `trials`.
 template <class Inside>
 void go_on(Inside& inside, const std::shared_ptr<Trials<Inside>>& trials,
            typename Trials<Inside>::Next next,

@@ -1,4 +1,4 @@
-// What a node tells by itself: changes to who watches them, and events.
+// What a node pushes to the application: changes for watches, and events.
 #include <memory>
 #include <optional>
 #include <string>

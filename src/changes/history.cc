@@ -14,12 +14,12 @@ constexpr size_t kRecordCharge = 160;
 // A small history has smaller chunks, so that it has at least kChunksMin.
 constexpr size_t kChunkBytesMax = size_t{64} << 10;
 constexpr size_t kChunksMin = 16;
-// What shared_ptr adds to an allocation, about.
+// The approximate overhead of shared_ptr for one allocation.
 constexpr size_t kCountsBytes = 48;
 constexpr int64_t kPinCreditMax = int64_t{2} << 20;
 constexpr size_t kFreedPerRecord = 16;
-// A record that is charged more than the whole history thus does not end the watches that follow
-// it.
+// Limits how many records one new record evicts. So a record that is charged more than the whole
+// history does not end the watches that follow it.
 constexpr size_t kForgottenPerRecord = 16;
 constexpr size_t kReadAtOnce = 64;
 // Small writes in large batches are charged little, so many more than the manual's 200,000 would
@@ -227,7 +227,7 @@ void History::trim() {
   }
 }
 
-// Lets go of those of `holds` that no block needs. Requires: the lock.
+// Releases the entries of `holds` that no block needs. Requires: the lock.
 void History::release(std::deque<Hold>& holds) {
   for (; !holds.empty() && holds.front().block < first_; holds.pop_front()) {
     if (&holds.front() == newest_pin_) newest_pin_ = nullptr;
@@ -274,7 +274,7 @@ void History::restart(ClusterId cluster, Revision revision, const Status& why) {
 
 void History::close(const Status& why) {
   const std::lock_guard lock(mutex_);
-  // Who reads it is told what ended it first.
+  // Readers get the first reason that ended the history.
   if (closed_.ok()) forget(why);
   closed_ = why;
 }
@@ -350,7 +350,7 @@ Result<Place> History::replay(const Place& after, FunctionRef<bool(const Change&
   for (uint64_t number = start->block;;) {
     const Piece piece = read(number, UINT64_MAX);
     if (!piece.lost.ok()) {
-      // What was handed out stands; the next call reports the gap.
+      // The changes already delivered remain valid; the next call reports the gap.
       return reached == start->after ? Result<Place>(not_known()) : Result<Place>(reached);
     }
     if (piece.blocks.empty()) return piece.up_to;

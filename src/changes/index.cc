@@ -19,7 +19,7 @@ void call_all(const Names& names, FunctionRef<void(Ear& ear)> call) {
 
 template <class Names>
 void merge_names(Names& into, Names from) {
-  into.merge(from);  // what is in both stays behind
+  into.merge(from);  // entries that are in both stay in `from`
   for (auto& [name, ears] : from) {
     auto& ours = into.find(name)->second;
     ours.splice(ours.end(), ears);

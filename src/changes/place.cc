@@ -1,4 +1,4 @@
-// Places and causes as words.
+// The text forms of positions and causes.
 #include <charconv>
 #include <string>
 #include <string_view>

@@ -45,14 +45,13 @@ class WholeChange {
 
 }  // namespace
 
-// Somebody who watches. He is in the index, or on his way there, until the watch is taken back or
-// has ended.
+// One watcher. It is in the index, or queued for it, until its watch is cancelled or ends.
 struct Ear {
   void hear(const Result<Change>& heard) {
     const std::lock_guard lock(calling);
     if (ended) return;
     ended = !heard.ok();
-    // Before the call: who sees what the listener did must not find an earlier place.
+    // Advance first: a thread that sees the listener's effects must not find an earlier position.
     if (heard.ok()) reach(heard->place);
     is_called = true;
     listener(heard);
@@ -66,14 +65,15 @@ struct Ear {
     is_stuck = true;
     hear(value_is_lost());
   }
-  // What the listener holds is not kept any longer than it may be called.
+  // Releases the listener, and whatever it has captured, once it may not be called any more.
   void end() {
     const std::lock_guard lock(calling);
     ended = true;
     if (!is_called) listener = nullptr;
   }
 
-  // All up to there was told. The index may have got further, while he is in it.
+  // All changes up to `place` were delivered. While this watcher is in the index, the index's
+  // position may be further ahead.
   void reach(const Place& place) {
     const std::lock_guard lock(placing);
     if (!is_stuck) last = later(last, place);
@@ -92,10 +92,10 @@ struct Ear {
   // Under the lock of Watches.
   bool is_listed = true;
   bool is_in_index = false;
-  // A lock of its own, taken last: the place outlives Watches.
+  // A separate lock, taken last, because the position outlives Watches.
   mutable std::mutex placing;
   Place last;
-  // Held while the listener is called, which may take back its own watch.
+  // Held while the listener runs. It is recursive because a listener may cancel its own watch.
   std::recursive_mutex calling;
   bool is_called = false;
   bool ended = false;
@@ -120,7 +120,7 @@ Watch& Watch::operator=(Watch&& other) noexcept {
 
 Watch::~Watch() {
   if (inside_ == nullptr) return;
-  if (inside_->home.is_elsewhere()) return;  // where its locks may be held for ever
+  if (inside_->home.is_elsewhere()) return;  // after a fork, its locks may be held for ever
   if (const auto watches = inside_->watches.lock()) watches->remove(inside_);
   inside_->end();
 }
@@ -146,7 +146,7 @@ Result<Place> Watch::replay(const Place& after,
     has_delivered |= !is_lost;
     return !is_lost && each(*heard);
   });
-  // What was delivered stands; the next call reports the gap.
+  // The changes already delivered remain valid; the next call reports the gap.
   if (is_lost && !has_delivered) return Status::invalid(changes::value_is_lost().message());
   return reached;
 }
@@ -168,7 +168,7 @@ std::optional<std::string> Detail::read_deferred(const Change& change) {
 namespace ram::changes {
 namespace {
 
-// What a watch takes beside its names, about.
+// The approximate memory of a watch, apart from its names.
 constexpr size_t kWatchBytes = 512;
 
 size_t bytes_of(const Topic& topic) {
@@ -177,7 +177,7 @@ size_t bytes_of(const Topic& topic) {
 
 }  // namespace
 
-// ---- who watches ----
+// ---- registration ----
 
 Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Listener listener) {
   if (topic.key.size() > kKeyBytesMax ||
@@ -193,7 +193,7 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
   {
     const std::lock_guard lock(mutex_);
     if (bytes_ + bytes > listener_bytes_max(memory_limit_)) return too_many_listeners("watches");
-    // Before: what is added from there on is rung for.
+    // Count the watch first, so that every change added after find() wakes the delivering thread.
     listed_.fetch_add(1);
     const Result<History::Start> start = history_.find(after);
     if (!start.ok()) {
@@ -232,7 +232,7 @@ Place Watches::place_of(const Ear& ear) const {
   return ear.is_in_index && !ear.is_stuck ? later(ear.reached(), reached_) : ear.reached();
 }
 
-// ---- telling ----
+// ---- delivery ----
 
 void Watches::ring() {
   if (listed_.load() == 0) return;
@@ -262,7 +262,7 @@ bool Watches::tell() {
     const std::lock_guard lock(mutex_);
     begun.swap(begun_);
     gone.swap(gone_);
-    // What nobody was to hear is passed over.
+    // While there are no watches, skip to the end of the history.
     if (index_.is_empty()) {
       if (const Result<History::Start> end = history_.find({}); end.ok()) {
         next_ = end->block;
@@ -270,7 +270,7 @@ bool Watches::tell() {
       }
     }
   }
-  // Those who are told may begin others.
+  // Listeners may start further watches.
   bool is_more = !begun.empty();
   if (is_more) catch_up(begun);
   for (const auto& ear : gone) index_.remove(ear->topic, *ear);
@@ -278,8 +278,8 @@ bool Watches::tell() {
   return is_more;
 }
 
-// Together, however many begin: so a crowd that comes from another node costs one look at what it
-// missed.
+// New watches catch up together. So when many clients move here from another node, the changes that
+// they missed are read only once.
 void Watches::catch_up(const Ears& begun) {
   Index index;
   uint64_t next = next_;
@@ -293,7 +293,8 @@ void Watches::catch_up(const Ears& begun) {
   index_.merge(std::move(index));
 }
 
-// Tells those in `index` of some blocks, from `next` on; false: there are none yet.
+// Delivers some blocks, starting at `next`, to the watches in `index`. Returns false if there are
+// none yet.
 bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
   const History::Piece piece = history_.read(next, until);
   if (!piece.lost.ok()) end_those_before(piece.first, piece.lost, index);

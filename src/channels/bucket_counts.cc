@@ -10,7 +10,7 @@ namespace {
 constexpr size_t kPatternBuckets = 16;  // the first ones
 // A bucket is cut off at this size, so that it does not delay other messages.
 constexpr size_t kBucketBytesMax = size_t{32} << 10;
-// A name's share of a message beside its own bytes, at most.
+// The most bytes that a name adds to a message besides its own.
 constexpr size_t kNameHeadBytes = 16;
 
 size_t bucket_of(TopicView topic) {

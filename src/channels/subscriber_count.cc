@@ -6,7 +6,7 @@
 namespace ram::channels {
 namespace {
 
-// About what a topic and its count take in an update.
+// The approximate size of a topic and its count in an update.
 size_t update_bytes(std::string_view name) {
   return name.size() + 8;
 }
@@ -121,7 +121,7 @@ void SubscriberCount::use_buckets(bool uses) {
 uint64_t SubscriberCount::apply(NodeId member, const BucketCounts::News& news) {
   Member& theirs = members_[member];
   if (!theirs.buckets) {
-    // The member has gone on to level 4, or what was forgotten of it is still being removed.
+    // The member has moved to level 4, or its forgotten counts are still being removed.
     if (theirs.position.change != 0 || !theirs.counts.empty()) return 0;
     theirs.buckets.emplace();
   }

@@ -13,7 +13,7 @@
 
 namespace ram {
 
-// A listener. It is in the Subscriptions's lists until it or the subscription has ended.
+// A listener. It stays in the lists of Subscriptions until either side ends the subscription.
 struct Subscription::Inside {
   Inside(std::weak_ptr<channels::Subscriptions> at, channels::TopicView to,
          channels::Subscriptions::Listener hears)
@@ -28,11 +28,11 @@ struct Subscription::Inside {
 
   const std::weak_ptr<channels::Subscriptions> audience;
   const channels::Topic topic;
-  // Under the Subscriptions's lock.
+  // Under the lock of Subscriptions.
   uint64_t count = 1;
   bool is_listed = false;
-  std::list<std::shared_ptr<Inside>>::iterator place;  // if it is
-  // Held while the listener is called, which may end its own subscription.
+  std::list<std::shared_ptr<Inside>>::iterator place;  // valid if is_listed
+  // Held while the listener runs. It is recursive because a listener may end its own subscription.
   std::recursive_mutex calling;
   bool ended = false;
   const channels::Subscriptions::Listener listener;
@@ -50,7 +50,7 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 
 Subscription::~Subscription() {
   if (inside_ == nullptr) return;
-  if (inside_->home.is_elsewhere()) return;  // where its locks may be held for ever
+  if (inside_->home.is_elsewhere()) return;  // after a fork, its locks may be held for ever
   if (const auto audience = inside_->audience.lock()) audience->remove(*inside_);
   const std::lock_guard lock(inside_->calling);
   inside_->ended = true;
@@ -78,16 +78,17 @@ void Subscription::when_counted(std::function<void()> done) const {
 namespace ram::channels {
 namespace {
 
-// What a subscription of a Redis client takes in all layers: so much, and copies of its name.
+// The memory of a Redis client's subscription in all layers: a fixed part, and copies of its name.
 constexpr size_t kSubscriptionBytes = 1'024;
 constexpr size_t kNameCopies = 8;
-// Whatever the memory limit, they may take kListenerBytesMin at this size each, beside one name.
+// Whatever the memory limit, subscriptions may use kListenerBytesMin. For that bound, each counts
+// as this size plus one copy of its name.
 constexpr size_t kSubscriptionBytesMin = 512;
 // for_each() copies so many names at a time, because the node's thread waits for the lock.
 constexpr size_t kNamesPerLock = 256;
 
-// Each pattern is looked at for each message, on the node's thread: that must not take long,
-// however it is made.
+// The node's thread matches every message against every pattern, so even the worst pattern must
+// match quickly.
 constexpr size_t kPatternBytesMax = 256;
 
 Status too_long(std::string_view what, size_t most) {
@@ -96,7 +97,7 @@ Status too_long(std::string_view what, size_t most) {
 
 }  // namespace
 
-// ---- who listens ----
+// ---- subscribers ----
 
 Result<Subscription> Subscriptions::subscribe(TopicView topic, Listener listener) {
   if (topic.kind == ChannelKind::kPattern && topic.name.size() > kPatternBytesMax) {
@@ -202,7 +203,7 @@ void Subscriptions::close(const Status& why) {
   for (const auto& done : take_waiters()) done();
 }
 
-// ---- how many ----
+// ---- counts ----
 
 void Subscriptions::set_wake(std::function<void()> wake) {
   const std::lock_guard lock(mutex_);
@@ -235,7 +236,7 @@ uint64_t Subscriptions::count(TopicView topic) const {
 uint64_t Subscriptions::reached_by(TopicView channel) const {
   uint64_t reached = count(channel);
   if (channel.kind != ChannelKind::kPlain) return reached;
-  // Copied and then matched, as the node's thread waits for the lock.
+  // Copy the patterns and match them outside the lock, because the node's thread waits for it.
   std::string names;
   std::vector<std::pair<size_t, uint64_t>> patterns;  // where each ends in `names`; its subscribers
   {

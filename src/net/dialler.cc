@@ -10,7 +10,7 @@
 namespace ram::net {
 namespace {
 
-// What an address is given before the next one is dialled as well: a round trip nearby.
+// How long an address gets before the next one is dialled too: about a round trip to a nearby host.
 constexpr Duration kHeadStart = std::chrono::milliseconds(100);
 
 }  // namespace

@@ -20,10 +20,10 @@ namespace {
 // Connections that the kernel holds until they are accepted: a burst of them takes many passes.
 constexpr int kBacklog = 1024;
 
-// 0, or why not.
+// Returns 0 or an errno.
 int bind_and_listen(int fd, const Endpoint& endpoint) {
   const int yes = 1;
-  // Else a node that comes back finds its port taken by its own past connections.
+  // Otherwise a restarted node would find its port in use by its own earlier connections.
   if (::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0) return errno;
   // So that [::] serves IPv4 too, whatever the system's default is.
   const int no = 0;
@@ -41,7 +41,7 @@ Endpoint name_of(int fd) {
   return Endpoint(reinterpret_cast<const sockaddr&>(name));
 }
 
-// 0, or why not.
+// Returns 0 or an errno.
 int add_socket(const Endpoint& endpoint, std::vector<ListeningSocket>& sockets) {
   const int fd = platform::open_tcp_socket(endpoint.raw().sa_family);
   if (fd < 0) return errno;
@@ -96,7 +96,7 @@ Result<std::vector<ListeningSocket>> listen_at(Log& log, const Address& address,
     const int error = add_socket(endpoint, sockets);
     if (error == 0) continue;
     const Status status = cannot_listen(endpoint, option, error);
-    // A name may have an IPv6 address where IPv6 is off: the others serve.
+    // A name may resolve to an IPv6 address although IPv6 is off. Its other addresses suffice.
     if (error != EADDRNOTAVAIL && error != EAFNOSUPPORT) return status;
     missing = status;
   }

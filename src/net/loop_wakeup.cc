@@ -18,7 +18,8 @@ LoopWakeup::~LoopWakeup() {
 }
 
 void LoopWakeup::ring() {
-  // release, and an exchange even if it has rung: has_rung() reads from the last of all ringers.
+  // release, and an exchange even if the state is kRung already, so that has_rung() synchronizes
+  // with every caller.
   if (state_.exchange(State::kRung, std::memory_order_release) != State::kWaiting) return;
   const uint64_t one = 1;
   // A full pipe is readable already.

@@ -6,7 +6,7 @@
 namespace ram::net {
 
 void StrangerLog::closed(Instant now, const Endpoint& from, std::string_view why) {
-  // The port of a client is another each time.
+  // Leave out the client's port, which differs for each connection.
   const std::string what = from.with_port(0).text() + " " + std::string(why);
   const auto found = told_.find(what);
   if (found != told_.end() && now < found->second.quiet_until) {
@@ -25,7 +25,7 @@ void StrangerLog::closed(Instant now, const Endpoint& from, std::string_view why
     line += " (and " + std::to_string(std::exchange(untold_, 0)) + " others before it, not shown)";
   }
   log_.warning(line);
-  // What does not come back is forgotten after another hour.
+  // A message that does not recur is forgotten after another hour.
   std::erase_if(told_,
                 [now](const auto& one) { return now >= one.second.quiet_until + kSameAgain; });
   told_[what] = {.quiet_until = now + kSameAgain};

@@ -33,7 +33,7 @@ constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
 constexpr std::array<std::string_view, 2> kRedisRoles = {"master", "leader"};
 constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
-// An enumeration whose words stand in its own order.
+// For an enumeration. `words` are in the order of its enumerators.
 template <auto kField>
 constexpr ChoiceField choice(std::span<const std::string_view> words) {
   return {words, [](const ServeOptions& options) { return static_cast<size_t>(options.*kField); },
@@ -218,7 +218,7 @@ constexpr OptionRow kRows[] = {
      "The election timeout, which sets the other times: followers\n"
      "wait 0.45 of it for an unreachable leader. Fixed at\n"
      "bootstrap",
-     "from 20ms to 1m",  // below, a pause is taken for a crash; above, a crash is a long outage
+     "from 20ms to 1m",  // less takes a pause for a crash; more makes a crash a long outage
      [](const ServeOptions& options) {
        return options.failover_after >= 20ms && options.failover_after <= 1min;
      }},
@@ -227,7 +227,7 @@ constexpr OptionRow kRows[] = {
      "(RAM.OWN). Fixed at bootstrap",
      "from twice --failover-after to 24h",
      [](const ServeOptions& options) {
-       // By default it is as long as it has to be.
+       // The default is always valid, because it is raised to the minimum if necessary.
        return (options.owner_timeout >= Timeouts(options.failover_after).owner_timeout_min ||
                options.owner_timeout == NodeOptions().owner_timeout) &&
               options.owner_timeout <= 24h;
@@ -347,7 +347,7 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.watch_history_bytes == 0 ||
               (options.watch_history_bytes >= kWatchHistoryBytesMin &&
-               options.watch_history_bytes <= SIZE_MAX / 2);  // beyond: below zero
+               options.watch_history_bytes <= SIZE_MAX / 2);  // larger values were negative
      }},
 
     {"shard", kShards, &ServeOptions::shard, "NAME",

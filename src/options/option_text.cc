@@ -52,7 +52,7 @@ std::string joined(std::span<const std::string_view> words, std::string_view bet
   return text;
 }
 
-// By what an option is kept in.
+// A visitor with one parser for each type of field.
 struct OptionReader {
   const std::string& typed;
   ServeOptions& options;
@@ -105,7 +105,7 @@ struct OptionReader {
     if (typed == "auto") return wrong("is not a number; leave the option out for its default");
     size_t value = 0;
     if (std::string bad = number(value); !bad.empty()) return bad;
-    // Where 0 is the default it says that there is none.
+    // Where 0 is the default, it means that the option is not set.
     if (value == 0 && ServeOptions().*field == 0) {
       return wrong("is not allowed; write for example 3, or leave it out");
     }

@@ -11,7 +11,7 @@ namespace {
 struct Synonym {
   std::string_view word;
   std::string_view option;
-  std::string_view value;  // empty: the same as there
+  std::string_view value;  // empty: keep the given value
 };
 constexpr Synonym kSynonyms[] = {
     {"port", "listen", "127.0.0.1:PORT"},
@@ -87,8 +87,8 @@ std::string bare(std::string_view word) {
   return letters;
 }
 
-// How many letters are to be put in, left out, changed, or changed with the next, to make `b` of
-// `a`.
+// The edit distance from `a` to `b`: insertions, deletions, substitutions and swaps of adjacent
+// letters.
 size_t distance(std::string_view a, std::string_view b) {
   std::vector<std::vector<size_t>> slips(a.size() + 1, std::vector<size_t>(b.size() + 1));
   for (size_t i = 0; i <= a.size(); ++i) {
@@ -135,7 +135,7 @@ std::string_view why_no_option(std::string_view word) {
 }
 
 std::string nearest(std::string_view word, const std::vector<std::string>& names) {
-  if (word.size() > 64) return "";  // no slip of a finger, and long work
+  if (word.size() > 64) return "";  // too long for a typo, and slow to compare
   const std::string wanted = bare(word);
   const size_t slips_max = wanted.size() < 8 ? 1 : 2;
   const auto slips = [&wanted](const std::string& name) { return distance(wanted, bare(name)); };

@@ -14,7 +14,7 @@ namespace {
 struct Unit {
   std::string_view name;
   double factor;
-  bool any_case = true;  // else another unit is written so
+  bool any_case = true;  // false if the other case means another unit
 };
 
 std::string_view without_spaces_around(std::string_view text) {
@@ -23,7 +23,8 @@ std::string_view without_spaces_around(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(' ') - begin + 1);
 }
 
-// `text` is a number that is not negative and one of `units`; its value in units of factor 1.
+// Parses a non-negative number followed by one of `units`. Returns the value in the unit whose
+// factor is 1.
 template <size_t kUnits>
 std::optional<double> parse_with_unit(std::string_view text, const Unit (&units)[kUnits]) {
   text = without_spaces_around(text);
@@ -57,7 +58,7 @@ std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
       {"hours", 3600e9}, {"d", 86400e9}, {"m", 60e9, false}};  // 5M is months to some
   if (text == "0") return std::chrono::nanoseconds(0);
   const std::optional<double> nanoseconds = parse_with_unit(text, kUnits);
-  // !(a < b), so that what is no number is refused too.
+  // Written as !(a < b), so that NaN is refused too.
   if (!nanoseconds || !(*nanoseconds < 9.2e18)) return std::nullopt;
   return std::chrono::nanoseconds(static_cast<int64_t>(*nanoseconds));
 }

@@ -11,9 +11,9 @@ struct Owner::Inside {
   const uint64_t number;
   std::atomic<bool> has_lost{false};
   std::atomic<bool> requires_written_by{false};
-  // Held while `lost` is called, which may end its own owner.
+  // Held while `lost` runs. It is recursive because `lost` may end its own owner.
   std::recursive_mutex calling;
-  std::function<void()> lost;  // empty: nobody is to be told any more
+  std::function<void()> lost;  // empty: no notification is due
   const HomeProcess home{};
 };
 
@@ -27,7 +27,7 @@ Owner& Owner::operator=(Owner&& other) noexcept {
 
 Owner::~Owner() {
   if (inside_ == nullptr) return;
-  if (inside_->home.is_elsewhere()) return;  // where its locks may be held for ever
+  if (inside_->home.is_elsewhere()) return;  // after a fork, its locks may be held for ever
   {
     const std::lock_guard lock(inside_->calling);
     inside_->lost = nullptr;
@@ -55,7 +55,7 @@ Owner Owners::begin(std::function<void()> lost) {
   const std::lock_guard lock(mutex_);
   std::shared_ptr<Owner::Inside> owner(new Owner::Inside{
       .owners = shared_from_this(), .number = ++last_, .calling = {}, .lost = std::move(lost)});
-  // What was said of those before it is not about this one, which has nothing yet.
+  // The deadline of earlier owners does not apply to this one, which has no keys yet.
   if (there_.empty()) until_ = Instant::max();
   there_.emplace(owner->number, owner);
   is_empty_ = false;
@@ -119,7 +119,7 @@ size_t Owners::lose_all() {
     const std::lock_guard lock(mutex_);
     all.swap(there_);
     is_empty_ = true;
-    // Before anybody is told: whoever begins now is another matter.
+    // Mark all owners before notifying any. Owners that begin from here on are not affected.
     for (const auto& [_, owner] : all) owner->has_lost = true;
   }
   for (const auto& [_, owner] : all) tell(*owner);

@@ -28,7 +28,7 @@ Status check_name(std::string_view name) {
     return Status::invalid("name: " + std::to_string(name.size()) + " bytes; at most " +
                            std::to_string(kNodeNameBytesMax) + " are allowed");
   }
-  // Names stand in tables and in log lines, between spaces.
+  // Names appear between spaces in tables and log lines.
   if (name.find(' ') != std::string_view::npos || has_controls(name)) {
     return Status::invalid(
         "name: it contains a space or a control character; use letters, digits and - _ . :");
@@ -36,11 +36,11 @@ Status check_name(std::string_view name) {
   return {};
 }
 
-// Of peers, and of clients.
+// The default ports for peers and for clients.
 constexpr std::string_view kPeerPort = "7379";
 constexpr std::string_view kClientPort = "6379";
 
-// `what` is named in the message, which says what was probably meant if that can be seen.
+// An error names `what`, and suggests what was probably meant if that is evident.
 Result<net::Address> parse_address(const std::string& text, const std::string& what,
                                    std::string_view usual_port) {
   Result<net::Address> address = net::Address::parse(text);
@@ -58,7 +58,7 @@ Result<net::Address> parse_address(const std::string& text, const std::string& w
   return Status::invalid(what + ": " + address.status().message());
 }
 
-// `what` is named in the message. Requires of a destination: a port and a host that can be dialled.
+// A destination needs a port and a host that can be dialled. An error names `what`.
 Status check_destination(const std::string& text, const std::string& what) {
   const Result<net::Address> address = parse_address(text, what, kPeerPort);
   if (!address.ok()) return address.status();
@@ -114,7 +114,8 @@ Status check_join(const std::vector<std::string>& join) {
                            " are allowed, and one is enough to join");
   }
   for (size_t i = 0; i < join.size(); ++i) {
-    // Whoever lists a node by a variable that is not set would found a cluster without it.
+    // An empty item probably comes from an unset variable. Ignoring it would bootstrap a cluster
+    // without that node.
     if (join[i].empty()) {
       return Status::invalid(
           "join: an item of the list is empty; write its address, or leave out its comma");
@@ -140,7 +141,7 @@ Status check_expect(const NodeOptions& options) {
         "expect: there is no join list (--join HOST:PORT), so this node would be a cluster of one; "
         "list the nodes that bootstrap the cluster, or a DNS name that resolves to them");
   }
-  // An IP address with a port is one node's; a name may stand for any number.
+  // An IP address with a port is one node, but a name may resolve to any number of nodes.
   std::set<std::string> nodes;
   for (const std::string& item : options.join) {
     const std::vector<net::Endpoint> endpoint = net::Endpoint::literal(*net::Address::parse(item));
@@ -186,7 +187,7 @@ Status check_choices(const NodeOptions& options) {
 }
 
 Status check_memory(const NodeOptions& options) {
-  // What is below zero is this large as a size_t; -1 is how people say that there is no limit.
+  // A negative value wraps to a size_t this large. -1 is the usual way to ask for no limit.
   if (options.memory_bytes_max > kNegativeSizes && options.memory_bytes_max != kNoMemoryLimit) {
     return Status::invalid(
         "max-memory: below zero; set how many bytes the data may take, or SIZE_MAX for no limit");

@@ -14,8 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A state, or a long entry, may wait for a busy reader longer than a heartbeat may: TCP takes one
-// that does not read for dead.
+// A snapshot or a long entry may wait longer for a busy reader than a heartbeat may. The timeout
+// must allow for that, because TCP treats a peer that does not read as dead.
 constexpr Duration kPatientDeadAfter = 10s;
 
 }  // namespace
@@ -53,7 +53,7 @@ void PeerLinks::become(NodeId self, const std::string& address, const std::strin
 }
 
 std::string PeerLinks::refusals() const {
-  std::map<std::string, std::string> who;  // by what they say
+  std::map<std::string, std::string> who;  // the refusing nodes, by their reason
   for (const auto& [address, to] : links_[static_cast<size_t>(Lane::kControl)]) {
     const std::string why = to.link != nullptr ? to.link->refusal() : "";
     if (why.empty()) continue;
@@ -78,7 +78,7 @@ std::vector<net::Endpoint> PeerLinks::endpoints_of(const consensus::Configuratio
 }
 
 void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
-  // Lost if the link is not there.
+  // The frame is dropped if there is no link.
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
 }
 
@@ -116,7 +116,7 @@ net::Link* PeerLinks::link_to(const std::string& address, Lane lane) {
     carrier->second.used = now;
     return carrier->second.link.get();
   }
-  // Gone, or another lives there now: here as well, perhaps.
+  // The carrier's link is gone, or leads to another node. This address may have changed nodes too.
   to.carrier.clear();
   to.link = dial(address, lane);
   return to.link.get();
@@ -163,7 +163,7 @@ void PeerLinks::on_up(const std::string& address, Lane lane, NodeId peer) {
   for (auto& [other, to] : lane_of(lane)) {
     if (other == address) {
       to.peer = peer;
-      to.used = loop_.now();  // it may be for others from here on
+      to.used = loop_.now();  // it may carry other addresses' traffic from here on
     } else if (to.peer == peer) {
       to.carrier = address;
       to.link.reset();
@@ -181,7 +181,7 @@ void PeerLinks::on_up(const std::string& address, Lane lane, NodeId peer) {
   for (const std::string& one : addresses) events_.on_link_up(one);
 }
 
-// A link to whoever was there before may stay up for ever, by another address.
+// A link to the node that had this address before could stay up for ever through another address.
 void PeerLinks::lives_at(NodeId peer, const std::string& address) {
   for (const Lane lane : {Lane::kControl, Lane::kLog, Lane::kBulk}) {
     const auto found = lane_of(lane).find(address);
@@ -191,13 +191,15 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
     if (!to.peer || to.peer == peer) continue;
     to.peer = NodeId();
     if (to.carrier.empty() && (to.link == nullptr || !to.link->up())) continue;
-    // No failure: a node also takes a new id when its join list changes, and when it joins again.
+    // This is not a failure: a node also takes a new id when its join list changes, and when it
+    // joins again.
     to.carrier.clear();
     to.link = dial(address, lane);
   }
 }
 
-// A cut is noticed here first; the kernel's back-off on the other lanes would outlast it.
+// The control lane notices a partition first. On the other lanes, the kernel's retransmission
+// back-off would outlast the partition.
 void PeerLinks::on_control_down(const std::string& address, std::string_view reason) {
   const NodeId peer = lane_of(Lane::kControl).at(address).peer;
   for (const Lane lane : {Lane::kLog, Lane::kBulk}) {
@@ -208,8 +210,8 @@ void PeerLinks::on_control_down(const std::string& address, std::string_view rea
   }
 }
 
-// One that is up costs nothing, and may be needed in a hurry: voters that only listen to their
-// leader ask each other when it has died.
+// A link that is up costs nothing, and may be needed urgently: followers that normally talk only to
+// their leader contact each other when it dies.
 void PeerLinks::close_unused(Instant now, bool though_up) {
   const auto unused = [&](const auto& entry) {
     const Outbound& to = entry.second;

@@ -1,4 +1,4 @@
-// Numbers as 32 bits.
+// The library `bit`: operations on numbers as 32-bit integers.
 //
 // Source: bitop.luajit.org, "Lua BitOp" API and semantics (M. Pall).
 #include <algorithm>
@@ -13,10 +13,10 @@
 namespace ram::script {
 namespace {
 
-// To the nearest whole number, an even one if two are, and of that the lowest bits. What is beyond
-// 2^51 has no meaning there; here it has the same as there.
+// Rounds to the nearest integer, ties to even, and takes the low 32 bits. BitOp leaves values
+// beyond 2^51 undefined; this gives the same results for them as BitOp does.
 uint32_t bits_of(lua_State* lua, int index) {
-  constexpr double kShift = 6755399441055744.0;  // 2^52 + 2^51: the bits are the lowest then
+  constexpr double kShift = 6755399441055744.0;  // 2^52 + 2^51: moves the integer to the low bits
   return static_cast<uint32_t>(
       std::bit_cast<uint64_t>(static_cast<double>(luaL_checknumber(lua, index)) + kShift));
 }
@@ -52,7 +52,7 @@ int bxor(lua_State* lua) {
   return join(lua, [](uint32_t a, uint32_t b) { return a ^ b; });
 }
 
-// By how much, of 32.
+// The shift count, modulo 32.
 int places(lua_State* lua) {
   return static_cast<int>(bits_of(lua, 2) & 31U);
 }
@@ -75,7 +75,7 @@ int bswap(lua_State* lua) {
   return push(lua, __builtin_bswap32(bits_of(lua, 1)));
 }
 
-// So many digits; negative: upper case.
+// The second argument is the number of digits. A negative one selects upper case.
 int tohex(lua_State* lua) {
   uint32_t bits = bits_of(lua, 1);
   const int64_t wanted = lua_isnone(lua, 2) ? 8 : static_cast<int32_t>(bits_of(lua, 2));

@@ -5,9 +5,10 @@
 namespace ram::script {
 namespace {
 
-// A few microseconds, if each takes as long as most do.
+// A few microseconds of typical instructions.
 constexpr size_t kInstructionsMax = 1'000;
-// A table is searched so many times faster than a string of its bytes is compared, at worst.
+// In the worst case, searching a table is this many times faster than comparing a string of the
+// same size.
 constexpr size_t kTableSpeed = 32;
 
 }  // namespace
@@ -48,7 +49,7 @@ bool Budget::take(size_t bytes) {
 }
 
 void* Budget::allocate(void* block, size_t size, size_t wanted) {
-  // What shrinks may not fail, also when it is over.
+  // Shrinking must not fail, even after the run has reached a limit.
   if (wanted > size && !take(wanted - size)) return nullptr;
   if (wanted < size) give_back(size - wanted);
   if (size > kLongBytes) long_blocks_.erase({size, block});

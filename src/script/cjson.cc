@@ -1,8 +1,8 @@
 // The library cjson: JSON (json.h), and its settings.
 //
-// Debian has lua-cjson; but that takes memory and time that nobody counts: a table that stands in
-// another a hundred times, and that one in a third, is a line of a script and more text than there
-// are disks.
+// Debian's lua-cjson is not used, because its memory and time would escape the script's limits. One
+// line of a script can nest a table a hundred times in another, and that in a third, until the JSON
+// text is larger than any disk.
 #include <climits>
 #include <cstddef>
 #include <lua.hpp>
@@ -14,7 +14,7 @@
 namespace ram::script {
 namespace {
 
-// Those that are not said are nil.
+// Omitted arguments become nil.
 void take_arguments(lua_State* lua, int most) {
   luaL_argcheck(lua, lua_gettop(lua) <= most, most + 1, "found too many arguments");
   lua_settop(lua, most);

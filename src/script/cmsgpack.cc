@@ -17,7 +17,7 @@
 namespace ram::script {
 namespace {
 
-// Tables deeper in others become nil.
+// Tables that are nested deeper become nil.
 constexpr int kDepthMax = 16;
 
 // ---- packing ----
@@ -26,7 +26,7 @@ void add_number(Output& output, uint64_t number, size_t bytes) {
   for (size_t i = bytes; i > 0; --i) output.add(static_cast<char>(number >> (8 * (i - 1))));
 }
 
-// A byte that says how many more follow for the size, and the size.
+// Writes a tag byte, then `number` in the `bytes` bytes that the tag implies.
 void add_tagged(Output& output, int tag, uint64_t number, size_t bytes) {
   output.add(static_cast<char>(tag));
   add_number(output, number, bytes);
@@ -76,14 +76,16 @@ void pack_number(Output& output, double number) {
   add_tagged(output, 0xcb, std::bit_cast<uint64_t>(number), 8);
 }
 
-// `tag` for a few, `longer` for more, and the next one for many.
+// Uses `tag` for up to 15 elements, `longer` for a 16-bit count, and the next tag for a 32-bit
+// count.
 void pack_count(Output& output, size_t count, int tag, int longer) {
   if (count <= 15) return output.add(static_cast<char>(static_cast<size_t>(tag) | count));
   if (count <= UINT16_MAX) return add_tagged(output, longer, count, 2);
   add_tagged(output, longer + 1, count, 4);
 }
 
-// How many elements a table has, if its keys are 1 to that; else -1, and `count` is how many keys.
+// Returns n if the table's keys are 1 to n. Otherwise returns -1, and `count` is the number of
+// keys.
 ptrdiff_t length_of(lua_State* lua, size_t& count) {
   double largest = 0;
   bool is_list = true;
@@ -100,7 +102,7 @@ ptrdiff_t length_of(lua_State* lua, size_t& count) {
   return is_list && largest == static_cast<double>(count) ? static_cast<ptrdiff_t>(count) : -1;
 }
 
-// Takes the value from the stack.
+// Pops the value from the stack.
 void pack_value(lua_State* lua, Output& output, int depth) {
   spend(lua, kValueWork);
   switch (lua_type(lua, -1)) {
@@ -203,7 +205,7 @@ void unpack_map(lua_State* lua, Input& input, size_t count) {
   for (size_t i = 0; i < count; ++i) {
     unpack_value(lua, input);
     unpack_value(lua, input);
-    lua_settable(lua, -3);  // nil and NaN are no keys: an error
+    lua_settable(lua, -3);  // raises an error for a nil or NaN key
   }
 }
 
@@ -254,7 +256,7 @@ void unpack_tagged(lua_State* lua, Input& input, unsigned tag) {
   }
 }
 
-// Leaves it on the stack.
+// Pushes the value on the stack.
 void unpack_value(lua_State* lua, Input& input) {
   spend(lua, kValueWork);
   luaL_checkstack(lua, 1,
@@ -275,7 +277,8 @@ int unpack(lua_State* lua) {
   return count;
 }
 
-// Some of them, from `offset` on; where to go on stands before.
+// Unpacks up to `limit` values from `offset` on. The offset to continue at precedes them in the
+// results.
 int unpack_some(lua_State* lua, ptrdiff_t limit, ptrdiff_t offset) {
   const std::string_view bytes = argument_at(lua, 1);
   const auto size = static_cast<int>(bytes.size());

@@ -26,7 +26,7 @@ void* allocate(void* inside, void* block, size_t size, size_t wanted) {
 void keep_pace(const Inside& inside) {
   lua_State* const lua = inside.running;
   if (lua == nullptr) return;
-  // Setting it begins the count anew: done each time, it might never run out.
+  // Setting the hook restarts the count. If that happened every time, the hook might never run.
   const int count = inside.budget.instructions_between_looks();
   if (count < lua_gethookcount(lua)) lua_sethook(lua, lua_gethook(lua), LUA_MASKCOUNT, count);
 }
@@ -63,7 +63,8 @@ std::string_view argument_at(lua_State* lua, int index) {
 }
 
 void end(lua_State* lua) {
-  // There is no memory any more, and that is the one error which nobody is asked about.
+  // Every allocation fails by now. A memory error is the only error that skips Lua's error
+  // handlers.
   (void)lua_newuserdata(lua, 1);
   RAM_CHECK(false);
 }

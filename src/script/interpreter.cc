@@ -14,12 +14,12 @@
 namespace ram::script {
 namespace {
 
-// As errors name it.
+// The script's name in error messages.
 constexpr const char* kChunk = "@user_script";
-// Scripts that are kept compiled. Who makes a new one for each call has them all forgotten now and
-// then.
+// The size of the cache of compiled scripts. A client that sends a new script with each call makes
+// the whole cache flush now and then.
 constexpr size_t kCompiledMax = 1'000;
-// With more in memory a state is not kept.
+// A state that uses more memory than this is not reused.
 constexpr size_t kKeptBytesMax = size_t{16} << 20;
 
 Ending ending_of(Budget::End end) {
@@ -36,7 +36,7 @@ Ending ending_of(Budget::End end) {
   RAM_CHECK(false);
 }
 
-// As text, whatever it is.
+// Pushes a value of any type as a string.
 void push_text(lua_State* lua, int index) {
   if (lua_isstring(lua, index) != 0) {
     lua_pushvalue(lua, index);
@@ -49,8 +49,8 @@ void push_text(lua_State* lua, int index) {
   }
 }
 
-// Makes of what a script raised the line that its client gets, but for the name of the script: that
-// and where it was stand at its end.
+// Turns a value that the script raised into the error line for its client. The script's name and
+// the error's location belong at the end of that line.
 int describe_error(lua_State* lua) {
   const Run& run = *inside_of(lua).run;
   if (lua_istable(lua, 1)) {
@@ -64,8 +64,8 @@ int describe_error(lua_State* lua) {
     push_text(lua, 1);
     lua_concat(lua, 2);
   }
-  // If a function of ours or of Lua's raised it, then where that was called: one of ours may stand
-  // between, as what compares for table.sort.
+  // If a C function raised the error, report where the script called it. One of our wrappers may
+  // lie in between, such as the comparator for table.sort.
   lua_Debug where{};
   for (int level = 1; level <= 3; ++level) {
     if (lua_getstack(lua, level, &where) == 0) return 1;
@@ -133,7 +133,7 @@ struct Interpreter::State {
       compiled;  // by SHA-1: scripts, and the callbacks of libraries
 };
 
-// What is done in a protected call, where Lua's errors end.
+// The work of one protected call, which catches Lua's errors.
 struct Interpreter::Task {
   const Program& program;
   const Run* run;  // null: it is only compiled
@@ -170,7 +170,7 @@ struct Interpreter::Task {
       is_isolated = true;
     }
     const bool failed = lua_pcall(lua, is_library ? 2 : 0, 1, handler) != 0;
-    // It had an end, and caught that at the last moment.
+    // The script reached a limit, but caught the error just before it returned.
     if (state->inside.budget.end() != Budget::End::kNone) return;
     Output output(lua);
     failed ? write_error(string_at(lua, -1), output) : write_reply(lua, run->version, output);
@@ -200,7 +200,7 @@ struct Interpreter::Task {
     lua_pop(lua, 1);
   }
 
-  // With the error line on the stack.
+  // Requires: the error line is on the stack.
   void fail(lua_State* lua) {
     if (state->inside.budget.end() != Budget::End::kNone) return;
     Output output(lua);
@@ -296,7 +296,7 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
     watch_instructions(lua);
     const size_t before = task.reply.size();
     if (!task.call(lua) && inside.budget.end() == Budget::End::kNone) {
-      // Too much for Lua's own limits, as the depth of its stack.
+      // The script exceeded one of Lua's own limits, such as the stack depth.
       task.reply.resize(before);
       task.reply += "-ERR " + std::string(string_at(lua, -1)) + "\r\n";
       task.ending = Ending::kFailed;

@@ -93,7 +93,7 @@ class Decoder {
     return true;
   }
 
-  // What strtod() takes and JSON does not have: +1, 01, 0x1, inf, nan.
+  // Whether this is a number that strtod() accepts and JSON does not: +1, 01, 0x1, inf, nan.
   bool is_odd_number() const {
     const char* at = at_;
     if (*at == '+') return true;
@@ -125,13 +125,13 @@ class Decoder {
       if (const char* const why = escaped(text)) return wrong(why);
     }
     ++at_;
-    // Room for this one, and what is pushed with it until somebody asks again.
+    // Make room for this string, and for whatever is pushed before the next check.
     luaL_checkstack(lua_, 3, "too many strings");
     text.push();
     token_ = Token::kString;
   }
 
-  // Null, or what is wrong with it.
+  // Decodes an escape sequence. Returns null, or an error message.
   const char* escaped(Output& text) {
     constexpr std::string_view kLetters = "\"\\/btnfr";
     constexpr std::string_view kBytes = "\"\\/\b\t\n\f\r";
@@ -144,7 +144,7 @@ class Decoder {
     return nullptr;
   }
 
-  // \uXXXX, or the two that make one character.
+  // Decodes \uXXXX, or a surrogate pair.
   bool code_point(Output& text) {
     const std::optional<uint32_t> first = unit(at_);
     if (!first) return false;
@@ -169,7 +169,7 @@ class Decoder {
     for (int i = 2; i < 6; ++i) {
       const char digit = to_lower(at[i]);
       const bool is_letter = digit >= 'a' && digit <= 'f';
-      // A zero byte is no digit either: nothing behind it is looked at.
+      // A zero byte is not a digit, so this never reads past the end.
       if (!is_letter && (digit < '0' || digit > '9')) return std::nullopt;
       code = 16 * code + static_cast<uint32_t>(is_letter ? digit - 'a' + 10 : digit - '0');
     }
@@ -193,18 +193,18 @@ class Decoder {
     add_rest(0);
   }
 
-  // Leaves what begins with the token at hand on the stack.
+  // Pushes the value that begins with the current token.
   void value(int depth) {
     spend(lua_, kValueWork);
     switch (token_) {
       case Token::kString:
-        return;  // it is there
+        return;  // already on the stack
       case Token::kNumber:
         return lua_pushnumber(lua_, number_);
       case Token::kBoolean:
         return lua_pushboolean(lua_, boolean_ ? 1 : 0);
       case Token::kNull:
-        // As nil it would not stay in a table.
+        // JSON's null is not nil, because a table cannot store nil.
         return lua_pushlightuserdata(lua_, nullptr);
       case Token::kObjectBegin:
         return object(depth + 1);

@@ -19,7 +19,7 @@ class Encoder {
  public:
   explicit Encoder(lua_State* lua) : lua_(lua), options_(inside_of(lua).json), output_(lua) {}
 
-  // What is on the stack.
+  // Encodes the value on the stack.
   void value(int depth) {
     spend(lua_, kValueWork);
     switch (lua_type(lua_, -1)) {
@@ -56,7 +56,7 @@ class Encoder {
     length > 0 ? array(length, depth) : object(depth);
   }
 
-  // Its largest index; -1 if it is none.
+  // Returns the table's largest index, or -1 if the table is not an array.
   int length_of_array() {
     double largest = 0;
     int64_t count = 0;
@@ -130,7 +130,7 @@ class Encoder {
     size_t size = 0;
     const char* const bytes = lua_tolstring(lua_, index, &size);
     output_.add('"');
-    size_t plain = 0;  // where what stands for itself begins
+    size_t plain = 0;  // the start of the bytes that need no escaping
     for (size_t i = 0; i < size; ++i) {
       const auto byte = static_cast<unsigned char>(bytes[i]);
       if (byte >= ' ' && byte != '"' && byte != '\\' && byte != '/' && byte != 0x7f) continue;

@@ -51,7 +51,7 @@ void require(lua_State* lua, bool condition, std::string_view otherwise) {
   if (!condition) reject(lua, otherwise);
 }
 
-// Of the list at the top of the stack.
+// Reads the flags from the list at the top of the stack.
 Flags read_flags(lua_State* lua) {
   require(lua, lua_istable(lua, -1),
           "flags argument to redis.register_function must be a table representing function flags");

@@ -134,8 +134,8 @@ const char* Matcher::match_here(const char* at, const char* pattern) {
   return nullptr;
 }
 
-// Either goes on behind an item that matched, with `at` and `pattern` behind it; or is done, and
-// returns where all of it ends.
+// Matches one item. Either advances `at` and `pattern` past it, or finishes the match and returns
+// the end of the whole match.
 const char* Matcher::match_item(const char*& at, const char*& pattern, bool& is_done) {
   is_done = true;
   const char first = *pattern;
@@ -215,13 +215,13 @@ bool Matcher::is_frontier(const char* at, const char* set, const char* set_end) 
   return !is_in_set(before, set, set_end - 1) && is_in_set(byte_at(at), set, set_end - 1);
 }
 
-// %1: what was captured, once more.
+// %1: a back-reference to a capture.
 const char* Matcher::match_again(const char* at, int index) {
   if (index < 0 || index >= captured_ || captures_[static_cast<size_t>(index)].size == kOpen) {
     luaL_error(lua_, "invalid capture index");
   }
   const Capture& capture = captures_[static_cast<size_t>(index)];
-  // A position was captured, which is nowhere again.
+  // A position capture never matches.
   if (capture.size < 0) return nullptr;
   const auto size = static_cast<size_t>(capture.size);
   if (static_cast<size_t>(end_ - at) < size) return nullptr;

@@ -25,7 +25,7 @@ int fail(lua_State* lua, std::string_view line) {
   return lua_error(lua);
 }
 
-// All arguments. False: there is an error on the stack instead.
+// Collects all arguments. Returns false, with an error on the stack, if that fails.
 [[gnu::always_inline]] inline bool take_words(lua_State* lua,
                                               std::vector<std::string_view>& words) {
   const int count = lua_gettop(lua);
@@ -62,7 +62,7 @@ int fail(lua_State* lua, std::string_view line) {
   // A failed allocation could leave the transaction half changed, so Lua must not catch it.
   [&]() noexcept { inside.run->host.call(inside.words, inside.version, reply); }();
   lua_settop(lua, 0);  // the arguments may fill the stack
-  // It may have taken long.
+  // The command may have taken long.
   if (!inside.budget.look()) end(lua);
   push_reply(lua, reply);
   const bool is_error = reply.front() == '-';
@@ -155,7 +155,7 @@ int setresp(lua_State* lua) {
   return 0;
 }
 
-// ---- what means nothing here: effects are what is replicated, and nobody debugs ----
+// ---- no-ops: ram always replicates effects, and has no debugger ----
 
 constexpr int kReplicateAll = 3;
 

@@ -15,9 +15,9 @@
 namespace ram::script {
 namespace {
 
-// ---- in ----
+// ---- from RESP to Lua ----
 
-// Reads what our own commands wrote: whatever does not fit is a bug.
+// Parses the replies of ram's own commands, so malformed input is a bug.
 class Reader {
  public:
   Reader(lua_State* lua, std::string_view bytes) : lua_(lua), left_(bytes) {}
@@ -134,9 +134,9 @@ class Reader {
   std::string_view left_;
 };
 
-// ---- out ----
+// ---- from Lua to RESP ----
 
-// Whole, as a processor does it that Redis runs on.
+// Truncates to an integer. A value out of range gives INT64_MIN, as it does for Redis on x86.
 int64_t whole(double number) {
   return number >= -0x1p63 && number < 0x1p63 ? static_cast<int64_t>(number) : INT64_MIN;
 }
@@ -146,7 +146,7 @@ class Writer {
   Writer(lua_State* lua, int version, Output& output)
       : lua_(lua), version_(version), script_version_(inside_of(lua).version), output_(output) {}
 
-  // Takes it from the stack.
+  // Writes the value on the stack, and pops it.
   void value() {
     spend(lua_, kValueWork);
     if (lua_checkstack(lua_, 4) == 0) {
@@ -189,13 +189,13 @@ class Writer {
     output_.add("\r\n");
   }
   void null() { output_.add(version_ == 2 ? "$-1\r\n" : "_\r\n"); }
-  // A script that has not heard of RESP3 says nothing with `false`.
+  // In a script that uses RESP2, `false` means null.
   void boolean(bool value) {
     if (script_version_ == 2) return value ? header(':', 1) : null();
     version_ == 2 ? header(':', value ? 1 : 0) : line('#', value ? "t" : "f");
   }
 
-  // Whether the table has `name`, of that type; then that is on the stack.
+  // Whether the table has a field `name` of that type. If so, its value is left on the stack.
   bool has(Name name, int type) {
     push_name(lua_, name);
     return has_pushed(type);
@@ -208,10 +208,11 @@ class Writer {
     return false;
   }
 
-  // What a table means by the name of its one field. False: it is a list.
+  // Writes a table whose field name gives its reply type, such as `err`. Returns false for a plain
+  // list.
   bool named() {
     if (has(Name::kErr, LUA_TSTRING)) {
-      spend(lua_, lua_objlen(lua_, -1));  // ends of lines are read, and not written
+      spend(lua_, lua_objlen(lua_, -1));  // line breaks are read, but not written
       write_error(string_at(lua_, -1), output_);
     } else if (has(Name::kOk, LUA_TSTRING)) {
       clean_line('+');
@@ -249,7 +250,7 @@ class Writer {
     version_ == 2 ? bulk(shown) : line(',', shown);
   }
 
-  // False: it is not whole.
+  // Returns false if a field is missing.
   bool verbatim() {
     lua_pushliteral(lua_, "format");
     if (!has_pushed(LUA_TSTRING)) return false;
@@ -274,7 +275,7 @@ class Writer {
     return is_whole;
   }
 
-  // Of the table on the stack: its keys, and what they hold if they are pairs.
+  // Writes the keys of the table on the stack, and its values too if `are_pairs`.
   void members(char type, bool are_pairs) {
     int64_t count = 0;
     spend_on_table(lua_);

@@ -13,9 +13,9 @@
 namespace ram::script {
 namespace {
 
-// ---- tables that may only be read ----
+// ---- read-only tables ----
 
-// Null: it is none.
+// Returns null unless the value at `index` is the proxy of a read-only table.
 const Inside::Shown* shown_at(lua_State* lua, int index) {
   const void* const table = lua_topointer(lua, index);
   for (const Inside::Shown& shown : inside_of(lua).shown) {
@@ -75,7 +75,7 @@ int refuse_name_but_valkey_constants(lua_State* lua) {
   return 1;
 }
 
-// Puts an empty table in the place of the one on the stack, which shows what is in that.
+// Replaces the table on the stack by an empty proxy table that forwards reads to it.
 void show(lua_State* lua) {
   lua_newtable(lua);
   lua_newtable(lua);
@@ -91,15 +91,15 @@ void show(lua_State* lua) {
   inside_of(lua).shown.push_back({lua_topointer(lua, -1), behind});
 }
 
-// ---- functions of Lua with one of ours before them, which has them as its first upvalue ----
+// ---- wrappers of Lua's functions; the original is the first upvalue ----
 
-// Those that write past what guards a table.
+// Wraps the functions whose writes bypass a table's metatable.
 int write(lua_State* lua) {
   check_writable(lua);
   return go_on(lua);
 }
 
-// Those that read past it.
+// Wraps the functions whose reads bypass a table's metatable.
 int read(lua_State* lua) {
   if (const Inside::Shown* const shown = shown_at(lua, 1)) {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, shown->behind);
@@ -117,7 +117,7 @@ int pairs(lua_State* lua) {
   return 3;
 }
 
-// Lua's own counts them in an int: if that runs over, it writes beyond its stack.
+// Lua's unpack() counts the results in an int. If that overflows, it writes beyond its stack.
 int unpack_range(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TTABLE);
   const int64_t first = luaL_optint(lua, 2, 1);
@@ -131,10 +131,11 @@ int unpack_range(lua_State* lua) {
   return static_cast<int>(count);
 }
 
-// While one runs. Each has its own count of instructions, which a short one never uses up.
+// Exists while a coroutine runs. Each coroutine has its own instruction count, which a short one
+// never exhausts.
 class Coroutine {
  public:
-  // `resumed` is null if what the script gave is none.
+  // `resumed` is null if the script's argument is not a coroutine.
   Coroutine(lua_State* lua, lua_State* resumed) : lua_(lua), inside_(inside_of(lua)) {
     look_at_limits(lua);
     turn_to(resumed != nullptr ? resumed : lua);
@@ -157,7 +158,7 @@ int resume(lua_State* lua) {
   const Coroutine coroutine(lua, lua_tothread(lua, 1));
   return go_on(lua);
 }
-// Has what Lua made of the coroutine, and that itself.
+// Its upvalues are the function that Lua made for the coroutine, and the coroutine itself.
 int resume_wrapped(lua_State* lua) {
   const Coroutine coroutine(lua, lua_tothread(lua, lua_upvalueindex(2)));
   return call_upvalue(lua);
@@ -169,9 +170,9 @@ int wrap(lua_State* lua) {
   return 1;
 }
 
-// ---- functions that are ours ----
+// ---- replacements of Lua's functions ----
 
-// Errors of commands are tables: scripts expect the line.
+// Errors of commands are tables, but scripts expect pcall() to return the message.
 int sandbox_pcall(lua_State* lua) {
   luaL_checkany(lua, 1);
   if (lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) == 0) {
@@ -188,7 +189,7 @@ int sandbox_pcall(lua_State* lua) {
   return 2;
 }
 
-// A function, or nil and why not.
+// Returns a function, or nil and an error message.
 int compile_for_script(lua_State* lua, std::string_view source, const char* name) {
   if (compile(lua, source, name)) return 1;
   lua_pushnil(lua);
@@ -202,7 +203,7 @@ int loadstring(lua_State* lua) {
   return compile_for_script(lua, {source, size}, luaL_optstring(lua, 2, source));
 }
 
-// From a function that returns it in pieces.
+// Compiles the source that a function returns in pieces.
 int load(lua_State* lua) {
   const char* const name = luaL_optstring(lua, 2, "=(load)");
   luaL_checktype(lua, 1, LUA_TFUNCTION);
@@ -222,7 +223,7 @@ int load(lua_State* lua) {
   return compile_for_script(lua, source.bytes(), name);
 }
 
-// The next script has the collector as it was.
+// Changes to the collector do not carry over to the next script.
 int collectgarbage(lua_State* lua) {
   static const char* const kNames[] = {"collect", "count",    "step",       "stop",
                                        "restart", "setpause", "setstepmul", nullptr};
@@ -243,7 +244,7 @@ int gcinfo(lua_State* lua) {
   return 1;
 }
 
-// As lrand48(): whoever gives a seed expects the numbers that belong to it.
+// The same generator as lrand48(), so that a seed gives the sequence that scripts expect.
 int32_t chance(Inside& inside) {
   inside.chance = (inside.chance * 0x5deece66dU + 0xbU) & 0xffff'ffff'ffffU;
   return static_cast<int32_t>(inside.chance >> 17U);
@@ -287,18 +288,18 @@ void alias_server(lua_State* lua) {
 
 // ---- limits ----
 
-// The compiler takes the square of the time for some texts, as a long row of `elseif`.
+// Compiling takes quadratic time for some sources, such as a long chain of `elseif`.
 constexpr size_t kSourceBytesBetweenLooks = 1'024;
 constexpr size_t kMuch = size_t{4} << 20;
-// In percent of what was left by the last collection. Little is not worth the work, but much
-// garbage pushes the table of strings out of the processor's cache.
+// The collector's pause, in percent of the memory left by the last collection. Collecting a small
+// heap is not worth the work, but much garbage pushes the string table out of the CPU cache.
 constexpr int kPause = 400;
 constexpr int kPauseWithMuch = 150;
 
 void look(lua_State* lua, lua_Debug*) {
   Budget& budget = inside_of(lua).budget;
   if (!budget.look()) {
-    // It may catch this: then once more at once.
+    // The script may catch this error, so the hook must fire again at the next instruction.
     lua_sethook(lua, look, LUA_MASKCOUNT, 1);
     end(lua);
   }
@@ -370,7 +371,7 @@ bool compile(lua_State* lua, std::string_view source, const char* name) {
     std::string_view next;
     std::string_view rest;
   };
-  // Behind a blank everything is text.
+  // A leading space makes Lua read the source as text, never as bytecode.
   Pieces pieces{.next = " ", .rest = source};
   const auto read = [](lua_State* reading, void* data, size_t* size) {
     Pieces& from = *static_cast<Pieces*>(data);
@@ -452,7 +453,7 @@ void open_sandbox(lua_State* lua) {
   }
   alias_server(lua);
 
-  // What methods of strings are looked up in, as a script sees it.
+  // The table of string methods, as a script sees it.
   lua_pushliteral(lua, "");
   lua_getmetatable(lua, -1);
   lua_newtable(lua);

@@ -1,4 +1,5 @@
-// What of Lua's string library may take for ever: made anew, so that it ends at a script's limits.
+// Reimplements the functions of Lua's string library that could run without bound, so that they
+// stop at a script's limits.
 //
 // Source: Lua 5.1 reference manual, section 5.4.
 #include <algorithm>
@@ -16,7 +17,7 @@
 namespace ram::script {
 namespace {
 
-// From 0: where a search begins that the script wants at that argument.
+// Returns the 0-based start of a search, from the argument at `index`.
 size_t begin_at(lua_State* lua, int index, size_t size) {
   const ptrdiff_t wanted = luaL_optinteger(lua, index, 1);
   if (wanted >= 0) return std::min(static_cast<size_t>(std::max<ptrdiff_t>(wanted, 1) - 1), size);
@@ -40,7 +41,7 @@ int find_plain(lua_State* lua, std::string_view text, size_t begin, std::string_
   return 2;
 }
 
-// Calls `found` with the first match, and returns what that does.
+// Calls `found` with the first match, and returns its result.
 template <class Found>
 int search(lua_State* lua, std::string_view text, size_t begin, const char* pattern, Found found) {
   const bool is_anchored = *pattern == '^';
@@ -77,7 +78,7 @@ int match(lua_State* lua) {
                 });
 }
 
-// Has the text, the pattern and where to go on.
+// Its upvalues are the text, the pattern and the position to continue at.
 int next_match(lua_State* lua) {
   const std::string_view text = argument_at(lua, lua_upvalueindex(1));
   const char* const pattern = lua_tostring(lua, lua_upvalueindex(2));
@@ -102,7 +103,7 @@ int gmatch(lua_State* lua) {
   return 1;
 }
 
-// Adds the string on the stack, and takes it from there.
+// Pops the string on the stack, and appends it to `output`.
 void add_top(lua_State* lua, Output& output) {
   size_t size = 0;
   const char* const bytes = lua_tolstring(lua, -1, &size);
@@ -110,7 +111,7 @@ void add_top(lua_State* lua, Output& output) {
   lua_pop(lua, 1);
 }
 
-// A text that names captures: %1.
+// Appends a replacement string, which may refer to captures: %1.
 void add_text(lua_State* lua, Matcher& matcher, Output& output, const char* from, const char* to) {
   size_t size = 0;
   const char* const text = lua_tolstring(lua, 3, &size);
@@ -119,7 +120,7 @@ void add_text(lua_State* lua, Matcher& matcher, Output& output, const char* from
       output.add(text[i]);
       continue;
     }
-    spend(lua, kValueWork);  // a capture may be empty, and then no memory runs out
+    spend(lua, kValueWork);  // an empty capture uses no memory, so charge for time
     ++i;                     // a zero byte follows the last
     if (std::isdigit(static_cast<unsigned char>(text[i])) == 0) {
       output.add(text[i]);
@@ -132,7 +133,7 @@ void add_text(lua_State* lua, Matcher& matcher, Output& output, const char* from
   }
 }
 
-// What takes the place of a match.
+// Appends the replacement of a match.
 void add_instead(lua_State* lua, Matcher& matcher, Output& output, const char* from,
                  const char* to) {
   switch (lua_type(lua, 3)) {
@@ -147,7 +148,7 @@ void add_instead(lua_State* lua, Matcher& matcher, Output& output, const char* f
     default:
       return add_text(lua, matcher, output, from, to);
   }
-  // A function of a library may have been called, whose work nobody counted.
+  // The replacement may have been a library function, whose work was not counted.
   spend_on_table(lua);
   if (lua_toboolean(lua, -1) == 0) {
     lua_pop(lua, 1);
@@ -201,7 +202,7 @@ int rep(lua_State* lua) {
   const ptrdiff_t wanted = luaL_checkinteger(lua, 2);
   const size_t count = wanted > 0 && !text.empty() ? static_cast<size_t>(wanted) : 0;
   Output output(lua);
-  // No memory has so much: that is told where it is asked for.
+  // Clamp a size that could overflow. make_room() then reports that it exceeds the memory limit.
   const size_t size = count > SIZE_MAX / 4 / (text.size() + 1) ? SIZE_MAX / 4 : count * text.size();
   output.make_room(size);
   if (size > 0) output.add(text);
@@ -212,7 +213,7 @@ int rep(lua_State* lua) {
   return 1;
 }
 
-// Stands before Lua's, and reads the numbers for it.
+// Wraps Lua's string.format, and converts the numeric arguments for it.
 int format(lua_State* lua) {
   const std::string_view text = argument_at(lua, 1);
   size_t at = 0;

@@ -1,4 +1,4 @@
-// Numbers and strings as bytes, by a format.
+// The library `struct`: packs numbers and strings into bytes, and back, by a format.
 //
 // Source: www.inf.puc-rio.br/~roberto/struct (R. Ierusalimschy), as Redis has it.
 #include <algorithm>
@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kIntegerBytesMax = 32;
 static_assert(std::endian::native == std::endian::little);
 
-// Reads a format: an option, its size, and how many bytes stand before it.
+// Parses a format: each option, its size, and its padding.
 class Format {
  public:
   explicit Format(lua_State* lua) : lua_(lua), at_(luaL_checkstring(lua, 1)) {}
@@ -35,13 +35,13 @@ class Format {
   char option() const { return option_; }
   size_t size() const { return size_; }
   bool is_big_endian() const { return is_big_endian_; }
-  // Up to the place, from `position` on, where it may stand.
+  // The number of bytes from `position` to the option's next aligned position.
   size_t padding(size_t position) const {
     if (size_ == 0 || option_ == 'c') return 0;
     const size_t step = std::min(size_, alignment_);
     return (step - (position & (step - 1))) & (step - 1);
   }
-  // For an option that is none of values.
+  // Handles an option that stands for no value.
   void control() {
     switch (option_) {
       case ' ':
@@ -129,7 +129,7 @@ void add_number(Output& output, const Format& format, const void* number) {
 }
 
 void add_integer(Output& output, const Format& format, double number) {
-  // As a processor does it that Redis runs on, also where it does not fit.
+  // Convert as Redis does on x86, also for a value that is out of range.
   const bool fits = number >= -0x1p63 && number < 0x1p63;
   uint64_t value = fits ? static_cast<uint64_t>(static_cast<int64_t>(number)) : uint64_t{1} << 63U;
   if (number >= 0x1p63 && number < 0x1p64) value = static_cast<uint64_t>(number);
@@ -150,7 +150,7 @@ double number_to_pack(lua_State* lua, int index) {
 int struct_pack(lua_State* lua) {
   Format format(lua);
   Output output(lua);
-  lua_pushnil(lua);  // the first that is missing
+  lua_pushnil(lua);  // in place of the first missing argument
   int argument = 2;
   while (format.next()) {
     for (size_t i = format.padding(output.bytes().size()); i > 0; --i) output.add('\0');

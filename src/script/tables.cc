@@ -1,5 +1,6 @@
-// What of Lua's table library may take for ever, made to end at a script's limits. Memory is no
-// bound to it: a position may be any number, and thirty keys give a table the length 2^30.
+// Makes the functions of Lua's table library that could run without bound stop at a script's
+// limits. The memory limit does not bound them: a position may be any number, and thirty keys can
+// give a table the length 2^30.
 //
 // Source: Lua 5.1 reference manual, sections 5.5 and 7.2.
 #include <cstddef>
@@ -12,7 +13,7 @@
 namespace ram::script {
 namespace {
 
-// So many numbers are sorted within milliseconds, in whatever order they come.
+// Sorting this many numbers takes milliseconds at most, whatever their order.
 constexpr int kFewNumbers = 1'000;
 
 int length_of_list(lua_State* lua) {
@@ -20,7 +21,8 @@ int length_of_list(lua_State* lua) {
   return static_cast<int>(lua_objlen(lua, 1));
 }
 
-// Copies `count` elements, each to the place before it, where places go from `first` by `step`.
+// Copies `count` elements, each to the previous position. Positions start at `first` and advance by
+// `step`.
 void shift(lua_State* lua, int first, int step, int64_t count) {
   Budget& budget = inside_of(lua).budget;
   for (int to = first; count > 0; --count, to += step) {
@@ -45,12 +47,12 @@ int remove(lua_State* lua) {
   const int place = luaL_optint(lua, 2, last);
   if (place < 1 || place > last) return 0;
   lua_rawgeti(lua, 1, place);
-  // The nil behind the last comes down with the others.
+  // The nil after the last element moves down with the others.
   shift(lua, place, 1, last - place + 1);
   return 1;
 }
 
-// Those that go through a table once.
+// Wraps the functions that traverse a table once.
 int walk(lua_State* lua) {
   spend_on_table(lua);
   return go_on(lua);
@@ -61,7 +63,7 @@ int call_after_look(lua_State* lua) {
   return call_upvalue(lua);
 }
 
-// A function of a library has no instructions that are counted, however often it is called.
+// A callback that is a C function executes no counted instructions, however often it is called.
 void watch_callback(lua_State* lua) {
   if (lua_iscfunction(lua, 2) == 0) return;
   lua_pushvalue(lua, 2);
@@ -95,7 +97,7 @@ int sort(lua_State* lua) {
     watch_callback(lua);
     return go_on(lua);
   }
-  // If the first is a number, whatever is none ends it with an error.
+  // If the first element is a number, any element of another type ends the sort with an error.
   lua_rawgeti(lua, 1, 1);
   const bool is_quick = length <= kFewNumbers && lua_type(lua, -1) == LUA_TNUMBER;
   lua_settop(lua, 1);

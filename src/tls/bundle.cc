@@ -28,7 +28,8 @@ Reader reader_of(const std::string& bytes) {
   return reader;
 }
 
-// The text of a PEM file, however an editor saved it. Nothing: the file is in another format.
+// Returns the text of a PEM file, in whatever encoding an editor saved it, or nullopt if the file
+// is not PEM.
 std::optional<std::string> pem_text(const std::string& bytes) {
   Result<std::string> text = plain_text(bytes);
   if (!text.ok() || text->find("-----BEGIN ") == std::string::npos) return std::nullopt;

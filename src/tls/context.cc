@@ -15,7 +15,7 @@
 namespace ram::tls {
 namespace {
 
-// Pre-shared keys go with SHA-256 alone, whichever cipher is chosen.
+// Pre-shared keys work only with SHA-256, so every cipher suite must use it.
 constexpr const char* kPeerCiphers = "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256";
 
 Status use_certificate(SSL_CTX* ssl, const Credentials& credentials, Validity& validity) {
@@ -29,7 +29,7 @@ Status use_certificate(SSL_CTX* ssl, const Credentials& credentials, Validity& v
   Result<Bundle> bundle = read_bundle(credentials.certificate, credentials.key_password);
   if (!bundle.ok()) return file_trouble("tls-cert", from.certificate, bundle.status().message());
 
-  // One file may have both.
+  // One file may hold both the certificate and the key.
   const bool is_apart = !credentials.key.empty();
   const Result<PrivateKey> key = read_private_key(
       is_apart ? credentials.key : credentials.certificate, credentials.key_password);
@@ -106,7 +106,7 @@ int check_revocation(int fine, X509_STORE_CTX* chain) {
   return 1;
 }
 
-// A user's certificate, of the same authorities, makes nobody a peer.
+// A user's certificate from the same CA must not authenticate a peer.
 int check_peer(int fine, X509_STORE_CTX* chain) {
   if (fine != 1 || X509_STORE_CTX_get_error_depth(chain) != 0) return fine;
   X509* own = X509_STORE_CTX_get_current_cert(chain);
@@ -149,7 +149,7 @@ Result<Context> Context::make(Kind kind, const Credentials& credentials) {
                 ssl.get(), reinterpret_cast<const unsigned char*>(kSessionOwner.data()),
                 static_cast<unsigned>(kSessionOwner.size())) == 1);
   SSL_CTX_set_num_tickets(ssl.get(), 0);
-  SSL_CTX_set_mode(ssl.get(), SSL_MODE_RELEASE_BUFFERS);  // an idle client has none
+  SSL_CTX_set_mode(ssl.get(), SSL_MODE_RELEASE_BUFFERS);  // an idle client holds no buffers
 
   const bool peers = kind == Kind::kPeers;
   // The system's configuration may have set a higher minimum.

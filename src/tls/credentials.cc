@@ -11,7 +11,7 @@
 namespace ram::tls {
 namespace {
 
-// A bundle of all authorities that a system knows has 200 KiB.
+// A system's bundle of all trusted CAs has about 200 KiB.
 constexpr size_t kFileBytesMax = size_t{4} << 20;
 
 Status read(std::string_view option, const std::string& path, std::string& text) {

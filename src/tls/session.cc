@@ -18,15 +18,17 @@
 namespace ram::tls {
 namespace {
 
-// What arrives in small pieces is put into the same memory again; more is given back.
+// An input buffer up to this size is reused. A larger one is freed.
 constexpr size_t kInputBytesKept = 2048;
-// Each request for new keys has an answer, of some 30 bytes: so many may wait to be taken.
+// Each key update request gets a response of about 30 bytes. This bounds the responses that wait to
+// be sent.
 constexpr size_t kAnswersBytesMax = size_t{16} << 10;
 
 // Even the shortest record uses its key for two cipher blocks.
 constexpr size_t kRecordCostBytes = 32;
 
-// One, of text: who could have two would choose whom to be.
+// Requires exactly one common name, which must be text. With two, the holder could choose its
+// identity.
 std::string common_name(const X509* certificate) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
   const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
@@ -74,7 +76,7 @@ std::string host_of(const GENERAL_NAME* name) {
   return text.data();
 }
 
-// " (it is for a.example, 10.0.0.1)", of the certificate that the server has shown.
+// Returns " (it is for a.example, 10.0.0.1)" for the certificate that the server presented.
 std::string certified_hosts(const SSL* ssl) {
   constexpr size_t kHostsBytesMax = 300;
   const STACK_OF(X509)* const chain = SSL_get_peer_cert_chain(ssl);
@@ -147,7 +149,7 @@ std::string reason_of(SSL* ssl, bool among_peers) {
 
 }  // namespace
 
-// What OpenSSL asks of a session.
+// OpenSSL's callbacks into a session.
 struct Session::Callbacks {
   static Session& of(const SSL* ssl) { return *static_cast<Session*>(SSL_get_app_data(ssl)); }
 
@@ -172,7 +174,7 @@ struct Session::Callbacks {
   }
   static long control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
 
-  // For all sessions, for ever.
+  // All sessions share this, and it is never freed.
   static const BIO_METHOD* wire() {
     static const BIO_METHOD* const method = [] {
       BIO_METHOD* made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "ram");
@@ -197,7 +199,7 @@ struct Session::Callbacks {
     *shown = session_of(ssl, key_of(secret, session.identity_), Context::kSessionOwner);
     return *shown != nullptr ? 1 : 0;
   }
-  // Of one that is not known the handshake goes on, with certificates if there are any.
+  // With an unknown identity the handshake continues, using certificates if there are any.
   static int find_secret(SSL* ssl, const unsigned char* identity, size_t size,
                          SSL_SESSION** found) {
     Session& session = of(ssl);
@@ -232,7 +234,7 @@ Session::Session(std::shared_ptr<const Context::Shared> shared, bool dials, std:
     return;
   }
   SSL_set_connect_state(ssl_);
-  // An IP address stands in certificates as such.
+  // Certificates list IP addresses separately from DNS names.
   if (shared_->kind == Context::Kind::kCallers &&
       X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), name_.c_str()) != 1) {
     RAM_CHECK(X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl_), name_.c_str(), 0) == 1);
