@@ -288,6 +288,8 @@ class WatchCommand(NodesTest):
     def test_it_reports_a_gap_although_a_node_is_dead(self):
         dead, *others = self.nodes.cluster(3, flags=["--watch-history", "1MiB"])
         watcher = Watcher(self, others[0], "key")
+        # A call that blocked only after the stop would return a position from after the writes.
+        wait_blocked(others[0], 1)
         watcher.process.send_signal(signal.SIGSTOP)
         wait_blocked(others[0], 0)
         dead.kill()

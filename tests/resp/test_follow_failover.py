@@ -44,8 +44,12 @@ class Sentinel(WithSource):
 
     def fail_over(self, demotes=False):
         """Sentinel demotes the old master some seconds later, unless it is stopped before."""
+        def is_promoted():
+            # Sentinel closes all client connections of the replica that it promotes.
+            with contextlib.suppress(redis.ConnectionError):
+                return info(self.replica)["role"] == "master"
         nodes.wait_until(lambda: self.ask_sentinel("FAILOVER"), "the failover begins")
-        nodes.wait_until(lambda: info(self.replica)["role"] == "master", "it has promoted one")
+        nodes.wait_until(is_promoted, "it has promoted one")
         if not demotes:
             self.sentinel.kill()
         run(self.replica, "SET after 1")
