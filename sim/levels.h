@@ -1,8 +1,8 @@
-// Nodes of released versions among the others, and operators that upgrade them.
+// Simulates nodes of older releases among the others, and operators that upgrade them.
 //
-// A place that holds a lower level stands for one: what that version would drop does not reach it
-// (stage.cc), and what would end it is a failure of the run. Who is refused for being old is
-// upgraded after a while, as are others now and then.
+// A Place with a lower format level stands for such a node. It does not receive the messages that
+// its version would drop (stage.cc), and anything that would stop that version fails the run. A
+// node that is refused as too old is upgraded after a while. Other nodes are upgraded now and then.
 #pragma once
 
 #include <cstdint>
@@ -26,9 +26,9 @@ class Levels {
         random_(world.stream("upgrades")) {}
 
   void start();
-  // From now on only those are upgraded who are refused.
+  // After this call, only nodes that are refused get upgraded.
   void stop() { stopped_ = true; }
-  // After each pass of `place`.
+  // Call after each pass of `place`.
   void look(const Place& place);
   uint64_t upgrades() const { return upgrades_; }
 

@@ -1,4 +1,4 @@
-// Who waits for a state, or will have to.
+// Predicates for nodes that wait for a snapshot, or will need one.
 #pragma once
 
 #include "sim/place.h"
@@ -6,10 +6,12 @@
 
 namespace ram::sim {
 
-// A member that fell behind the log, and has not all of the state that it asked for.
+// Whether the member fell behind the log, and has not received all of the snapshot that it asked
+// for.
 bool receives(const Place& place);
 
-// The log of a leader begins after the end of that of `place`: it needs a state.
+// Whether a leader's log begins after the end of the log of `place`, which therefore needs a
+// snapshot.
 bool fell_behind(const Place& place, const Places& places);
 
 }  // namespace ram::sim

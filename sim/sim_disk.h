@@ -73,7 +73,7 @@ class SimDisk final : private disk::Jobs {
   void set_volume_bytes(uint64_t bytes);
   void enable_holes() { image_.files.enable_holes(); }
   bool is_small() const { return volume_bytes_ != disk::SimulatedFileSystem::kUnlimited; }
-  // Others take all free space, and whatever the node frees.
+  // Simulates other programs that take all free space, and whatever the node frees.
   void fill();
   void make_room();
   void fail_next_sync();
@@ -81,7 +81,7 @@ class SimDisk final : private disk::Jobs {
   void heal();
   bool is_healthy() const { return !is_stalled_ && !is_full_ && !is_hung_; }
   bool was_told_to_fail() const { return was_told_to_fail_; }
-  // Those that change or sync something.
+  // The number of file operations that change or sync something.
   uint64_t operations() const { return image_.files.operations(); }
   // After `count` more operations the next one is cut short, and `crash` must end the process.
   void cut_after(uint64_t count, Callback crash);
@@ -102,10 +102,11 @@ class SimDisk final : private disk::Jobs {
   void remove(const std::string& name);
   // As `cp` and `mv` do.
   void replace_by_copy(const std::string& name);
-  // Between these two, the running node has to repair the harm, and need not be able to resume.
+  // Between these two calls, the running node has to repair the damage, and need not be able to
+  // resume.
   void begin_repair();
   void end_repair() { is_in_repair_ = false; }
-  // Under a running node, which then has to exit.
+  // Removes all files under a running node, which then has to exit.
   void remove_all();
   void wipe();
   bool was_harmed() const { return image_.was_harmed; }

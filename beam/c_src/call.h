@@ -17,7 +17,7 @@ using Nif = Term (*)(ErlNifEnv* env, const Term* arguments);
 
 // About what one call may copy on a normal scheduler.
 inline constexpr size_t kInlineCopyBytesMax = size_t{128} << 10;
-// What one percent of a time slice copies.
+// The bytes that can be copied in one percent of a time slice.
 inline constexpr size_t kCopyBytesPerPercent = 2048;
 
 // The environment of the NIF that runs on this thread; null on the node's threads. A callback may

@@ -38,7 +38,7 @@ uint64_t epoch_of(const Node& node);
 // The setting test_isolation. A read finds it here in a tenth of the time that Erlang needs.
 inline std::atomic<bool> isolates_tests{false};
 
-// Both block: dirty schedulers only.
+// Both block, so call them only on dirty schedulers.
 Status start_node(NodeOptions options);
 Status stop_node(bool leaves);  // by Node::leave(), or else by Node::stop()
 

@@ -1,9 +1,9 @@
 // Checks that the calls on one table of collections are linearizable.
 //
-// Each write has a token, and so a known revision, which revision_order.h holds against real time.
-// Here the writes are replayed on the plain model in that order. Each reply must be the model's.
+// Each write has a token, and so a known revision, which revision_order.h checks against real time.
+// Here the writes are replayed on the plain model in that order. Each reply must match the model's.
 // Each read must see the model's state at its revision, and must not miss a change of its keys that
-// anybody had seen before it began.
+// any client had seen before it began.
 #pragma once
 
 #include <cstdint>

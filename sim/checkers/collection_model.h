@@ -119,8 +119,9 @@ class CollectionModel {
   // For an entry whose reply was lost. Values of entries are unique.
   void learn_id(const Item& entry) { ids_.emplace(entry.value, entry.key); }
 
-  // Applies a transaction, whose reply was `told` unless that is empty. Returns nothing if the
-  // effect depends on a choice that nobody has seen. Its keys are then unknown until they are read.
+  // Applies a transaction. `told` is its reply, or empty if that is unknown. Returns nullopt if the
+  // effect depends on a choice that no client has seen. Its keys are then unknown until they are
+  // read.
   std::optional<CommandResults> run(std::span<const CollectionCommand> commands,
                                     std::span<const CommandResult> told);
   // Returns whether `key` can hold `seen` now, and takes note of what that reveals.

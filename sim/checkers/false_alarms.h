@@ -1,4 +1,5 @@
-// Without an operator's mistake, no health code that reports one outlasts the healing.
+// Checks that, unless the operator made a mistake, no health code reports one once the faults have
+// healed.
 #pragma once
 
 #include "sim/stage.h"

@@ -1,13 +1,13 @@
-// Is there one order of transactions that explains all that they read, and in which one that ended
-// before another began comes first?
+// Checks strict serializability: there must be one order of the transactions that explains all
+// their reads, and that respects real time.
 //
-// They read whole lists, and append numbers, none of them twice to one list. So the lists say in
-// which order numbers came, and with that who must have come before whom: who appended before who
-// appended next, who appended before who read it, who read before who appended what is not there
-// yet. A cycle of that, and of real time, is a proof that there is no such order; without one there
-// is.
+// Transactions read whole lists and append numbers, never the same number twice to one list. So the
+// lists reveal the order of the appends, and with it the dependencies. An append precedes the next
+// append (write-write) and the reads that see it (write-read). A read precedes the appends that it
+// does not see (read-write). A valid order exists if and only if these dependencies and real time
+// form no cycle.
 //
-// Nothing that a node says of itself, such as revisions, is believed.
+// The check trusts nothing that a node reports about itself, such as revisions.
 //
 // Source: Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
 // Observations" (2020), sections 4 and 5.
@@ -29,13 +29,13 @@ struct ListTransaction {
   bool unknown = false;
   Tick begun = 0;
   Tick ended = kNoTick;
-  // By list: as it was before the transaction's own numbers, and these.
+  // By list: the contents before the transaction's own appends, and the numbers that it appended.
   std::map<std::string, Numbers> read;
   std::map<std::string, Numbers> appended;
-  uint64_t revision = 0;  // that it made, or read at: for History::lose alone
+  uint64_t revision = 0;  // of its write or its read; only for History::lose
 };
 
-// Nothing if all is well, else what is wrong. What nobody read at the end may be missing.
+// Returns what is wrong, or an empty string. Appends that no transaction has read may be missing.
 std::string check_serializable(const std::vector<ListTransaction>& history);
 
 }  // namespace ram::sim

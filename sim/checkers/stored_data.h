@@ -20,7 +20,7 @@ namespace ram::sim {
 
 class StoredData {
  public:
-  // Between two passes of the node. Returns what is wrong, or nothing. O(data).
+  // Call between two passes of the node. Returns what is wrong, or an empty string. Cost: O(data).
   std::string look(const Place& place) {
     if (place.core().replica() == nullptr || !place.slot().has_data()) return {};
     const store::Store& store = place.slot().current();

@@ -1,7 +1,7 @@
 // The machines of an operator: what each one is for, and what the operator can do to it.
 //
-// The *servers* are meant to form one cluster, the *real* one. The calls that wait run the world,
-// so no event may make them.
+// The *servers* are meant to form one cluster, the *real* one. Methods that wait run the
+// simulation, so an event handler must not call them.
 #pragma once
 
 #include <functional>
@@ -25,9 +25,9 @@ enum class Purpose : uint8_t {
 // What the operator has changed at one machine.
 struct Machine {
   Purpose purpose = Purpose::kNone;
-  std::optional<machine::Parameters> options = {};  // nothing: those of the real cluster
+  std::optional<machine::Parameters> options = {};  // nullopt: those of the real cluster
   bool adopts_options = false;
-  std::optional<size_t> memory_limit = {};  // nothing: the swarm's
+  std::optional<size_t> memory_limit = {};  // nullopt: the swarm's
   std::optional<WhenFull> when_full = {};
   bool may_recover = false;                   // `ram recover` may have changed its cluster
   std::optional<DiskImage> left_volume = {};  // that was not mounted
@@ -37,7 +37,7 @@ class Fleet {
  public:
   using Group = std::vector<Place*>;
 
-  // The founders are the servers. The other places are spare machines.
+  // The nodes that bootstrap the cluster are the servers. The other places are spare machines.
   Fleet(World& world, const Swarm& swarm, Stage& stage, Faults& faults);
 
   World& world() const { return world_; }
@@ -58,7 +58,7 @@ class Fleet {
   std::string new_address();
   // The addresses of all servers.
   std::vector<std::string> server_list() const;
-  // Nothing passes between `place` and the others. Null: no firewall.
+  // Blocks all traffic between `place` and the others. Null removes the firewall.
   void set_firewall(const Place* place) { firewalled_ = place; }
 
   // ---- the real cluster ----
@@ -102,7 +102,7 @@ class Fleet {
   bool wait_until(const std::function<bool()>& holds, Duration at_most);
   // Fails the run unless `holds` becomes true in time.
   void expect(const std::function<bool()>& holds, Duration at_most, const std::string& otherwise);
-  // Adds what each node reports.
+  // Fails the run, and adds each node's report to `why`.
   void fail(const std::string& why);
 
  private:

@@ -1,9 +1,9 @@
 // An operator who makes ordinary mistakes, each of which ram must survive and report.
 //
-// Most begin while the cluster is whole and the faults rest, and the faults resume as early as
-// possible. That excludes what no cluster can detect, such as an old copy of a directory that
-// starts while its original is unreachable. mistakes_of_nodes.cc has the mistakes with names,
-// addresses and flags, and mistakes_of_disks.cc those with directories.
+// Most mistakes begin while the cluster is whole and the faults are paused, and the faults resume
+// as early as possible. That excludes what no cluster can detect, such as an old copy of a
+// directory that starts while its original is unreachable. mistakes_of_nodes.cc has the mistakes
+// with names, addresses and flags, and mistakes_of_disks.cc those with directories.
 #pragma once
 
 #include <cstddef>
@@ -35,12 +35,12 @@ class Operator {
 
   // The first start of the servers. `is_alone`: each runs without --join at first.
   void bootstrap(bool is_alone);
-  // False: the cluster is in no state for it.
+  // Returns false if the cluster's state does not allow this mistake.
   bool make(const Mistake& mistake);
   // If all nodes stay ok, kills as many voters as they claim to survive, and expects writes.
   // Returns whether it did.
   bool test_failures_survived();
-  // Requires: the faults rest.
+  // Requires: the faults are paused.
   void expect_writes(const std::string& otherwise);
   // All servers that run lose power, and start again.
   void cut_power();

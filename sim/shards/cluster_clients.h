@@ -26,11 +26,12 @@ class ClusterClients {
 
   void start();
   void stop() { is_stopped_ = true; }
-  // Some more calls within the next round trips, for the slots of `shard`.
+  // Makes some extra calls for the slots of `shard` within the next round trips.
   void burst(size_t shard);
   // Call after each pass.
   void look(Place& place);
-  // The slots that no shard serves now may have lost data, and go on with new keys. So do `also`.
+  // The slots that no shard serves now may have lost data, so they continue with new keys. So do
+  // the slots in `also`.
   void on_loss(SlotRange also = {});
 
   // These require a settled deployment without open calls.

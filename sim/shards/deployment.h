@@ -52,7 +52,7 @@ class Deployment {
     ServedSlots served;
     SlotRange before_doubt;
     bool is_granted = false;  // a waiting child that may start at any time
-    bool is_lost = false;     // its quorum is gone for good
+    bool is_lost = false;     // it has lost its quorum permanently
 
     SlotRange serves() const { return self && !is_lost ? served.range : SlotRange(); }
   };
@@ -79,7 +79,7 @@ class Deployment {
   const Cluster* serving(uint16_t slot) const;
   uint64_t count(size_t shard, ShardStep step) const;
 
-  // All of its clusters so far.
+  // Marks all clusters that the shard has had so far as lost.
   void lose(size_t shard);
   // The operator declares a running shard dead, so a slot may be served twice for a while.
   void allow_overlap() { allows_doubt_ = allows_overlap_ = true; }

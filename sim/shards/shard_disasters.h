@@ -1,7 +1,7 @@
 // Shards that lose their quorum or all their nodes, around a split.
 //
-// A scenario runs the world by itself, and holds the other faults meanwhile. It ends early if the
-// run takes another course. It plays `ram recover`, and leaves the repairs to the operator.
+// A scenario runs the simulation itself, and pauses the other faults meanwhile. It ends early if
+// the run takes another course. It simulates `ram recover`, and leaves the repairs to the operator.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Plays `ram shard init`, `split` and `repair`, each until its goal is met.
+// Simulates `ram shard init`, `split` and `repair`, each until its goal is met.
 //
 // Two repairs of a shard run at once, and old requests arrive again much later. The operator names
 // every shard that may serve, and declares the others dead.
@@ -20,7 +20,7 @@ namespace ram::sim {
 
 class ShardOperator {
  public:
-  // Hears of a split request that will probably be logged.
+  // Called for a split request that will probably be logged.
   using OnSplit = std::function<void(Place& leader, size_t child)>;
 
   ShardOperator(World& world, const Swarm& swarm, const Deployment& deployment, OnSplit on_split);

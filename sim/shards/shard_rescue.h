@@ -25,7 +25,8 @@ class ShardRescue {
   ShardRescue(const Scene& scene, Faults& faults, Deployment& deployment, ShardOperator& admin,
               ClusterClients& clients, std::function<void()> calm);
 
-  // Requires a settled deployment, and that the faults are held. They are held again afterwards.
+  // Requires: the deployment is settled, and the faults are paused. They are paused again
+  // afterwards.
   void play();
   void count(RunCounters& counters) const { counters.add(counters_); }
 
@@ -60,7 +61,7 @@ class ShardRescue {
   Deployment& deployment_;
   ShardOperator& admin_;
   ClusterClients& clients_;
-  const std::function<void()> calm_;  // holds the faults, and ends their effects
+  const std::function<void()> calm_;  // pauses the faults, and ends their effects
   ShardTools tools_;
   Random random_;
   std::vector<KeyName> keys_;  // two of each shard

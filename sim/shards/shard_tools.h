@@ -30,7 +30,7 @@ class ShardTools {
 
   static KeyName user();
 
-  // These repeat the call until a leader answers. write(): whether its conditions have held.
+  // These repeat the call until a leader answers. write() returns whether its conditions held.
   bool write(size_t shard, const Transaction& transaction);
   std::optional<std::string> read(size_t shard, const KeyName& key);
 

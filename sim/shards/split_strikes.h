@@ -20,8 +20,8 @@ class SplitStrikes {
   SplitStrikes(World& world, const Swarm& swarm, Stage& stage, Faults& faults,
                const Deployment& deployment);
 
-  // `place` has just taken a step of the split that makes `child`. A fault may follow, at once or
-  // while the next entry is on its way.
+  // `place` has just taken a step of the split that creates `child`. A fault may follow, at once or
+  // while the next entry is in flight.
   void aim(Place& place, size_t child);
   // In some runs, one founder misses STOP, and the parent hears no hint for a while after GRANT.
   // The founder may then get a snapshot of the open split, and the child may split again.

@@ -7,7 +7,7 @@
 
 namespace ram::sim {
 
-// No later record has a lower one. 0: the last entry that was applied is not a record.
+// No later record has a lower stamp. Returns 0 if the last applied entry is not a record.
 inline ElapsedMs applied_stamp(const node::NodeCore& core) {
   const consensus::EntryLog& log = core.replica()->log();
   if (!log.has(core.applied())) return {};
