@@ -36,11 +36,12 @@ class RAM_EXPORT Consumer {
   virtual bool start(const Moment& /*moment*/) { return false; }
   // How many elements `key` has for this call.
   virtual uint64_t available(const Moment& moment, std::string_view key) const = 0;
-  // Returns the batch that takes from `keys`, which are some of the call's keys, in their order.
-  // They may have nothing. A call that only reads copies its data from `moment`, and returns an
-  // empty batch: it is then served.
+  // Returns the batch that takes elements from `keys`, which are some of the call's keys, in their
+  // order. The keys may be empty. A call that only reads copies its data from `moment`, and returns
+  // an empty batch: it is then served.
   virtual Batch take(const Moment& moment, std::span<const std::string_view> keys) = 0;
-  // Receives the result of the last take(). Returns false if it took nothing and the call waits on.
+  // Receives the result of the last take(). Returns false if it took nothing and the call keeps
+  // waiting.
   virtual bool accept(BatchResult result) = 0;
   // Returns the batch that puts back what was accepted, because the caller will not use it.
   virtual Batch give_back() { return {}; }
@@ -69,7 +70,8 @@ Batch give_back_to(std::string_view table, std::string_view key, int64_t end_tim
 
 struct KeyWait {
   std::vector<std::string> keys;
-  // The most elements that the call takes. 0: it only reads, and competes with nobody.
+  // The maximum number of elements that the call takes. With 0 it only reads, and does not compete
+  // with other calls.
   uint64_t count = 1;
   // Calls of one group compete for the same elements of a key, and share a queue.
   std::string group = {};

@@ -1,4 +1,4 @@
-// ScoreRange: which members of a sorted set a call is about.
+// ScoreRange: an interval of scores, which selects members of a sorted set.
 //
 //   ram::ScoreRange all;
 //   ram::ScoreRange due{.max = now};

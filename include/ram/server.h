@@ -29,7 +29,7 @@ class RAM_EXPORT Server {
   // (Node::wait_until_ok). Options, files and ports are checked before the node joins a cluster.
   //
   // Errors: kInvalid, an option is out of range or a file is unusable; kUnavailable, an address is
-  // taken or not ours.
+  // in use or does not belong to this machine.
   static Result<std::unique_ptr<Server>> start(ServerOptions options);
 
   // Calls stop().

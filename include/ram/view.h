@@ -60,7 +60,7 @@ enum class Direction : uint8_t { kForward, kBackward };
 // to 1 KiB, a sorted set of up to 4 KiB and 128 members, or a set of up to 512 integers.
 class RAM_EXPORT View {
  public:
-  View() = default;  // of an absent key
+  View() = default;  // the view of an absent key
 
   bool exists() const { return exists_; }
   // kString if the key is absent.

@@ -19,7 +19,7 @@ uint64_t limit_in(const std::string& path, std::string_view name = "");
 
 struct CgroupController {
   std::string_view name;  // as version 1 calls it
-  // Each reads the limit from the directory of one group.
+  // Each function reads the limit from the directory of one cgroup.
   uint64_t (*limit_in_version_1)(const std::string& group);
   uint64_t (*limit_in_version_2)(const std::string& group);
 };

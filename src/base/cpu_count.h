@@ -1,6 +1,6 @@
 // How many CPUs this process can keep busy.
 //
-// Pure, but for the files that it reads.
+// Pure functions, except that they read files.
 #pragma once
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // Detects changes to files that must be reloaded. A change is reported only after the files have
 // stayed the same between two polls, so related files are read together and none is half written.
 //
-// Not thread-safe, but for read_again().
+// Not thread-safe, except for read_again().
 #pragma once
 
 #include <atomic>

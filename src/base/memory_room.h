@@ -4,7 +4,7 @@
 // ancestors, and the process's own limits (ulimit -v, ulimit -d). In cgroup v2, memory.high counts
 // like memory.max, because a process that cannot swap is severely throttled above it.
 //
-// Pure, but for the files that it reads.
+// Pure functions, except that they read files.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,8 @@ namespace ram {
 
 struct MemoryRoom {
   uint64_t bytes = 0;
-  std::string whose;  // for people: "this machine", "the control group", "ulimit -v"
+  // The limit's source, for messages: "this machine", "the control group", "ulimit -v".
+  std::string whose;
 };
 
 // The inputs of the calculation: /proc and /sys below `root`, and the process's resource limits.

@@ -14,7 +14,7 @@ constexpr uint64_t kMiB = uint64_t{1} << 20;
 constexpr uint64_t kGiB = uint64_t{1} << 30;
 constexpr uint64_t kUnlimited = std::numeric_limits<uint64_t>::max();
 
-// A machine of 24 GiB, as its files tell.
+// Fake system files of a machine with 24 GiB.
 class MemoryRoomTest : public testing::Test {
  protected:
   MemoryRoomTest() {
@@ -78,7 +78,7 @@ TEST_F(MemoryRoomTest, OfTheFirstVersionIsWhatItSaysOfAllAbove) {
   write("/sys/fs/cgroup/memory/ram/memory.stat",
         "cache 0\nhierarchical_memory_limit 1073741824\ntotal_cache 0\n");
   EXPECT_EQ(room().bytes, kGiB);
-  // Without a limit it is a number, too, beyond all machines.
+  // Without a limit the file still has a number, which exceeds any machine's memory.
   write("/sys/fs/cgroup/memory/ram/memory.stat",
         "cache 0\nhierarchical_memory_limit 9223372036854771712\n");
   EXPECT_EQ(room().whose, "this machine");

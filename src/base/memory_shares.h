@@ -50,12 +50,12 @@ struct MemoryShares {
   size_t write_payloads() const { return writes == kAny ? kAny : writes / 3; }
 
   size_t data = kAny;          // with its index, rounding and holes
-  size_t old_versions = kAny;  // that transfers, saves and dumps keep
+  size_t old_versions = kAny;  // versions that transfers, saves and dumps keep alive
   size_t log = kAny;           // for lagging members, and what waits for the disk
   size_t transfer_log = kAny;  // beyond that, for receivers of snapshots
   size_t history = kAny;       // for watches, unless its size is given
-  size_t replies = kAny;       // that clients have not read
-  size_t writes = kAny;        // from their arrival until they are applied
+  size_t replies = kAny;       // replies that clients have not read
+  size_t writes = kAny;        // writes, from their arrival until they are applied
   size_t peer_queue = kAny;    // entries in flight to a member
   size_t disk_queue = kAny;    // pieces of a snapshot that wait for the disk
   size_t allocator = kAny;     // freed pages that it has not returned to the system

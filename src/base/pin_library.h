@@ -1,5 +1,5 @@
-// Keeps the shared object that contains ram in memory after dlclose(). Whoever lets ram's code run
-// after the last node is destroyed must call this first.
+// Keeps the shared object that contains ram in memory after dlclose(). Call this first if ram's
+// code can run after the last node is destroyed.
 //
 // Thread-safe.
 #pragma once

@@ -25,7 +25,7 @@ enum class detail::Reason : uint8_t {
   kTruncated,      // kInvalid: an input to load ends early
 
   // What stops a repair or a restore of shards.
-  kNoShardHasData,   // none that answers has data, or knows this one
+  kNoShardHasData,   // no shard that answers has data, or knows this one
   kNotAllLost,       // a shard has data, in spite of --all-lost
   kShardSilent,      // kUnavailable: a shard has not answered, so --without may help
   kShardSuperseded,  // an earlier repair has taken the slots of this shard back

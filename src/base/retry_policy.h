@@ -87,7 +87,7 @@ class RetryPolicy {
  private:
   struct Call {
     bool is_fresh = false;
-    bool has_committed = false;  // anything, with any outcome: the node knows the cluster time
+    bool has_committed = false;  // any batch, with any outcome, so the node knows the cluster time
     bool cannot_write = false;
     uint32_t conflicts = 0;
     Duration pause{};
@@ -99,7 +99,7 @@ class RetryPolicy {
   Options options_;
   Call call_;
   Run last_run_;
-  Duration slowest_round_trip_{};  // of the last few
+  Duration slowest_round_trip_{};  // the slowest of the last few round trips
   Duration last_round_trip_ = Duration::max();
 };
 

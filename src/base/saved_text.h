@@ -1,6 +1,6 @@
 // Reads text files as editors save them: with a byte order mark, in UTF-16, or with \r\n line ends.
 //
-// Pure functions, but for those that read a file.
+// Pure functions, except for those that read a file.
 #pragma once
 
 #include <array>

@@ -61,7 +61,7 @@ struct ShardReport {
   std::vector<ShardCaller> callers;  // one for each split id
   Duration listened{};               // how long this node has been the leader; 0 if it is not
   std::vector<ShardCopy> copies;
-  std::string why_cancelled;          // of the last split, if this node has cancelled it
+  std::string why_cancelled;          // why the last split was cancelled, if this node cancelled it
   std::vector<ShardCall> calls = {};  // of the last kShardCallLifetime, one for each cluster
   // This node has no shard's data in memory or on disk, and is not receiving any.
   bool has_no_data = false;

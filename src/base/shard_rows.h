@@ -143,7 +143,7 @@ struct ShardTable {
 // The content of a `set shard` record.
 struct SetShard {
   Revision expected;              // it has no effect unless this is the revision of `self`
-  std::optional<ShardSelf> self;  // none: it stays, and so does its revision
+  std::optional<ShardSelf> self;  // if unset, the row and its revision stay unchanged
   ShardMap rows;                  // are merged into the map, except one with the shard's own name
   Revision revision_floor;        // the cluster's revision rises above it
 

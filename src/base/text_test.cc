@@ -24,7 +24,7 @@ TEST(Text, ControlsNeverReachATerminal) {
 
 TEST(Text, BytesThatAreNoUtf8AreShownAsSuch) {
   EXPECT_EQ(printable("K\xf6ln"), "K\\xf6ln");
-  // Cut off, longer than need be, a surrogate, beyond the last code.
+  // Truncated, overlong, a surrogate, and above U+10FFFF.
   EXPECT_EQ(printable("\xe3\x83"), "\\xe3\\x83");
   EXPECT_EQ(printable("\xc0\xaf"), "\\xc0\\xaf");
   EXPECT_EQ(printable("\xed\xa0\x80"), "\\xed\\xa0\\x80");

@@ -82,9 +82,9 @@ struct Timeouts {
   Duration delay_window = 80 * delay_min;
   Duration member_delay_max = delay_window / 10;
   Duration leader_delay_max = delay_window / 2;
-  // A disk is delayed once a write has waited for the first duration, and its node then takes no
-  // leadership over because of another disk. After the second duration it is slow, which the health
-  // report shows.
+  // A disk is delayed once a write has waited for the first duration, and the leadership is then
+  // not moved to its node because of another disk. After the second duration it is slow, which the
+  // health report shows.
   Duration disk_delay = failover_after / 2;
   Duration disk_slow = std::max<Duration>(2 * failover_after, std::chrono::seconds(5));
   // How far a node may extrapolate cluster time beyond the last value from the leader.

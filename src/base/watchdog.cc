@@ -102,12 +102,12 @@ void block_signals(int spared) {
   ::_exit(0);
 }
 
-// Anybody else who sends this signal means something else by it, such as log rotation.
+// Other senders use this signal for other purposes, such as log rotation.
 void on_dying_signal(int /*signal*/, siginfo_t* info, void* /*context*/) {
   if (info->si_pid == watched || ::getppid() != watched) report_crash();
 }
 
-// Whoever reads the node's output must see its end when the node exits.
+// A process that reads the node's output must get EOF when the node exits.
 void close_descriptors() {
   if (DIR* const open = ::opendir("/proc/self/fd")) {
     while (const dirent* entry = ::readdir(open)) {

@@ -2,7 +2,7 @@
 // for its lease to end (docs/internals/crash-notices.md).
 //
 // The two processes share one page. When the node dies, the watchdog sets the flag `revoked` there,
-// and only then sends a token that was secret until then. So whoever knows the token knows that
+// and only then sends a token that was secret until then. So a member that has the token knows that
 // this process has no valid lease, even if some of its threads still run.
 //
 // A process has at most one watchdog, and only a program may start it: a library must not fork its

@@ -27,7 +27,7 @@ struct DirectoryOptions {
   // If both are set, `on_sync` gets the duration of each group, on the loop thread.
   std::function<Instant()> clock;  // thread-safe
   std::function<void(Duration)> on_sync;
-  bool was_created = false;  // the directory, by this process
+  bool was_created = false;  // whether this process created the directory
 };
 
 class LogQueue {
@@ -38,7 +38,7 @@ class LogQueue {
     std::function<void(bool)> done;
   };
 
-  // The arguments outlive this object. It adds the files that no longer count to `garbage`.
+  // The arguments outlive this object. It adds obsolete files to `garbage`.
   LogQueue(FileSystem& files, Jobs& jobs, const DirectoryOptions& options,
            std::vector<std::string>& garbage)
       : jobs_(jobs), options_(options), garbage_(garbage), writer_(files, options.sizes) {}

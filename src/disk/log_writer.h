@@ -85,7 +85,7 @@ class LogWriter {
     std::string damage;                   // the latest that no snapshot has repaired yet
   };
   Summary summary() const;
-  // Files that no longer count. Deleting them can be slow, and is left to the caller.
+  // Takes the names of obsolete files. Deleting them can be slow, and is left to the caller.
   std::vector<std::string> take_garbage() { return std::exchange(garbage_, {}); }
   const Status& failure() const { return errors_.failure(); }
 

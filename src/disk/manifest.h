@@ -1,4 +1,4 @@
-// The manifest says whose directory this is, and which of its files count.
+// The manifest names the member that owns the directory, and lists the files that are in use.
 #pragma once
 
 #include <cstdint>

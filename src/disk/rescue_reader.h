@@ -22,7 +22,7 @@ namespace ram::disk {
 class RescueReader {
  public:
   using TakePiece = FunctionRef<void(std::string_view piece)>;
-  // `follows_damage`: lost records may have replaced the entries before this one.
+  // If `follows_damage` is set, lost records may have replaced the entries before this one.
   using TakeEntry = FunctionRef<void(const Entry& entry, bool follows_damage)>;
 
   // `files` outlives this object.

@@ -49,7 +49,7 @@ struct SnapshotSwitch {
 
 // What is known when a directory has been read to its end, or up to its damage.
 struct Contents {
-  Identity identity;  // without a member: empty, or nothing is readable
+  Identity identity;  // has no member if the directory is empty or unreadable
   uint64_t starts = 0;
   Vote vote;
   std::string bootstrap;

@@ -118,9 +118,11 @@ class Attempt {
   // As loaded when the attempt began. On a shard, the first guard is that of the row `self`, so any
   // change of these slots is a conflict.
   ServedSlots served() const { return served_; }
-  // It has named a slot outside served() since the last undo(), and must not commit.
+  // Whether the attempt has accessed a slot outside served() since the last undo(). If so, it must
+  // not commit.
   bool has_unserved_key() const { return has_unserved_key_; }
-  // A run has failed, and its edits of trees could not be undone. The attempt must not commit.
+  // Whether a run has failed and its tree edits could not be undone. If so, the attempt must not
+  // commit.
   bool is_broken() const { return is_broken_; }
   // Whether every further run fails with kTooLarge. What was refused counts towards the limit.
   bool is_spent() const { return is_broken_ || work_.bytes() > kTransactionBytesMax; }
@@ -275,9 +277,10 @@ class Attempt {
   value::Work work_;
   // The transactions run so far; edits and cells point into them.
   std::deque<HeadroomBuffer> transactions_;
-  std::pmr::monotonic_buffer_resource copies_{std::pmr::new_delete_resource()};  // the same, copied
+  // The same, for transactions that were copied.
+  std::pmr::monotonic_buffer_resource copies_{std::pmr::new_delete_resource()};
   std::map<std::string, Table, std::less<>> tables_;
-  size_t expected_keys_ = 0;  // of the next table that is not the system's
+  size_t expected_keys_ = 0;  // a size hint for the next table that is not a system table
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
   uint64_t guarded_rows_ = 0;  // of all range guards
@@ -290,7 +293,7 @@ class Attempt {
   std::vector<std::pair<size_t, End>> deadlines_;  // for fix_deadlines(), by the edit's number
   std::vector<Saved> saved_;                       // undo records of the current transaction
   Point step_{};                                   // where its current step began
-  Asked lifted_ = Asked::kBefore;                  // of the value in the hand
+  Asked lifted_ = Asked::kBefore;                  // for the value in the hand (value/cell.h)
   bool is_broken_ = false;
   bool has_unserved_key_ = false;
   bool sets_field_ttl_ = false;

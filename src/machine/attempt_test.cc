@@ -1,4 +1,4 @@
-// What an attempt answers is what the log will; and it takes effect only if what it saw is so.
+// An attempt gives the same answers as the log, and commits only if what it read is unchanged.
 #include "machine/attempt.h"
 
 #include <cstdlib>
@@ -30,7 +30,7 @@ constexpr int64_t kElapsed = 1'000;
 constexpr value::Now kNow{
     .stamp = ElapsedMs(kElapsed), .wall = WallMs(1'000'000), .elapsed = ElapsedMs(kElapsed)};
 
-// A machine whose store can be read as a node's is.
+// A machine whose store can be read like that of a node.
 class Place : private ReplySink {
  public:
   explicit Place(uint64_t hash_seed = 1)
@@ -45,7 +45,7 @@ class Place : private ReplySink {
     return reply_;
   }
   std::string apply(const Transaction& transaction) { return apply(transaction.bytes()); }
-  // What `attempt` has become.
+  // Applies the transaction that `attempt` has produced.
   std::string apply(const Attempt& attempt) {
     Transaction transaction;
     attempt.for_each_guard([&](const value::Condition& guard) { transaction.condition(guard); });
@@ -99,7 +99,7 @@ std::string value_of(const value::Cell& cell) {
   return cell.exists() ? std::string(cell.value()) : "-";
 }
 
-// ---- what it sees ----
+// ---- reads ----
 
 TEST(Attempt, SeesOneMomentAndItsOwnEdits) {
   Place place;
@@ -156,9 +156,9 @@ TEST(Attempt, CountsAndWalksWithItsEdits) {
   EXPECT_EQ(walk().size(), 1u);
 }
 
-// ---- what it depends on ----
+// ---- conflicts ----
 
-// Whether an attempt still has its effect after `between`.
+// Whether an attempt still commits after the transaction `between`.
 bool lasts(const std::function<void(Attempt&)>& program, const Transaction& between) {
   Place place;
   place.apply(Transaction().put("a", "1").put("b", "2"));
@@ -219,7 +219,7 @@ TEST(Attempt, WhatComesAndGoesIsTrueAgainUnlessItsHistoryCounts) {
   EXPECT_EQ(place.apply(Transaction(if_unchanged).put("b", "1")), "condition failed");
 }
 
-// By the log's clock the end is past when it gets there; by that of the attempt it was not.
+// The expiry time is still ahead by the attempt's clock, but past when the log applies the commit.
 TEST(Attempt, AnEndThatIsNearComesAfterAllThatTheAttemptDid) {
   Place place;
   const store::Reading reading(place.slot());
@@ -239,7 +239,7 @@ TEST(Attempt, AnEndThatIsNearComesAfterAllThatTheAttemptDid) {
   EXPECT_EQ(place.contents().at("t/a"), "11 until " + std::to_string(kElapsed + 1));
 }
 
-// A wall time is one of the leader, and none of the node where the attempt was made.
+// A wall time refers to the leader's clock, not to that of the node that made the attempt.
 TEST(Attempt, AnEndByTheWallClockIsWhatTheLogSays) {
   Place place;
   const store::Reading reading(place.slot());
@@ -261,7 +261,7 @@ TEST(Attempt, AnEndByTheWallClockIsWhatTheLogSays) {
   EXPECT_FALSE(place.contents().contains("t/past"));
 }
 
-// As with RENAME: by the log's clock the key that it was taken from is due.
+// As with RENAME: by the log's clock, the key that the expiry was copied from has expired.
 TEST(Attempt, AnotherKeysEndComesAfterAllThatTheAttemptDid) {
   Place place;
   const store::Reading reading(place.slot());
@@ -280,7 +280,7 @@ TEST(Attempt, AnotherKeysEndComesAfterAllThatTheAttemptDid) {
   EXPECT_EQ(place.contents().at("t/b"), "6 until " + std::to_string(kElapsed - 50));
 }
 
-// By the log's clock the new end is no earlier one any more when it gets there.
+// When the log applies the commit, the new expiry is no longer the earlier one.
 TEST(Attempt, WhichEndIsEarlierIsDecidedOnce) {
   Place place;
   const auto end_in = [](int64_t ms, value::EndRule rule) {
@@ -421,7 +421,7 @@ class Chooser {
   Random random_;
 };
 
-// The first thing that differs; empty: nothing does.
+// Returns the first difference, or "" if there is none.
 std::string play(uint64_t seed) {
   Chooser choose(seed);
   Place one(seed);

@@ -47,13 +47,13 @@ class Replica : private ReplySink {
         slot_(std::make_unique<store::Store>(hash_seed)),
         machine_(slot_.current(), parameters()) {}
 
-  // The reply as the origin hears it, or as another node keeps it.
+  // Returns the reply as the origin receives it, or as another node stores it.
   value::Reply apply(const Transaction& transaction) {
     const std::vector<value::Reply> heard = apply_together({transaction.bytes()});
     return id_ == kOrigin ? heard[0] : *machine_.sessions().find(kOrigin)->reply(Sequence(sent_));
   }
 
-  // Applies them as one record, and returns the replies that the origin hears.
+  // Applies them as one record, and returns the replies that the origin receives.
   std::vector<value::Reply> apply_together(const std::vector<std::string>& transactions) {
     const std::string record =
         testing::record_of(kOrigin, sent_ + 1, sent_, transactions, /*time=*/1, /*elapsed=*/1);

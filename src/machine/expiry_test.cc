@@ -1,4 +1,4 @@
-// What came with level 1: keys that end, steps, and the level itself.
+// The features of level 1: expiry, steps, and raising the level.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,7 +26,7 @@ Transaction expire(std::string_view key) {
   return Transaction().with(Does::kExpire, key);
 }
 
-// Its hash is kept with it, and has to be that of what is there.
+// A large value caches its hash, which must match the current bytes.
 TEST(MachineEnds, OfLargeValuesCountInTheDigest) {
   Node node;
   const std::string one(100'000, '1');
@@ -61,7 +61,7 @@ TEST(MachineTables, AnEmptiedTableIsNone) {
   node.run(Transaction().in("job").erase("b"), 1);
   EXPECT_EQ(node.machine().tables().count(), 1u);
   EXPECT_EQ(node.machine().tables().digest(), digest);
-  // Gone by all other ways, too.
+  // The other ways of emptying a table remove it too.
   node.run(Transaction().in("job").put("a", "1"), 1);
   node.run(Transaction().in("job").clear(), 1);
   EXPECT_EQ(node.machine().tables().count(), 1u);
@@ -84,7 +84,8 @@ TEST(MachineTables, NewNamesAreTakenForEver) {
   EXPECT_EQ(node.machine().tables().count(), 0u);
 }
 
-// Members of level 0 apply the same records: until the level rises, all of them keep what they do.
+// Members of level 0 apply the same records, so all members keep empty tables until the level
+// rises.
 TEST(MachineTables, EmptyOnesOfLevelZeroGoWhenItRises) {
   Node node;
   for (const char* name : {"a", "b", "c"}) node.run(Transaction().in(name).put("k", "v"));
@@ -97,7 +98,7 @@ TEST(MachineTables, EmptyOnesOfLevelZeroGoWhenItRises) {
   EXPECT_EQ(node.machine().tables().count(), 1u);
   EXPECT_EQ(node.machine().digest(), node.recomputed_digest());
 
-  // Who received the state of before, and who receives that of now, has the same.
+  // Nodes that load a snapshot from before or from after the raise end up with the same state.
   const std::unique_ptr<FrozenState> after = node.machine().freeze();
   for (FrozenState* state : {before.get(), after.get()}) {
     auto store = std::make_unique<store::Store>(2);
@@ -117,7 +118,7 @@ TEST(MachineTables, EmptyOnesOfLevelZeroGoWhenItRises) {
   }
 }
 
-// ---- ends ----
+// ---- expiry ----
 
 TEST(MachineEnds, AKeyIsThereUntilItsRemovalIsApplied) {
   Node node;
@@ -143,7 +144,7 @@ TEST(MachineEnds, ARemovalGoesByItsOwnStamp) {
   node.run(Transaction().put_for("k", "v", 100), 1000);
   node.run(Transaction(), 2000);
   EXPECT_EQ(node.machine().elapsed(), ElapsedMs(2000));
-  // Of a leader that has not heard of the time that another stamped.
+  // A record from a leader that has not seen the later timestamp of another leader.
   EXPECT_EQ(node.run(expire("k"), 1099), "r0 #0");
   EXPECT_EQ(node.machine().elapsed(), ElapsedMs(2000));
   EXPECT_EQ(node.run(expire("k"), 1100), "r2 #1");
@@ -188,7 +189,7 @@ TEST(MachineOwners, ARowSaysWhoseAKeyIsAndIsAsOldAsTheKey) {
   EXPECT_EQ(row(), value::owned_value(300));
   EXPECT_EQ(node.run(own("k", 5)), "r2 - #1");
   EXPECT_EQ(row(), value::owned_value(5));
-  // What stands in one transaction counts as it is in the end.
+  // Within one transaction, only the final state of each key counts.
   EXPECT_EQ(node.run(own("l", 5).put("l", "w").put("m", "").erase("m")), "r3 - #1 - - #1");
   EXPECT_EQ(node.value(rows, value::owned_row("t", "l")), std::nullopt);
 
@@ -201,7 +202,7 @@ TEST(MachineOwners, ARowSaysWhoseAKeyIsAndIsAsOldAsTheKey) {
   };
   EXPECT_EQ(node.run(remove("t", "k", 1)), "r0 #0");
   EXPECT_EQ(node.run(remove("t", "k", 2)), "r4 #1");
-  // Clients cannot clear it, and the table goes with its last row.
+  // Clients cannot clear the system table, and it is removed with its last row.
   node.run(Transaction().clear_all());
   EXPECT_EQ(row(), value::owned_value(5));
   EXPECT_EQ(node.run(remove(rows, value::owned_row("t", "k"), 2)), "r6 #1");
@@ -250,10 +251,10 @@ TEST(MachineSteps, OneMayTakeAllWithIt) {
           Transaction().step().put("a", "1").step(value::Step::kAll).with(Does::kIfPresent, "b")),
       "condition failed");
   EXPECT_EQ(node.value("a"), std::nullopt);
-  // What comes before any step does so, too.
+  // A failure before the first step also fails the whole transaction.
   EXPECT_EQ(node.run(Transaction().with(Does::kIfPresent, "b").step().put("a", "1")),
             "condition failed");
-  // And a guard, before all.
+  // So does a failed guard, which is checked first.
   EXPECT_EQ(node.run(Transaction().if_present("b").step().put("a", "1")), "condition failed");
 }
 
@@ -291,7 +292,7 @@ TEST(MachineSteps, LackOfRoomFailsAll) {
   node.run(Transaction().put("large", large));
   EXPECT_EQ(node.run(Transaction().put("a", "1").step().get("large").get("large")), "too large");
   EXPECT_EQ(node.value("a"), std::nullopt);
-  // What a failed step had made counts: else many of them would be work without end.
+  // The work of a failed step counts. Otherwise many failed steps could cause unbounded work.
   const auto fails = [](Transaction& transaction) -> Transaction& {
     return transaction.step().get("large").with(Does::kIfAbsent, "large");
   };
@@ -337,7 +338,7 @@ TEST(MachineOrder, OfWhoGoesOnAloneIsTheOneThatItHas) {
   EXPECT_TRUE(node.machine().has_order());
 }
 
-// Or clients could find keys that collide.
+// Otherwise clients could find keys whose hashes collide.
 TEST(MachineOrder, IsNotInWhatClientsAreShown) {
   Parameters parameters = Node::parameters();
   parameters.level = Level{1};
@@ -360,7 +361,7 @@ TEST(MachineLevel, ARecordRaisesItAndNoneLowersIt) {
   EXPECT_NE(after, before);
   EXPECT_TRUE(node.apply(raise));
   EXPECT_EQ(node.machine().digest(), after);
-  // A later program's: this one goes on.
+  // A level from a newer version. This version keeps running.
   EXPECT_TRUE(node.apply(encode_raise(kMine, Level{9}, 5)));
   EXPECT_TRUE(node.apply(raise));
   EXPECT_EQ(node.machine().level(), Level{9});

@@ -102,7 +102,7 @@ std::vector<ConditionKind> kinds_of_guards(const Attempt& attempt) {
   return kinds;
 }
 
-// Few enough to meet each other, and long enough to fill several leaves.
+// The keys are few enough to repeat, and long enough to fill several leaves.
 std::string draw_key(Random& random) {
   constexpr std::string_view kBytes{"\0a\xff", 3};
   std::string key;

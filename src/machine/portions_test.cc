@@ -1,4 +1,4 @@
-// Transactions that carry what several callers did.
+// Portions: transactions that carry the writes of several callers.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -80,7 +80,7 @@ TEST(MachinePortions, EachReportsItsOwnValueThoughALaterOneMakesTheStringPaged) 
   EXPECT_EQ(node.changes()[2].value, "secret");
 }
 
-// The same to both.
+// Adds the same random edit to both transactions.
 void add_any_edit(Random& random, Transaction& one, Transaction& other) {
   const std::string table(1, static_cast<char>('s' + random.below(2)));
   const std::string key(1, static_cast<char>('a' + random.below(3)));

@@ -50,21 +50,22 @@ class ReadAhead {
 
   // Reads the operations of one transaction, a portion at a time.
   void start_portions(std::string_view transaction);
-  // Skips the rest of the current portion. False: there is no further one.
+  // Skips the rest of the current portion. Returns false if there is no next portion.
   bool next_portion();
 
-  // Of the current transaction.
+  // The bytes of the current transaction.
   std::string_view transaction() const { return head_.bytes; }
   uint32_t operations() const { return head_.operations; }
   uint32_t operations_left() const { return operations_left_; }
 
-  // Null: there is no further one. Valid until the next part is taken.
+  // Returns null if no condition is left. The result is valid until the next part is taken.
   const value::Condition* next_condition() {
     if (conditions_left_ == 0) return nullptr;
     --conditions_left_;
     return &take().condition;
   }
-  // False: the transaction or portion has no further one. Requires: no condition is left.
+  // Returns false if the transaction or portion has no more operations. Requires: no condition is
+  // left.
   bool next(value::Operation& operation) {
     if (operations_left_ == 0) return false;
     if (stops_at_portions_ && taken_ != portion_at_ &&

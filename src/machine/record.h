@@ -146,7 +146,7 @@ class RecordReader {
 
   // All zero if the header is bad.
   const RecordHeader& header() const { return header_; }
-  // False: there is no further one, or the bytes are bad.
+  // Returns false at the end of the record, or if it is malformed.
   [[gnu::always_inline]] bool next(std::string_view& transaction) {
     if (left_ == 0 || !reader_.ok()) return false;
     transaction = reader_.bytes();

@@ -88,7 +88,7 @@ class RecordingNode : public ReplySink, public ChangeSink {
 // `on_strings`: a basic operation, on one of few keys.
 void add_operation(Generator& generator, Transaction& transaction, bool on_strings,
                    uint64_t revision) {
-  // "o" is ordered. "e" has one key, and so comes and goes.
+  // "o" is ordered. "e" has one key, and so is often created and dropped.
   const std::string table(1, std::string_view("ttttoooe")[generator.below(8)]);
   const auto& released = kLevelTwoOperations[generator.below(std::size(kLevelTwoOperations))];
   const char family = on_strings ? 'b' : released.family == '?' ? 'h' : released.family;
@@ -338,7 +338,7 @@ TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
   EXPECT_GT(tested.machine.revision().value, 5'000U);
 }
 
-// The tables have at most two keys, and so come and go.
+// The tables have at most two keys, and so are often created and dropped.
 TEST_F(MachineShortPaths, AgreeOnMovesBetweenTables) {
   Generator generator;
   generator.words = 500;

@@ -18,7 +18,7 @@
 
 namespace ram::machine {
 
-// In one item.
+// The maximum number of elements in one item.
 inline constexpr size_t kRunElementsMax = 256;
 // What an element takes beyond its strings.
 inline constexpr size_t kElementHeadBytesMax = 12;

@@ -67,7 +67,7 @@ struct Source {
 };
 
 struct Receiver {
-  // What is wrong with the pieces; empty: nothing.
+  // Returns the loader's error for the pieces, or "" if there is none.
   std::string add(const std::vector<std::string>& pieces) {
     for (const std::string& piece : pieces) {
       if (const Status status = loader.add(piece); !status.ok()) return status.message();
@@ -161,7 +161,7 @@ std::string small_snapshot() {
   return pieces_of(*source.machine.freeze()).at(0);
 }
 
-// What the loader says of small_snapshot() with `to` in the place of `from`.
+// Returns the loader's error for small_snapshot() with `from` replaced by `to`.
 std::string fault_with(std::string_view from, std::string_view to) {
   std::string piece = small_snapshot();
   const size_t at = piece.rfind(from_hex(from));

@@ -1,8 +1,8 @@
 // Runs the operations of a transaction in order. Applying the log (staging.h) and evaluating an
 // attempt (attempt.h) share this code.
 //
-// If an independent step (Step::kAlone) fails, it is undone, and its outcome replaces its first
-// answer. Any other failure, or an exceeded limit, fails the whole transaction.
+// If an independent step (Step::kAlone) fails, it is undone, and only its failed operation
+// answers, with the outcome. Any other failure, or an exceeded limit, fails the whole transaction.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,7 @@ namespace ram::machine {
 //   void begin_step(uint32_t alone)   the number of its first operation, from 1; 0: not alone
 //   Outcome operate(Operation& operation, AnswerWriter& answers)
 //   Outcome room(size_t answered)     kApplied if so many bytes of answers are within the limits
-//   void undo_step(size_t answered)   it had so many
+//   void undo_step(size_t answered)   the step had written so many bytes of answers
 template <class Operations, class Worker>
 value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers, Worker& worker) {
   value::AnswerWriter::Mark before = answers.mark();

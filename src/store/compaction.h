@@ -68,7 +68,7 @@ class Compaction {
 
   void move_some(OnTreeMoved on_tree_moved);
   void move_bucket(Root& root);
-  // Of the last of trees_. True: it is finished.
+  // Continues with the last tree in trees_. Returns true once that tree is finished.
   bool move_tree(const Table& table, tree::Drafts& drafts, OnTreeMoved on_tree_moved);
   void replace(Root& root, const Entry& old, Entry& copy);
   // Whether to move a block of `bytes`. If so, this counts the move.

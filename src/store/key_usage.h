@@ -66,7 +66,7 @@ class KeyUsage {
   Mode mode() const { return mode_.load(std::memory_order_relaxed); }
   bool is_on() const { return mode() != Mode::kOff; }
   void prefetch(std::string_view table, uint64_t hash) const;
-  // Of a key that exists. `chance` is uniformly distributed.
+  // Records a read of an existing key. `chance` is a uniformly distributed random number.
   void on_read(std::string_view table, uint64_t hash, uint32_t chance) const;
   // Exact up to 8, then it grows with the cube root of the uses. 0 unless the mode is kFrequency.
   uint8_t count(uint32_t id) const;

@@ -11,7 +11,7 @@ namespace {
 
 TEST(SameBytes, SeesEachByteOfEachLengthAndNoneBeside) {
   for (size_t size = 0; size <= 70; ++size) {
-    // Blocks of just that size: the address sanitizer sees a look beyond them.
+    // The blocks have exactly this size, so the address sanitizer catches a read past their end.
     const std::vector<char> one(size, 'a');
     std::vector<char> other = one;
     const std::string_view wanted(one.data(), size);

@@ -63,8 +63,8 @@ static_assert(coarse_size(kNarrowBytesMax).number + 1 == coarse_size(kNarrowByte
 struct Slabs::Slab {
   Slab* next = nullptr;  // in its list
   Slab* previous = nullptr;
-  void* released = nullptr;  // each holds the one that was released before it
-  char* fresh = nullptr;     // from here on nothing was handed out yet
+  void* released = nullptr;  // a free list: each block points to the one released before it
+  char* fresh = nullptr;     // blocks from here on have never been allocated
   uint32_t blocks = 0;
   uint32_t taken = 0;
   uint32_t held_bytes = 0;  // from its beginning
@@ -327,7 +327,7 @@ void Slabs::make_bare(Pool& pool, Slab& slab) {
   pool.bare.add(slab);
   Region& region = Region::of(&slab);
   if (++region.bare < pool.slabs_in_region()) {
-    // Or the system would fill the hole, to have a large page again.
+    // Otherwise the kernel would fill the hole to restore the huge page.
     if (!std::exchange(region.has_holes, true)) prefer_small_pages(&region, kRegionBytes);
     upkeep::discard(region.begin_of(slab), region.bytes_of(slab));
     return hold(slab, 0);

@@ -1,7 +1,7 @@
-// The order in which keys end: a heap for each table, and one of the tables.
+// The expiry order of keys: one heap for each table, and one heap of the tables.
 //
-// A table that is cleared leaves its heap to its old root, so that nothing here grows with what was
-// in it.
+// A cleared table leaves its heap to its old root, so the cost here does not depend on how many
+// keys it had.
 #include <algorithm>
 
 #include "base/check.h"
@@ -63,8 +63,8 @@ ElapsedMs Store::next_deadline() const {
 
 size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, const Entry&)> each,
                   Whose whose) const {
-  // Members whose elders were handed out or entered, nearest first. Of a heap only these can be
-  // next, so that the rest of it is not looked at.
+  // The frontier of the heap traversal, earliest expiry first: items whose parents were already
+  // visited. Only these can come next, so the rest of each heap is not read.
   struct Next {
     ElapsedMs at;
     const Table* table;

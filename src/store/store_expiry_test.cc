@@ -1,4 +1,4 @@
-// Keys with an end: what is kept of it, and the order in which they are due, against a model.
+// Keys with a TTL, compared with a model: the stored expiry times, and the order of expiry.
 #include <map>
 #include <memory>
 #include <optional>
@@ -88,7 +88,7 @@ TEST(StoreEnds, AnotherEndLeavesALargeValueWhereItIs) {
   EXPECT_EQ(s.due(1'000), (Keys{"ta"}));
   s.store().check_invariants();
 
-  // Whoever needs it has it, whatever becomes of the key.
+  // A holder keeps the value, whatever happens to the key.
   const std::unique_ptr<FrozenView> view = s.store().freeze();
   s.put("a", "small", 5);
   s.drain();
@@ -157,7 +157,7 @@ TEST(StoreEnds, RandomWritesKeepTheOrderOfTheModel) {
   }
   std::map<std::string, std::optional<int64_t>> model;
   for (int round = 0; round < 60'000; ++round) {
-    // Many keys for a while, then few: chunks come and go.
+    // Many keys for a while, then few, so that heap chunks are allocated and freed.
     const uint64_t keys = round % 20'000 < 14'000 ? 9'000 : 10;
     Table& table = *tables[random.below(tables.size())];
     const std::string key = std::to_string(random.below(keys));

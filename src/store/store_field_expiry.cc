@@ -1,4 +1,5 @@
-// The order in which hashes lose fields: a heap for each table, and one of the tables, as for keys.
+// The expiry order of hash fields. As for keys, there is one heap for each table, and one heap of
+// the tables.
 #include <cstdint>
 
 #include "base/check.h"
@@ -7,7 +8,8 @@
 namespace ram::store {
 namespace {
 
-// Visits the members from `place` down that are due before `time`. False: `each` has said so.
+// Visits the members from `place` down that are due before `time`. Returns false if `each` has
+// stopped the walk.
 template <class T, class Each>
 bool visit_due(const FieldExpiryHeap<T>& heap, uint64_t place, ElapsedMs time, const Each& each) {
   if (place >= heap.size()) return true;

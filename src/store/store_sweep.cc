@@ -60,7 +60,7 @@ bool Store::sweep(size_t budget) {
   if (is_urgent(&tree)) budget = kUrgentSweepBudget + std::exchange(sweep_credit_, 0);
   tree.sweep_position = draft.sweep(tree.sweep_position, budget);
   if (draft.edits() > 0) commit_sweep(tree, draft);
-  // Those that are not urgent are large, and so they are few.
+  // Only large trees can be non-urgent, so there are few of them and this scan is short.
   return std::ranges::any_of(unswept_, is_urgent);
 }
 

@@ -1,9 +1,9 @@
-// How tables come and go.
+// Creating and dropping tables.
 //
-// A table that was dropped stays where it is found until no reader is left that may find keys in
-// it, and no view; and then until nobody is left who found it. Who wants it again before gets it as
-// it is. So limbo holds it twice, as it does a tombstone: first to be forgotten, then to be freed.
-// The first table of a store stays for good.
+// A dropped table stays in the table directory until no reader or view can find keys in it. It is
+// then freed once no reader that found it remains. If it is created again before it leaves the
+// directory, the same object is reused. So, like a tombstone, it passes through limbo twice: first
+// to be unlinked, then to be freed. The first table of a store is never freed.
 #include <algorithm>
 #include <utility>
 
@@ -61,7 +61,8 @@ void Store::retire(Table& table) {
                 kTableBytes + kRootBytes + table.root().index.bytes());
 }
 
-// No reader is left from before `drop`, nor anything else in limbo that was the table's then.
+// By now no reader from before `drop` remains, and limbo holds nothing that belonged to the table
+// then.
 void Store::forget(Table& table, uint64_t drop) {
   table.waits_ = false;
   if (table.drop_ == 0) return;

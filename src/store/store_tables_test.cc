@@ -1,4 +1,4 @@
-// Tables that come and go.
+// Creating and dropping tables.
 #include <algorithm>
 #include <memory>
 #include <string>
@@ -95,7 +95,7 @@ TEST(StoreTables, AViewHasWhatWasDroppedSince) {
   s.store().check_invariants();
 }
 
-// Nobody but the writes themselves frees anything here, and a state is given out meanwhile.
+// Only the writes themselves free memory here, and a snapshot is open meanwhile.
 TEST(StoreTables, AMillionNamesTakeTheMemoryOfAFew) {
   Subject s;
   s.put("a", "1");

@@ -1,13 +1,12 @@
 // The trees of one store: where their blocks come from, and when they are freed.
 //
-// A block leaves in one of four ways.
-//   - An edit replaced it in the record that made it, and no capture saw it. The draft frees it
-//     when its transaction ends, so the next one reuses memory that is still in the cache.
-//   - An edit replaced it later. It goes to the newest frozen view that can see it, from there to
-//     the next older one when that closes, and then through limbo. So it waits in one list at a
-//     time, and a block that was born after a view never waits for that view.
-//   - An edit cut off a subtree. That falls apart in steps, and each block goes on as above.
-//   - The last holder of its tree was freed. Nobody can see it then, and it is freed in steps.
+// A block leaves in one of four ways. - An edit replaced it in the record that made it, and no
+// capture saw it. The draft frees it when its transaction ends, so the next one reuses memory that
+// is still in the cache. - An edit replaced it later. It goes to the newest frozen view that can
+// see it, from there to the next older one when that closes, and then through limbo. So it waits in
+// one list at a time, and a block that was born after a view never waits for that view. - An edit
+// cut off a subtree. It is taken apart in steps, and each block is handled as above. - The last
+// holder of its tree was freed. Nobody can see it then, and it is freed in steps.
 //
 // Views never read the member index of a sorted set, and keep only its long members.
 //
@@ -66,8 +65,8 @@ class Trees final : public tree::Allocator {
   void release(const tree::Block& block) override;
   void retire(const tree::Block& block) override;
 
-  // Takes over the blocks of `draft`, and returns its version with its owner. Somebody must hold
-  // that next.
+  // Takes over the blocks of `draft`, and returns its version with its owner. The caller must then
+  // give the owner a holder.
   tree::Version commit(tree::Draft& draft);
   static void let_go(Tree& tree);
   // Returns a new owner for the blocks of `tree`, without a holder yet. Requires: only the newest
@@ -76,7 +75,7 @@ class Trees final : public tree::Allocator {
   // Whether an open view may see `block`, which the newest state has.
   bool is_in_view(const tree::Block& block) const;
 
-  // To the newest view that needs it, or to limbo.
+  // Passes the block to the newest view that needs it, or else to limbo (deferred freeing).
   void route(const DeadBlock& dead);
   // Frees a block that has come out of limbo, and returns the work that this was.
   size_t free(const tree::Block& block);
@@ -91,7 +90,7 @@ class Trees final : public tree::Allocator {
   size_t take_credit();
 
  private:
-  // Deaths of subtrees that no view needs.
+  // The `death` of a subtree that no view needs.
   static constexpr uint64_t kUnseen = 0;
   static constexpr uint64_t kReadersOnly = 1;
 

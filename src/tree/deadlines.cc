@@ -5,7 +5,7 @@
 namespace ram::tree {
 namespace {
 
-// Of a node that was computed, and has none.
+// The value for a node whose deadline was computed, and that has none.
 constexpr uint64_t kNoDeadline = UINT64_MAX;
 
 uint64_t deadline_of(const Node& node) {

@@ -13,7 +13,7 @@
 namespace ram::tree {
 namespace {
 
-// What a large transaction needed beyond this is given back.
+// Drafts beyond this number are freed after a large transaction.
 constexpr size_t kDraftsKept = 256;
 constexpr size_t kReplacedKept = 256;
 constexpr size_t kUnusedKept = 4096;

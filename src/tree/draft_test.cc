@@ -14,7 +14,7 @@
 namespace ram::tree {
 namespace {
 
-// Of 16 bytes.
+// Returns a name of 16 bytes.
 std::string name_of(uint64_t number) {
   return std::to_string(1'000'000'000'000'000 + number);
 }

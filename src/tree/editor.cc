@@ -210,7 +210,7 @@ const Inner* Editor::make_inner(std::span<const Child> children) {
   return node;
 }
 
-// The shortest that is above all of `left`, and not above any of `right`.
+// Returns the shortest separator that is above all of `left`, and not above any of `right`.
 Separator Editor::between(const Leaf& left, const Leaf& right) {
   if (order_ == Order::kPosition) return {};
   const Bound low = left.element(left.slots - size_t{1}).bound();
@@ -480,7 +480,7 @@ void Editor::update_path(const Path& path, const Summary& old, const Leaf& leaf)
   root_ = child;
 }
 
-// `parent` with another child `i`.
+// Returns `parent` with child `i` replaced.
 [[gnu::always_inline]] inline const Node* Editor::repoint(const Inner& parent, size_t i,
                                                           const Summary& before,
                                                           const Node& child) {
@@ -589,8 +589,8 @@ void Editor::cut(std::span<const Positions> ranges) {
   set_root(cut(*root_, 0, ranges));
 }
 
-// What is left of `node`, which begins at the position `start`; null: nothing. Requires: each of
-// the ranges overlaps it.
+// Returns what is left of `node`, which begins at the position `start`, or null if nothing is left.
+// Requires: each of the ranges overlaps it.
 const Node* Editor::cut(const Node& node, uint64_t start, std::span<const Positions> ranges) {
   if (ranges[0].first <= start && ranges[0].last >= start + node.count) {
     unlink(&node, /*with_children=*/true);

@@ -104,7 +104,8 @@ class KeyProbe {
   uint64_t second_;
 };
 
-// The first of [0, count) for which `is_before` is false, without branches that go by chance.
+// Returns the first index in [0, count) for which `is_before` is false, without unpredictable
+// branches.
 template <class IsBefore>
 [[gnu::always_inline]] inline size_t partition_point(size_t count, IsBefore is_before) {
   if (count == 0) return 0;
@@ -285,7 +286,8 @@ Hints& hints_for(uint64_t head) {
   return is_found;
 }
 
-// The child that has `position`, which becomes the position in it. From the nearer end.
+// Returns the child that contains `position`, and makes `position` relative to that child. Searches
+// from the nearer end.
 size_t child_at(const Inner& node, uint64_t& position) {
   const uint32_t* const counts = node.counts();
   if (position < node.count / 2) {

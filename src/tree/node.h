@@ -30,8 +30,9 @@
 
 namespace ram::tree {
 
-// Of a run of elements. The digest of a keyed tree is the sum of its elements' hashes. That of a
-// list is the sum of hash * B^position, so that order counts and runs can still be joined.
+// The summary of a run of elements. The digest of a keyed tree is the sum of its elements' hashes.
+// That of a list is the sum of hash * B^position, so that order matters and runs can still be
+// joined.
 struct Summary {
   uint64_t count = 0;
   uint64_t digest = 0;
@@ -91,7 +92,8 @@ T load(const char* at) {
 // A key and value that together exceed kInlineBytesMax, or the key of a long separator.
 struct Long : Block {
   static constexpr size_t kInlineBytesMax = 254;
-  // Of a sorted set's member. A longer one takes less in one block than in two leaves.
+  // The inline limit for a sorted set's member. A longer member takes less memory in one block than
+  // in two leaves.
   static constexpr size_t kInlineMemberBytesMax = 64;
 
   static size_t size_for(size_t bytes) { return (sizeof(Long) + bytes + 7) & ~size_t{7}; }
@@ -103,7 +105,7 @@ struct Long : Block {
   uint64_t hash;  // hash_of_strings(); of a member, without its score
 };
 
-// Of one element. `apart`: its block, if it is long.
+// Returns the summary of one element. `apart` is its block, if it is long.
 Summary summary_of(const Element& element, const Long* apart);
 
 struct Leaf;
@@ -164,7 +166,7 @@ struct Leaf : Node {
   }
   size_t used_bytes() const { return sizeof(Node) + bytes_of(0, slots); }
 
-  // Null: the element is in here.
+  // Returns null if the element is stored in the leaf itself.
   const Long* long_block(size_t i) const {
     return (slot_array()[i] & kIsLong) == 0 ? nullptr : load<const Long*>(data() + offset(i));
   }
@@ -231,7 +233,8 @@ struct Separator {
   static constexpr uint64_t kIsLong = 0xff;
 
   static size_t inline_bytes_max(Order order) { return order == Order::kBytes ? 15 : 7; }
-  // Of a longer key, only the beginning: it is above every short separator with that beginning.
+  // For a longer key it keeps only the beginning, and sorts above every short separator with that
+  // beginning.
   static Separator of(Order order, const Bound& bound);
 
   const Long* long_block() const {
@@ -284,12 +287,13 @@ inline const Inner& Node::inner() const {
   return static_cast<const Inner&>(*this);
 }
 
-// To the leaf where `bound` belongs. The index in it may be one past its end. True: the element
-// there is at exactly that bound.
+// Sets `path` to the leaf where `bound` belongs. The index in the leaf may be one past its end.
+// Returns true if the element there is exactly at the bound.
 bool descend(const Node& root, const Bound& bound, Path& path);
 // Requires: position <= root.count.
 void descend(const Node& root, uint64_t position, Path& path);
-// To the first element of the next leaf. False: there is none, and the path is unchanged.
+// Moves `path` to the first element of the next leaf. Returns false, and leaves it unchanged, if
+// there is none.
 bool to_next_leaf(Path& path);
 // Sets the levels of `path` below `level` to the first or the last element under its child there.
 void descend_to_edge(Path& path, size_t level, bool to_last);

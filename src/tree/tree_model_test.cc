@@ -57,7 +57,8 @@ void expect_same(const Version& version, const Rows& rows) {
 
 class TreeModel : public testing::TestWithParam<std::tuple<Order, Shape>> {
  protected:
-  // Few different ones, so that they meet: short, with long common beginnings, and long.
+  // Few different strings, so that they repeat: short ones, ones with long common prefixes, and
+  // long ones.
   std::string text() {
     static constexpr size_t kLengths[] = {0, 0, 1, 4, 5, 12, 13, 14, 40, 63, 125, 251, 252, 600};
     std::string made(kLengths[random_.below(std::size(kLengths))], '\0');

@@ -79,7 +79,7 @@ Lookup::Lookup(const Version& version, std::string_view key) {
   has_key_ = root_ != nullptr && descend(*root_, bound_, path_);
   if (!has_key_) return;
   const Element element = Leaf::Reader(path_.node[0]->leaf())[path_.index[0]];
-  // Field by field: to copy an element that was just written would wait for the cache.
+  // Field by field, because copying an element that was just written would stall on the cache.
   Element& found = found_.emplace();
   found.prefix = is_scored ? load<uint64_t>(element.value.data()) : element.prefix;
   found.key = element.key;

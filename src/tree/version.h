@@ -40,7 +40,7 @@ class Cursor {
  public:
   Cursor() = default;
 
-  // False: it has left the tree at either end, and stays there.
+  // False once the cursor has moved past either end of the tree. It then stays invalid.
   bool valid() const { return position_ < count_; }
   // These require valid(). Steps are O(1), amortized.
   Element element() const;

@@ -155,7 +155,7 @@ class AnswerReader {
   }
   uint32_t left() const { return left_; }
 
-  // False: there is no further one, or the bytes are bad.
+  // Returns false after the last answer, or if the bytes are malformed.
   bool next(Answer& answer);
   bool finished() const { return left_ == 0 && reader_.finished(); }
 

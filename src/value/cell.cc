@@ -15,14 +15,14 @@ void Cell::change(int64_t number) {
 
 void Cell::append(std::string_view suffix, Work& work) {
   if (form_ != Form::kText) {
-    // The few bytes of a sum that was just made do not count: level 0 has it so.
+    // The few bytes of a sum that was just computed are not counted, as level 0 defines it.
     if (form_ != Form::kNumber) work.spend_on_copy(size_);
     std::string& text = work.new_text();
     text.assign(value());
     text_ = &text;
     form_ = Form::kText;
   }
-  // A copy of this cell may have grown the text further, and been given up.
+  // A discarded copy of this cell may have appended to the text.
   text_->resize(size_);
   text_->append(suffix);
   size_ = text_->size();

@@ -24,7 +24,7 @@ namespace ram::value {
 
 // Its table and its tree are valid as long as the frozen keys are kept, the tree until release().
 struct FrozenKey {
-  // Of a string or an inline collection.
+  // The bytes of a string or an inline collection.
   std::string_view bytes() const { return large.empty() ? small : large.view(); }
 
   std::string_view table;
@@ -34,7 +34,8 @@ struct FrozenKey {
   std::optional<End> end;
   std::string small = {};
   SharedBytes large = {};
-  tree::Version tree = {};  // empty: it is no tree. A sorted set has no member index here.
+  // Empty unless the value is a tree. A sorted set has no member index here..
+  tree::Version tree = {};
 };
 
 class FrozenKeys {

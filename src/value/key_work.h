@@ -19,7 +19,7 @@
 
 namespace ram::value {
 
-// The work of one of each. A cost that only one family has is in its source file.
+// The cost of one unit of each kind of work. A cost that only one family has is in its source file.
 namespace cost {
 inline constexpr uint64_t kFamilyOperation = 4'000;
 inline constexpr uint64_t kPart = 1'200;    // as kTransactionParts counts them
@@ -31,7 +31,7 @@ inline constexpr uint64_t kExaminedEntry = 6'000;
 inline constexpr uint64_t kClearedTable = 16'000;
 }  // namespace cost
 
-// The work that an operation's own bytes show, whatever its key holds.
+// The work that follows from the operation's own bytes, whatever its key holds.
 inline uint64_t operation_work(const OperationRow& row, const Operation& operation) {
   constexpr uint64_t kBasicOperation = 2'000;
   constexpr uint64_t kStreamOperation = 16'000;
@@ -108,7 +108,7 @@ inline uint64_t KeyWork::estimate(const OperationRow& row) {
 
 // The WorkRule of an operation that moves the hand to its key.
 uint64_t hand_work(KeyWork& key);
-// That of one that returns a value for each argument.
+// The WorkRule of an operation that returns a value for each argument.
 uint64_t values_work(KeyWork& key);
 
 }  // namespace ram::value

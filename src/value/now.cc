@@ -12,7 +12,7 @@ std::optional<End> end_of(const Until& until, const Now& now) {
   constexpr Wide kMax = std::numeric_limits<int64_t>::max();
   const Wide after_all = static_cast<Wide>(now.elapsed) + 1;
   if (until.is_same) {
-    // The other key was there: if its end is past, it is so until it is removed.
+    // The other key existed, so a copied deadline that is past stays past until the key is removed.
     // Level 1 moves such a deadline, so a key that is written often enough never expires.
     const Wide earliest = now.level >= kLevelTwo ? 1 : after_all;
     return End{.at = ElapsedMs(static_cast<int64_t>(std::max<Wide>(until.ms, earliest))),
@@ -23,7 +23,7 @@ std::optional<End> end_of(const Until& until, const Now& now) {
   const Wide at = static_cast<Wide>(now.elapsed) + in;
   const Wide wall = wall_now + in;
   if (at > kMax || wall > kMax) return std::nullopt;
-  // However long ago it was, it is past.
+  // A time in the past counts as past, however long ago it was.
   const Wide least = until.is_after_all || now.is_import ? after_all : kMin;
   return End{.at = ElapsedMs(static_cast<int64_t>(std::max(at, least))),
              .wall = WallMs(static_cast<int64_t>(std::max(wall, kMin)))};

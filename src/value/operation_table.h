@@ -142,7 +142,7 @@ inline constexpr Level k0{0};
 inline constexpr Level k1{1};
 inline constexpr Level k2{2};
 
-// Each stands where its number says; there is no 0.
+// The rows are in the order of their numbers, which start at 1.
 // clang-format off
 inline constexpr OperationRow kOperations[] = {
     {.forecast = kPlainRead},

@@ -42,7 +42,8 @@ void end_part(std::string& section, const RawWriter& writer) {
   section.erase(static_cast<size_t>(writer.end() - section.data()));
 }
 
-// The head and, unless the section, which begins at `first`, began with the same one, the table.
+// Writes the head byte, and then the table unless the section's first part (at `first`) has the
+// same table.
 void put_head(RawWriter& writer, const char* first, uint8_t head, std::string_view table) {
   RAM_CHECK(is_table_name(table));
   if (writer.end() > first && Reader({first + 1, writer.end()}).bytes() == table) {
@@ -227,8 +228,8 @@ bool has_valid_arguments(const Operation& operation) {
 bool may_grow(std::string_view transaction) {
   TransactionReader reader(transaction);
   for (Operation operation; reader.next(operation);) {
-    // What else is in the system's own tables is small, and must not fail for want of memory: a
-    // right that is taken away, say.
+    // The other system tables have small rows, and writes to them, such as revoking a permission,
+    // must succeed when memory is full.
     const bool is_small = is_system_table(operation.table) && operation.table != kOnceTable;
     if (may_grow(operation.kind) && !is_small) return true;
   }

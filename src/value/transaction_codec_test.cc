@@ -133,7 +133,7 @@ TEST(TransactionFormat, LevelOneHasTheseBytes) {
             "016b"
             "0176"
             "00d00f"
-            "b2"  // begins one that takes all with it; if present
+            "b2"  // begins a step that fails the whole transaction; if present
             "016b"
             "33"
             "016b"

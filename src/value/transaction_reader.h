@@ -55,7 +55,7 @@ class TransactionReader {
   uint32_t conditions() const { return conditions_; }
   uint32_t operations() const { return operations_; }
 
-  // False: there is no further one, or the bytes are bad.
+  // Returns false after the last condition, or if the bytes are malformed.
   bool next(Condition& condition) { return conditions_left_ > 0 && read(condition); }
   // Skips the conditions that were not read.
   bool next(Operation& operation) {
@@ -65,12 +65,12 @@ class TransactionReader {
   }
   // Works on a copy, so that this reader's address is not taken.
   void skip_conditions() { *this = after_conditions(*this); }
-  // Of the operation that was read last.
+  // The row of the operation that was read last.
   const OperationRow& row() const { return *row_; }
 
   // No error so far.
   bool ok() const { return !has_failed_; }
-  // All was read, and without an error.
+  // Whether all input was read without an error.
   bool finished() const {
     return conditions_left_ == 0 && operations_left_ == 0 && in_.at == in_.end && ok();
   }

@@ -15,7 +15,7 @@
 namespace ram::value {
 namespace {
 
-// What a large transaction needed beyond this is given back.
+// Buffers beyond this number are freed after a large transaction.
 constexpr size_t kTextsKept = 4096;
 constexpr size_t kTextBytesKept = 4096;
 
@@ -54,7 +54,7 @@ struct Work::Collections {
   size_t captures_at_save = 0;
 
   Hand hand;
-  std::optional<Operation> instead;  // of the operation at hand
+  std::optional<Operation> instead;  // replaces the current operation in the log
 };
 
 Work::Work(tree::Allocator* allocator) : allocator_(allocator) {}
@@ -147,7 +147,7 @@ bool Work::spend_parts(uint64_t parts) {
   if (examined_bytes_ > 0 && counts_as_level_three()) {
     bytes_ -= std::min(examined_bytes_, answers.mark().bytes - answered);
   }
-  // That is a failure of the transaction, never of one step.
+  // An exceeded limit fails the whole transaction, never just one step.
   if (outcome == Outcome::kTooLarge) bytes_ = kTransactionBytesMax + 1;
   return outcome;
 }
@@ -229,7 +229,7 @@ void Work::undo_collections() {
 void Work::finish_collections() {
   Collections& all = *collections_;
   is_in_use_ = false;
-  // What may have become large is given back.
+  // Frees the buffers if they may have become large.
   if (all.hand.capacity() > kTextBytesKept || parts_ > kTextsKept || on_attempt()) {
     return collections_.reset();
   }

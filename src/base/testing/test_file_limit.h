@@ -6,8 +6,9 @@
 
 namespace ram {
 
-// Until the end of its life this process gets no file descriptor from `below` on. With 0 it can
-// open nothing, and one that is closed leaves no room either, as if another thread took it at once.
+// While this object lives, the process gets no file descriptor numbered `below` or higher. With 0
+// it can open nothing, even after closing a descriptor, as if another thread had taken that one at
+// once.
 class FileLimit {
  public:
   explicit FileLimit(rlim_t below) {

@@ -1,5 +1,5 @@
-// A model of the machine for its tests: maps that are copied, and every operation once more, in the
-// most obvious way.
+// A reference model of the machine for tests. It copies maps, and reimplements every operation in
+// the most obvious way.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ struct PlannedOperation {
   std::string table, key, value;
 };
 
-// One transaction: what it is made of.
+// The parts of one transaction.
 struct Plan {
   std::vector<PlannedCondition> conditions;
   std::vector<PlannedOperation> operations;
@@ -146,7 +146,7 @@ class Model {
     }
   }
 
-  // Takes the new state over if it is another; "r" and the revision.
+  // Adopts the new state if it differs. Returns "r" and the revision.
   std::string finish() {
     bool changed = false;
     for (const auto& [name, keys] : after_) {
@@ -160,7 +160,7 @@ class Model {
       const auto before = tables.find(table);
       expired += before != tables.end() && before->second.contains(key) ? 1 : 0;
     }
-    // At level 0 a table stays once it had something; one that was only named is none.
+    // At level 0 a table stays once it has had a key. A table that was only named is not created.
     std::erase_if(after_, [&](const auto& item) {
       return item.second.empty() && !(empty_stay && tables.contains(item.first));
     });
@@ -168,7 +168,7 @@ class Model {
     return "r" + std::to_string(++revision);
   }
 
-  // None: beyond all time.
+  // Returns nullopt if the time overflows.
   std::optional<End> end_of(const value::Until& until) const {
     if (until.ms == std::numeric_limits<int64_t>::max()) return std::nullopt;
     const int64_t in = until.is_wall ? until.ms - time_.wall : until.ms;
@@ -306,7 +306,8 @@ class Model {
   }
 
   std::map<std::string, ModelTable> after_;
-  std::set<std::pair<std::string, std::string>> due_;  // that went for no other reason
+  // Keys that were removed only because they expired.
+  std::set<std::pair<std::string, std::string>> due_;
   std::vector<std::string> said_;
   std::map<std::pair<std::string, std::string>, uint64_t> owners_;  // of keys, if they stay
   ModelTime time_;

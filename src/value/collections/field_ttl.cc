@@ -98,7 +98,8 @@ class TtlChange {
     if (end_ && !old) ++hash_.work().field_ttls_set;
   }
 
-  // For the log of an attempt. Its time is another one, but must not decide anything again.
+  // The operation that an attempt logs. The log applies it at a different time, which must not
+  // change any decision made here.
   Operation decided() const {
     Operation edit = operation_;
     edit.flags &= kRemovesFieldTtls | kKeepsFieldTtls;

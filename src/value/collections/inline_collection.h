@@ -63,7 +63,7 @@ class InlineReader {
       : kind_(kind), bytes_(bytes), offset_(offset) {}
 
   bool more() const { return offset_ < bytes_.size(); }
-  // Of the next element in the bytes.
+  // The byte offset of the next element.
   size_t offset() const { return offset_; }
   // Malformed bytes give empty strings, and end the collection.
   [[gnu::always_inline]] Element next() {
@@ -136,7 +136,7 @@ struct InlineRange {
 
   size_t bytes() const { return end - begin; }
 };
-// Of the element with `key`. If there is none, the range is empty. Not for lists.
+// Returns the range of the element with `key`, or an empty range if there is none. Not for lists.
 InlineRange find_inline(Kind kind, std::string_view bytes, std::string_view key);
 // The element that begins at `offset`. Requires: offset >= kInlineHeadBytes.
 [[gnu::always_inline]] inline Element inline_element(Kind kind, std::string_view bytes,
@@ -149,8 +149,8 @@ inline bool is_before(const Element& a, const Element& b) {
   return a.score != b.score ? a.score < b.score : a.key < b.key;
 }
 
-// Whether `value` can be that of an entry of `type` that is not apart: any string, or an inline
-// collection as operations leave it.
+// Whether `value` is valid for an entry of `type` without kApart: any string, or an inline
+// collection in the form that operations produce.
 bool is_valid_inline(uint8_t type, std::string_view value);
 
 }  // namespace ram::value

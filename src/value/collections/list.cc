@@ -204,7 +204,7 @@ template <class OnFound>
   return work.on_attempt() || work.examine(0, spent);
 }
 
-// In an attempt, has the log get `kind` with one argument instead of the search.
+// In an attempt, logs an operation of `kind` with one argument instead of the search.
 void send_result(Work& work, const Operation& operation, OperationKind kind, uint64_t position,
                  std::string_view argument) {
   if (!work.on_attempt()) return;

@@ -8,7 +8,7 @@
 namespace ram::value::key {
 namespace {
 
-// What Redis answers for a time that there is not.
+// Redis' replies for a key that has no TTL or does not exist.
 constexpr int64_t kNoEnd = -1;
 constexpr int64_t kNoKey = -2;
 
@@ -34,7 +34,8 @@ bool allows(const Operation& operation, const std::optional<End>& old, const End
   // The offset between wall time and cluster time changes, so a wall time is compared with one.
   const bool by_wall = operation.until.is_wall && level >= kLevelThree;
   const auto is_before = [by_wall](const End& one, const End& other) {
-    // Asked for the same wall time twice, it is the same end, though the clocks may have run apart.
+    // Two requests for the same wall time give the same expiry, even if the clocks have drifted
+    // apart.
     return by_wall ? one.wall < other.wall : one.wall != other.wall && one.at < other.at;
   };
   switch (operation.rule) {
@@ -109,7 +110,7 @@ Outcome time_left(Cell& cell, const Operation&, AnswerWriter& answers, Work& wor
   if (!cell.exists()) return answer(answers, kNoKey);
   if (!cell.end()) return answer(answers, kNoEnd);
   const auto left = static_cast<int64_t>(cell.end()->at) - static_cast<int64_t>(work.now().elapsed);
-  return answer(answers, std::max<int64_t>(left, 1));  // it is there until it is removed
+  return answer(answers, std::max<int64_t>(left, 1));  // the key exists until it is removed
 }
 
 Outcome end_time(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {

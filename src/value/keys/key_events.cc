@@ -17,7 +17,7 @@ constexpr uint32_t bits_of(std::string_view letters) {
   return bits;
 }
 
-// Redis' databases: what else a table may be called has no events.
+// Only tables that are Redis databases have keyspace events.
 bool is_database(std::string_view table) {
   if (table.size() == 1) return table[0] >= '0' && table[0] <= '9';
   return table.size() == 2 && table[0] == '1' && table[1] >= '0' && table[1] <= '5';
@@ -74,7 +74,8 @@ void KeyEvents::tell(const KeyEffect& deed, Publish publish) const {
   const Operation& done = deed.operation;
   if (!is_database(done.table)) return;
   const auto say_it = [&](std::string_view event) { say(event, done.table, done.key, publish); };
-  // HSETEX with a deadline is two events. If that is past, the key may come and go.
+  // HSETEX with a deadline causes two events. If the deadline is past, the key may be created and
+  // erased at once.
   const bool sets_fields = done.kind == kHashSetUntil &&
                            (deed.called == kFieldTtlEvent || deed.called == kPastFieldTtlEvent);
   if (!deed.was_there && (deed.is_there || sets_fields)) say_it("n new");

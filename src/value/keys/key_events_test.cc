@@ -1,4 +1,4 @@
-// What Redis' keyspace notifications say of operations, and their letters.
+// The keyspace notifications of each operation, and the letters that enable them.
 #include "value/keys/key_events.h"
 
 #include <string>
@@ -78,7 +78,7 @@ TEST_F(Told, WhatWasDone) {
   EXPECT_EQ(event(renamed), "__keyspace@0__:k=rename_to");
 }
 
-// Any client may say so, beside its own writes.
+// Any client can publish on that channel, next to its own writes.
 TEST_F(Told, WhatIsNoEventIsNotTold) {
   for (const std::string_view called : {"?", "? x", "g", "g ", "  x", "\xff x"}) {
     KeyEffect done = deed(OperationKind::kPut, true, true);

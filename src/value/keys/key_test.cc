@@ -38,7 +38,7 @@ TEST(Ends, AreReckonedFromTheRecord) {
   EXPECT_EQ(place.cell.end(), end(1020, 50'020));
   EXPECT_EQ(place.run(key::time_left), "#20");
   EXPECT_EQ(place.run(key::end_time), "#50020");
-  // The end of another key, as it is.
+  // Copies the expiry time of another key exactly.
   EXPECT_EQ(place.run(key::set_end, {.until = {.ms = 1015, .is_same = true, .same_wall_ms = 7}}),
             "#1");
   EXPECT_EQ(place.cell.end(), end(1015, 7));
@@ -93,8 +93,8 @@ TEST(Ends, OneBeyondAllTimeIsRefused) {
 }
 
 TEST(Ends, RulesAreThoseOfRedis) {
-  // The answer to a new end that is earlier, the same, later, for a key without an end, and for one
-  // with an end in 100 ms.
+  // Returns the answers for a new expiry that is earlier, the same or later, for a key without a
+  // TTL and for one that expires in 100 ms.
   const auto answers = [](EndRule rule) {
     std::string text;
     for (const bool has_end : {false, true}) {
@@ -117,7 +117,7 @@ TEST(Ends, RulesAreThoseOfRedis) {
 }
 
 TEST(Ends, TheSameWallTimeIsNeitherLaterNorEarlier) {
-  // The wall clock went slower than the cluster's since.
+  // Since then, the wall clock has run slower than cluster time.
   Place place({.stamp = ElapsedMs{1000}, .wall = WallMs{49'990}, .elapsed = ElapsedMs{1000}});
   place.cell = Cell("v", Revision(1), end(1100, 50'100));
   EXPECT_EQ(place.run(key::set_end, until_wall(50'100, EndRule::kIfLater)), "#0");
@@ -174,7 +174,7 @@ TEST(Removals, TakeOnlyWhatWasSeenAndSayWhy) {
   EXPECT_EQ(place.run(key::remove, removal), "#1");
   EXPECT_FALSE(place.cell.exists());
   EXPECT_EQ(place.cell.why_gone(), Gone::kOwnerGone);
-  // Why is said of what is gone for good.
+  // The reason describes only a key that stays removed.
   place.run(string::put, {.value = "w"});
   EXPECT_EQ(place.run(key::remove, removal), "#0");
   place.run(key::erase);

@@ -174,7 +174,7 @@ class AcknowledgedRuns {
   std::vector<RowRange> runs_;
 };
 
-// These two remove up to `count` entries and return their number, or nothing if the transaction is
+// These two remove up to `count` entries and return their number, or nullopt if the transaction is
 // over its limit. Requires: count > 0.
 
 std::optional<uint64_t> trim_acknowledged(Editor& editor, StreamId below, uint64_t count) {

@@ -19,7 +19,7 @@ int64_t number_of(const BitField& field, uint64_t bits) {
   return static_cast<int64_t>(bits << unused) >> unused;
 }
 
-// Nothing: the number is too large or too small, and that is to fail.
+// Returns nullopt if the number is out of range and the overflow mode is kFail.
 std::optional<uint64_t> bits_of(const BitField& field, Wide number) {
   const Wide most = (Wide{1} << (field.is_signed ? field.width - 1 : field.width)) - 1;
   const Wide least = field.is_signed ? -most - 1 : 0;

@@ -225,7 +225,7 @@ uint64_t count(const Registers& registers) {
   double sum = kAll * tau((kAll - histogram[kRankBits + 1]) / kAll);
   for (size_t value = kRankBits; value > 0; --value) sum = (sum + histogram[value]) / 2;
   sum += kAll * sigma(histogram[0] / kAll);
-  // Only registers that were written by hand can be this high.
+  // Only registers that a client has written directly can be this high.
   if (sum * 0x1p63 <= kAlpha * kAll * kAll) return INT64_MAX;
   return static_cast<uint64_t>(std::round(kAlpha * kAll * kAll / sum));
 }

@@ -20,7 +20,7 @@ namespace patch_family {
 // Reads may address the zeros past the end of a string, but no sum with this overflows.
 constexpr uint64_t kBitOffsetMax = uint64_t{1} << 40;
 
-// Nothing: it is malformed.
+// Returns nullopt if the argument is malformed.
 [[gnu::always_inline]] inline std::optional<BitField> read_field(std::string_view argument) {
   Reader reader(argument);
   BitField field;
@@ -37,7 +37,8 @@ constexpr uint64_t kBitOffsetMax = uint64_t{1} << 40;
   return is_valid ? std::optional(field) : std::nullopt;
 }
 
-// The size of a string that contains all fields that write. Nothing: one is malformed.
+// The size of a string that contains all fields that write. Returns nullopt if a field is
+// malformed.
 [[gnu::flatten]] std::optional<uint64_t> size_for_fields(const Operation& operation) {
   uint64_t size = 0;
   for (ArgumentReader in(operation); in.more();) {

@@ -28,7 +28,7 @@ void answer_value(const Cell& cell, AnswerWriter& answers) {
   }
 }
 
-// Another value than before: an end was of the old one.
+// Replaces the value, and removes the TTL, which belonged to the old value.
 void set(Cell& cell, std::string_view value) {
   cell.change(value);
   cell.set_end(std::nullopt);

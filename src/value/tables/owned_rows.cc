@@ -41,7 +41,7 @@ OwnedKey owned_key(std::string_view row, std::string_view value) {
   owned.key = name.rest();
   Reader number(value);
   owned.owner = number.varint();
-  // What makes no sense names nothing.
+  // A malformed row names no key.
   return name.ok() && number.finished() ? owned : OwnedKey();
 }
 
