@@ -1,5 +1,5 @@
-// Rules of users, and files of passwords, as anybody may write them: both end, and a line of rules
-// makes the same rules again.
+// Fuzzes ACL rules and password files. Both parsers must terminate, and printed rules must parse to
+// the same rules.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>

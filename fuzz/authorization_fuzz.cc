@@ -1,4 +1,4 @@
-// The header by which somebody says who he is: whatever the bytes, there is a login or none.
+// Fuzzes the HTTP Authorization header. Any input must yield either a login or none.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

@@ -1,5 +1,5 @@
-// Any bytes as the file of --config: it ends with a line that says what is wrong, or with options
-// that are written so that they are read as the same again.
+// Fuzzes the file of --config. Parsing must yield either an error message, or options whose printed
+// values parse to the same values.
 #include <cstdint>
 #include <cstdlib>
 #include <string>
@@ -12,7 +12,7 @@ namespace {
 
 using namespace ram;
 
-// `text` is what a value was written as.
+// `text` is the printed form of a value.
 void check(const OptionRow& row, const std::string& text) {
   ServeOptions again;
   if (!read_option(row, text, again).empty() || option_text(row, again) != text) std::abort();

@@ -1,6 +1,6 @@
-// Whatever `ram load` and --found-from read: a file, the head and tail of a dump, a URL, the
-// replies of a server, the state of a founding. Each reader ends, and reads the same however the
-// bytes come.
+// Fuzzes the inputs of `ram load` and --found-from: a file, the head and tail of a dump, a URL, a
+// server's replies, and the state of a bootstrap. Each reader must terminate, and give the same
+// result however its input is split.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -37,7 +37,7 @@ struct Read {
   bool operator==(const Read&) const = default;
 };
 
-// Small enough that inputs of a fuzzer reach them.
+// Small enough for a fuzzer's inputs to reach them.
 constexpr CommandReader::Limits kLimits{
     .word_bytes_max = 64, .command_bytes_max = 256, .words_max = 16};
 
@@ -78,7 +78,7 @@ void check_survey(const Read& all) {
   const ram::cli::Survey found = surveyor.finish({.is_cut = all.end != Next::kEnd});
   if (found.commands != all.commands.size()) std::abort();
   if (found.whole && (found.time.empty() || all.end != Next::kEnd)) std::abort();
-  // Of a transaction nothing counts that no EXEC follows.
+  // The commands of a transaction count only if an EXEC follows them.
   ram::cli::CommandPlace place;
   bool some_counts = false;
   for (const std::vector<std::string>& command : all.commands) {
@@ -99,7 +99,7 @@ void check_word(const std::string& word) {
   if (url.ok() && url->user.find(':') != std::string::npos) std::abort();  // a password
 
   const auto state = ram::cli::decode_bootstrap_state(word);
-  // No node writes the time of a dump empty.
+  // No node writes an empty time for a dump.
   const auto has_no_time = [](const auto& dump) { return dump.second.empty(); };
   if (!state || std::ranges::any_of(state->dumps, has_no_time)) return;
   if (ram::cli::decode_bootstrap_state(encode(*state)) != state) std::abort();
@@ -129,7 +129,7 @@ std::string replies_in(const std::string& bytes, size_t piece) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  // What a shard says before a load or a dump.
+  // A shard's reply before a load or a dump.
   const std::string_view reply(reinterpret_cast<const char*>(data), size);
   (void)ram::resp::decode_shard_report(reply);
   (void)ram::resp::decode_dump_part(reply);

@@ -1,5 +1,5 @@
-// Any bytes as the place that RAM.WATCH goes on from, and the same with a place's own words before
-// them: what is taken for a place is written so that it is read as the same again.
+// Fuzzes the position from which RAM.WATCH resumes, with raw bytes and with a valid prefix before
+// them. An accepted position must print as text that parses to the same position.
 #include <cstddef>
 #include <cstdint>
 #include <optional>

@@ -1,5 +1,5 @@
-// Scripts, and what they decode: whatever the bytes, they end within their limits, and the next
-// script finds all as it should be.
+// Fuzzes scripts and the decoders that they call. Any input must end within the limits, and leave a
+// clean state for the next script.
 #include <cstdint>
 #include <cstdlib>
 #include <string>
@@ -14,7 +14,7 @@ using ram::script::Ending;
 using ram::script::Interpreter;
 using ram::script::Program;
 
-// Time passes as it is looked at: so each run is the same.
+// Advances each time it is read, so that runs are deterministic.
 class CountingClock final : public ram::Clock {
  public:
   ram::Instant now() const override { return now_ += ram::Duration(1); }
@@ -60,7 +60,7 @@ std::string run(const std::string& source, std::string_view argument) {
 
 }  // namespace
 
-// The first byte says what the others are.
+// The first byte selects how the others are used.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);

@@ -1,4 +1,4 @@
-// A file of secrets, as people save it, and the identity by which a peer shows one.
+// Fuzzes the file of secrets, and the pre-shared key identity that a peer presents.
 
 #include <cstddef>
 #include <cstdint>
@@ -14,7 +14,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ram;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  // Nobody has it, so nothing that is made up was shown with it.
+  // The fuzzer does not know this secret, so no identity that it invents may match it.
   static const std::vector<std::string> unknown = {"3f9c01b2a7d44e5f8a6b7c8d9e0f1a2b"};
   const std::optional<tls::Shown> shown = tls::find_shown(unknown, bytes);
   RAM_CHECK(!shown || tls::identity_of(unknown.front(), shown->name) == bytes);

@@ -1,4 +1,4 @@
-// What a stranger may send to a peer port that speaks TLS: he never gets in, and breaks nothing.
+// Fuzzes a TLS peer port. An unauthenticated sender must never be accepted, or cause a crash.
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-// Ambushes of those who wait for a state.
+// Faults aimed at nodes that wait for a snapshot.
 
 #include <algorithm>
 
@@ -10,8 +10,9 @@ namespace ram::sim {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Some fall behind the log and are about to get a state, when who would give it dies. Whoever else
-// has one leaves, is cut off, or is well; the others receive, too.
+// Some nodes fall behind the log and are about to get a snapshot when its sender dies. Each other
+// node that has the state leaves, is partitioned, or stays healthy. The remaining nodes receive
+// snapshots too.
 void Ambush::plan_orphan() {
   then([this] {
     network_.mend_all();
@@ -40,7 +41,7 @@ void Ambush::plan_orphan() {
   hold_and_mend();
 }
 
-// One that has a state; the leader more often than not.
+// Picks a node that has the state, usually the leader.
 Place* Ambush::holder_but(const Place* gone) {
   std::vector<Place*> holders;
   for (const auto& place : places_) {

@@ -28,8 +28,8 @@ void Levels::operate() {
   } else if (place.level() != kLevelOfThis && random_.one_in(3)) {
     ++upgrades_;
     place.upgrade();
-    // Or else it is upgraded when it comes back from something else. Who was told to leave would do
-    // so when it has just been recovered.
+    // Otherwise it is upgraded when it restarts for another reason. A node that was told to leave
+    // would do so right after it has been recovered.
     if (!swarm_.losses) faults_.leave(place);
   }
 }

@@ -14,7 +14,8 @@ using Names = std::initializer_list<std::string_view>;
 // In the mutated copy, sim/mutants/mutate.py fills this with the bugs of its entries.
 const Names kBugsOfSources = {};
 
-// The simulator's clients play the parts of ram around the node's core. These bugs are theirs.
+// The simulator's clients stand in for the parts of ram around the node's core. These bugs are in
+// those clients.
 const Names kBugsOfClients = {
     "attempt-apart",    "attempt-unsure",  "expire-unseen",    "nopending",       "noteearly",
     "owner-late",       "pendingfirst",    "shard-checkfirst", "shard-dumprange", "shard-latebatch",

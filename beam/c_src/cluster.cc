@@ -97,8 +97,9 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
   return make_list(env, codes);
 }
 
-// A newcomer that waits for its vote calls itself joining, for as long as a voter is down. With a
-// read lease it is current and serves, so its state is ok here, and joining does not make it down.
+// A new node that waits for its vote reports itself as joining for as long as a voter is down. With
+// a read lease it is current and serves, so this reports its state as ok, and does not count
+// joining as down.
 void count_lease_as_joined(NodeStatus& node) {
   if (node.state != NodeState::kJoining || !node.lease) return;
   node.state = NodeState::kOk;

@@ -40,8 +40,9 @@ enum Tag : uint8_t {
   kBits = 0x59,
 };
 
-// A closure must not be serialized, because it can be of any size. The NIF interface tells the two
-// kinds apart only in print: `fun m:f/1`, and `#Fun<...>` without the captured terms.
+// A closure must not be serialized, because it can be of any size. The NIF interface distinguishes
+// the two kinds of fun only when it prints them: `fun m:f/1`, and `#Fun<...>` without the captured
+// terms.
 bool is_external_fun(Term fun) {
   std::array<char, 8> text{};
   enif_snprintf(text.data(), text.size(), "%T", fun);  // NOLINT(*-vararg)

@@ -26,7 +26,7 @@ constexpr size_t kScanRows = 512;
 constexpr size_t kScanStep = 16;
 constexpr size_t kRowsPerPercent = 4;
 
-// Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.
+// Accepts only the canonical decimal text of a 64-bit integer, as Redis' INCR does.
 std::optional<int64_t> parse_integer(std::string_view text) {
   const std::string_view digits = text.starts_with('-') ? text.substr(1) : text;
   if (digits.empty() || text.size() > 20 || (digits.front() == '0' && text != "0")) return {};

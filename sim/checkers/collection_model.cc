@@ -84,7 +84,7 @@ Items cut_ranks(Items& items, const CollectionCommand& command) {
   return inside;
 }
 
-// Takes the members that were told, as far as the set has them, and else any others.
+// Removes the members that the reply named, as far as the set has them, and otherwise any others.
 Items pop_members(Items& items, int64_t count, const Items& told) {
   Items popped;
   while (std::ssize(popped) < count && !items.empty()) {

@@ -44,7 +44,7 @@ class SerializabilityCheck {
     if (wrong_.empty()) wrong_ = why;
   }
 
-  // The longest that was read of each list; all else that was read has to be a part of it.
+  // Finds the longest read of each list. Every other read must be a prefix of it.
   void find_orders() {
     for (const ListTransaction& each : history_) {
       if (each.unknown) continue;
@@ -82,7 +82,7 @@ class SerializabilityCheck {
     }
   }
 
-  // Of whom nothing was seen may not have taken effect.
+  // A transaction with an unknown outcome may not have taken effect if nobody saw its appends.
   bool counts(size_t i) const {
     const ListTransaction& each = history_[i];
     if (!each.unknown) return true;
@@ -114,8 +114,8 @@ class SerializabilityCheck {
     }
   }
 
-  // A chain of moments, one for each end: who ended comes before its moment, and that before all
-  // who began later.
+  // Adds real-time order as a chain of vertices, one for each end of a transaction. A transaction
+  // precedes the vertex of its end, which precedes all transactions that began later.
   void order_by_time() {
     std::vector<std::pair<Tick, size_t>> ends;
     for (size_t i = 0; i < history_.size(); ++i) {
@@ -136,7 +136,8 @@ class SerializabilityCheck {
     }
   }
 
-  // Takes away who has nobody before them, until nobody is left; else walks back to where it was.
+  // Removes vertices without predecessors until none is left. If some remain, walks backwards until
+  // it reaches a vertex again.
   std::string find_cycle() {
     std::vector<size_t> waits_for(after_.size());
     std::vector<std::vector<size_t>> prior(after_.size());
@@ -175,8 +176,9 @@ class SerializabilityCheck {
 
   const std::vector<ListTransaction>& history_;
   std::map<std::string, Numbers> orders_;
-  std::map<std::string, std::vector<size_t>> writers_;  // of these numbers
-  std::vector<std::vector<size_t>> after_;              // of each transaction, then of each moment
+  std::map<std::string, std::vector<size_t>> writers_;  // the transaction that appended each number
+  // the successors of each transaction, then of each end
+  std::vector<std::vector<size_t>> after_;
   std::string wrong_;
 };
 

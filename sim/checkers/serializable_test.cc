@@ -42,7 +42,7 @@ TEST(Serializable, RejectsALostUpdate) {
 }
 
 TEST(Serializable, RejectsAWriteSkew) {
-  // Each saw what the other had not written yet, in another list.
+  // Write skew: each read the list that the other wrote, before that write.
   EXPECT_NE(check_serializable({ran(1, 5, {{"a", {}}, {"b", {}}}, {{"a", {1}}}),
                                 ran(2, 6, {{"a", {}}, {"b", {}}}, {{"b", {2}}}),
                                 ran(7, 8, {{"a", {1}}, {"b", {2}}})}),
@@ -50,7 +50,7 @@ TEST(Serializable, RejectsAWriteSkew) {
 }
 
 TEST(Serializable, RejectsAReadOfTwoMoments) {
-  // Of what was appended together it saw a half.
+  // The reader saw only half of an atomic append.
   EXPECT_NE(
       check_serializable({ran(1, 5, {}, {{"a", {1}}, {"b", {2}}}),
                           ran(2, 6, {{"a", {}}, {"b", {2}}}), ran(7, 8, {{"a", {1}}, {"b", {2}}})}),
@@ -76,7 +76,7 @@ TEST(Serializable, RejectsWhatNobodyAppended) {
   EXPECT_NE(check_serializable({ran(1, 2, {{"a", {7}}})}), "");
 }
 
-// A real store, one transaction after the other at some point within its time, and then a mistake.
+// Runs transactions serially, each at some point within its interval, then injects an anomaly.
 TEST(Serializable, AcceptsWhatAStoreDoesAndFindsAReadThatIsMoved) {
   size_t found = 0;
   for (uint64_t seed = 1; seed <= 200; ++seed) {
@@ -98,7 +98,7 @@ TEST(Serializable, AcceptsWhatAStoreDoesAndFindsAReadThatIsMoved) {
     }
     history.push_back(ran(1000, 1001, store));
     ASSERT_EQ(check_serializable(history), "") << seed;
-    // One sees a list as it was before, or will be.
+    // One transaction sees an earlier or later version of a list.
     ListTransaction& victim = history[random.below(history.size() - 1)];
     Numbers& read = victim.read["a"];
     const size_t size = random.below(store["a"].size() + 1);

@@ -92,7 +92,7 @@ void expect_no_expired_key(Fleet& fleet, Place& place, const KeyName& name,
 
 // ---- copies ----
 
-// Of the running node, or of the stopped one. It has the original's list, its own, or none.
+// Copies the running or the stopped node. The copy has the original's join list, its own, or none.
 Place& Operator::make_copy(Place& original) {
   safety_.allow_copy_of(original);
   const bool is_stopped = random_.one_in(2);
@@ -293,7 +293,7 @@ void Operator::throttle_disks() {
 
 void Operator::hang_disk() {
   any_server().disk().set_hung(true);
-  // Until then a slow disk is no reason.
+  // Before that time, a slow disk is not reported as a health reason.
   fleet_.wait(seconds(7) + 2 * fleet_.election());
   test_failures_survived();
 }

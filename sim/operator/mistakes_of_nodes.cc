@@ -230,8 +230,8 @@ void Operator::leave_beside_dead_voters() {
   }
 }
 
-// The voter's followers may not know that the standby is back, and the leader not that it has died
-// again. A hand-over must not leave the cluster worse off than none.
+// The voter's followers may not know that the standby is back, and the leader may not know that it
+// has died again. A hand-over must not leave the cluster worse off than no hand-over would.
 void Operator::stop_after_standby_restart() {
   const size_t wanted = size_t{fleet_.options().voters_max} + 1;
   for (size_t added = 0; added < kSparesForStandby && fleet_.running_servers().size() < wanted;

@@ -88,7 +88,7 @@ void Operator::bootstrap(bool is_alone) {
   if (is_alone) start_alone_then_together();
 }
 
-// Of the only members that start with one list and reach each other, at most one serves.
+// If several sole members start with the same join list and reach each other, at most one serves.
 void Operator::start_alone_then_together() {
   world_.line("MISTAKE: run nodes alone");
   wait_up_to(seconds(2));

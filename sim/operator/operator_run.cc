@@ -59,7 +59,7 @@ class OperatorRun {
     history_.anything_known = true;  // faults begin after the bootstrap
   }
 
-  // Calls end before what they point to.
+  // Calls must end before the objects that they point to.
   ~OperatorRun() {
     for (Place* const place : scene_.places) {
       if (place->lives()) place->crash();

@@ -1,4 +1,4 @@
-// --adopt-options: only an only member replaces the options that are fixed at bootstrap.
+// --adopt-options: only a cluster's sole member replaces the options that are fixed at bootstrap.
 
 #include <gtest/gtest.h>
 

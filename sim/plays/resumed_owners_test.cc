@@ -1,4 +1,4 @@
-// When the ephemeral keys of a process end that has died and resumed from its disk.
+// When the ephemeral keys of a process are removed after it has died and resumed from its disk.
 
 #include <gtest/gtest.h>
 

@@ -105,7 +105,7 @@ class ShardRun {
     history_.anything_known = true;  // faults begin after the bootstrap
   }
 
-  // Calls end before what they point to.
+  // Calls must end before the objects that they point to.
   ~ShardRun() {
     for (Place* const place : scene_.places) {
       if (place->lives()) place->crash();

@@ -1,6 +1,6 @@
-// Programs that read lists in several tables, and append to them what they saw and a number of
-// their own. RetryPolicy decides what follows each attempt, as in Node::transact(). Some give a
-// list another name, or copy it, as RENAME and COPY do. Their history is checked as a whole
+// Optimistic transactions that read lists in several tables, and write them back with a unique
+// number appended. RetryPolicy decides what follows each attempt, as in Node::transact(). Some
+// rename or copy a list, as RENAME and COPY do. Their history is checked as a whole
 // (checkers/serializable.h).
 #include <algorithm>
 #include <charconv>
@@ -34,7 +34,7 @@ Numbers numbers_in(std::string_view value) {
   return numbers;
 }
 
-// A list has the one name or the other.
+// Each list has one of two names.
 KeyName other_name(const KeyName& list) {
   return {list.table, list.key + "'"};
 }
@@ -92,19 +92,19 @@ class Attempts final : public Workload {
     std::vector<KeyName> appends;
     std::vector<KeyName> renames;
     std::vector<KeyName> copies;
-    std::vector<KeyName> copied;  // what they are called
-    bool counts = false;          // the keys of a table
+    std::vector<KeyName> copied;  // the names of the copies
+    bool counts = false;          // whether it counts the keys of a table
     RetryPolicy policy;
     WorldTime deadline;
-    uint64_t life = 0;  // of the process: the next one knows nothing of this call
+    uint64_t life = 0;  // of the process; its successor does not know this call
     ListTransaction ran;
-    std::shared_ptr<machine::Attempt> attempt;  // what changed nothing, and may be old
+    std::shared_ptr<machine::Attempt> attempt;  // a read-only attempt, perhaps stale
 
     bool writes() const { return !appends.empty() || !renames.empty() || !copies.empty(); }
   };
   using Shared = std::shared_ptr<Program>;
 
-  // New lists now and then, so that they stay short.
+  // Switches to new lists now and then, so that lists stay short.
   uint64_t newest() const {
     return static_cast<uint64_t>(scene_.world.now().time_since_epoch() / std::chrono::seconds(3));
   }
@@ -158,7 +158,7 @@ class Attempts final : public Workload {
   }
 
   void run(const Shared& program, Duration pause = {}) {
-    // Later, and from a callback of none.
+    // Run it later, outside any callback.
     scene_.world.after(pause, [this, program] {
       if (!program->place->lives() || program->place->life() != program->life) return end(program);
       if (!program->writes() && injected::bug("attempt-apart")) {
@@ -168,7 +168,7 @@ class Attempts final : public Workload {
     });
   }
 
-  // All in one moment, whichever that is: perhaps one that others have left behind.
+  // Reads everything from one snapshot, which may be stale.
   void see(const Shared& program) {
     Place& place = *program->place;
     if (!place.slot().has_data()) return end(program);
@@ -208,7 +208,7 @@ class Attempts final : public Workload {
     return other;
   }
 
-  // What it holds, which is noted.
+  // Returns the list's contents, and records the read.
   std::string read(const KeyName& list, machine::Attempt& attempt, ListTransaction& ran) {
     const KeyName key = found(list, attempt);
     std::string value(attempt.look(key.table, key.key).value());
@@ -243,7 +243,7 @@ class Attempts final : public Workload {
                    {.kind = OperationKind::kErase, .key = from}});
   }
 
-  // To a name that nobody else gives.
+  // Copies to a name that no other transaction uses.
   void copy(const KeyName& list, machine::Attempt& attempt, Program& program) {
     const std::string value = read(list, attempt, program.ran);
     if (value.empty()) return;
@@ -266,10 +266,10 @@ class Attempts final : public Workload {
         });
   }
 
-  // What only read is held against the state after a read that is not stale.
+  // Validates a read-only attempt against the state after a linearizable read.
   void make_sure(const Shared& program) {
-    // All that it looked at, a list to be renamed that was empty, too, and by both names: a read
-    // waits for no writes but those of its keys.
+    // Name every list that the attempt looked at, under both its names, even an empty one that was
+    // to be renamed. A read waits only for the writes to its own keys.
     std::vector<KeyName> names;
     for (const auto* lists : {&program->reads, &program->renames, &program->copies}) {
       for (const KeyName& list : *lists) names.insert(names.end(), {list, other_name(list)});
@@ -291,7 +291,7 @@ class Attempts final : public Workload {
         });
   }
 
-  // By mistake: each list in a moment of its own, and taken for one.
+  // An injected bug: reads each list from a different snapshot, and treats them as one.
   void read_apart(const Shared& program) {
     if (program->ran.read.size() == program->reads.size()) return end(program);
     const KeyName& list = program->reads[program->ran.read.size()];

@@ -1,9 +1,9 @@
 // Clients of RAM.CHANGES. Each call goes to any node, passes a read barrier, and may block. COUNT
 // is so small that most replies end inside a transaction.
 //
-// Each transaction writes its token to three keys with the watched prefix, and to one without. In
-// the end the revisions of the tokens say what a client had to receive between its first and last
-// position: just that, in that order, and once. After GONE it starts a new stream.
+// Each transaction writes its token to three keys with the watched prefix, and to one without. At
+// the end, the tokens' revisions determine what a client had to receive between its first and last
+// position: exactly those changes, in order, and once. After GONE it starts a new stream.
 #include <algorithm>
 #include <chrono>
 #include <memory>

@@ -85,7 +85,7 @@ class Deadlines final : public Workload {
     });
   }
 
-  // For the checkers that count revisions: so many writes may take effect from now on.
+  // Tells the checkers that count revisions that `count` writes may take effect from now on.
   void note_writes(const Key& key, int count) {
     for (int i = 0; i < count; ++i) {
       StoreOperation write;
@@ -169,7 +169,7 @@ class Deadlines final : public Workload {
     });
   }
 
-  // Reads the key in a write as soon as it is overdue, and looks at most `times` more for that.
+  // Reads the key in a write as soon as it is overdue. Checks for that at most `times` more times.
   void probe(const Key& key, int times) {
     const std::optional<End> end = deadline_at(*key.place, key.name);
     const node::NodeCore& core = key.place->core();

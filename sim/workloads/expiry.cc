@@ -1,8 +1,8 @@
-// Keys that end: set for a while, renewed, read, from every node.
+// Keys with a TTL, which clients at every node set, renew and read.
 //
-// To the checkers a removal is a write of nobody, which may take effect at any time after the key's
-// time is over, or never: so one that comes early, that takes a renewed key, or that another node
-// does not know of, has no place in any order.
+// The checkers treat an expiry as a write without a client, which may take effect at any time after
+// the TTL has passed, or never. So linearizability fails if a key expires early, if a renewed key
+// expires, or if another node does not know of the expiry.
 #include <set>
 
 #include "sim/workloads/workload.h"
@@ -67,7 +67,7 @@ class ExpiringKeys final : public Workload {
                       });
   }
 
-  // Just when its time is over: its removal may be under way.
+  // Renews the key just when its TTL passes, so its removal may be under way.
   void renew_late(Place& place, const KeyName& key, Random& random, Next next) {
     const auto lasts = milliseconds(random.between(5, 200));
     Place& other = *scene_.places[random.below(scene_.places.size())];
@@ -92,7 +92,7 @@ class ExpiringKeys final : public Workload {
                     .key = key,
                     .value = std::to_string(value),
                     .delta = lasts.count()};
-    // The count of time is in whole milliseconds.
+    // Cluster time counts whole milliseconds.
     scene_.world.after(lasts - milliseconds(1), [this, key, value] { may_go(key, value); });
     scene_.calls.write(
         place, {{.edits = {edit}}, /*tracked=*/false}, {},

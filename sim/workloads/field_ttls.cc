@@ -151,7 +151,7 @@ class FieldTtls final : public Workload {
     });
   }
 
-  // Looks at most `times` more for that.
+  // Checks at most `times` more times whether the field is overdue.
   void replace_when_overdue(const Field& field, int times) {
     const std::optional<End> end = field.deadline();
     if (!end || times == 0) return;

@@ -1,9 +1,9 @@
-// Messages, published and subscribed to at every node.
+// Pub/Sub messages, which clients publish and subscribe to at every node.
 //
-// Each says the token of its own transaction. So whoever hears it can look whether the data is
-// there before it, and at which revision; and in the end the revisions of all tokens say what there
-// was to be heard, between the revision at which a subscription began and the one at which it
-// ended: just that, in that order, and once.
+// Each message carries the token of its transaction. So a subscriber can check that the data is
+// visible before the message, and at which revision. At the end, the revisions of all tokens
+// determine what a subscription had to receive between its first and last revision: exactly those
+// messages, in order, and once.
 #include <algorithm>
 #include <limits>
 #include <memory>
@@ -28,7 +28,8 @@ class Messages final : public Workload {
   void act(Place& place, Random& random, Next next) override {
     const uint64_t dice = random.below(12);
     if (dice > 2) return publish(place, std::move(next));
-    // By another thread of the process, if it runs. Most last until something happens to them.
+    // As another thread of the process would, if that runs. Most subscriptions last until a fault
+    // ends them.
     place.run([this, &place, dice] { dice > 0 ? subscribe(place) : end_one(place); });
     scene_.world.after(Duration(0), std::move(next));
   }
@@ -54,8 +55,8 @@ class Messages final : public Workload {
  private:
   struct Listener {
     Place* place = nullptr;
-    ClusterId cluster;   // when it heard something last
-    uint64_t after = 0;  // all of later revisions was to be heard,
+    ClusterId cluster;   // at its last message
+    uint64_t after = 0;  // it had to receive all messages after this revision,
     uint64_t up_to = 0;  // up to this one
     bool is_open = true;
     std::vector<std::string> heard;
@@ -109,7 +110,7 @@ class Messages final : public Workload {
 
   void hear(Listener& listener, const Result<ram::Message>& message) {
     if (!message.ok()) {
-      // Perhaps as its process goes. It heard all up to its last one.
+      // Its process may be exiting. It received everything up to its last message.
       listener.is_open = false;
       return;
     }
@@ -125,7 +126,7 @@ class Messages final : public Workload {
     listener.heard.push_back(token);
   }
 
-  // `all`: messages by revision. Of a cluster that was lost nobody knows them any more.
+  // `all`: the messages by revision. Those of a cluster that was lost are not known.
   void check(const Listener& listener, const std::vector<std::pair<uint64_t, std::string>>& all) {
     const Place& place = *listener.place;
     if (listener.cluster != scene_.places.front()->core().cluster()) return;

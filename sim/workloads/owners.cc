@@ -1,8 +1,9 @@
-// Locks: keys that have owners (ram/owner.h), taken at every node, looked after and given back.
+// Locks: ephemeral keys (ram/owner.h) that clients at every node acquire, check and release.
 //
-// An owner that holds by its own clock has its key, and nobody else believes to have it, whoever
-// crashed, was cut off, leads or has a slow clock. And in the end no key is left whose owner has
-// gone. An owner is told first: no node shows the removal of its key while it holds.
+// While an owner holds a lock by its own clock, it has the key, and no other owner believes that it
+// does. This holds despite crashes, partitions, leader changes and slow clocks. At the end, no key
+// remains whose owner is gone. An owner is notified first: no node shows the removal of its key
+// while it holds the lock.
 //
 // Other clients delete one of the locks now and then. Its owner knows that after a read barrier.
 #include <algorithm>
@@ -44,7 +45,7 @@ class Locks final : public Workload {
     scene_.world.after(Duration(0), std::move(next));
   }
 
-  // Nothing that the others' checks need to know of.
+  // The other workloads' checks need none of this workload's keys.
   std::vector<KeyName> keys() const override { return {{"tokens", "none"}}; }
 
   void saw_all(const StoreOperation&) override {
@@ -67,7 +68,7 @@ class Locks final : public Workload {
     std::string key;
     std::string token;
     Owner owner;
-    Revision revision = {};  // that took the key, as its node said; none: not yet
+    Revision revision = {};  // of the write that took the key; none: not yet
     bool holds() const { return revision && owner.holds(); }
   };
 
@@ -80,7 +81,7 @@ class Locks final : public Workload {
     return entry == nullptr ? std::string() : std::string(entry->value());
   }
 
-  // What is there of one that has lost its key is forgotten.
+  // Forgets a lock that has lost its key.
   std::shared_ptr<Lock> find(const Place& place, const std::string& key) {
     std::erase_if(locks_, [](const auto& lock) { return !lock->owner.holds(); });
     const auto found = std::ranges::find_if(
@@ -116,7 +117,7 @@ class Locks final : public Workload {
     }
   }
 
-  // For those who count revisions: a write of nobody, which perhaps has an effect.
+  // For the checkers that count revisions: a write without a client, which may have an effect.
   void note_write(const std::string& key) {
     StoreOperation write;
     write.is_write = true;
@@ -168,7 +169,7 @@ class Locks final : public Workload {
     });
   }
 
-  // No `revision`: it was not taken, or nobody knows.
+  // Without `revision`, the lock was not taken, or the outcome is unknown.
   void on_taken(const std::shared_ptr<Lock>& lock, Revision revision) {
     if (lock == nullptr) return;
     lock->revision = revision;
@@ -197,7 +198,7 @@ class Locks final : public Workload {
     });
   }
 
-  std::vector<std::shared_ptr<Lock>> locks_;  // one that is not here is given back
+  std::vector<std::shared_ptr<Lock>> locks_;  // a lock that is removed from here is released
   uint64_t taken_ = 0;
 };
 

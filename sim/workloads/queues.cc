@@ -196,7 +196,7 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
     record_local_read(scene_, place_, std::move(keys), begun_);
   }
 
-  // The node sends it, perhaps. Returns the transaction.
+  // Records a write that the node may send. Returns the transaction.
   std::string record_write(const CollectionCommand& command, std::string& token) {
     const auto call = std::make_shared<CollectionCall>(CollectionCall{kQueues, {command}});
     StoreOperation operation = scene_.calls.prepare(

@@ -65,7 +65,7 @@ class Ranges final : public Workload {
     const uint64_t draw = random.below(10);
     if (draw < 2) return read(place, draw_query(random), std::move(next));
     if (draw < 6) return commit(place, random, draw_write(place, random), std::move(next));
-    // Later, and from no callback.
+    // Run it later, outside any callback.
     scene_.world.after(Duration(0), [this, &place, &random, next = std::move(next)] {
       if (!place.lives()) return next();
       commit(place, random, run_attempt(place, random), next);

@@ -1,7 +1,7 @@
-// Scans that go on at another node with each call, while keys come and go, and nodes.
+// Scans that continue at another node with each call, while keys and nodes come and go.
 //
-// Some keys are made together and stay: a scan has to hand out all of them. In a cluster whose
-// members are of several versions it stays at one process, as each may have an order of its own.
+// Some keys are created together and never deleted, and a scan must return all of them. In a
+// cluster with mixed versions, a scan stays at one process, because each may have its own order.
 #include <set>
 
 #include "sim/workloads/workload.h"
@@ -17,11 +17,12 @@ namespace {
 
 constexpr const char* kScannedTable = "scans";
 constexpr size_t kStaying = 24;
-// That come and go, so many at once: the table has between a few buckets and some dozens.
+// The number of transient keys, which come and go together. The table then has between a few
+// buckets and a few dozen.
 constexpr size_t kPassing = 160;
 constexpr size_t kStirred = 40;
-// A client gives up after so many calls in vain, and calls that many more than there are keys are a
-// scan without end.
+// A client gives up after this many failed calls. A scan whose calls exceed the number of keys by
+// that many counts as endless.
 constexpr size_t kVainMax = 10;
 constexpr size_t kCallsMax = 4 * (kStaying + kPassing);
 
@@ -73,7 +74,7 @@ class Scans final : public Workload {
     return transaction;
   }
 
-  // One call of a scan: the node has what was acknowledged, then it hands out some keys.
+  // One call of a scan: the node passes a read barrier, then returns some keys.
   void call(Place& place, Random& random, Scan scan, Next next) {
     scene_.calls.read(place, {keys_.front()}, /*tracked=*/true, {},
                       [this, &place, &random, scan = std::move(scan),
@@ -87,9 +88,9 @@ class Scans final : public Workload {
                       });
   }
 
-  // False: it is over.
+  // Returns false if the scan is over.
   bool hand_out(const Place& place, Random& random, Scan& scan) {
-    // Of another cluster it may be that the keys were lost, and made again.
+    // In another cluster, the keys may have been lost and created again.
     if (place.core().cluster() != scan.cluster || !place.slot().has_data()) return false;
     const store::Reading reading(place.slot());
     scan.cursor = reading.scan(

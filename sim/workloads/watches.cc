@@ -1,10 +1,10 @@
-// Changes, watched by clients that go from node to node: when theirs dies, falls behind or is taken
-// out, or just so.
+// Watches whose clients move between nodes: when their node dies, falls behind or is removed, or at
+// random.
 //
-// Each transaction writes its token to two keys. Whoever hears of one can look whether it is there,
-// or what came after it; and in the end the revisions of all tokens say what there was to be heard:
-// just that, in that order, and once, at however many nodes. A stream ends where no node knows any
-// more what came next, and another begins.
+// Each transaction writes its token to two keys. A client that receives a change can check that the
+// node has it, or a later one. At the end, the revisions of all tokens determine what a client had
+// to receive: exactly those changes, in order, and once, across all the nodes it used. If no node
+// has the next changes any more, the stream ends and another begins.
 #include <algorithm>
 #include <limits>
 #include <memory>
@@ -27,7 +27,7 @@ class Watching final : public Workload {
   void act(Place& place, Random& random, Next next) override {
     const uint64_t dice = random.below(8);
     if (dice > 3) return write(place, random, std::move(next));
-    // By other threads of the process, if it runs.
+    // As other threads of the process would, if that runs.
     place.run([this, &place, dice, who = random.below(kClients)] {
       if (dice == 0) leave(clients_[who]);
       if (dice <= 1) go_on(clients_[who], place);
@@ -65,8 +65,8 @@ class Watching final : public Workload {
   static constexpr uint64_t kKeys = 4;
 
   struct Stream {
-    ClusterId cluster;   // when something was heard last
-    uint64_t after = 0;  // all of later revisions was to be heard,
+    ClusterId cluster;   // at its last change
+    uint64_t after = 0;  // it had to receive all changes after this revision,
     uint64_t up_to = 0;  // up to this one
     std::vector<std::string> heard;
   };
@@ -74,10 +74,10 @@ class Watching final : public Workload {
     // Its process may be gone.
     bool hears() const { return place != nullptr && place->lives() && place->life() == life; }
 
-    Place* place = nullptr;  // null: it hears nothing
+    Place* place = nullptr;  // null: not watching
     uint64_t life = 0;
     ram::Watch watch;
-    std::optional<ram::Place> last;  // nothing: a stream is to begin
+    std::optional<ram::Place> last;  // nullopt: start a new stream
     std::vector<Stream> streams;
   };
 
@@ -97,7 +97,7 @@ class Watching final : public Workload {
     }
   }
 
-  // At `place`, when it knows where the client is.
+  // Resumes the watch at `place`, once that node knows the client's position.
   void go_on(Client& client, Place& place) {
     if (client.hears()) return;
     if (!client.last || !place.watches().history().is_ahead(*client.last)) {
@@ -148,7 +148,7 @@ class Watching final : public Workload {
     stream.up_to = change->place.revision;
     stream.heard.push_back(std::string(change->key.substr(0, 1)) + token);
     client.last = change->place;
-    // Some go between two changes of one transaction.
+    // Some clients leave between two changes of one transaction.
     if (stream.heard.size() % 7 == 0) leave(client);
   }
 
@@ -157,7 +157,7 @@ class Watching final : public Workload {
     client.watch = ram::Watch();
   }
 
-  // `all`: tokens by revision. Of a cluster that was lost nobody knows them any more.
+  // `all`: the tokens by revision. Those of a cluster that was lost are not known.
   void check(const Stream& stream, const std::vector<std::pair<uint64_t, std::string>>& all) {
     if (stream.cluster != scene_.places.front()->core().cluster()) return;
     std::vector<std::string> there;

@@ -130,14 +130,14 @@ TEST(Rights, WhoeverReadsAllKeysNeedsAllOfThem) {
             Denial::kNone);
 }
 
-// A newer node took away what this one has no name for.
+// A newer node revoked a category that this version does not know.
 TEST(Rights, WhatCannotBeUnderstoodGivesNothing) {
   const Result<Rules> rules = Rules::read("on ~* &* +@all -@later");
   ASSERT_TRUE(rules.ok());
   EXPECT_EQ(allowed(Rights(*rules, test_catalogue())), "");
 }
 
-// What the rules keep of themselves must do what all that was said does.
+// The simplified rules must behave like the full sequence of rules that was applied.
 TEST(Rights, NoRuleThatMattersIsForgotten) {
   const std::vector<string_view> words = {"+@all",   "-@all",       "+@read",      "-@read",
                                           "+@write", "-@dangerous", "+get",        "-get",

@@ -193,7 +193,7 @@ string_view apply(Rules& rules, string_view word, Names names) {
   } else if (is_word(word, "clearselectors")) {
     rules.selectors.resize(1);
   } else if (is_word(word, "sanitize-payload") || is_word(word, "skip-sanitize-payload")) {
-    // Nothing is taken unseen here.
+    // These have no effect, because ram always validates payloads.
   } else if (string_view("><#!").find(word[0]) != string_view::npos) {
     return apply_password(rules, word);
   } else if (word[0] == '(' && word.back() == ')') {

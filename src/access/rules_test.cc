@@ -76,7 +76,7 @@ TEST(Rules, WhatIsWrongIsSaidAsRedisSaysIt) {
             "Unmatched parenthesis in acl selector starting at '(+get'.");
 }
 
-// People bring the rules that they have.
+// Existing Redis ACLs must load.
 TEST(Rules, CommandsThatOnlyRedisHasMayBeNamed) {
   EXPECT_EQ(text_after({"+@all", "-debug"}), "off resetchannels +@all -debug");
   EXPECT_EQ(text_after({"+debug|sleep"}), "off resetchannels -@all +debug|sleep");

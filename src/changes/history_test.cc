@@ -30,7 +30,7 @@ std::vector<Change> changes_of(const History::Piece& piece, const Place& after =
   return changes;
 }
 
-// What came after `after`, as far as it is there.
+// The changes after `after`, as far as the history has them.
 std::string all_after(const History& history, const std::optional<Place>& after) {
   const Result<History::Start> start = history.find(after);
   if (!start.ok()) return std::string(code_name(start.status().code()));
@@ -145,12 +145,12 @@ TEST_F(HistoryTest, TheOldestGoWhenThereIsNoRoom) {
   EXPECT_EQ(all_after(history, Place{last - 60}), "invalid");
 
   const History::Piece piece = history.read(1, kAll);
-  EXPECT_EQ(piece.lost.code(), Code::kUnavailable);  // of before the state
+  EXPECT_EQ(piece.lost.code(), Code::kUnavailable);  // it precedes the new state
   EXPECT_EQ(history.read(piece.first - 1, kAll).lost.code(), Code::kOverloaded);
   EXPECT_TRUE(history.read(piece.first, kAll).lost.ok());
 }
 
-// What changes nothing may be in one frame with what does, and is kept with it.
+// A record without changes may share a frame with records that have some, and is kept with them.
 TEST_F(HistoryTest, RecordsWithoutAChangeTakeRoomToo) {
   const uint64_t begin = writer.revision().value;
   const SharedBytes message(std::string(100'000, 'x'));

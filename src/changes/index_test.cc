@@ -36,7 +36,7 @@ TEST(Index, FindsJustThoseWhomAChangeConcerns) {
     for (uint64_t i = random.below(40); i > 0; --i) {
       Topic topic{word(random).substr(0, 1), word(random), random.one_in(2)};
       if (random.one_in(10)) topic = {};
-      // To the index it is no more than an address.
+      // The index uses only its address.
       const auto place = std::make_shared<int>();
       const std::shared_ptr<Ear> ear(place, reinterpret_cast<Ear*>(place.get()));
       kept.push_back(ear);

@@ -107,7 +107,7 @@ TEST_F(WatchesTest, APlaceGoesOnWhileOtherKeysChange) {
   const Place begin = quiet.place();
   EXPECT_EQ(begin.revision, writer.revision().value);
   writer.write("t/a=1");
-  EXPECT_EQ(quiet.place(), begin);  // not told yet
+  EXPECT_EQ(quiet.place(), begin);  // not delivered yet
   EXPECT_EQ(hear(), "");
   EXPECT_EQ(quiet.place().revision, writer.revision().value);
 }
@@ -121,7 +121,7 @@ TEST_F(WatchesTest, APlaceIsNeverBeforeWhatWasTold) {
     EXPECT_EQ(watched.place(), heard->place) << heard->key;
     ++told;
   });
-  hear();  // what it missed
+  hear();  // the changes that it missed
   writer.write_all({"t/c=3", "t/d=4"});
   hear();
   EXPECT_EQ(told, 4);
@@ -197,7 +197,7 @@ TEST_F(WatchesTest, TheirNumberIsBounded) {
   EXPECT_EQ(watches->watch({"t", key + "k"}, {}, listener("")).status().code(), Code::kInvalid);
 }
 
-// The writer's thread, the one that tells, and one that watches.
+// Three threads: one writes, one delivers, and one watches.
 TEST_F(WatchesTest, EachHearsAllWhileOthersComeAndGo) {
   constexpr int kWrites = 3'000;
   std::thread teller([this] { watches->tell_until_stopped(); });

@@ -162,7 +162,7 @@ TEST_F(AudienceTest, ALongListHasEachNameOnce) {
   EXPECT_EQ(listed, names);
 }
 
-// What the listener uses may go right afterwards.
+// The caller may destroy what the listener uses right after it ends the subscription.
 TEST_F(AudienceTest, WhoEndsOneWaitsForACallThatIsUnderWay) {
   std::atomic<bool> stop = false;
   std::thread node([&] {

@@ -16,7 +16,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// An address that is there and never answers: its queue is full, and nobody takes from it.
+// An address that listens but never answers: its accept queue is full, and nothing accepts from it.
 class DeadEnd {
  public:
   DeadEnd() : listener_(/*backlog=*/0), first_(endpoint()) {}
@@ -50,7 +50,7 @@ TEST_F(DiallerTest, DoesNotWaitForADeadAddress) {
   dial({dead.endpoint(), good}, 1h);
   ASSERT_TRUE(result->ok());
   EXPECT_EQ((**result)->peer(), good);
-  // What is started now talks as any other.
+  // Once started, the connection works like any other.
   End end;
   end.stream = std::move(**result);
   end.stream->start(end.events());

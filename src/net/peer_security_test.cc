@@ -73,7 +73,7 @@ class PeerSecurityTest : public testing::Test {
   bool comes_up() {
     return run_until(loop, [this] { return link->up() && inbound->links() == 1; });
   }
-  // Returns why it does not come up.
+  // Returns why the link does not come up.
   std::string trouble() {
     EXPECT_TRUE(run_until(loop, [this] { return link->up() || !link->trouble().empty(); }));
     EXPECT_FALSE(link->up());
@@ -114,7 +114,7 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
   EXPECT_EQ(inbound->links(), 0);
   EXPECT_EQ(heard, "");
 
-  // Nor does who has a secret talk to those who have none.
+  // Nor does a node with a secret talk to nodes without one.
   listen(nullptr);
   dial(knowing("alice2", kSecret));
   EXPECT_EQ(trouble(), "it does not speak TLS on that port");
@@ -122,7 +122,7 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
       << log.all();
 }
 
-// Whatever it is: all kinds that there are, and those that there may be.
+// Covers every kind of message, both existing and future ones.
 TEST_F(PeerSecurityTest, NoMessageOfAStrangerIsHeard) {
   constexpr size_t kHeadBytes = 33;  // of a message, before its kind: docs/formats/peer.md
   listen(knowing("bob", kSecret));
@@ -163,7 +163,7 @@ TEST_F(PeerSecurityTest, WhileTheSecretIsIntroducedAllTalk) {
   }
 }
 
-// The secret is shared, so each could name another; the handshake has the name in it.
+// The secret is shared, so any node could claim another's name. The handshake includes the name.
 TEST_F(PeerSecurityTest, TheSecretIsShownInOnesOwnName) {
   listen(knowing("bob", kSecret));
   alices = knowing("alice", kSecret);

@@ -1,5 +1,5 @@
-// A peer behind a proxy that delays, cuts, damages and repeats what goes through it: what is heard
-// is what was said, once and in order, and whoever has recorded it is still a stranger.
+// A peer behind a proxy that delays, cuts, corrupts and repeats traffic. The peer must receive what
+// was sent, once and in order, and replaying a recording must not authenticate anyone.
 
 #include <gtest/gtest.h>
 
@@ -30,7 +30,7 @@ constexpr size_t kIdleTurnsMax = 1000;
 constexpr NodeId kAlice{0xa};
 constexpr NodeId kBob{0xb};
 
-// Whoever connects to it is connected to `to`, more or less.
+// Forwards each connection to `to`, and may tamper with it.
 class Proxy {
  public:
   Proxy(const Endpoint& to, Random& random) : to_(to), random_(random) {}
@@ -38,7 +38,7 @@ class Proxy {
   Address address() const { return listener_.address(); }
   void behave() { honest_ = true; }
   size_t faults() const { return faults_; }
-  // All that ever came, a connection each.
+  // Everything received so far, one string for each connection.
   const std::vector<std::string>& recorded() const { return recorded_; }
 
   void turn() {
@@ -84,7 +84,7 @@ class Proxy {
     return open || !from.got.empty();
   }
 
-  // False: cut.
+  // Returns false to cut the connection.
   bool tamper(std::string& bytes) {
     const size_t at = random_.below(bytes.size());
     switch (random_.below(5)) {
@@ -170,14 +170,14 @@ TEST_P(Tampering, LetsNobodyInAndCrashesNobody) {
     go_on();
     return heard.size() >= before + 100;
   })) << log.all();
-  ASSERT_TRUE(run_until(loop, [&] {  // nothing is on its way any more
+  ASSERT_TRUE(run_until(loop, [&] {  // nothing is in flight any more
     loop.wake();
     proxy.turn();
     return heard.back() == said;
   }));
   for (size_t i = 1; i < heard.size(); ++i) ASSERT_LT(heard[i - 1], heard[i]);
 
-  // Who has recorded all of it, and says it again.
+  // An attacker replays the whole recording.
   const size_t links = inbound.links();
   const size_t told = heard.size();
   std::list<RawPeer> strangers;

@@ -7,7 +7,7 @@
 namespace ram {
 namespace {
 
-// What is wrong with it, or what it is taken for.
+// Returns the error, or the parsed value as text.
 std::string read(std::string_view name, const std::string& typed) {
   ServeOptions options;
   const std::string wrong = read_option(*find_option(name), typed, options);
@@ -57,7 +57,7 @@ TEST(OptionText, WhatIsWrongChangesNothing) {
   }
 }
 
-// Whatever the text: what is taken for a value is written so that it is taken for the same.
+// For any text, an accepted value prints as text that parses to the same value.
 TEST(OptionText, ReadsWhatItWrote) {
   constexpr std::string_view kPieces[] = {"0",     "1",   "9",    "5",   ".",  "-",  "+",   "e",
                                           " ",     ",",   "%",    "ns",  "us", "ms", "s",   "m",

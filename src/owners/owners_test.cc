@@ -45,7 +45,7 @@ TEST_F(OwnersTest, HoldsAsLongAsTheClockSaysSo) {
   owners->vouch(now + seconds(4));
   now += seconds(3);
   EXPECT_TRUE(owner.holds());
-  // Nobody has said a word yet: the program stood still.
+  // No owner has been notified yet, because the program was paused.
   now += seconds(1);
   EXPECT_FALSE(owner.holds());
 }

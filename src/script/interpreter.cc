@@ -192,7 +192,7 @@ struct Interpreter::Task {
     setup_time += spent;
   }
 
-  // A function gets them as its parameters instead.
+  // Sets the globals KEYS and ARGV for a script. A function gets them as parameters instead.
   void set_keys_and_arguments(lua_State* lua, bool are_globals) const {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->globals);
     are_globals ? set_array(lua, Name::kKeys, run->keys) : set_nil(lua, Name::kKeys);

@@ -1,4 +1,4 @@
-// What a script says and is told: each reply and error is one that redis-server 7.0 gave.
+// Scripts' replies and errors. Each expected one was recorded from redis-server 7.0.
 #include "script/interpreter.h"
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// The libraries of scripts, each expression with what redis-server 7.0.15 made of it; and Lua's own
-// patterns beside ours.
+// Compares the script libraries with results recorded from redis-server 7.0.15, and our pattern
+// matcher with Lua's own.
 #include <gtest/gtest.h>
 
 #include <bit>
@@ -86,7 +86,7 @@ constexpr struct {
      "-user_script:1: bad argument #1 to 'insert' (table expected, got nil)"},
     {"table.sort({'b', 1})", "-attempt to compare number with string"},
     {"table.foreach({7}, math.max) .. table.foreachi({8}, math.max)", "78"},
-    // Not asked of 7.0.15: these end a process that has Lua 5.1.5 as it is.
+    // Not recorded from 7.0.15, because these crash a process with unpatched Lua 5.1.5.
     {"unpack({}, 0, 2^31 - 1)", "-user_script:1: too many results to unpack"},
     {"unpack({}, -2^31, 2^31 - 1)", "-user_script:1: too many results to unpack"},
     {"cjson.encode({1, 2, {a = 1}, cjson.null, true, false})", "[1,2,{\"a\":1},null,true,false]"},
@@ -278,7 +278,7 @@ TEST_F(Libraries, AnswerAsThoseOfRedis) {
   }
 }
 
-// What a script shows of all that is done with patterns.
+// A script that shows the results of all pattern functions.
 constexpr std::string_view kShowsMatches = R"(
   local text, pattern, init = ARGV[1], ARGV[2], tonumber(ARGV[3])
   local shown = {}
@@ -294,7 +294,7 @@ constexpr std::string_view kShowsMatches = R"(
   return table.concat(shown, ',')
 )";
 
-// By the library itself.
+// Runs it with Lua's own string library.
 std::string shown_by_lua(lua_State* lua, const std::vector<std::string>& arguments) {
   lua_newtable(lua);
   for (size_t i = 0; i < arguments.size(); ++i) {

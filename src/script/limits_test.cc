@@ -1,4 +1,4 @@
-// A script ends at its limits, whatever it does: none of these would end in a lifetime.
+// A script ends at its limits, whatever it does. Without limits, these would practically never end.
 #include <gtest/gtest.h>
 
 #include "script/lua_hooks.h"
@@ -12,17 +12,17 @@ class Limits : public ScriptTest {
   Limits() : ScriptTest(size_t{16} << 20) {}
 
  protected:
-  // Time passes as it is looked at, so this is for as many looks.
+  // The test clock advances on each read, so the deadline is a number of clock checks.
   Ending end_of(const std::string& source) {
     std::string reply;
     const Ending ending = run_for(std::chrono::microseconds(100), source, reply);
     EXPECT_EQ(reply, "") << source;
-    // And the next one has a state that works.
+    // The next script gets a working state.
     EXPECT_EQ(run("return 1"), ":1") << source;
     return ending;
   }
 
-  // How often the limits are looked at from the end of `before` on: in `work`, and for its reply.
+  // Counts the limit checks after `before` has ended: during `work`, and for its reply.
   int64_t looks_in(const std::string& before, const std::string& work) {
     Instant began{};
     host_.answer = [&](Words) {
@@ -78,7 +78,7 @@ TEST_F(Limits, ALateScriptStaysCompiledWhereverItWasStopped) {
 }
 
 TEST_F(Limits, TimeEndsWhatIsDoneToAListOfAnyLength) {
-  // Few keys, all in the part that is hashed, and the length is the last of them.
+  // A few keys, all in the table's hash part. The table's length is the last of them.
   std::string list = "local t = {";
   for (int i = 0; i <= 22; ++i) list += "[2^" + std::to_string(i) + "] = 1, ";
   list += "} assert(#t == 2^22) ";
@@ -94,7 +94,7 @@ TEST_F(Limits, TimeEndsWhatIsDoneToAListOfAnyLength) {
   EXPECT_EQ(end_of("table.insert({}, -2^31, 1)"), Ending::kTime);
 }
 
-// Each does a hundred times what may take as long as memory allows, in few instructions or none.
+// Each runs a hundred steps whose time is bounded only by memory, in few instructions or none.
 TEST_F(Limits, AreLookedAtBetweenStepsThatMayBeLong) {
   const std::string digits = "local s = ('0'):rep(1e5) ";
   const std::string emptied =
@@ -148,7 +148,7 @@ TEST_F(Limits, AreLookedAtSoonerOnceAStringIsLong) {
   for (const auto& [before, work] : cases) {
     EXPECT_GE(looks_in("collectgarbage() local s " + before, work), 30) << before << work;
   }
-  // And no longer than it is there.
+  // The checks are frequent only while the large value exists.
   EXPECT_LE(looks_in("collectgarbage()", "for i = 1, 1e4 do end"), 20);
 }
 

@@ -9,7 +9,7 @@
 namespace ram::tls {
 namespace {
 
-// What was read before stays in use then, until all of it is there.
+// The credentials that were read before stay in use until the file is complete.
 TEST(Credentials, AnEmptyFileIsOneThatIsBeingWritten) {
   const std::string path = testing::TempDir() + "empty.pem";
   std::ofstream(path).flush();

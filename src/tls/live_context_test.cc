@@ -33,7 +33,7 @@ class LiveContextTest : public testing::Test {
     std::ofstream(path_) << text;
     ASSERT_EQ(chmod(path_.c_str(), 0600), 0);
   }
-  // Whether who shows `secret` is taken.
+  // Whether a peer that presents `secret` is accepted.
   static bool takes(const LiveContext& live, const std::string& secret) {
     const Context other = *Context::for_peers(
         {.from = {}, .certificate = {}, .key = {}, .authorities = {}, .secrets = {secret}});
@@ -67,7 +67,7 @@ TEST_F(LiveContextTest, FollowsItsFileOnceThatHasSettled) {
 TEST_F(LiveContextTest, ReadsAgainWhatItMayReadByNowOrIsToldTo) {
   Result<LiveContext> live = LiveContext::open({.secrets = path_}, Context::for_peers, log_);
   ASSERT_TRUE(live.ok());
-  // As after a wrong owner: neither size nor content change. The clock of files ticks slowly.
+  // Like correcting a file's owner, this changes neither size nor content. File times are coarse.
   const auto changed_at = [this] {
     struct stat found {};
     EXPECT_EQ(stat(path_.c_str(), &found), 0);

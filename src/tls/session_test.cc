@@ -27,7 +27,7 @@ struct Pair {
     exchange();
   }
 
-  // Until both are silent.
+  // Runs until neither side has output.
   void exchange() {
     while (carry(*dialler, *listener, heard) || carry(*listener, *dialler, answered)) {
     }
@@ -94,7 +94,7 @@ TEST(Session, WhoKnowsNoSecretOfOursIsAStranger) {
             "it presented no known cluster secret (--cluster-secret-file)");
 }
 
-// The first is shown, whatever else is known.
+// A node presents its first secret, whatever others it knows.
 TEST(Session, TheFirstSecretIsShown) {
   Pair pair(peers(knowing({kSecret, kOther})), peers(knowing({kOther})), "n1");
   EXPECT_FALSE(pair.listener->established());
@@ -116,7 +116,7 @@ TEST(Session, LeavesNothingToComeBackWith) {
   EXPECT_EQ(listener->read(room), 4);
   EXPECT_EQ(listener->take_output(), "") << "a ticket to resume the session";
 
-  // What was recorded is of no use.
+  // A replay of the recording fails.
   const std::unique_ptr<Session> another = context.accept();
   another->receive(first);
   EXPECT_EQ(another->read(room), 0);
@@ -223,7 +223,7 @@ TEST(Session, AClientMayHaveACertificateWithItsName) {
   EXPECT_FALSE(ended.listener->established());
 }
 
-// It need not have proved anything: who asks for new keys is answered, and might take no answer.
+// Even an unauthenticated client gets a response to each key update request, and may never read it.
 TEST(Session, WhoAsksAndTakesNothingIsGivenUp) {
   const TestAuthority authority;
   const Context server = *Context::for_clients(having(authority.issue({"n1", "serverAuth"}), ""));

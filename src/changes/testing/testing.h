@@ -1,5 +1,5 @@
-// For tests of what changes: a history that is written like a node's, a line of text for each
-// record: "table/key=value", "table/key" for one that goes, "table/" for a table that is cleared.
+// Test support: a history that is written as a node writes it, with a line of text for each record.
+// "table/key=value" is a put, "table/key" a removal, and "table/" clears a table.
 #pragma once
 
 #include <string>
@@ -33,7 +33,7 @@ class Writer {
   }
   void write(std::string_view change) { write_all({change}); }
 
-  // As when a node takes over a whole state.
+  // As when a node installs a snapshot.
   void restart(ClusterId cluster = kCluster) {
     revision_ = revision_ + 10;
     history_.restart(cluster, revision_, Status::unavailable("another state"));

@@ -1,4 +1,4 @@
-// What the tests of this directory share: scripts, and somebody who answers them.
+// Shared by the tests of this directory: runs scripts against a fake Host.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -15,7 +15,7 @@
 
 namespace ram::script {
 
-// Time passes when somebody looks.
+// Advances each time it is read.
 class TestClock final : public Clock {
  public:
   Instant now() const override { return now_ += std::chrono::microseconds(1); }
@@ -65,7 +65,7 @@ class ScriptTest : public testing::Test {
                              .stop = &stop_},
                             reply);
   }
-  // The reply, where lines end with blanks.
+  // Returns the reply, with spaces in place of line breaks.
   std::string run(std::string source) {
     std::string reply;
     const Ending ending = run_for(std::chrono::seconds(10), std::move(source), reply);
@@ -77,7 +77,8 @@ class ScriptTest : public testing::Test {
     if (!shown.empty()) shown.pop_back();
     return shown;
   }
-  // Of "return " and that: its line, without what is said of the script.
+  // Runs "return " + `expression`. Returns the reply's line, without the script's name and
+  // location.
   std::string value(const std::string& expression) {
     std::string reply = run("return " + expression);
     if (reply.starts_with('$')) reply.erase(0, reply.find(' ') + 1);

@@ -28,7 +28,7 @@ void extend(X509* certificate, int what, const std::string& value) {
   RAM_CHECK(extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
-// Signed by itself unless there is an `issuer`.
+// Self-signed unless there is an `issuer`.
 Issued make(const Subject& subject, bool authority, const Issued* issuer) {
   const std::unique_ptr<X509, void (*)(X509*)> made(X509_new(), X509_free);
   const std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)> key(

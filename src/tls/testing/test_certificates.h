@@ -12,10 +12,10 @@ struct Issued {
 
 struct Subject {
   std::string name;              // common name; empty: none
-  std::string uses;              // extendedKeyUsage: "serverAuth"; empty: it does not say
+  std::string uses;              // extendedKeyUsage: "serverAuth"; empty: not stated
   std::string hosts = "DNS:n1";  // subjectAltName
   bool is_weak = false;          // its key is of another kind, and too short for OpenSSL
-  long seconds = 3600;           // that are left of it; negative: it has ended
+  long seconds = 3600;           // until it expires; negative: expired
 };
 
 class TestAuthority {
