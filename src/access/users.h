@@ -2,11 +2,11 @@
 // of login: the Redis protocol, HTTP pages and client certificates.
 //
 //   std::shared_ptr<const access::User> user = users.log_in(name, password);  // HTTP Basic, say
-//   if (user == nullptr) ...                               // 401: no such pair
+//   if (user == nullptr) ...                               // 401: wrong name or password
 //   if (!user->may_run("info", users.catalogue())) ...     // 403
 //
-//   if (users.lets_anybody_in()) ...                       // nobody has to say who he is
-//   user = users.find(name);                               // whoever proved it otherwise: the
+//   if (users.lets_anybody_in()) ...                       // no login is required
+//   user = users.find(name);                               // authenticated otherwise, as by the
 //                                                          // verified name of a certificate
 //
 // Users are replicated through the log, in a system table (base/table_name.h). The key is the

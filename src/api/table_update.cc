@@ -37,8 +37,7 @@ struct Update {
     wrong = check_size("value", value.size(), kValueBytesMax);
     if (!wrong.ok()) return;
     Batch put;
-    // Keep the TTL explicitly only if there is one, because older members do not understand that
-    // operation.
+    // Use put_keeping_end() only for a key with a TTL, because older members do not understand it.
     if (ends && !options.time_to_live) {
       put.put_keeping_end(table, key, value);
       if (options.owner != nullptr) put.own(table, key, *options.owner);

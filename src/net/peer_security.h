@@ -1,10 +1,9 @@
-// How nodes prove to each other that they belong to one cluster: by a secret, or by certificates.
+// Peer authentication: nodes prove that they belong to one cluster by a secret or by certificates.
 //
-//   a secret is                 taken                     shown
-//   demanded                    it                        it
-//   optional, or there is none  also a certificate, and   it, or the certificate; who takes
-//                               none unless TLS is        neither is dialled without TLS, unless
-//                               demanded                  that is demanded
+// - If the secret is required, a node presents it, and accepts nothing else.
+// - If the secret is optional or absent, a node presents the secret or its certificate, and accepts
+//   either. Unless TLS is required, it also accepts a peer without credentials, and dials without
+//   TLS a peer that accepts neither.
 //
 // So a running cluster can enable authentication node by node: first give all nodes the
 // credentials, then make all of them require it.

@@ -253,11 +253,11 @@ class Runtime {
   std::atomic<uint64_t> reservations_{0};
 
   mutable std::mutex parameters_mutex_;
-  std::optional<machine::Parameters> parameters_;  // under the mutex; of the latest cluster
+  std::optional<machine::Parameters> parameters_;  // under the mutex above; of the latest cluster
 
   std::mutex telling_;
-  bool tells_no_more_ = false;  // under the mutex
-  SizedThread teller_;          // under the mutex; started by the first watch
+  bool tells_no_more_ = false;  // under telling_
+  SizedThread teller_;          // under telling_; started by the first watch
   std::atomic<std::thread::id> teller_id_;
 
   // Only the runtime's thread uses the remaining members.

@@ -50,7 +50,7 @@ void push_text(lua_State* lua, int index) {
 }
 
 // Turns a value that the script raised into the error line for its client. The script's name and
-// the error's location belong at the end of that line.
+// the error's location are at the end of that line.
 int describe_error(lua_State* lua) {
   const Run& run = *inside_of(lua).run;
   if (lua_istable(lua, 1)) {

@@ -1,7 +1,7 @@
 // The shared secrets of a cluster. A dialling node proves that it knows one by using it for a TLS
 // 1.3 pre-shared key.
 //
-//   file     = line*             a secret a line; empty lines and those that begin with # are none
+//   file     = line*             one secret per line; empty lines and # comments are ignored
 //   identity = "ram1 " mark " " name
 //
 // `mark` identifies the secret, and `name` the dialling node. The key is specific to this identity,

@@ -27,8 +27,8 @@ constexpr size_t kAnswersBytesMax = size_t{16} << 10;
 // Even the shortest record uses its key for two cipher blocks.
 constexpr size_t kRecordCostBytes = 32;
 
-// Requires exactly one common name, which must be text. With two, the holder could choose its
-// identity.
+// Empty unless the certificate has exactly one common name, which is text. With two, its holder
+// could choose an identity.
 std::string common_name(const X509* certificate) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
   const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
