@@ -77,7 +77,7 @@ class SimDisk final : private disk::Jobs {
   void fill();
   void make_room();
   void fail_next_sync();
-  // Ends all three.
+  // Ends a stall and a full disk, and cancels a pending sync failure.
   void heal();
   bool is_healthy() const { return !is_stalled_ && !is_full_ && !is_hung_; }
   bool was_told_to_fail() const { return was_told_to_fail_; }

@@ -21,8 +21,8 @@ constexpr size_t kStaying = 24;
 // buckets and a few dozen.
 constexpr size_t kPassing = 160;
 constexpr size_t kStirred = 40;
-// A client gives up after this many failed calls. A scan whose calls exceed the number of keys by
-// that many counts as endless.
+// A client gives up after kVainMax failed calls. A scan with more than kCallsMax calls, far more
+// than there are keys, counts as endless.
 constexpr size_t kVainMax = 10;
 constexpr size_t kCallsMax = 4 * (kStaying + kPassing);
 
