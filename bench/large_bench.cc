@@ -45,7 +45,7 @@ uint64_t memory_of(const ram::Node& node) {
   return checked(node.status()).memory_bytes;
 }
 
-// Of 16 bytes, in no order.
+// Returns a 16-byte name. Consecutive numbers give names in no order.
 std::string element_of(uint64_t number) {
   std::array<char, 17> text{};
   std::snprintf(text.data(), text.size(), "%016llx",
@@ -57,7 +57,7 @@ class Run {
  public:
   Run(std::string_view kind, uint64_t elements) : kind_(kind), elements_(elements) {}
 
-  // False: a step was too long.
+  // Returns false if a step was too long.
   bool all() {
     fill();
     std::printf("%s of %llu: %.1f bytes for each element\n", kind_.c_str(),

@@ -3,7 +3,7 @@
 //
 //   build/release/bench/bench_ordered
 //
-// ENTRIES=10000000 in its environment: so many keys.
+// Set ENTRIES=10000000 in the environment for ten million keys.
 #include <benchmark/benchmark.h>
 
 #include <array>

@@ -1,8 +1,8 @@
-// A cluster that outlives a planned stop of all its nodes: what its tables hold, as of one moment,
-// is kept in a file, and taken from there when the cluster is founded anew, before anybody uses it.
-// Once, whichever node comes first, and also if all come at the same time.
+// Keeps a cluster's data across a planned stop of all its nodes. A snapshot of the tables is saved
+// to a file, and restored when the new cluster bootstraps, before any client uses it. The restore
+// applies once, whichever node starts first, and also if all start at the same time.
 //
-// It is what `ram dump` and `ram serve --found-from` do for clusters of that program.
+// `ram dump` and `ram serve --bootstrap-from` do the same for clusters of `ram serve` nodes.
 
 #include <chrono>
 #include <cstdint>
@@ -25,7 +25,7 @@ namespace {
 using std::chrono::milliseconds;
 using WallTime = std::chrono::sys_time<milliseconds>;
 
-// Says that the cluster has what was kept.
+// This key marks that the cluster has restored the file.
 constexpr const char* kTable = "keep";
 constexpr const char* kTaken = "taken";
 
@@ -33,11 +33,11 @@ constexpr const char* kTaken = "taken";
 constexpr size_t kNameBytesMax = 255;
 constexpr size_t kTextBytesMax = size_t{16} << 20;
 
-// What goes into one transaction.
+// The limits of one transaction.
 constexpr size_t kKeysAtOnce = 1'000;
 constexpr size_t kBytesAtOnce = size_t{1} << 20;
 
-// ---- a file of texts ----
+// ---- a file of length-prefixed strings ----
 
 void write(std::ostream& file, std::string_view text) {
   file << text.size() << ':' << text;
@@ -50,7 +50,8 @@ bool read(std::istream& file, std::string& text) {
   return static_cast<bool>(file.read(text.data(), static_cast<std::streamsize>(size)));
 }
 
-// A key, with its end by the wall clock in milliseconds, if it has one. No table: the file ends.
+// A saved key. `end` is its expiry time in Unix milliseconds, or empty if it has no TTL. A record
+// with an empty `table` ends the file.
 struct Kept {
   std::string table, key, value, end;
 };
@@ -62,9 +63,10 @@ bool read(std::istream& file, Kept& kept) {
 
 // ---- before the stop ----
 
-// Whoever writes has to stop before: what comes later is not in the file. That has its name only
-// once it is whole. Leave out tables whose keys have owners (ram/owner.h): with nobody to own them
-// they would stay for ever. It saves only strings, and fails if there is a collection.
+// Saves a snapshot to `path`. Stop all writers first, because later writes are not in the file. The
+// file gets its name only once it is complete. Leave out tables with ephemeral keys (ram/owner.h):
+// restored without an owner, they would stay for ever. This saves only strings, and fails if there
+// is a collection.
 ram::Status keep(ram::Node& node, const std::string& path) {
   if (ram::Status current = node.fence(); !current.ok()) return current;
   std::ofstream file(path + ".part", std::ios::binary | std::ios::trunc);
@@ -92,10 +94,10 @@ ram::Status keep(ram::Node& node, const std::string& path) {
   return ram::Status::unavailable("cannot write " + path);
 }
 
-// ---- after it ----
+// ---- after the restart ----
 
-// To be called by every node before it uses the cluster, with the same file; again if it fails. A
-// cluster that has taken it needs no file.
+// Restores the file. Every node must call this with the same file before it uses the cluster, and
+// retry if it fails. A cluster that has been restored needs no file.
 ram::Status take(ram::Node& node, const std::string& path) {
   const ram::Result<bool> taken = node.table(kTable).contains(kTaken);
   if (!taken.ok()) return taken.status();
@@ -103,8 +105,8 @@ ram::Status take(ram::Node& node, const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   Kept kept;
   do {
-    // Nodes that do this at the same time write the same. When the first of them is done, somebody
-    // may change what was taken: from then on the others have no effect.
+    // Nodes that restore at the same time write the same data. Once the first has finished, clients
+    // may change that data, so the condition stops the writes of the others.
     ram::Batch batch;
     batch.if_absent(kTable, kTaken);
     size_t bytes = 0;
@@ -133,12 +135,12 @@ ram::Status take(ram::Node& node, const std::string& path) {
 
 using Cluster = std::vector<std::unique_ptr<ram::Node>>;
 
-// Three nodes; fewer: one of them could not start.
+// Starts three nodes. Returns fewer if one of them could not start.
 Cluster found() {
   Cluster nodes;
   ram::NodeOptions options;
   options.cluster_listen = "127.0.0.1:0";
-  options.log_from = ram::Severity::kError;  // they will see each other go
+  options.log_from = ram::Severity::kError;  // each node would log that the others stop
   while (nodes.size() < 3) {
     auto node = ram::Node::start(options);
     if (!node.ok() || !(*node)->wait_until_ok(std::chrono::minutes(1)).ok()) break;

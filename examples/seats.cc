@@ -1,6 +1,7 @@
-// Seats in a train, and who sits where: two tables that must never disagree, changed by programs
-// that read both, decide, and write both. Whoever else books meanwhile, at whichever node, no seat
-// is sold twice and nobody has two. Run it alone, or as several processes (example.h).
+// Seat booking with optimistic transactions. Two tables, one by seat and one by passenger, must
+// always agree, so each booking reads both and writes both. Even with concurrent bookings at
+// different nodes, no seat is sold twice and nobody has two. Run it alone, or as several processes
+// (example.h).
 
 #include <cstdio>
 #include <optional>
@@ -11,12 +12,12 @@
 
 namespace {
 
-// The seat that `who` has afterwards: the one from before, or the first that is free; nothing: none
-// is left.
+// Returns the seat that `who` already has, or else books the first free one. Returns nullopt if no
+// seat is left.
 ram::Result<std::optional<std::string>> book(ram::Node& node, const std::string& who) {
   std::optional<std::string> mine;
   const ram::Result<uint64_t> booked = node.transact([&](ram::Attempt& attempt) {
-    mine.reset();  // it may run again
+    mine.reset();  // the function runs again after a conflict
     if (const auto had = attempt.get("seat_of", who)) {
       mine = had->value;
       return;

@@ -66,7 +66,7 @@ std::string leader_among(const auto& nodes) {
 // The nodes and the health of the own shard are in `members` and `status`.
 void write_shards(const StatusSnapshot& snapshot, JsonWriter& json) {
   const std::vector<OtherShard>& others = snapshot.node.other_shards;
-  // A shard that has lost its data has no map, and knows only those that call it.
+  // A shard that has lost its data has no map, and knows only the shards that contact it.
   if (!snapshot.shard.table().self) {
     for (const OtherShard& shard : others)
       write_shard(shard, false, leader_among(shard.nodes), json);

@@ -207,7 +207,7 @@ Status Server::Inside::add_door(std::optional<net::ListeningSocket> socket, bool
                              ", or find the cause with --log-level debug");
 }
 
-// With --https-only, plain connections go to a second door.
+// With --https-only, plain connections go to a second Door (a libmicrohttpd daemon).
 Status Server::Inside::add_gateway(const resp::Server& front, bool is_https_only) {
   if (Status status = add_door(std::nullopt); !status.ok()) return status;
   if (is_https_only) {

@@ -1,4 +1,4 @@
-// Keys that end by themselves, through every call that has to do with it.
+// Key expiry, through every call that sets or reads a TTL.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -54,7 +54,7 @@ constexpr WriteOptions kAnHour{.time_to_live = 1h};
 
 class EndsTest : public ::testing::Test {
  protected:
-  // At most an hour, and some of it is left.
+  // Whether the remaining TTL is positive and at most an hour.
   void expect_ends(std::string_view key) {
     EXPECT_THAT(expect_ok(table_.time_to_live(key)), Optional(AllOf(Gt(50min), Le(1h)))) << key;
   }
@@ -135,7 +135,7 @@ TEST_F(EndsTest, ExpireAndPersistSayWhetherThereIsSuchAKey) {
   expect_stays("k");
   EXPECT_TRUE(expect_ok(table_.expire("k", system_clock::now() + 59min)));
   expect_ends("k");
-  // Further off than nanoseconds can say.
+  // This is beyond the range of a count of nanoseconds.
   using std::chrono::December;
   EXPECT_TRUE(expect_ok(table_.expire("k", std::chrono::sys_days(9999y / December / 31))));
   EXPECT_THAT(expect_ok(table_.time_to_live("k")), Optional(AllOf(Gt(1h), Lt(kForever))));
@@ -234,7 +234,7 @@ TEST_F(EndsTest, ForEverIsNoEndAndLaterThanAny) {
       expect_stays("stays");
     }
   }
-  // Centuries are a time.
+  // A TTL of centuries is valid.
   expect_ok(node_.commit(Batch().put("locks", "k", "v", 9'999'999'999s)));
   EXPECT_GT(node_.moment().ending("locks", "k")->left, 9'999'999'000s);
   EXPECT_EQ(answer("stays", 9'999'999'999s, EndRule::kAlways), 1);
@@ -254,7 +254,7 @@ TEST_F(EndsTest, AMomentKnowsWhenAKeyEnds) {
   EXPECT_GT(ending->left, 50min);
 }
 
-// Nothing here has an end while an older member could not read it; and what is old goes on.
+// No key gets a TTL while an older member could not read it. The older operations still work.
 TEST(Ends, AClusterOfAnOlderLevelRefusesThemAndGoesOn) {
   NodeOptions options;
   options.cluster_listen = "127.0.0.1:0";

@@ -19,7 +19,7 @@ using namespace ram::testing;
 
 class MessagesTest : public ::testing::Test {
  protected:
-  // What was heard, and how it ended, as text.
+  // Records the messages received, and how the subscription ended, as text.
   class Heard {
    public:
     void add(const std::string& text) {

@@ -1,4 +1,4 @@
-// What callers do wrong: each call ends, and says what to do instead.
+// Misuse of the API: each call returns, and says what to do instead.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -65,7 +65,7 @@ TEST(MisusedOptions, AdviceNamesFields) {
 int in_a_child(const std::function<void()>& child) {
   const pid_t pid = fork();
   if (pid == 0) {
-    alarm(static_cast<unsigned>(kPatience.count()));  // which a call that hangs is ended by
+    alarm(static_cast<unsigned>(kPatience.count()));  // ends the child if a call hangs
     child();
     _exit(::testing::Test::HasFailure() ? 1 : 0);
   }
@@ -316,7 +316,7 @@ TEST_F(Misuse, AFunctionThatIsNeededAndEmptyIsRefused) {
   EXPECT_EQ(table_.watch("a", nullptr).status().code(), Code::kInvalid);
 }
 
-// ---- values that are none ----
+// ---- invalid values ----
 
 TEST_F(Misuse, AWayToReadThatThereIsNotIsRefusedAndNotTakenForAnother) {
   const ReadOptions nonsense{.reads = Reads(9)};

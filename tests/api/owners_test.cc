@@ -1,4 +1,4 @@
-// Keys that go with a part of a program that embeds a node.
+// Ephemeral keys, owned by a part of a program that embeds a node.
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-// Node::transact, and the batches with steps and histories that stand beside it.
+// Node::transact, and the related batches with steps and histories.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -64,7 +64,7 @@ TEST_F(TransactTest, AnEndThatItSetsCountsFromWhenItTakesEffect) {
     return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
   };
   ASSERT_TRUE(node_.table("t").put("a", "1").ok());
-  // What the node knows of the time is as old as that write.
+  // The node's estimate of the time dates from that write.
   const auto begun = wall() + 100ms;
   while (wall() < begun) std::this_thread::yield();
   const Result<uint64_t> done = node_.transact([&](Attempt& attempt) {
@@ -144,7 +144,7 @@ TEST_F(TransactTest, RunsAgainWhenWhatItSawHasChanged) {
     if (++runs < 4) {
       EXPECT_TRUE(node_.table("t").put("a", std::to_string(10 * runs)).ok());
     }
-    // The others are not seen here, whatever happens meanwhile.
+    // Concurrent writes are not visible here.
     EXPECT_EQ(number(attempt, "t", "a"), before);
     attempt.put("t", "b", std::to_string(before + 1));
   });
@@ -166,7 +166,7 @@ TEST_F(TransactTest, EndsAtItsDeadlineAndHasNoEffect) {
   EXPECT_EQ(value("u", "b"), "none");
 }
 
-// Whether that took effect might not be known by the deadline.
+// The outcome of that commit might not be known by the deadline.
 TEST_F(TransactTest, SendsNoLastAttemptAtTheLastMoment) {
   std::optional<std::chrono::steady_clock::time_point> late;
   const Result<uint64_t> done = node_.transact(
@@ -251,7 +251,7 @@ TEST_F(TransactTest, TheCallbackFormDoesTheSame) {
   EXPECT_EQ(ended({}).status().code(), Code::kInvalid);
 }
 
-// Its thread is the node's: whoever is outrun there leaves it to others.
+// The transaction runs on the node's thread, so it backs off after a conflict to let others run.
 TEST_F(TransactTest, TheCallbackFormPausesToo) {
   std::promise<Result<uint64_t>> promise;
   int runs = 0;
@@ -350,7 +350,7 @@ TEST(Transact, IsSerializableOnEveryNode) {
   for (size_t n = 0; n < 3; ++n) {
     threads.emplace_back([&cluster, n] {
       Node& node = cluster[n];
-      // An attempt may begin with an older moment, and is then run again: one with no money yet.
+      // An attempt may read an older snapshot that has no money yet. It is then retried.
       EXPECT_TRUE(node.table("a").get("x").ok());
       for (int i = 0; i < 60; ++i) {
         const Result<uint64_t> moved = node.transact([](Attempt& attempt) {

@@ -19,7 +19,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using namespace ram::testing;
 
-// What was heard, and how it ended, as text.
+// Records the events received, and how the watch ended, as text.
 class Heard {
  public:
   Callback<Result<Change>> listener() {
@@ -140,7 +140,7 @@ TEST_F(WatchesOfNodes, ListenersToEventsAreTakenBack) {
   std::mutex mutex;
   bool told = false;
   std::optional<Result<Listening>> last;
-  // Those before it make room a moment after they were taken back.
+  // Cancelled watches free their places after a short delay.
   ASSERT_TRUE(eventually([&] {
     last.emplace(cluster_[0].listen([&](const Event&) {
       const std::lock_guard lock(mutex);

@@ -105,7 +105,7 @@ void apply() {
   count("apply a SET", kRecords, kEach, apply_next);
 }
 
-// Nodes of one cluster whose letters arrive at once.
+// A cluster whose messages are delivered without delay.
 class Village {
  public:
   explicit Village(size_t size) {
@@ -129,7 +129,7 @@ class Village {
   }
 
   ~Village() {
-    for (const auto& house : houses_) house->core.reset();  // each may have a last word for others
+    for (const auto& house : houses_) house->core.reset();  // each may still send to the others
   }
   Village(const Village&) = delete;
 
@@ -231,7 +231,7 @@ class Village {
     return true;
   }
 
-  // Everyone takes what has come, and then has its turn: as in runtime.cc.
+  // Each node receives its messages and then runs its pass, as in runtime.cc.
   void pass() {
     for (size_t left = letters_.size(); left > 0; --left) {
       Letter letter = std::move(letters_.front());

@@ -10,7 +10,7 @@
 
 namespace ram::cost {
 
-// Goes on from path to path: none finds the keys of another in the cache.
+// This continues from path to path, so that no path finds another's keys in the cache.
 inline uint64_t next_round = 0;
 
 // Calls `run` `times` to warm up, and `times` again to count. One call does `each` operations.

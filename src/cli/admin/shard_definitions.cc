@@ -195,7 +195,7 @@ Status DefinitionsCopy::apply(const ShardClient& client, std::vector<std::string
   if (changes.empty()) return {};
   Result<RespClient> leader = client.connect(leader_address(shard));
   if (!leader.ok()) return about_shard(shard.name, leader.status());
-  // Without it, a slow repair could revive a user after another repair has finished.
+  // Without this guard, a slow repair could bring back a user after another repair has finished.
   const bool is_guarded = is_lost && current.knows_stored();
   if (is_guarded) {
     const Status guarded = leader->call({"RAM.SHARD", "RESTORE"}).status();

@@ -17,8 +17,8 @@
 namespace ram::cli {
 namespace {
 
-// Sets what `copy` wants to the definitions that the survivors have alike. So a revocation that
-// reached only some of them revives nobody.
+// Sets the target of `copy` to the definitions on which all surviving shards agree. So a user whose
+// revocation reached only some of them does not come back.
 Status want_common_definitions(const ShardClient& client, const node::RepairInput& input,
                                ShardMap sources, DefinitionsCopy& copy, ShardNotes& notes) {
   // A waiting child has the definitions of the time of its fork, so it is the last choice.
@@ -92,7 +92,7 @@ Status ask_for_repair(const ShardClient& client, const ShardRow& row, node::Repa
   return other.status();
 }
 
-// Gives the leader of `report` and that of each node in `also` the row of the other.
+// Tells the leader of `report` and the leader of each node in `also` about each other's shard.
 Status introduce_shards(const ShardClient& client, const ShardReport& report,
                         const std::vector<std::string>& also) {
   const Result<std::vector<ShardReport>> others = ask_also(client, also);
@@ -119,8 +119,9 @@ void note_needless_without(const node::RepairInput& input, ShardNotes& notes) {
   }
 }
 
-// A restore cannot resume in a shard that serves, and each dump would warn of its position. Those
-// of other slots are deleted with the other foreign keys.
+// Deletes the stored restore positions. A restore cannot resume in a shard that serves, and each
+// dump would warn of its position. Positions in other slots are deleted with the other foreign
+// keys.
 Status forget_restores(const ShardClient& client, const LoadShard& shard) {
   LoadTarget target([&] { return shard.connect(client); }, client.timeout(), [](const auto&) {});
   const std::array<std::string_view, 2> list = {"KEYS", "restore-*"};

@@ -124,7 +124,7 @@ class ShardRestore {
   const std::set<std::string>& restored() const { return restored_; }
 
  private:
-  // Its writes fail once the shard has `self`, so none can overwrite a client's.
+  // The target's writes fail once the shard has `self`, so they cannot overwrite a client's write.
   LoadTarget target_of(const ShardRow& row) {
     const auto connect = [this, row]() -> Result<RespClient> {
       const Result<ShardReport> report = client_.ask_leader(row);
@@ -165,7 +165,8 @@ class ShardRestore {
     return target.position().empty();
   }
 
-  // Does the next steps for one shard. Never OK, because only the next report shows the effect.
+  // Runs the next steps for one shard. It never returns OK, because only the next report shows the
+  // effect.
   Status fill(const ShardReport& lost) {
     const std::string& name = lost.own.name;
     node::RepairInput input{.own = lost, .without = arguments_.without, .restore = restore_};

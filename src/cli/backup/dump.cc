@@ -284,7 +284,7 @@ int run_dump(DumpFlags flags, bool has_address) {
   if (flags.output.empty() && isatty(STDOUT_FILENO) != 0) {
     return fail(kWrongUsage, "dump", "standard output is a terminal; write ram dump > FILE");
   }
-  // They are errors of write() then.
+  // With these signals ignored, write() returns an error instead.
   (void)std::signal(SIGPIPE, SIG_IGN);
   (void)std::signal(SIGXFSZ, SIG_IGN);
   if (!flags.data_dir.empty()) return end_dump(dump_files(flags));

@@ -184,8 +184,8 @@ Result<StartedPart> start_part_at(const ShardClient& client, const std::string& 
   return classify_shard_error(*node, reply.status());
 }
 
-// At the first node that can, and whose shard `fits`. While any node runs, it waits for the end of
-// an election, a join, a split or another dump.
+// Starts the dump at the first node that is able to, and whose shard `fits`. While any node runs,
+// this waits for the end of an election, a join, a split or another dump.
 Result<StartedPart> start_part(const ShardClient& client, const std::vector<std::string>& addresses,
                                bool stale, FunctionRef<bool(const ShardSelf&)> fits) {
   const auto deadline = std::chrono::steady_clock::now() + client.timeout();

@@ -214,7 +214,7 @@ Result<BenchResult> run_bench(
   BenchResult result{.tally = std::move(*tally), .shards = load.shards};
   result.took = result.tally.last_answer - load.begin;
   if (plan.rate > 0) {
-    // The last request has its share of time, too.
+    // At a fixed rate, the run also includes the interval of the last request.
     const std::chrono::duration<double> due(static_cast<double>(result.tally.answers()) /
                                             plan.rate);
     result.took = std::max(result.took, std::chrono::round<std::chrono::nanoseconds>(due));

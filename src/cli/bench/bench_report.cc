@@ -32,7 +32,7 @@ double us_of(std::chrono::nanoseconds time) {
   return std::chrono::duration<double, std::micro>(time).count();
 }
 
-// An error may be quick, and is no work done.
+// Errors do not count as completed work, because they may be much faster.
 uint64_t done_in(const BenchResult& result) {
   return result.tally.answers() - result.tally.errors;
 }

@@ -9,7 +9,8 @@ namespace {
 
 constexpr Histogram::Latency kLongest = std::chrono::hours(1);
 
-// Below 2 * kSteps each nanosecond has its own; from there on each power of two has kSteps.
+// Below 2 * kSteps, each nanosecond has its own bucket. Above, each power of two has kSteps
+// buckets.
 constexpr int kStepBits = 10;
 constexpr uint64_t kSteps = uint64_t{1} << kStepBits;
 
@@ -18,7 +19,7 @@ size_t bucket_of(uint64_t value) {
   return static_cast<size_t>(shift) * kSteps + (value >> shift);
 }
 
-// The highest value that belongs there.
+// Returns the highest value in `bucket`.
 uint64_t end_of(size_t bucket) {
   if (bucket < 2 * kSteps) return bucket;
   const size_t shift = bucket / kSteps - 1;

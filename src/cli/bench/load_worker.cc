@@ -65,7 +65,7 @@ LoadWorker::LoadWorker(Load& load, std::vector<Member>& members, size_t number, 
     epoll_event event{.events = EPOLLIN, .data = {.ptr = &client}};
     RAM_CHECK(epoll_ctl(poll_, EPOLL_CTL_ADD, member.connection.socket(), &event) == 0);
   }
-  // One for each connection first: so a low rate uses all of them.
+  // The pipeline slots alternate between connections, so that a low rate uses all of them.
   for (size_t i = 0; i < load.pipeline; ++i) {
     for (size_t first = 0; first < clients_.size(); first += load.shards) free_.push_back(first);
   }
@@ -281,7 +281,7 @@ void LoadWorker::read_scanned(Client& client, const Flight& scan, BenchTime now)
   expect(client, {scan.act, Next::kNothing, scan.record, scan.due}, keys.items.size());
 }
 
-// The reader has the answer that ended it.
+// Completes a request. The client's reader holds the last reply to it.
 void LoadWorker::done(Client& client, const Flight& flight, BenchTime now) {
   const bool failed = !client.error.empty();
   --in_flight_;

@@ -8,13 +8,13 @@ namespace {
 
 constexpr double kSkew = 0.99;
 constexpr uint64_t kRanks = 10'000'000'000;
-constexpr double kSumOfRanks = 26.46902820178302;  // of their weights
+constexpr double kSumOfRanks = 26.46902820178302;  // the sum of the weights of all ranks
 
 double weight(uint64_t rank) {
   return std::pow(static_cast<double>(rank), -kSkew);
 }
 
-// From 0, the most popular, to below `ranks`, whose weights have this sum.
+// Draws a rank in [0, ranks), where 0 is the most popular. `sum` is the sum of their weights.
 uint64_t draw_rank(Random& random, uint64_t ranks, double sum) {
   const double first_two = 1 + weight(2);
   const double uniform = static_cast<double>(random.next() >> 11) * 0x1p-53;
@@ -40,7 +40,7 @@ uint64_t RecordChoice::next(Random& random, uint64_t records) {
     case Popularity::kUniform:
       break;
     case Popularity::kZipfian:
-      // Mixed, so that the popular ones are no neighbours.
+      // The rank is hashed, so that popular records are not adjacent.
       while (true) {
         const uint64_t record = mix64(draw_rank(random, kRanks, kSumOfRanks)) % key_space_;
         if (record < records) return record;

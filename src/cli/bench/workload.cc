@@ -8,7 +8,7 @@ namespace {
 constexpr std::string_view kKeyPrefix = "bench:";
 constexpr size_t kKeyDigits = 10;
 
-// Over the zeros at `digits`.
+// Writes `record` in decimal over the zeros at `digits`.
 void write_number(uint64_t record, char* digits) {
   for (size_t digit = kKeyDigits; digit > 0 && record > 0; --digit, record /= 10) {
     digits[digit - 1] = static_cast<char>('0' + record % 10);

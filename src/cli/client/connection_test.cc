@@ -22,7 +22,7 @@ namespace {
 
 using Progress = Connection::Progress;
 
-// Answers the first that it hears, over TLS, and closes: the answer and the end are one piece.
+// A TLS server that answers the first request and closes. The reply and the close arrive together.
 void answer_and_close(int listener, const tls::Context& context, const std::string& reply) {
   const int client = accept(listener, nullptr, nullptr);
   const std::unique_ptr<tls::Session> session = context.accept();

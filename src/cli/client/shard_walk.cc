@@ -21,7 +21,8 @@ class ShardWalk {
     }
   }
 
-  // Asks each shard that is new, or that has not answered and has new addresses. False: none is.
+  // Asks each shard that is new, or that has not answered and has new addresses. Returns false if
+  // there is none.
   bool ask_more(const std::string& only) {
     std::vector<ShardRow> rows;
     for (const std::string& name : names_) {
@@ -66,7 +67,7 @@ class ShardWalk {
     return deployment_ && deployment && deployment != deployment_;
   }
 
-  // False: the report is from another deployment.
+  // Returns false if the report is from another deployment.
   bool learn(const ShardReport& report) {
     if (const std::optional<ShardSelf>& self = report.table.self) {
       if (is_foreign(self->deployment)) return false;
@@ -79,7 +80,7 @@ class ShardWalk {
       if (!caller.is_waiting && !is_foreign(caller.deployment)) merge_row(map_, caller.row);
     }
     for (const ShardRow& row : map_) names_.insert(row.name);
-    // A call proves nothing about slots, so it only adds addresses.
+    // A call from another shard proves nothing about slots, so it only adds addresses.
     for (const ShardCall& call : report.calls) {
       if (is_foreign(call.deployment)) continue;
       add_members(call.row);
@@ -96,7 +97,8 @@ class ShardWalk {
   ShardRow row_of(const std::string& name) {
     const ShardRow* const listed = find_shard(map_, name);
     ShardRow row = listed != nullptr ? *listed : ShardRow{.name = name};
-    // The typed node's shard is the one that the user means, even if a map has a twin of it.
+    // The user means the shard of the node on the command line, even if a map lists another shard
+    // of that name.
     const std::vector<ShardMember>& others = members_[name];
     if (name == typed_) row.leader = {};
     row.members.insert(name == typed_ ? row.members.begin() : row.members.end(), others.begin(),

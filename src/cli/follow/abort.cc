@@ -14,7 +14,7 @@ namespace ram::cli {
 namespace {
 namespace aborting {
 
-// Without a commit of the position, so it also works when memory is full.
+// This does not commit the position, so it also works when memory is full.
 Status end_import_mode(LoadTarget& target) {
   RespValue reply;
   const std::array<std::string_view, 2> end = {"RAM.IMPORT", "END"};
@@ -81,8 +81,8 @@ int abort_migration(const MigrationOptions& options) {
   bool holds_position = false;
   if (migration.stored() && position.state != MigrationState::kDone) {
     if (Status same = migration.check_source(position); !same.ok()) return fail("load", same);
-    // From here on, a cut-over that is under way cannot complete. Only then may the fence go. With
-    // full memory, it cannot complete either.
+    // After the takeover, a running cut-over cannot complete. Only then is it safe to lift the
+    // fence. If memory is full, the cut-over cannot complete either.
     const Status taken = migration.take_over();
     holds_position = taken.ok();
     if (!holds_position && reason_of(taken) != Reason::kMemoryFull) {

@@ -23,7 +23,7 @@ constexpr milliseconds kSampleEvery{250};
 constexpr milliseconds kIdleWait{20};
 constexpr milliseconds kReconnectEvery{1'000};
 constexpr milliseconds kHoldEvery{500};
-constexpr milliseconds kWritersSilence{1'000};  // that --writers-stopped must see
+constexpr milliseconds kWritersSilence{1'000};  // --writers-stopped needs this long without writes
 constexpr size_t kSamplesMax = 10'000;
 
 milliseconds since(steady_clock::time_point time) {
@@ -299,7 +299,8 @@ Status Follower::pass_samples() {
     if (sample.state.is_shutting_down) return following::shutting_down();
     if (Status whole = check_damaged_keys(); !whole.ok()) return whole;
     if (sample.is_last) return finish_cut_over();
-    // Each replica that is gone may cost a timeout. That adds to the lag, and so not to the pause.
+    // Each unreachable replica may cost a timeout. Checked here, that adds to the lag and not to
+    // the write pause.
     if (options_.cuts_over && following::since(sample.taken) <= options_.max_lag &&
         !std::exchange(has_searched_, true)) {
       if (Status same = successors_.check(sample.state, position); !same.ok()) return same;
@@ -338,7 +339,8 @@ Status Follower::fence() {
     if (!probed.ok()) return probed;
     fences = fence_.add_to(std::move(fences));
   }
-  // Also if it is stored already: this commit fails if the migration was aborted meanwhile.
+  // Commit the state even if it is already stored, because the commit fails if the migration was
+  // aborted meanwhile.
   const Status stored = importer_.set_state(MigrationState::kFencing, fences);
   if (!stored.ok()) return following::fatal(stored);
   if (options_.writers_stopped) {

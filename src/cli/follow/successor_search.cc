@@ -13,7 +13,8 @@ bool has_replaced(const SourceState& other, const SourceState& source) {
   // second failover.
   if (!other.is_replica && other.was_replica) return true;
   if (other.previous_id.empty()) return false;
-  // A restart from an RDB file forks the history as a promotion does, but gives way to one.
+  // A restart from an RDB file forks the replication history as a promotion does, but a promotion
+  // takes precedence.
   return other.previous_id == source.id ||
          (other.previous_id == source.previous_id && !source.was_replica);
 }
@@ -47,7 +48,7 @@ Status SuccessorSearch::check_again(const SourceState& source) {
       silent_.insert(server.address());
       continue;
     }
-    // A master's own word counts for more than that of a replica, which may not have heard yet.
+    // A master's own report overrides that of a replica, which may be out of date.
     if (has_replaced(*state, source) && (found_.empty() || !state->is_replica)) {
       const std::string& master = state->is_replica ? state->master : server.address();
       if (master != options_.source) found_ = printable(master);

@@ -62,7 +62,7 @@ CommandReader::Next CommandReader::next() {
     if (expects_arrays_ && first != '*' && first != '#') return malformed("the file is damaged");
     const Next came = first == '*' ? next_array() : next_line();
     if (failed_) return Next::kMalformed;
-    // Without words: a note, or nothing but blanks.
+    // Skip annotations and blank lines, which have no words.
     if (came == Next::kCommand && words_.empty()) continue;
     return came;
   }
@@ -204,7 +204,7 @@ CommandReader::Next CommandReader::bad_number(char mark) {
                      "; copy the original again, in binary mode");
   }
   if (text.size() <= kInlineBytesMax && text.find('\n') == std::string_view::npos) {
-    return Next::kCut;  // for all that can be known
+    return Next::kCut;  // as far as can be known
   }
   size_t number = 0;
   if (!has_number || std::from_chars(&text[1], text.data() + end, number).ec != std::errc()) {

@@ -237,7 +237,7 @@ bool PostponedDeadlines::may_have(std::string_view table, std::string_view key) 
 }
 
 void PostponedDeadlines::add(std::string_view table, std::string_view key) {
-  // The cluster refuses the command otherwise, and would refuse the question for the deadline.
+  // The cluster refuses a write to such a table or key, and would also refuse to read its TTL.
   if (!resp::is_clients_table(table) || key.size() > kKeyBytesMax) return;
   if (keys_[std::string(table)].emplace(key).second) key_bytes_ += key.size() + kSetNodeBytes;
   if (key_bytes_ < kRecentKeyBytesMax) return;

@@ -319,7 +319,7 @@ int finish_file(const LoadFlags& flags, const LoadSource& source, FilePass& pass
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
 
-// Makes sure that no shard starts a load over that it, or its parent, has begun.
+// Ensures that no shard restarts a load that it, or its parent, has already begun.
 Status prepare_shards(const LoadFlags& flags, const Survey* known, const ShardClient& client,
                       std::deque<FilePass>& passes) {
   if (known == nullptr && !flags.from.starts_with(kStreamMark)) return {};

@@ -93,7 +93,7 @@ Status DumpCheck::step(const CommandPlace& position, resp::Words command, resp::
   if (time_.empty()) {
     if (tail && tail->checksum) damage_ = Status::invalid("this dump has lost its beginning");
   } else if (has_tail_) {
-    // A file of commands may have a dump in its middle. One that begins as a dump is only that.
+    // A file of commands may contain a dump. But a file that begins as a dump must end with it.
     if (damage_.ok() && position.number() == commands_ + 2) {
       damage_ = Status::invalid("text follows the end of the dump");
     }

@@ -82,7 +82,7 @@ Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
     if (verdict == Verdict::kOver || interrupt_signal() != 0 || waited >= patience) return why_;
     if (imports_ || shard_) node_.reset();  // it may be cut off from the others
     if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
-    std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
+    std::this_thread::sleep_for(kPause);  // tidy: sleep: back-off while the node is unavailable
   }
 }
 
@@ -310,7 +310,8 @@ Status LoadTarget::flush_in_halves() {
     return {};
   }
   auto middle = waiting_.begin() + std::ssize(waiting_) / 2;
-  // Between two groups, if there are several: the first end after the middle, or else the last.
+  // If there are several groups, split between two: at the first boundary from the middle on, or
+  // else at the last one.
   for (auto next = waiting_.begin() + 1, half = middle; next != waiting_.end(); ++next) {
     if (!std::prev(next)->ends_group) continue;
     middle = next;

@@ -65,7 +65,8 @@ bool LastUsers::has(resp::Words words) const {
 }
 
 void LastUsers::keep(resp::Words words) {
-  // One command in the end: after the first of several it might be shut out.
+  // Each user's rules are merged into one command, because the first of several might lock the
+  // loader out.
   Rules& rules = kept_[std::string(words[2])];
   for (const std::string_view rule : words.subspan(3)) {
     if (is_word(rule, "RESET")) rules.clear();

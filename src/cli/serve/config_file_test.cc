@@ -162,7 +162,7 @@ TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
   EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is not a text file: it contains zero bytes");
   EXPECT_EQ(wrong_in("name = 'a'\n# K\xf6ln"),
             "ram.toml, line 2: it is not valid UTF-8; save the file as UTF-8");
-  // As deep as it gets.
+  // The deepest nesting that a line can have.
   std::string deep = "a";
   while (deep.size() < 4'000) deep += ".a";
   EXPECT_NE(wrong_in(deep + " = 1").find("no such option"), std::string::npos);
@@ -179,7 +179,7 @@ TEST(ConfigFile, WhatIsNoFileIsSaid) {
             std::string::npos);
 }
 
-// Its settings, and those that it shows as what holds without them.
+// Checks the example's settings, and the defaults that it shows.
 TEST(ConfigFile, TheExampleIsRight) {
   const std::string path = RAM_SOURCE_DIR "/examples/ram.toml";
   OptionSources sources;

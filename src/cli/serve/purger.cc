@@ -13,7 +13,7 @@ namespace ram::cli {
 namespace {
 namespace purger {
 
-// A load of 500 MB/s frees 1 MiB in the shorter one.
+// A load of 500 MB/s frees 1 MiB in each kInterval.
 constexpr Duration kInterval = std::chrono::milliseconds(2);
 constexpr Duration kIntervalWithRoom = std::chrono::milliseconds(100);
 // A release is large if more is free than in use, and more than this.

@@ -18,7 +18,7 @@ class ChangesCallTest : public ListenersTest {
     return line.substr(0, line.find('@'));
   }
 
-  // As the wire's timer does.
+  // Advances the time and wakes the connection, as the network layer's timer does.
   void wake_after(std::chrono::milliseconds time) {
     pass(time);
     front_->mark(one.connection);

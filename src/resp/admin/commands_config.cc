@@ -190,7 +190,7 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
     if (option.first == kPolicyOption) {
       option.second = kEvictionPolicies.at(find_eviction_policy(policy_of(front)).value_or(0));
     }
-    // A parameter of the same name has the current value, and the option only the first.
+    // A parameter of the same name has the current value; the option has only the initial one.
     if (std::ranges::find(kParameters, option.first, &Parameter::name) == std::end(kParameters)) {
       all.push_back(std::move(option));
     }

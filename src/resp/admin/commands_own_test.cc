@@ -1,4 +1,4 @@
-// RAM.OWN: keys that go with the connection that wrote them.
+// RAM.OWN: ephemeral keys, which are deleted when the connection that wrote them closes.
 #include <gtest/gtest.h>
 
 #include "resp/testing/fake_node.h"
@@ -51,7 +51,7 @@ TEST_F(OwnTest, AConnectionThatMayHaveLostItsKeysIsClosed) {
 }
 
 TEST_F(OwnTest, StandsInTransactions) {
-  // As steps, and where one of the others has no such form.
+  // Once with commands that all run as batch steps, and once with one that cannot.
   for (const char* other : {"SET a 1", "INCRBYFLOAT a 1"}) {
     ask("DEL lock");
     ask("MULTI");

@@ -27,7 +27,7 @@ TEST_F(Sentinel, NamesTheNodeThatLeadsByWhateverName) {
 }
 
 TEST_F(Sentinel, LeavesOutWhomClientsCannotReach) {
-  // The other member joins yet, and serves no clients.
+  // The other member is still joining, and serves no clients.
   EXPECT_EQ(ask("SENTINEL REPLICAS mymaster"), "*0\r\n");
   EXPECT_EQ(ask("SENTINEL SLAVES mymaster"), "*0\r\n");
   EXPECT_EQ(ask("SENTINEL SENTINELS mymaster"), "*0\r\n");

@@ -110,8 +110,8 @@ Value memory_peak(const MetricSource& source) {
   return std::max(memory.peak(), source.node.memory_bytes);
 }
 
-// Resident memory that no figure explains is fragmentation. Without the program, an empty node
-// would look fragmented beyond all measure.
+// Resident memory that no figure explains is fragmentation. The program's own memory counts as
+// explained, or an empty node would look extremely fragmented.
 uint64_t explained_bytes(const MetricSource& source) {
   return source.node.memory_bytes + source.node.memory_log_bytes +
          source.node.memory_history_bytes + source.clients.unread_bytes +
@@ -131,7 +131,7 @@ Value fragmentation_bytes(const MetricSource& source) {
   return std::max(resident_bytes(), used) - used;
 }
 
-// A server inside a program shares the room with that program.
+// An embedded server shares the available memory with its host program.
 Value room_bytes(const MetricSource& source) {
   const uint64_t own = source.front.options().memory_room;
   return own != 0 ? own : memory_room().bytes;
