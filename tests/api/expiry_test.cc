@@ -54,7 +54,7 @@ constexpr WriteOptions kAnHour{.time_to_live = 1h};
 
 class EndsTest : public ::testing::Test {
  protected:
-  // Whether the remaining TTL is positive and at most an hour.
+  // Expects a remaining TTL between 50 minutes and an hour.
   void expect_ends(std::string_view key) {
     EXPECT_THAT(expect_ok(table_.time_to_live(key)), Optional(AllOf(Gt(50min), Le(1h)))) << key;
   }

@@ -140,7 +140,7 @@ TEST_F(WatchesOfNodes, ListenersToEventsAreTakenBack) {
   std::mutex mutex;
   bool told = false;
   std::optional<Result<Listening>> last;
-  // Cancelled watches free their places after a short delay.
+  // Cancelled listeners free their places after a short delay.
   ASSERT_TRUE(eventually([&] {
     last.emplace(cluster_[0].listen([&](const Event&) {
       const std::lock_guard lock(mutex);
