@@ -1,5 +1,5 @@
 // Finds the owners at this node that lose a key: the key expires, is evicted, or is deleted or
-// overwritten by another client.
+// overwritten by another writer.
 //
 // It sees each change while a record is applied, and forwards it to the next sink. A change in one
 // of this node's own records is judged when the reply arrives, which identifies the writer.

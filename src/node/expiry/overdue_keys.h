@@ -43,9 +43,8 @@ class OverdueKeys {
   // Returns the transactions that remove the overdue keys and fields, if there are any.
   std::vector<std::string> take_removals() { return removals_.take(); }
 
-  // Set it while other removals are in flight. Then check() skips a hash that has more overdue
-  // fields than one removal takes. Many readers of one large hash would otherwise fill the log
-  // together.
+  // Set it while other removals are in flight. Then check() skips a hash whose overdue fields
+  // fill a whole removal. Many readers of one large hash would otherwise fill the log together.
   bool skips_backlogs = false;
 
  private:

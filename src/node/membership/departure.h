@@ -76,7 +76,8 @@ class Departure {
   // A member that hears no leader asks the others whether it was removed. Every fourth heartbeat,
   // this returns the number of the query to send; otherwise it returns 0.
   uint64_t next_question() { return ++beats_ % 4 == 0 ? beats_ / 4 : 0; }
-  // The node was removed without having asked to leave, so this incarnation is of no further use.
+  // Ends this incarnation although the node has not asked to leave: it was removed, or it must
+  // discard or reload its data.
   void expel() { expelled_ = true; }
   bool expelled() const { return expelled_; }
 

@@ -397,7 +397,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (answer.kind == JoinAnswer::Kind::kRefused) on_join_refusal(now, answer.reason);
   if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;
   if (node_.has_replica() || snapshots_.is_fetching() || founding_.phase() != Phase::kFresh) return;
-  // a second cluster has answered since the request
+  // A second cluster may have answered since the request.
   if (!founding_.two_clusters(now).empty()) return;
   // The snapshot must also be at least as new as what this process's last incarnation served.
   snapshots_.ask_for_state(now, answer.address,

@@ -93,7 +93,7 @@ class MemoryBudget {
   WhenFull when_full_;
   bool has_cluster_policy_ = false;
   MemoryLimit limit_;
-  Revision limits_changed_at_;  // when limit_ was computed
+  Revision limits_changed_at_;  // its value when limit_ was computed
   bool nearly_full_ = false;    // a warning has been logged
   // This node has written, or the limit has changed, since the data was last seen to fit.
   bool may_have_to_evict_ = false;

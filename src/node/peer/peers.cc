@@ -57,8 +57,8 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
 }
 
 // Records a sender outside this node's configuration: a candidate that a voter with an old
-// configuration must answer, a new leader, or a joiner. The table has as many entries as there can
-// be links, so other senders cannot displace one that was just heard.
+// configuration must answer, a new leader, or a joiner. The table has room for as many senders as
+// there can be links, so other senders cannot displace one that was just heard.
 void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& message) {
   if (strangers_.size() >= kPeerLinksMax && !strangers_.contains(from.id)) {
     strangers_.erase(std::min_element(

@@ -87,8 +87,8 @@ void judge_state(NodeStatus& status, bool is_explained) {
   if (status.disk.loading) {
     return add(HealthCode::kLoading, "this node is loading its data", "wait for it to finish");
   }
-  // A voter is healthy during an election: commands wait for the next leader, and are then
-  // answered.
+  // A voter is degraded, not down, during an election: commands wait for the next leader, and are
+  // then answered.
   if (leads || (status.role == NodeRole::kFollower && status.leader.empty())) {
     return add(HealthCode::kElecting, "an election is in progress", "wait for the new leader");
   }

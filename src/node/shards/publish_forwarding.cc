@@ -35,8 +35,8 @@ void PublishForwarding::on_published(std::string_view record, const value::Opera
   const std::optional<ShardSelf>& self = node_.machine().shards().self;
   if (!self || message.kind != value::OperationKind::kPublish) return;
   if (machine::RecordReader(record).header().origin != node_.incarnation()) return;
-  // During a recovery there are no replies, which distinguish a forwarded message from one that a
-  // client of this node published.
+  // Only a write's reply distinguishes a forwarded message from one that a client of this node
+  // published, and a recovery has no such replies.
   if (node_.machine().parameters().cluster != node_.cluster()) return;
   // The session counts a write once it is applied.
   const Sequence write = node_.machine().sessions().find(node_.incarnation())->last().next();
