@@ -359,7 +359,7 @@ TEST(Until, IsRoundedUpAndNeverWraps) {
   EXPECT_EQ(wall.time(), 2ms);
 }
 
-// As programs of 0.1 write them.
+// Programs written for version 0.1 initialize the options in these ways.
 TEST(WriteOptions, MayBeWrittenInEveryWay) {
   EXPECT_EQ(WriteOptions{5s}.timeout, 5s);
   EXPECT_EQ(WriteOptions{.timeout = 5s}.time_to_live, std::nullopt);

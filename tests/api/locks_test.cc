@@ -286,7 +286,7 @@ class LockFailures : public ::testing::Test {
   std::set<uint64_t> tokens_;
   std::map<uint64_t, int> counts_;           // what each token's holder wrote
   std::atomic<size_t> keeps_lock_{kNobody};  // a holder at this node keeps it until it loses it
-  std::atomic<size_t> keeper_{kNobody};      // and does so now
+  std::atomic<size_t> keeper_{kNobody};      // the node whose holder is keeping it
   std::atomic<int> losses_{0};
   std::array<std::vector<std::jthread>, 3> contenders_;
 };

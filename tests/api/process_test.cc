@@ -86,7 +86,7 @@ TEST_F(HostProcess, TheNodesThreadsLeaveSignalsToTheProgram) {
 
 // ---- fork() ----
 
-// A child that does not use ram, and lives as long as this.
+// A child process that does not use ram, and lives as long as this object.
 class IdleChild {
  public:
   IdleChild() : pid_(::fork()) {
@@ -102,7 +102,7 @@ class IdleChild {
     ::waitpid(pid_, nullptr, 0);
   }
 
-  // How many of its descriptors refer to something whose name starts so.
+  // Counts the child's descriptors whose target starts with `prefix`.
   size_t count_open(const std::string& prefix) const {
     size_t count = 0;
     for (const auto& link :

@@ -38,7 +38,7 @@ class ListenerCalls {
                 },
             .on_interrupted = [this](const Status& why) { add(code_name(why.code())); }};
   }
-  // Waits until there are so many.
+  // Waits until there are at least `count` lines.
   std::vector<std::string> lines(size_t count) {
     std::vector<std::string> seen;
     EXPECT_TRUE(eventually([&] {

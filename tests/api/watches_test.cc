@@ -104,7 +104,7 @@ TEST_F(WatchesOfNodes, APlaceThatIsNotSeenYetIsWaitedForAndNoneIsRefused) {
   const Result<Watch> none = cluster_[2].watch(heard.listener(), {.after = Place{1'000'000}});
   EXPECT_EQ(none.status().code(), Code::kInvalid);
   EXPECT_THAT(none.status().message(), HasSubstr("read the data again"));
-  // The way back.
+  // To recover, watch again from a current revision.
   ASSERT_TRUE(cluster_[2].fence().ok());
   const uint64_t revision = cluster_[2].moment().revision();
   EXPECT_TRUE(cluster_[2].watch(heard.listener(), {.after = Place{revision}}).ok());

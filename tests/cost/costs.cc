@@ -47,7 +47,7 @@ using cost::uncounted;
 uint64_t keys = 4'096;
 constexpr size_t kValueBytes = 100;
 
-// Until the next call.
+// The result is valid until the next call.
 std::string_view key_of(uint64_t number) {
   static char key[17];
   std::snprintf(key, sizeof key, "%016llx",
@@ -136,7 +136,7 @@ class Village {
   size_t leader() const { return leader_; }
   size_t follower() const { return leader_ == 0 ? 1 : 0; }
 
-  // So many at once, and no time passes.
+  // Submits `together` writes at once. The clock does not advance.
   void set(size_t at, uint64_t first, uint64_t together) {
     size_t left = together;
     for (uint64_t i = 0; i < together; ++i) {
@@ -149,7 +149,7 @@ class Village {
     houses_[at]->has_news = true;
     while (left > 0 || !letters_.empty()) pass();
   }
-  // The same, as the Redis server does it.
+  // Like set(), but groups the writes as the Redis server does.
   void set_in_groups(size_t at, uint64_t first, uint64_t together) {
     for (uint64_t i = 0; i < together; ++i) {
       std::string_view key;
@@ -183,7 +183,7 @@ class Village {
         : village(in), at(number), address("n" + std::to_string(number) + ":1") {}
     void send(const std::string& to, Lane, node::Pieces frame) override {
       uncounted([&] {
-        // One block, as where frames are read.
+        // The frame is copied into one block, as the real receiver stores it.
         auto block = std::make_shared_for_overwrite<char[]>(node::bytes_of(frame));
         char* end = block.get();
         for (const SharedBytes& piece : frame) end = std::ranges::copy(piece.view(), end).out;

@@ -25,7 +25,7 @@ void count(const char* path, uint64_t times, uint64_t each, Run run) {
   CALLGRIND_STOP_INSTRUMENTATION;
 }
 
-// What only this program does.
+// Runs test-only work without counting its instructions.
 template <class Run>
 void uncounted(Run run) {
   CALLGRIND_TOGGLE_COLLECT;

@@ -22,7 +22,7 @@ namespace ram::cli {
 namespace {
 
 constexpr std::string_view kScanCount = "512";
-// Values that are asked for at once, and the one that comes on top.
+// The limit on the bytes of values that are requested at once. A single value may exceed it.
 constexpr size_t kValueBytesAtOnce = size_t{8} << 20;
 
 Status unexpected(std::string_view command) {

@@ -402,7 +402,8 @@ Status LoadTarget::begin_import() {
 }
 
 Status LoadTarget::take_over() {
-  // A compare-and-set could lose to a busy loader for ever. An empty line in a mark means nothing.
+  // A compare-and-set could lose to a busy loader for ever, so this appends an empty line to the
+  // mark. That changes the key but not its meaning.
   std::string requests;
   resp::append_command(requests, {"SELECT", positions_});
   resp::append_command(requests, {"MULTI"});

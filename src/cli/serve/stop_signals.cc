@@ -52,7 +52,7 @@ StopSignals::StopSignals(std::function<void(Severity, std::string_view)> log)
 
 StopSignals::~StopSignals() {
   ending_ = true;
-  pthread_kill(thread_.native_handle(), SIGHUP);  // whichever: it wakes
+  pthread_kill(thread_.native_handle(), SIGHUP);  // any handled signal wakes the thread
   thread_.join();
 }
 

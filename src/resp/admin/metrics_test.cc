@@ -14,7 +14,7 @@
 namespace ram::resp {
 namespace {
 
-// How many fields an aggregate has: as many as it can be made of.
+// Counts the fields of an aggregate: the largest number of initializers that it accepts.
 struct Anything {
   template <class T>
   operator T() const;  // NOLINT: implicit on purpose
@@ -69,7 +69,7 @@ TEST_F(MetricTable, StandInEachViewOnce) {
   EXPECT_EQ(status.substr(0, status.find('\r')), "%" + std::to_string(names.size()));
 }
 
-// Prometheus has numbers, and a name for each.
+// Prometheus exports only numeric values, and each needs its own name.
 TEST_F(MetricTable, AreMetricsIfTheyAreNumbers) {
   std::set<std::string> names;
   for (const Metric& metric : all_metrics()) {
