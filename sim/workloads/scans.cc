@@ -21,9 +21,9 @@ constexpr size_t kStaying = 24;
 // buckets and a few dozen.
 constexpr size_t kPassing = 160;
 constexpr size_t kStirred = 40;
-// A client gives up after kVainMax failed calls. A scan with more than kCallsMax calls, far more
-// than there are keys, counts as endless.
-constexpr size_t kVainMax = 10;
+// A client gives up after kFailedCallsMax failed calls. A scan with more than kCallsMax calls, far
+// more than there are keys, counts as endless.
+constexpr size_t kFailedCallsMax = 10;
 constexpr size_t kCallsMax = 4 * (kStaying + kPassing);
 
 class Scans final : public Workload {
@@ -80,7 +80,7 @@ class Scans final : public Workload {
                       [this, &place, &random, scan = std::move(scan),
                        next = std::move(next)](const StoreOperation& operation) mutable {
                         if (operation.ending != Ending::kDone) {
-                          if (++scan.in_vain > kVainMax) return next();
+                          if (++scan.in_vain > kFailedCallsMax) return next();
                         } else if (!operation.seen[0].value || !hand_out(place, random, scan)) {
                           return next();
                         }
@@ -112,7 +112,7 @@ class Scans final : public Workload {
                                next = std::move(next)]() mutable {
       if (stays && (!other.lives() || other.life() != scan.life)) return next();
       if (other.lives()) return call(other, random, std::move(scan), std::move(next));
-      if (++scan.in_vain > kVainMax) return next();
+      if (++scan.in_vain > kFailedCallsMax) return next();
       go_on(other, random, std::move(scan), std::move(next));
     });
   }

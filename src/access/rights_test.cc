@@ -73,7 +73,7 @@ TEST(Rights, AKeyNeedsAPatternForAllThatIsDoneToIt) {
   EXPECT_EQ(ask(rights, "get", {{"x", false, false}}), Denial::kKey);
 }
 
-TEST(Rights, WhoWantsAllKeysOfAPrefixNeedsAPatternOfThem) {
+TEST(Rights, PrefixAccessNeedsAPatternThatCoversThePrefix) {
   const Rights rights = rights_of({"+@all", "~app:*", "~[ab]*", "~one", "~x?*"});
   const auto denial = [&rights](string_view prefix) {
     return ask(rights, "get", {{prefix, true, false, true}});
@@ -102,7 +102,7 @@ TEST(Rights, TablesAreAskedFor) {
   EXPECT_EQ(rights.check({.command = 2}).denial, Denial::kNone);  // touches none
 }
 
-TEST(Rights, WhoListensToAPatternNeedsThatVeryPattern) {
+TEST(Rights, APatternSubscriptionNeedsThatExactPattern) {
   const Rights rights = rights_of({"+@all", "&news:*"});
   const auto ask_for = [&rights](string_view channel, bool is_pattern) {
     const string_view channels[] = {channel};
@@ -115,15 +115,15 @@ TEST(Rights, WhoListensToAPatternNeedsThatVeryPattern) {
   EXPECT_EQ(ask_for("news:a*", true), Denial::kChannel);
 }
 
-TEST(Rights, OnlyWhoMayDoAnythingIsNotAsked) {
-  EXPECT_TRUE(Rights(Rules::of_anybody(), test_catalogue()).are_all());
+TEST(Rights, OnlyUnrestrictedRightsSkipChecks) {
+  EXPECT_TRUE(Rights(Rules::allow_everything(), test_catalogue()).are_all());
   EXPECT_TRUE(rights_of({"+@all", "~*", "&*"}).are_all());
   for (const string_view less : {"-get", "resetkeys", "resetchannels", "db=0"}) {
     EXPECT_FALSE(rights_of({"+@all", "~*", "&*", less}).are_all()) << less;
   }
 }
 
-TEST(Rights, WhoeverReadsAllKeysNeedsAllOfThem) {
+TEST(Rights, ReadingAllKeysNeedsAccessToAllKeys) {
   EXPECT_EQ(rights_of({"+@all", "~a*"}).check({.command = 0, .all_keys = true}).denial,
             Denial::kKey);
   EXPECT_EQ(rights_of({"+@all", "~*"}).check({.command = 0, .all_keys = true}).denial,

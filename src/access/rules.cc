@@ -268,7 +268,7 @@ bool has_blanks(string_view word) {
       word, [](char c) { return c == ' ' || c == '\0' || (c >= '\t' && c <= '\r'); });
 }
 
-Rules Rules::of_anybody() {
+Rules Rules::allow_everything() {
   Rules rules;
   rules.is_on = rules.needs_no_password = true;
   Selector& all = rules.selectors[0];

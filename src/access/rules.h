@@ -59,7 +59,7 @@ struct Rules {
   std::vector<Selector> selectors = std::vector<Selector>(1);  // the first is not in parentheses
 
   // Rules that allow everything without a password. The user `default` starts with them.
-  static Rules of_anybody();
+  static Rules allow_everything();
 
   // Applies the arguments of ACL SETUSER in order. An error names the wrong argument in Redis'
   // wording, and leaves *this unusable. Sets `bad` if one argument is at fault.

@@ -27,7 +27,7 @@ std::string text_after(const std::vector<string_view>& words) {
 constexpr string_view kHashOfX = "2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881";
 
 TEST(Rules, PrintAsRedisPrintsThem) {
-  EXPECT_EQ(Rules::of_anybody().text(), "on nopass ~* &* +@all");
+  EXPECT_EQ(Rules::allow_everything().text(), "on nopass ~* &* +@all");
   EXPECT_EQ(text_after({}), "off resetchannels -@all");
   EXPECT_EQ(
       text_after({"on", ">x", "~a*", "%R~b*", "&c*", "+@read", "-GET", "+client|id"}),
@@ -36,7 +36,7 @@ TEST(Rules, PrintAsRedisPrintsThem) {
             "off resetchannels -@all (~x resetchannels -@all +get) (~y resetchannels -@all +set)");
 }
 
-TEST(Rules, TheLastWordCounts) {
+TEST(Rules, TheLastRuleWins) {
   EXPECT_EQ(text_after({"+get", "-get"}), "off resetchannels -@all");
   EXPECT_EQ(text_after({"+@all", "-get", "+get"}), "off resetchannels +@all");
   EXPECT_EQ(text_after({"+client|id", "+client|kill", "+client"}),

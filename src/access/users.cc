@@ -43,7 +43,7 @@ std::optional<Account> Users::account(std::string_view name,
   std::optional<Account> account;
   if (found) account = Account::read(found->value);
   if (name != kDefaultUser) return account;
-  if (!account) account = Account{{}, Rules::of_anybody()};
+  if (!account) account = Account{{}, Rules::allow_everything()};
   const std::lock_guard lock(mutex_);
   if (!passwords_.empty()) account->rules.needs_no_password = false;
   for (const std::string& hash : passwords_) {

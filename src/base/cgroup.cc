@@ -20,8 +20,8 @@ std::optional<uint64_t> number_in(std::string_view text) {
 // Returns the lowest limit of the group `path` and its ancestors, in the hierarchy mounted at
 // `mount`. A container may see its own group as the root, while /proc shows the group's path on the
 // host. So missing directories are skipped.
-uint64_t least_upwards(const std::string& mount, std::string path,
-                       uint64_t (*limit_of)(const std::string&)) {
+uint64_t lowest_limit_of_ancestors(const std::string& mount, std::string path,
+                                   uint64_t (*limit_of)(const std::string&)) {
   // The process is outside the namespace of this hierarchy, so only the root is visible.
   if (path.find("/..") != std::string::npos) path.clear();
   uint64_t least = kNoCgroupLimit;
@@ -57,12 +57,13 @@ uint64_t lowest_cgroup_limit(const std::string& root, const CgroupController& co
     const std::string controllers = line.substr(first + 1, second - first - 1);
     const std::string path = line.substr(second + 1);
     if (controllers.empty()) {
-      least = std::min(least, least_upwards(mount, path, controller.limit_in_version_2));
+      least =
+          std::min(least, lowest_limit_of_ancestors(mount, path, controller.limit_in_version_2));
     } else if (("," + controllers + ",").find("," + name + ",") != std::string::npos) {
       // Controllers that share a hierarchy are mounted as "cpu,cpuacct", mostly with a link "cpu".
       for (const std::string& directory : {name, controllers}) {
-        least =
-            std::min(least, least_upwards(mount + directory, path, controller.limit_in_version_1));
+        least = std::min(least, lowest_limit_of_ancestors(mount + directory, path,
+                                                          controller.limit_in_version_1));
       }
     }
   }

@@ -29,7 +29,7 @@ bool FollowedFiles::changed() {
   Stamps now = stamps();
   const bool settled = now == seen_;
   seen_ = std::move(now);
-  const uint64_t heard = std::exchange(heard_, wishes_.load());
+  const uint64_t heard = std::exchange(heard_, reload_requests_.load());
   if (heard == heard_ && (!settled || seen_ == read_)) return false;
   read_ = seen_;
   return true;

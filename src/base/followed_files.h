@@ -19,19 +19,19 @@ class FollowedFiles {
   // Polls the files, and returns whether to reload them. Call it periodically.
   bool changed();
   // Makes every FollowedFiles of this process report a change at its next poll.
-  static void read_again() { ++wishes_; }
+  static void read_again() { ++reload_requests_; }
 
  private:
   using Stamps = std::vector<int64_t>;
 
   Stamps stamps() const;
 
-  static inline std::atomic<uint64_t> wishes_{0};
+  static inline std::atomic<uint64_t> reload_requests_{0};
 
   std::vector<std::string> paths_;
   Stamps seen_;
   Stamps read_;
-  uint64_t heard_ = wishes_.load();  // of the wishes
+  uint64_t heard_ = reload_requests_.load();  // of the wishes
 };
 
 }  // namespace ram

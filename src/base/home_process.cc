@@ -11,7 +11,7 @@ HomeProcess::HomeProcess() {
   // exhausted.
   static const int failed = pthread_atfork(nullptr, nullptr, count_fork);
   RAM_CHECK(failed == 0);
-  forks_then_ = forks_.load(std::memory_order_relaxed);
+  forks_at_creation_ = forks_.load(std::memory_order_relaxed);
 }
 
 }  // namespace ram

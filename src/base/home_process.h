@@ -19,12 +19,13 @@ class HomeProcess {
   // Returns true in any descendant of the recorded process, and in every process after abandon().
   bool is_elsewhere() const {
     // relaxed: it is written by a child's only thread, before fork() returns there.
-    return forks_.load(std::memory_order_relaxed) != forks_then_.load(std::memory_order_relaxed);
+    return forks_.load(std::memory_order_relaxed) !=
+           forks_at_creation_.load(std::memory_order_relaxed);
   }
 
   // Marks the object as belonging to no process, so that is_elsewhere() covers this case too.
-  void abandon() { forks_then_ = kNowhere; }
-  bool is_abandoned() const { return forks_then_ == kNowhere; }
+  void abandon() { forks_at_creation_ = kNowhere; }
+  bool is_abandoned() const { return forks_at_creation_ == kNowhere; }
 
  private:
   static constexpr uint64_t kNowhere = UINT64_MAX;
@@ -33,7 +34,7 @@ class HomeProcess {
 
   // The number of forks between the first process that had a HomeProcess and this one.
   inline static std::atomic<uint64_t> forks_{0};
-  std::atomic<uint64_t> forks_then_;
+  std::atomic<uint64_t> forks_at_creation_;
 };
 
 }  // namespace ram

@@ -19,7 +19,7 @@ struct Sign {
 
 // Decodes the first character of `rest`, which is not empty. As in RFC 3629, overlong forms,
 // surrogates and code points above U+10FFFF are invalid.
-Sign first_sign(std::string_view rest) {
+Sign first_utf8_char(std::string_view rest) {
   const auto first = static_cast<unsigned char>(rest.front());
   const Sign byte{.bytes = rest.substr(0, 1), .code = first, .is_utf8 = first < 0x80};
   if (first < 0xc2 || first > 0xf4) return byte;
@@ -46,7 +46,7 @@ bool is_control(char32_t code) {
 template <class Each>
 void for_each_sign(std::string_view bytes, Each each) {
   while (!bytes.empty()) {
-    const Sign sign = first_sign(bytes);
+    const Sign sign = first_utf8_char(bytes);
     each(sign);
     bytes.remove_prefix(sign.bytes.size());
   }
@@ -69,7 +69,7 @@ bool has_controls(std::string_view bytes) {
 size_t utf8_prefix(std::string_view bytes) {
   size_t size = 0;
   while (size < bytes.size()) {
-    const Sign sign = first_sign(bytes.substr(size));
+    const Sign sign = first_utf8_char(bytes.substr(size));
     if (!sign.is_utf8) break;
     size += sign.bytes.size();
   }

@@ -94,7 +94,7 @@ bool is_several_addresses(std::string_view typed) {
   return count > 1;
 }
 
-std::string meant_address(std::string_view typed, std::string_view usual_port) {
+std::string normalize_typed_address(std::string_view typed, std::string_view usual_port) {
   const std::string ascii = in_ascii(typed);
   std::string text(trimmed(authority_of(trimmed(ascii))));
   // "host : 6379" and "host 6379".

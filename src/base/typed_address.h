@@ -16,6 +16,6 @@ bool is_several_addresses(std::string_view typed);
 // Returns the HOST:PORT that was probably meant. It removes quotes, spaces and all parts of a URL
 // except host and port, converts lookalike characters to ASCII, and adds `usual_port` if the port
 // is missing. It leaves anything else unchanged, so the caller must validate the result.
-std::string meant_address(std::string_view typed, std::string_view usual_port);
+std::string normalize_typed_address(std::string_view typed, std::string_view usual_port);
 
 }  // namespace ram

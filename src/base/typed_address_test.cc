@@ -7,7 +7,7 @@ namespace {
 
 TEST(TypedAddress, WhatIsOneStaysAsItIs) {
   for (const char* address : {"127.0.0.1:6379", "[::1]:6379", "cache-1.example.org:6379"}) {
-    EXPECT_EQ(meant_address(address, "1"), address);
+    EXPECT_EQ(normalize_typed_address(address, "1"), address);
   }
 }
 
@@ -34,30 +34,30 @@ TEST(TypedAddress, WhatStandsAroundAnAddressIsLeftOut) {
                             "ａ：１",
                             "a：1",
                             "'redis://a:1'"}) {
-    EXPECT_EQ(meant_address(typed, "9"), "a:1") << typed;
+    EXPECT_EQ(normalize_typed_address(typed, "9"), "a:1") << typed;
   }
-  EXPECT_EQ(meant_address("１２７。０．０.1：６３７９", "9"), "127.0.0.1:6379");
+  EXPECT_EQ(normalize_typed_address("１２７。０．０.1：６３７９", "9"), "127.0.0.1:6379");
 }
 
 TEST(TypedAddress, WhatIsMissingIsWhatIsUsual) {
-  EXPECT_EQ(meant_address("localhost", "6379"), "localhost:6379");
-  EXPECT_EQ(meant_address("redis://localhost", "6379"), "localhost:6379");
-  EXPECT_EQ(meant_address("[::1]", "6379"), "[::1]:6379");
-  EXPECT_EQ(meant_address("6380", "6379"), "127.0.0.1:6380");
+  EXPECT_EQ(normalize_typed_address("localhost", "6379"), "localhost:6379");
+  EXPECT_EQ(normalize_typed_address("redis://localhost", "6379"), "localhost:6379");
+  EXPECT_EQ(normalize_typed_address("[::1]", "6379"), "[::1]:6379");
+  EXPECT_EQ(normalize_typed_address("6380", "6379"), "127.0.0.1:6380");
 }
 
 TEST(TypedAddress, NoBytesAreTooStrange) {
-  EXPECT_EQ(meant_address("", "1"), "");
-  EXPECT_EQ(meant_address(" ,'\"", "1"), "");
-  EXPECT_EQ(meant_address("://", "1"), "");
-  EXPECT_EQ(meant_address("\xef\xbc", "1"), "\xef\xbc:1");
-  EXPECT_EQ(meant_address("\xef\xbc\xff", "1"), "\xef\xbc\xff:1");
+  EXPECT_EQ(normalize_typed_address("", "1"), "");
+  EXPECT_EQ(normalize_typed_address(" ,'\"", "1"), "");
+  EXPECT_EQ(normalize_typed_address("://", "1"), "");
+  EXPECT_EQ(normalize_typed_address("\xef\xbc", "1"), "\xef\xbc:1");
+  EXPECT_EQ(normalize_typed_address("\xef\xbc\xff", "1"), "\xef\xbc\xff:1");
 }
 
 TEST(TypedAddress, BracketsArePutAroundAnIPv6AddressUnlessItsEndMayBeAPort) {
-  EXPECT_EQ(meant_address("::1", "6379"), "[::1]:6379");
-  EXPECT_EQ(meant_address("::1:6379", "6379"), "[::1]:6379");
-  EXPECT_EQ(meant_address("fe80::1:6380", "6379"), "fe80::1:6380");
+  EXPECT_EQ(normalize_typed_address("::1", "6379"), "[::1]:6379");
+  EXPECT_EQ(normalize_typed_address("::1:6379", "6379"), "[::1]:6379");
+  EXPECT_EQ(normalize_typed_address("fe80::1:6380", "6379"), "fe80::1:6380");
 }
 
 TEST(TypedAddress, SeveralAreToldFromOne) {

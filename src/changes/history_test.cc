@@ -162,7 +162,7 @@ TEST_F(HistoryTest, RecordsWithoutAChangeTakeRoomToo) {
   EXPECT_EQ(all_after(history, Place{begin}), "invalid");
 }
 
-TEST_F(HistoryTest, WhoHadReadAllHearsOfAnotherState) {
+TEST_F(HistoryTest, ACaughtUpReaderLearnsOfANewState) {
   writer.write("t/a=1");
   const uint64_t next = history.next();
   EXPECT_TRUE(history.read(next, kAll).lost.ok());

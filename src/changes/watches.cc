@@ -246,7 +246,7 @@ void Watches::stop() {
   rung_.notify_one();
 }
 
-void Watches::tell_until_stopped() {
+void Watches::deliver_until_stopped() {
   for (bool last = false; !last;) {
     const uint32_t rung = rung_.load();
     last = stopped_.load();

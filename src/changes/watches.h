@@ -53,7 +53,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
   bool tell();
   // Delivers changes as they arrive, until stop(). By the time it returns, the remaining watches
   // have received the reason why the history ended. Run it on a dedicated thread.
-  void tell_until_stopped();
+  void deliver_until_stopped();
   void stop();
 
  private:

@@ -72,7 +72,7 @@ TEST_F(WatchesTest, ReplayContinuesWhereItWasStopped) {
             Code::kInvalid);
 }
 
-TEST_F(WatchesTest, WhoWatchesHearsWhatComesFromThenOn) {
+TEST_F(WatchesTest, AWatchReceivesOnlyLaterChanges) {
   writer.write("t/a=0");
   const Watch key = watch({"t", "a", false}, "key");
   const Watch prefix = watch({"t", "a"}, "prefix");
@@ -139,7 +139,7 @@ TEST_F(WatchesTest, APlaceOutlivesItsNode) {
   EXPECT_EQ(quiet.place(), end);
 }
 
-TEST_F(WatchesTest, WhoIsTooSlowHearsWhy) {
+TEST_F(WatchesTest, ASlowWatchGetsAnError) {
   const Watch slow = watch({"t", "a", false}, "slow");
   writer.write("t/a=1");
   EXPECT_EQ(hear(), "slow:t/a=1 ");
@@ -200,7 +200,7 @@ TEST_F(WatchesTest, TheirNumberIsBounded) {
 // Three threads: one writes, one delivers, and one watches.
 TEST_F(WatchesTest, EachHearsAllWhileOthersComeAndGo) {
   constexpr int kWrites = 3'000;
-  std::thread teller([this] { watches->tell_until_stopped(); });
+  std::thread teller([this] { watches->deliver_until_stopped(); });
   std::mutex mutex;
   std::condition_variable changed;
   int heard = 0;

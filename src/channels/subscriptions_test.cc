@@ -163,7 +163,7 @@ TEST_F(AudienceTest, ALongListHasEachNameOnce) {
 }
 
 // The caller may destroy what the listener uses right after it ends the subscription.
-TEST_F(AudienceTest, WhoEndsOneWaitsForACallThatIsUnderWay) {
+TEST_F(AudienceTest, UnsubscribingWaitsForARunningCallback) {
   std::atomic<bool> stop = false;
   std::thread node([&] {
     while (!stop) audience->tell({ChannelKind::kPlain, "a"}, "m");

@@ -28,9 +28,10 @@ namespace ram::http {
 namespace {
 
 constexpr std::string_view kOption = "--http-listen";
-// The connection limit. Up to kComingMax more are accepted while evicted connections close.
+// The connection limit. Up to kExtraConnectionsMax more are accepted while evicted connections
+// close.
 constexpr size_t kConnectionsMax = 32;
-constexpr unsigned kComingMax = 16;
+constexpr unsigned kExtraConnectionsMax = 16;
 // The idle timeout, both for reading a request and for writing its answer.
 constexpr unsigned kSilenceSeconds = 10;
 
@@ -134,7 +135,7 @@ bool Server::Door::open(std::optional<net::ListeningSocket> socket) {
                                                     MHD_ConnectionNotificationCode code) {
     of(door).change(connection, code);
   };
-  const unsigned connections = kConnectionsMax + kComingMax;
+  const unsigned connections = kConnectionsMax + kExtraConnectionsMax;
   unsigned flags = MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG;
   if (!socket) flags |= MHD_USE_NO_LISTEN_SOCKET;
   const MHD_OPTION last_option = socket ? MHD_OPTION_LISTEN_SOCKET : MHD_OPTION_END;

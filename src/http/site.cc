@@ -118,7 +118,7 @@ Answer Site::data(const Visit& visit) {
   }
   // The node may have loaded its users since the first check.
   Visit current{visit.request, nullptr};
-  if (std::optional<Answer> refusal = refuse_stranger(current)) return *std::move(refusal);
+  if (std::optional<Answer> refusal = refuse_unauthorized(current)) return *std::move(refusal);
   // Without a quorum the data is still worth a look, so a failure only marks the answer.
   return view_data(node_, *current.user, users_->catalogue(), visit.request.query, !barrier.ok());
 }
@@ -157,7 +157,7 @@ Answer Site::readiness(const Visit&) {
                   resp::is_up(node) ? (*snapshot)->shard.state_name(node) : state_name(node.state));
 }
 
-std::optional<Answer> Site::refuse_stranger(Visit& visit) const {
+std::optional<Answer> Site::refuse_unauthorized(Visit& visit) const {
   const Request& request = visit.request;
   std::optional<Login> login = read_authorization(request.authorization);
   if (login && login->name.empty()) login->name = access::kDefaultUser;
@@ -205,7 +205,7 @@ Answer Site::answer(const Request& request) {
     return one_line(403, "this node has --https-only; use https:// with the same address");
   }
   Visit visit{request, nullptr};
-  if (std::optional<Answer> refusal = is_probe ? std::nullopt : refuse_stranger(visit)) {
+  if (std::optional<Answer> refusal = is_probe ? std::nullopt : refuse_unauthorized(visit)) {
     if (refusal->code != 401 || request.path != "/metrics") return *std::move(refusal);
     return metrics_without_login().value_or(*std::move(refusal));
   }

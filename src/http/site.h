@@ -89,7 +89,7 @@ class Site {
   Answer health(const Visit& visit);
   Answer readiness(const Visit& visit);
   // Sets the visit's user, or returns the refusal.
-  std::optional<Answer> refuse_stranger(Visit& visit) const;
+  std::optional<Answer> refuse_unauthorized(Visit& visit) const;
   // Returns nullopt if the node is ready, or does not answer.
   std::optional<Answer> metrics_without_login();
   bool is_own(std::string_view host) const;

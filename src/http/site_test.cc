@@ -125,7 +125,7 @@ TEST_F(SiteTest, ShowsDataToOtherMachinesOnlyIfAskedTo) {
 }
 
 // Checks every endpoint. `guest` may read all data, and `friend` may run INFO.
-TEST_F(SiteTest, TellsStrangersAndGuestsTheStateAlone) {
+TEST_F(SiteTest, ShowsUnprivilegedClientsOnlyTheState) {
   Batch users;
   users.put(access::kUsersTable, "guest", "s on nopass ~* +@read");
   users.put(access::kUsersTable, "friend", "s on nopass +info");

@@ -147,7 +147,7 @@ const Attempt::Item& Attempt::known_item(std::string_view name, std::string_view
 void Attempt::refresh(const Table& table, Item& item) {
   if (!is_void(table, item)) return;
   item.cell = value::Cell();
-  item.is_based = false;
+  item.depends_on_base = false;
   item.at = operations_;
 }
 
@@ -157,7 +157,7 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
   Table& table = table_of(name);
   Item& item = item_of(table, name, key);
   refresh(table, item);
-  item.looked |= item.is_based;
+  item.looked |= item.depends_on_base;
   return item.cell;
 }
 
@@ -255,7 +255,7 @@ void Attempt::run_ahead(HeadroomBuffer transaction, bool is_visible, value::Repl
   run_kept(ahead_.back(), reply);
   if (reply.outcome != Outcome::kApplied) ahead_.pop_back();
   for (const Saved& saved : saved_) {
-    if (saved.item != nullptr) saved.item->looked = saved.item->is_based = false;
+    if (saved.item != nullptr) saved.item->looked = saved.item->depends_on_base = false;
   }
   edits_.resize(edits);
   deadlines_.resize(deadlines);
@@ -339,8 +339,9 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
     has_unserved_key_ |= !is_served(served_, operation);
   const value::OperationRow& row = value::row_of(operation.kind);
   Operation edit = operation;
-  edit.rule = value::EndRule::kAlways;           // the rule is decided here, by one clock
-  edit.until.is_after_all = edit.until.is_wall;  // later operations of this attempt saw the key
+  edit.rule = value::EndRule::kAlways;  // the rule is decided here, by one clock
+  edit.until.expires_after_commit =
+      edit.until.is_wall;  // later operations of this attempt saw the key
   if (value::is_message(operation.kind)) {
     add(edit);
     answers.nothing();
@@ -362,19 +363,19 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   Item& item = item_of(table, operation.table, operation.key);
   saved_.push_back({.item = &item,
                     .cell = item.cell,
-                    .is_based = item.is_based,
+                    .depends_on_base = item.depends_on_base,
                     .is_written = item.is_written,
                     .at = item.at,
                     .asked = item.asked});
   refresh(table, item);
-  if (row.tells == Tells::kMuch) item.looked |= item.is_based;
+  if (row.tells == Tells::kMuch) item.looked |= item.depends_on_base;
   item.cell.settle();
   // A blind write may have an effect at the commit, even if it changes nothing here.
   bool is_edit = row.tells != Tells::kMuch;
   const Outcome outcome = value::is_of_family(operation.kind)
                               ? operate_on(item, operation, answers, edit, is_edit)
                               : row.run(item.cell, operation, answers, work_);
-  if (row.tells == Tells::kNothing) item.is_based = false;
+  if (row.tells == Tells::kNothing) item.depends_on_base = false;
   item.at = operations_;
   item.is_written |= item.cell.is_touched();
   if (operation.kind == value::OperationKind::kTimeLeft) note_ttl_read(item);
@@ -452,7 +453,7 @@ void Attempt::back_to(const Point& point) {
       *saved.cleared_at = saved.cleared_before;
     } else {
       saved.item->cell = saved.cell;
-      saved.item->is_based = saved.is_based;
+      saved.item->depends_on_base = saved.depends_on_base;
       saved.item->is_written = saved.is_written;
       saved.item->at = saved.at;
       saved.item->asked = saved.asked;
@@ -493,7 +494,7 @@ void Attempt::undo() {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
       item.cell = cell_of(name, hashed(key));
-      item.is_based = true;
+      item.depends_on_base = true;
       item.is_written = false;
       item.at = 0;
       item.asked = Asked::kBefore;

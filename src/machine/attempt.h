@@ -187,8 +187,8 @@ class Attempt {
     Revision base;  // the key's last revision in the snapshot; none if the key was absent
     std::optional<End> base_end;
     std::optional<ElapsedMs> base_field_deadline;
-    bool looked = false;   // the caller has seen something of the stored value
-    bool is_based = true;  // the cell still depends on the stored value
+    bool looked = false;          // the caller has seen something of the stored value
+    bool depends_on_base = true;  // the cell still depends on the stored value
     bool is_written = false;
     uint64_t at = 0;  // the number of the last operation on the key; a later clear overrides it
     Asked asked = Asked::kBefore;
@@ -216,7 +216,7 @@ class Attempt {
   struct Saved {
     Item* item = nullptr;
     value::Cell cell;
-    bool is_based = false;
+    bool depends_on_base = false;
     bool is_written = false;
     uint64_t at = 0;
     Asked asked = Asked::kBefore;

@@ -92,7 +92,7 @@ class PeerSecurityTest : public testing::Test {
   std::vector<std::string> files_;
 };
 
-TEST_F(PeerSecurityTest, WhoKnowsTheSecretIsAPeer) {
+TEST_F(PeerSecurityTest, ANodeWithTheSecretIsAPeer) {
   listen(knowing("bob", kOther + "\n" + kSecret));
   dial(knowing("alice", kSecret));
   ASSERT_TRUE(comes_up()) << log.all();
@@ -123,7 +123,7 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
 }
 
 // Covers every kind of message, both existing and future ones.
-TEST_F(PeerSecurityTest, NoMessageOfAStrangerIsHeard) {
+TEST_F(PeerSecurityTest, UnauthenticatedInputIsIgnored) {
   constexpr size_t kHeadBytes = 33;  // of a message, before its kind: docs/formats/peer.md
   listen(knowing("bob", kSecret));
   for (const bool says_hello : {false, true}) {

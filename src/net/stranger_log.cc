@@ -13,7 +13,7 @@ void StrangerLog::closed(Instant now, const Endpoint& from, std::string_view why
     ++found->second.again;
     return;
   }
-  if (!may_tell(now)) {
+  if (!may_log_line(now)) {
     ++untold_;
     return;
   }
@@ -31,7 +31,7 @@ void StrangerLog::closed(Instant now, const Endpoint& from, std::string_view why
   told_[what] = {.quiet_until = now + kSameAgain};
 }
 
-bool StrangerLog::may_tell(Instant now) {
+bool StrangerLog::may_log_line(Instant now) {
   if (left_ == kAtOnce) refilled_at_ = now;
   const int64_t refills = (now - refilled_at_) / kEach;
   left_ = std::min(kAtOnce, left_ + static_cast<size_t>(refills));

@@ -38,10 +38,10 @@ class StrangerLog {
     uint64_t again = 0;  // repeats since it was logged
   };
 
-  bool may_tell(Instant now);
+  bool may_log_line(Instant now);
 
   Log& log_;
-  std::map<std::string, Told> told_;  // bounded by what may_tell() allows in two hours
+  std::map<std::string, Told> told_;  // bounded by what may_log_line() allows in two hours
   size_t left_ = kAtOnce;
   Instant refilled_at_ = Instant::min();
   uint64_t untold_ = 0;  // distinct messages suppressed since the last line

@@ -118,7 +118,7 @@ TEST_F(Messages, EventsOfKeysAreToldEverywhereInTheirPlace) {
   EXPECT_EQ(events[2], events[0]);
 }
 
-TEST_F(Messages, WhoFellBehindHearsAllOfIt) {
+TEST_F(Messages, ALaggingNodeGetsEveryMessage) {
   const size_t lost = follower();
   const size_t other = 3 - lost - village.leader();
   const Subscription one = listen(lost, "c");
@@ -131,7 +131,7 @@ TEST_F(Messages, WhoFellBehindHearsAllOfIt) {
   EXPECT_EQ(heard[lost], "1 2 ");
 }
 
-TEST_F(Messages, WhoDidNotHearAllIsToldSo) {
+TEST_F(Messages, MissedMessagesAreReported) {
   const size_t lost = follower();
   const Subscription one = listen(lost, "c");
   ASSERT_TRUE(evicted_unheard(village.leader(), lost));

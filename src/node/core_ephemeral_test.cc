@@ -103,7 +103,7 @@ TEST_F(OwnedWithClockStep, APartitionedOwnerIsToldSoonerByTheStep) {
   EXPECT_LT(*lost_at - cut, owner_timeout() / 2);
 }
 
-TEST_F(Owned, WhatIsOnItsWayWhenItsOwnerGoesGoesToo) {
+TEST_F(Owned, AnInFlightKeyIsDeletedWithItsOwner) {
   const size_t at = follower();
   std::optional<Owner> one = owner(at);
   const auto ended = village.write(at, own(*one, "a").bytes());
@@ -115,7 +115,7 @@ TEST_F(Owned, WhatIsOnItsWayWhenItsOwnerGoesGoesToo) {
   EXPECT_EQ(rows(0, village.id(at)), 0u);
 }
 
-TEST_F(Owned, WhoGoesDuringALongSweepLeavesNothing) {
+TEST_F(Owned, AnOwnerEndingMidSweepLeavesNoKeys) {
   const size_t at = follower();
   const Owner many = owner(at);
   for (int i = 0; i < 10; ++i) {
@@ -229,7 +229,7 @@ TEST_F(Owned, ANewLeaderGivesEverybodyItsTime) {
   EXPECT_TRUE(one.holds());
 }
 
-TEST_F(Owned, WhoLeavesLeavesNothing) {
+TEST_F(Owned, ALeavingNodeLeavesNoKeys) {
   const size_t at = follower();
   const size_t leader = village.leader();
   const NodeId id = village.id(at);
@@ -283,7 +283,7 @@ class OwnedAndFailovers : public Owned {
   }
 };
 
-TEST_F(OwnedAndFailovers, TheTimeoutGoesOnUnderEachNewLeader) {
+TEST_F(OwnedAndFailovers, TheTimeoutContinuesAcrossFailovers) {
   const size_t at = follower();
   const size_t stays = village.leader();
   const Owner one = owner(at);
@@ -312,7 +312,7 @@ TEST_F(OwnedAndFailovers, ANodeThatIsBackInTimeKeepsItsKeys) {
   EXPECT_EQ(village.read(at, "a"), "mine");
 }
 
-TEST_F(OwnedAndFailovers, EvictAfterGoesOnUnderEachNewLeaderToo) {
+TEST_F(OwnedAndFailovers, EvictAfterContinuesAcrossFailovers) {
   village.set_evict_after(2s);
   for (size_t at : {0U, 1U, 2U}) {
     village.kill(at);
@@ -341,7 +341,7 @@ TEST_F(Owned, TheKeysOfANodeThatCanSendButNotReceiveGo) {
 
 // ---- the loss of a single key ----
 
-TEST_F(Owned, AnOwnerIsToldWhenAnotherNodeChangesItsKey) {
+TEST_F(Owned, AnOwnerIsNotifiedWhenAnotherNodeChangesItsKey) {
   const size_t at = follower();
   for (const Transaction& change :
        {Transaction().erase("a"), Transaction().put("a", "mine"), Transaction().append("a", "x"),
@@ -364,7 +364,7 @@ TEST_F(Owned, AnOwnerIsToldWhenAnotherNodeChangesItsKey) {
   }
 }
 
-TEST_F(Owned, AnOwnerIsToldWhenItsKeyExpires) {
+TEST_F(Owned, AnOwnerIsNotifiedWhenItsKeyExpires) {
   for (const size_t at : {follower(), village.leader()}) {
     const Owner one = owner(at);
     write(at, Transaction()

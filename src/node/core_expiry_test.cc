@@ -25,7 +25,7 @@ class Endings : public NodeCoreMembers {
   }
 };
 
-TEST_F(Endings, AKeyLastsAsLongAsItWasToldAndNotMuchLonger) {
+TEST_F(Endings, AKeyLastsForItsTtlAndNotMuchLonger) {
   const Instant begun = village.now();
   write(follower(), Transaction().put_for("k", "v", 700));
   ASSERT_TRUE(village.until([&] { return all_gone(); }));
@@ -45,7 +45,7 @@ TEST_F(Endings, OneThatIsRenewedStays) {
   EXPECT_EQ(village.read(2, "k"), "(absent)");
 }
 
-TEST_F(Endings, ANewLeaderGoesOnWhereTheOldOneWas) {
+TEST_F(Endings, ANewLeaderResumesFromTheOldOne) {
   const Instant begun = village.now();
   write(0, Transaction().put_for("k", "v", 2'000));
   village.run(1'500ms);

@@ -10,7 +10,7 @@ namespace {
 
 // Two nodes survive that know each other: a new member, and a voter that has the entry that added
 // it. The new member has one more entry, from the next leader.
-TEST(CoreJoiners, OfTwoThatKnowEachOtherOneGoesOn) {
+TEST(CoreJoiners, OneOfTwoMutualPeersProceeds) {
   Hamlet hamlet(5);
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   const size_t leader = hamlet.leader();

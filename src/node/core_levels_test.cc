@@ -46,7 +46,7 @@ class Levels : public ::testing::Test {
 
 constexpr Level kOld = kLevelZero, kNew = kLevelOfThis;
 
-TEST_F(Levels, FoundersWhoAllUnderstandMoreBeginWithIt) {
+TEST_F(Levels, NewFoundersBootstrapAtTheNewLevel) {
   start({kNew, kNew, kNew});
   EXPECT_TRUE(all_have(kNew));
   EXPECT_EQ(status(0).level_waits_for, "");
@@ -137,7 +137,7 @@ TEST_F(Levels, RiseByThemselvesWhenNobodyWasOlderForLong) {
   EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
 }
 
-TEST_F(Levels, TheWaitForARiseGoesOnUnderEachNewLeader) {
+TEST_F(Levels, TheWaitToRaiseTheLevelSurvivesFailovers) {
   start({kNew, kLevelOne, kNew});
   village_->set_evict_after(2s);
   for (size_t at : {0U, 2U, 1U}) replace(at, kNew);
@@ -151,7 +151,7 @@ TEST_F(Levels, TheWaitForARiseGoesOnUnderEachNewLeader) {
   EXPECT_TRUE(all_have(kNew));
 }
 
-TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
+TEST_F(Levels, ATooOldNodeIsRefusedWithoutHarm) {
   start({kNew, kNew, kNew});
   village_->core(2).membership().leave();
   ASSERT_TRUE(village_->until([&] { return !village_->lives(2); }));

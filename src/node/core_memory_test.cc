@@ -97,7 +97,7 @@ TEST_F(Memory, EachNodeWarnsOnceThatItIsNearlyFull) {
   EXPECT_TRUE(village.until([&] { return village.lines_with(kWarning) == 6; }));
 }
 
-TEST_F(Memory, WhoAllowsLessThanThereIsStaysOutside) {
+TEST_F(Memory, ANodeWithTooLowAMemoryLimitCannotJoin) {
   begin(64 * kMiB);
   Status refused;
   ASSERT_EQ(fill(0, 400, refused), 400u);

@@ -44,7 +44,7 @@ class Receiver : public ::testing::Test {
   size_t leader = 0, receiver = 0, other = 0;
 };
 
-TEST_F(Receiver, GetsTheStateFromWhoLeavesIfNobodyElseHasIt) {
+TEST_F(Receiver, GetsTheSnapshotFromALeavingNodeAsALastResort) {
   hamlet.core(other).membership().leave();
   hamlet.kill(leader);
   let_all_pass();
@@ -140,7 +140,7 @@ TEST(ReceiverOfThree, GetsWhatTheDeadLeaderHadMadeVisible) {
 
 // Two nodes survive. One has a complete state, and a log that ends before the snapshot that the
 // other was waiting for.
-TEST(ReceiverOfFive, DoesNotStandInTheWayOfWhoHasMore) {
+TEST(ReceiverOfFive, DoesNotBlockANodeWithALongerLog) {
   CoreLimits limits;
   limits.log_entries = 40;
   limits.record_bytes = 1;

@@ -98,7 +98,7 @@ struct Cluster {
   uint64_t last_id = 0;
 };
 
-TEST(CoreReservations, TheHolderCommitsWhoeverElseWrites) {
+TEST(CoreReservations, TheHolderCommitsDespiteOtherWriters) {
   Cluster cluster;
   std::vector<Ended> writes;
   const auto all_write_for_a_millisecond = [&] {

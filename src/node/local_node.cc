@@ -26,9 +26,9 @@ LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& c
 }
 
 bool LocalNode::share_memory(size_t limit) {
-  if (!options_.share_memory || std::exchange(shared_for_, limit) == limit) return false;
+  if (!options_.share_memory || std::exchange(shares_memory_limit_, limit) == limit) return false;
   shares_ = options_.share_memory(limit);
-  options_.limits = limits_within(usual_limits_, shares_);
+  options_.limits = limits_within(configured_limits_, shares_);
   return true;
 }
 

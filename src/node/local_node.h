@@ -182,9 +182,9 @@ class LocalNode {
 
   CoreOptions options_;
   const std::string given_name_ = options_.name;
-  const CoreLimits usual_limits_ = options_.limits;
+  const CoreLimits configured_limits_ = options_.limits;
   MemoryShares shares_;
-  size_t shared_for_ = 0;  // the memory limit that shares_ was computed for
+  size_t shares_memory_limit_ = 0;  // the memory limit that shares_ was computed for
   NodeId id_ = options_.id;
   uint64_t starts_ = 0;
   bool has_disk_ = false;

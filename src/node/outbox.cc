@@ -54,7 +54,7 @@ void Outbox::note_stable(Instant now, LogIndex stable) {
 void Outbox::note_write(Instant now, const News& news) {
   if (stable_moved_ == kNever) return;
   const bool is_close =
-      now - std::exchange(stable_moved_, kNever) < kCloseWriteGap * news.delay_scale;
+      now - std::exchange(stable_moved_, kNever) < kBackToBackWriteGap * news.delay_scale;
   credits_ =
       is_close ? std::min(credits_ + 1, kCreditsMax) : credits_ - std::min(credits_, kCreditsMin);
 }

@@ -36,10 +36,10 @@ class Outbox {
   // message. The first three durations are multiplied by News::delay_scale.
   static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
   static constexpr Duration kIdleStableInterval = std::chrono::milliseconds(2);
-  // A write that comes within kCloseWriteGap of the stable index earns one credit, and a later one
-  // costs kCreditsMin. The index waits only while there are that many. So a client that reads each
-  // of its writes at a follower is delayed at most once in kCreditsMin writes.
-  static constexpr Duration kCloseWriteGap = std::chrono::microseconds(200);
+  // A write that comes within kBackToBackWriteGap of the stable index earns one credit, and a later
+  // one costs kCreditsMin. The index waits only while there are that many. So a client that reads
+  // each of its writes at a follower is delayed at most once in kCreditsMin writes.
+  static constexpr Duration kBackToBackWriteGap = std::chrono::microseconds(200);
   static constexpr size_t kCreditsMin = 32;
   static constexpr size_t kCreditsMax = 3 * kCreditsMin;
   // A member repeats its demand several times within the lifetime, so one may be lost.

@@ -19,7 +19,7 @@ class OwnersTest : public ::testing::Test {
       std::make_shared<Owners>([this] { return now; }, [this] { ++wakes; });
 };
 
-TEST_F(OwnersTest, WhoGoesIsNotedOnce) {
+TEST_F(OwnersTest, AnOwnerEndsOnlyOnce) {
   std::optional<Owner> one = owners->begin(nullptr);
   Owner other = owners->begin(nullptr);
   const uint64_t number = Owners::number_of(*one);
@@ -50,7 +50,7 @@ TEST_F(OwnersTest, HoldsAsLongAsTheClockSaysSo) {
   EXPECT_FALSE(owner.holds());
 }
 
-TEST_F(OwnersTest, WhoHasLostIsToldOnceAndNeverHoldsAgain) {
+TEST_F(OwnersTest, ALostOwnerIsNotifiedOnceAndNeverHoldsAgain) {
   int told = 0;
   const Owner owner = owners->begin([&told] { ++told; });
   EXPECT_EQ(owners->lose_all(), 1u);

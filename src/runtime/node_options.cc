@@ -50,7 +50,7 @@ Result<net::Address> parse_address(const std::string& text, const std::string& w
                            (what == "join" ? "; give each an item of its own (--join A:1,B:2)"
                                            : "; write one of them"));
   }
-  const std::string meant = meant_address(text, usual_port);
+  const std::string meant = normalize_typed_address(text, usual_port);
   if (net::Address::parse(meant).ok()) {
     return Status::invalid(what + ": " + net::in_quotes(text) + " is not HOST:PORT; write " +
                            meant);
@@ -224,7 +224,7 @@ Status check_split_from(const std::vector<std::string>& addresses) {
   return {};
 }
 
-bool lets_strangers_in(const NodeOptions& options) {
+bool allows_unauthenticated_peers(const NodeOptions& options) {
   const Result<net::Address> listen =
       parse_address(options.cluster_listen, "cluster-listen", kPeerPort);
   return listen.ok() && !listen->is_loopback() && !peers_prove_themselves(options);

@@ -17,6 +17,6 @@ Status check_split_from(const std::vector<std::string>& addresses);
 
 // Whether the options explicitly allow unauthenticated peers from other machines. Requires:
 // check_options() accepts them.
-bool lets_strangers_in(const NodeOptions& options);
+bool allows_unauthenticated_peers(const NodeOptions& options);
 
 }  // namespace ram::node

@@ -227,7 +227,7 @@ Status Runtime::listen() {
   if (!options_.advertise.empty()) advertised = *net::Address::parse(options_.advertise);
   address_ = advertised.canonical().text();
   client_address_ = client_address(options_.advertise_client, advertised);
-  if (lets_strangers_in(options_)) {
+  if (allows_unauthenticated_peers(options_)) {
     log_->warning("--insecure: anyone who can reach " + address_ +
                   ", the peer address, can join, read and change everything; use "
                   "--cluster-secret-file to authenticate peers");
@@ -824,16 +824,16 @@ Result<std::shared_ptr<Listening::Inside>> Runtime::listen(
 
 Result<Watch> Runtime::watch(changes::Topic topic, const std::optional<Place>& after,
                              changes::Watches::Listener listener) {
-  const std::lock_guard lock(telling_);
-  if (tells_no_more_) return stopped();
-  if (!teller_.joinable()) {
+  const std::lock_guard lock(delivery_mutex_);
+  if (is_delivery_stopped_) return stopped();
+  if (!delivery_thread_.joinable()) {
     Result<SizedThread> thread = try_named_thread("ram-watch", [this] {
-      teller_id_.store(std::this_thread::get_id());
-      watches_->tell_until_stopped();
-      teller_id_.store(std::thread::id());
+      delivery_thread_id_.store(std::this_thread::get_id());
+      watches_->deliver_until_stopped();
+      delivery_thread_id_.store(std::thread::id());
     });
     if (!thread.ok()) return thread.status();
-    teller_ = *std::move(thread);
+    delivery_thread_ = *std::move(thread);
   }
   return watches_->watch(std::move(topic), after, std::move(listener));
 }
@@ -841,11 +841,11 @@ Result<Watch> Runtime::watch(changes::Topic topic, const std::optional<Place>& a
 // Requires: the history is closed.
 void Runtime::stop_telling() {
   {
-    const std::lock_guard lock(telling_);
-    tells_no_more_ = true;
+    const std::lock_guard lock(delivery_mutex_);
+    is_delivery_stopped_ = true;
   }
   watches_->stop();
-  if (teller_.joinable()) teller_.join();
+  if (delivery_thread_.joinable()) delivery_thread_.join();
 }
 
 Runtime::Call Runtime::input(WaiterCall call) {

@@ -165,7 +165,7 @@ class Runtime {
   // False on the runtime's thread and on the thread that delivers changes to watches, because
   // neither can wait for itself to end.
   bool may_stop_here() const {
-    return !on_own_thread() && std::this_thread::get_id() != teller_id_.load();
+    return !on_own_thread() && std::this_thread::get_id() != delivery_thread_id_.load();
   }
   const store::StoreSlot& slot() const { return slot_; }
   // Only for `look` callbacks.
@@ -255,10 +255,10 @@ class Runtime {
   mutable std::mutex parameters_mutex_;
   std::optional<machine::Parameters> parameters_;  // under the mutex above; of the latest cluster
 
-  std::mutex telling_;
-  bool tells_no_more_ = false;  // under telling_
-  SizedThread teller_;          // under telling_; started by the first watch
-  std::atomic<std::thread::id> teller_id_;
+  std::mutex delivery_mutex_;
+  bool is_delivery_stopped_ = false;  // under delivery_mutex_
+  SizedThread delivery_thread_;       // under delivery_mutex_; started by the first watch
+  std::atomic<std::thread::id> delivery_thread_id_;
 
   // Only the runtime's thread uses the remaining members.
   std::vector<std::string> join_ = options_.join;

@@ -25,14 +25,14 @@ bool Budget::look() {
   } else if (is_late(last_look_.emplace(clock_.now()))) {
     end_ = End::kTime;
   } else {
-    left_ = kWorkBetweenLooks;
+    left_ = kWorkBetweenChecks;
     return true;
   }
   left_ = 0;
   return false;
 }
 
-int Budget::instructions_between_looks() const {
+int Budget::instructions_between_checks() const {
   const size_t string_bytes = long_blocks_.empty() ? 0 : long_blocks_.rbegin()->first;
   const size_t work = std::max({kLongBytes, string_bytes, used_ / kTableSpeed});
   return static_cast<int>(std::max<size_t>(kInstructionsMax * kLongBytes / work, 1));

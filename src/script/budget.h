@@ -41,7 +41,7 @@ class Budget {
     note_collection();
   }
   // Skips the first deadline check. Call it after begin() if the deadline has not passed.
-  void note_in_time() { left_ = kWorkBetweenLooks; }
+  void note_in_time() { left_ = kWorkBetweenChecks; }
   End end() const { return end_; }
   Instant now() const { return clock_.now(); }
   Instant deadline() const { return deadline_; }
@@ -60,7 +60,7 @@ class Budget {
   std::optional<Instant> last_look() const { return last_look_; }
   // The number of instructions until the next clock check. One instruction may compare or parse a
   // whole string, or search a whole table, so larger strings and tables lower this number.
-  int instructions_between_looks() const;
+  int instructions_between_checks() const;
 
   // Charges for memory, which also counts as the work of filling it. Returns false, and ends the
   // run, if the limit is exceeded.
@@ -84,7 +84,7 @@ class Budget {
 
  private:
   // About ten microseconds of work.
-  static constexpr size_t kWorkBetweenLooks = 65'536;
+  static constexpr size_t kWorkBetweenChecks = 65'536;
 
   bool is_late(Instant now);
 

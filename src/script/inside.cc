@@ -19,15 +19,15 @@ void* allocate(void* inside, void* block, size_t size, size_t wanted) {
   Inside& behind = *static_cast<Inside*>(inside);
   if (wanted <= Budget::kLongBytes) return behind.budget.allocate(block, size, wanted);
   void* const moved = behind.budget.allocate(block, size, wanted);
-  keep_pace(behind);
+  tighten_hook_count(behind);
   return moved;
 }
 
-void keep_pace(const Inside& inside) {
+void tighten_hook_count(const Inside& inside) {
   lua_State* const lua = inside.running;
   if (lua == nullptr) return;
   // Setting the hook restarts the count. If that happened every time, the hook might never run.
-  const int count = inside.budget.instructions_between_looks();
+  const int count = inside.budget.instructions_between_checks();
   if (count < lua_gethookcount(lua)) lua_sethook(lua, lua_gethook(lua), LUA_MASKCOUNT, count);
 }
 

@@ -79,7 +79,7 @@ std::string_view argument_at(lua_State* lua, int index);
 void* allocate(void* inside, void* block, size_t size, size_t wanted);
 
 // Makes the running code check its limits sooner, if its instructions may have become slower.
-void keep_pace(const Inside& inside);
+void tighten_hook_count(const Inside& inside);
 
 // Aborts a run that has reached a limit. The script's error handlers do not see this.
 void end(lua_State* lua);
@@ -90,7 +90,7 @@ inline void spend(lua_State* lua, size_t work) {
 }
 
 // As Budget::look(), but aborts the run at a limit.
-inline void look_at_limits(lua_State* lua) {
+inline void check_script_limits(lua_State* lua) {
   if (!inside_of(lua).budget.look()) end(lua);
 }
 

@@ -35,12 +35,12 @@ void push_functions(lua_State* lua, std::initializer_list<Function> functions);
 
 // Wraps the function `name` of the table on the stack in `function`. The original becomes the
 // wrapper's upvalue.
-void stand_before(lua_State* lua, const char* name, int (*function)(lua_State* lua));
+void wrap_function(lua_State* lua, const char* name, int (*function)(lua_State* lua));
 // Continues in the wrapped function, as if it had been called directly. Requires: that function has
 // no upvalues.
 int go_on(lua_State* lua);
 // The same for a function whose arguments are all numbers.
-int go_on_with_numbers(lua_State* lua);
+int call_wrapped_with_numbers(lua_State* lua);
 // Calls the upvalue, which may be any function, with all arguments, and returns all its results.
 int call_upvalue(lua_State* lua);
 

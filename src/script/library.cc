@@ -111,7 +111,7 @@ RegisteredFunction read_named(lua_State* lua) {
     } else {
       reject(lua, "unknown argument given to redis.register_function");
     }
-    look_at_limits(lua);
+    check_script_limits(lua);
   }
   require(lua, has_name, "redis.register_function must get a function name argument");
   require(lua, !lua_isnil(lua, 2), "redis.register_function must get a callback argument");

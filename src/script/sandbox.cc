@@ -137,7 +137,7 @@ class Coroutine {
  public:
   // `resumed` is null if the script's argument is not a coroutine.
   Coroutine(lua_State* lua, lua_State* resumed) : lua_(lua), inside_(inside_of(lua)) {
-    look_at_limits(lua);
+    check_script_limits(lua);
     turn_to(resumed != nullptr ? resumed : lua);
   }
   ~Coroutine() { turn_to(lua_); }
@@ -147,7 +147,7 @@ class Coroutine {
  private:
   void turn_to(lua_State* lua) {
     inside_.running = lua;
-    keep_pace(inside_);
+    tighten_hook_count(inside_);
   }
 
   lua_State* const lua_;
@@ -209,7 +209,7 @@ int load(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   Output source(lua);
   for (;;) {
-    look_at_limits(lua);
+    check_script_limits(lua);
     lua_pushvalue(lua, 1);
     lua_call(lua, 0, 1);
     if (lua_isnil(lua, -1)) break;
@@ -289,7 +289,7 @@ void alias_server(lua_State* lua) {
 // ---- limits ----
 
 // Compiling takes quadratic time for some sources, such as a long chain of `elseif`.
-constexpr size_t kSourceBytesBetweenLooks = 1'024;
+constexpr size_t kSourceBytesBetweenChecks = 1'024;
 constexpr size_t kMuch = size_t{4} << 20;
 // The collector's pause, in percent of the memory left by the last collection. Collecting a small
 // heap is not worth the work, but much garbage pushes the string table out of the CPU cache.
@@ -303,7 +303,7 @@ void look(lua_State* lua, lua_Debug*) {
     lua_sethook(lua, look, LUA_MASKCOUNT, 1);
     end(lua);
   }
-  lua_sethook(lua, look, LUA_MASKCOUNT, budget.instructions_between_looks());
+  lua_sethook(lua, look, LUA_MASKCOUNT, budget.instructions_between_checks());
   if (budget.is_collection_due()) {
     lua_gc(lua, LUA_GCCOLLECT, 0);
     budget.note_collection();
@@ -331,7 +331,7 @@ void push_functions(lua_State* lua, std::initializer_list<Function> functions) {
   add_functions(lua, functions);
 }
 
-void stand_before(lua_State* lua, const char* name, lua_CFunction function) {
+void wrap_function(lua_State* lua, const char* name, lua_CFunction function) {
   lua_getfield(lua, -1, name);
   lua_pushcclosure(lua, function, 1);
   lua_setfield(lua, -2, name);
@@ -341,7 +341,7 @@ int go_on(lua_State* lua) {
   return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
 }
 
-int go_on_with_numbers(lua_State* lua) {
+int call_wrapped_with_numbers(lua_State* lua) {
   for (int i = lua_gettop(lua); i > 0; --i) convert_to_number(lua, i);
   return go_on(lua);
 }
@@ -362,7 +362,7 @@ void check_writable(lua_State* lua) {
 void watch_instructions(lua_State* lua) {
   Inside& inside = inside_of(lua);
   inside.running = lua;
-  lua_sethook(lua, look, LUA_MASKCOUNT, inside.budget.instructions_between_looks());
+  lua_sethook(lua, look, LUA_MASKCOUNT, inside.budget.instructions_between_checks());
   lua_gc(lua, LUA_GCSETPAUSE, kPause);
 }
 
@@ -375,9 +375,9 @@ bool compile(lua_State* lua, std::string_view source, const char* name) {
   Pieces pieces{.next = " ", .rest = source};
   const auto read = [](lua_State* reading, void* data, size_t* size) {
     Pieces& from = *static_cast<Pieces*>(data);
-    if (!from.rest.empty()) look_at_limits(reading);
+    if (!from.rest.empty()) check_script_limits(reading);
     const std::string_view piece =
-        std::exchange(from.next, from.rest.substr(0, kSourceBytesBetweenLooks));
+        std::exchange(from.next, from.rest.substr(0, kSourceBytesBetweenChecks));
     from.rest.remove_prefix(from.next.size());
     *size = piece.size();
     return piece.data();
@@ -412,10 +412,10 @@ void open_sandbox(lua_State* lua) {
                       {"loadstring", loadstring},
                       {"pcall", sandbox_pcall},
                       {"unpack", unpack_range}});
-  stand_before(lua, "next", read);
-  stand_before(lua, "rawget", read);
-  stand_before(lua, "rawset", write);
-  stand_before(lua, "setmetatable", write);
+  wrap_function(lua, "next", read);
+  wrap_function(lua, "rawget", read);
+  wrap_function(lua, "rawset", write);
+  wrap_function(lua, "setmetatable", write);
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, pairs, 1);
   lua_setfield(lua, -2, "pairs");
@@ -427,13 +427,14 @@ void open_sandbox(lua_State* lua) {
   const Library of_lua[] = {
       {"coroutine",
        [](lua_State* its) {
-         stand_before(its, "resume", resume);
-         stand_before(its, "wrap", wrap);
+         wrap_function(its, "resume", resume);
+         wrap_function(its, "wrap", wrap);
        }},
       {"math",
        [](lua_State* its) {
          add_functions(its, {{"random", random}, {"randomseed", randomseed}});
-         for (const char* const name : {"max", "min"}) stand_before(its, name, go_on_with_numbers);
+         for (const char* const name : {"max", "min"})
+           wrap_function(its, name, call_wrapped_with_numbers);
        }},
       {"string", replace_in_string},
       {"table", replace_in_table},

@@ -134,8 +134,8 @@ void add_text(lua_State* lua, Matcher& matcher, Output& output, const char* from
 }
 
 // Appends the replacement of a match.
-void add_instead(lua_State* lua, Matcher& matcher, Output& output, const char* from,
-                 const char* to) {
+void add_replacement(lua_State* lua, Matcher& matcher, Output& output, const char* from,
+                     const char* to) {
   switch (lua_type(lua, 3)) {
     case LUA_TFUNCTION:
       lua_pushvalue(lua, 3);
@@ -180,7 +180,7 @@ int gsub(lua_State* lua) {
     const char* const to = matcher.match(from, pattern);
     if (to != nullptr) {
       ++count;
-      add_instead(lua, matcher, output, from, to);
+      add_replacement(lua, matcher, output, from, to);
     }
     if (to != nullptr && to > from) {
       from = to;
@@ -237,8 +237,8 @@ void replace_in_string(lua_State* lua) {
                       {"gsub", gsub},
                       {"match", match},
                       {"rep", rep}});
-  stand_before(lua, "char", go_on_with_numbers);
-  stand_before(lua, "format", format);
+  wrap_function(lua, "char", call_wrapped_with_numbers);
+  wrap_function(lua, "format", format);
 }
 
 }  // namespace ram::script

@@ -58,8 +58,8 @@ int walk(lua_State* lua) {
   return go_on(lua);
 }
 
-int call_after_look(lua_State* lua) {
-  look_at_limits(lua);
+int call_after_limit_check(lua_State* lua) {
+  check_script_limits(lua);
   return call_upvalue(lua);
 }
 
@@ -67,7 +67,7 @@ int call_after_look(lua_State* lua) {
 void watch_callback(lua_State* lua) {
   if (lua_iscfunction(lua, 2) == 0) return;
   lua_pushvalue(lua, 2);
-  lua_pushcclosure(lua, call_after_look, 1);
+  lua_pushcclosure(lua, call_after_limit_check, 1);
   lua_replace(lua, 2);
 }
 
@@ -85,7 +85,7 @@ int is_less(lua_State* lua) {
       spend(lua, kValueWork + lua_objlen(lua, 1));
       break;
     default:
-      look_at_limits(lua);  // its metatable may name any function
+      check_script_limits(lua);  // its metatable may name any function
   }
   lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
   return 1;
@@ -119,12 +119,12 @@ int writing(lua_State* lua) {
 
 void replace_in_table(lua_State* lua) {
   add_functions(lua, {{"insert", writing<insert>}, {"remove", writing<remove>}});
-  stand_before(lua, "concat", walk);
-  stand_before(lua, "foreach", for_each);
-  stand_before(lua, "foreachi", for_each);
-  stand_before(lua, "maxn", walk);
-  stand_before(lua, "setn", writing<go_on>);
-  stand_before(lua, "sort", writing<sort>);
+  wrap_function(lua, "concat", walk);
+  wrap_function(lua, "foreach", for_each);
+  wrap_function(lua, "foreachi", for_each);
+  wrap_function(lua, "maxn", walk);
+  wrap_function(lua, "setn", writing<go_on>);
+  wrap_function(lua, "sort", writing<sort>);
 }
 
 }  // namespace ram::script

@@ -54,7 +54,7 @@ TEST(StoreEnds, TheNearestIsDueFirst) {
   EXPECT_EQ(s.store().ending(), 3u);
 }
 
-TEST(StoreEnds, SystemTablesAreLeftOutForWhoAsksForClientsKeys) {
+TEST(StoreEnds, QueriesForClientKeysExcludeSystemTables) {
   Ends s;
   const auto name = system_table_name("once");
   Table& system = *s.store().make_table({name.data(), name.size()});
@@ -97,7 +97,7 @@ TEST(StoreEnds, AnotherEndLeavesALargeValueWhereItIs) {
   s.store().check_invariants();
 }
 
-TEST(StoreEnds, WhoIsRenewedStandsInTheOrderOnce) {
+TEST(StoreEnds, ARenewedKeyIsInTheExpiryIndexOnce) {
   Ends s;
   s.put("other", "", 500'000);
   for (int64_t i = 0; i < 10'000; ++i) s.put("a", "", i);

@@ -28,7 +28,7 @@ size_t entries_of(FrozenView& view) {
   return count;
 }
 
-TEST(StoreTables, ADroppedTableIsReadByWhoBeganBefore) {
+TEST(StoreTables, AnEarlierReaderStillSeesADroppedTable) {
   Subject s;
   Table* table = s.store().make_table("job");
   s.store().put(*table, s.store().key("a"), "1", s.next());
@@ -54,7 +54,7 @@ TEST(StoreTables, ADroppedTableIsReadByWhoBeganBefore) {
   s.store().check_invariants();
 }
 
-TEST(StoreTables, WhoWantsADroppedTableAgainGetsIt) {
+TEST(StoreTables, ADroppedTableCanBeRecreated) {
   Subject s;
   for (int i = 0; i < 3; ++i) {
     visit(s, "job");

@@ -170,7 +170,7 @@ Result<Context> Context::make(Kind kind, const Credentials& credentials) {
     RAM_CHECK(SSL_CTX_set_ciphersuites(ssl.get(), kPeerCiphers) == 1);
     RAM_CHECK(SSL_CTX_set_purpose(ssl.get(), X509_PURPOSE_SSL_SERVER) == 1);
     SSL_CTX_set_verify(ssl.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, check_peer);
-    if (!credentials.secrets.empty()) Session::know_secrets(ssl.get());
+    if (!credentials.secrets.empty()) Session::install_psk_callbacks(ssl.get());
   } else if (kind == Kind::kClients && credentials.from.requires_client_certificates) {
     SSL_CTX_set_verify(ssl.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                        check_revocation);

@@ -211,7 +211,7 @@ struct Session::Callbacks {
   }
 };
 
-void Session::know_secrets(ssl_ctx_st* ssl) {
+void Session::install_psk_callbacks(ssl_ctx_st* ssl) {
   SSL_CTX_set_psk_use_session_callback(ssl, Callbacks::show_secret);
   SSL_CTX_set_psk_find_session_callback(ssl, Callbacks::find_secret);
 }

@@ -74,7 +74,7 @@ class Session {
   struct Callbacks;
 
   // Installs the callbacks through which the context asks its sessions for pre-shared keys.
-  static void know_secrets(ssl_ctx_st* ssl);
+  static void install_psk_callbacks(ssl_ctx_st* ssl);
   // False: the session has failed, perhaps just now.
   bool may_go_on(const OpenSslUse& use);
   // Returns true once the handshake is done.

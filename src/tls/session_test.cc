@@ -85,7 +85,7 @@ TEST(Session, PeersThatKnowOneSecretTalk) {
   EXPECT_TRUE(pair.works()) << pair.why();
 }
 
-TEST(Session, WhoKnowsNoSecretOfOursIsAStranger) {
+TEST(Session, APeerWithNoSharedSecretIsRejected) {
   Pair pair(peers(knowing({kSecret})), peers(knowing({kOther})), "n1");
   EXPECT_FALSE(pair.listener->established());
   EXPECT_EQ(pair.dialler->failure(),

@@ -24,7 +24,7 @@ std::optional<End> end_of(const Until& until, const Now& now) {
   const Wide wall = wall_now + in;
   if (at > kMax || wall > kMax) return std::nullopt;
   // A time in the past counts as past, however long ago it was.
-  const Wide least = until.is_after_all || now.is_import ? after_all : kMin;
+  const Wide least = until.expires_after_commit || now.is_import ? after_all : kMin;
   return End{.at = ElapsedMs(static_cast<int64_t>(std::max(at, least))),
              .wall = WallMs(static_cast<int64_t>(std::max(wall, kMin)))};
 }

@@ -100,7 +100,7 @@ enum class Step : uint8_t {
 struct Until {
   int64_t ms = 0;
   bool is_wall = false;
-  bool is_after_all = false;  // if the time is past, expire right after the transaction
+  bool expires_after_commit = false;  // if the time is past, expire right after the transaction
   bool is_same = false;
   int64_t same_wall_ms = 0;
 };

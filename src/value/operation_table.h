@@ -56,9 +56,9 @@ enum class Effect : uint8_t {
 
 // How much an operation reveals to its caller about the key's previous value.
 enum class Tells : uint8_t {
-  kMuch,     // its answer, or whether it fails, depends on the previous value
-  kNothing,  // it reveals nothing, and keeps nothing of that value
-  kNoWord,   // it reveals nothing, but keeps some of that value
+  kMuch,         // its answer, or whether it fails, depends on the previous value
+  kNothing,      // it reveals nothing, and keeps nothing of that value
+  kBlindUpdate,  // it reveals nothing, but keeps some of that value
 };
 
 // What the operand kArguments of an operation must look like.
@@ -172,7 +172,7 @@ inline constexpr OperationRow kOperations[] = {
     {Does::kPutUntil, "put until", {kKey, kValue, kUntil}, kOneKey, kGrows, k1,
      "nothing", string::put_until, kPlainPut, kNothing, "$ set"},
     {Does::kPutKeeping, "put keeping", {kKey, kValue}, kOneKey, kGrows, k1,
-     "nothing", string::put_keeping, kPlainPut, kNoWord, "$ set"},
+     "nothing", string::put_keeping, kPlainPut, kBlindUpdate, "$ set"},
     {Does::kSetEnd, "set end", {kKey, kUntil, kRule}, kOneKey, kChanges, k1,
      "number: 1 if it did, else 0", key::set_end,
      {key::set_end_work, kNoGrowth, key::set_end_effect}, kMuch, "g expire"},

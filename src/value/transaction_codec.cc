@@ -23,7 +23,7 @@ using encoding::kStepShift;
 EndForm form_of(const Until& until) {
   if (until.is_same) return EndForm::kSame;
   if (!until.is_wall) return EndForm::kIn;
-  return until.is_after_all ? EndForm::kAtWallAfterAll : EndForm::kAtWall;
+  return until.expires_after_commit ? EndForm::kAtWallAfterAll : EndForm::kAtWall;
 }
 
 // What a part takes beyond its strings, at most.

@@ -61,7 +61,7 @@ bool TransactionReader::read_operand(Cursor& in, Operand operand, Operation& ope
       if (!in.byte(byte)) return false;
       const auto form = static_cast<EndForm>(byte);
       operation.until.is_wall = form == EndForm::kAtWall || form == EndForm::kAtWallAfterAll;
-      operation.until.is_after_all = form == EndForm::kAtWallAfterAll;
+      operation.until.expires_after_commit = form == EndForm::kAtWallAfterAll;
       operation.until.is_same = form == EndForm::kSame;
       return form <= EndForm::kAtWallAfterAll && in.signed_varint(operation.until.ms) &&
              (form != EndForm::kSame || in.signed_varint(operation.until.same_wall_ms));

@@ -113,7 +113,7 @@ TEST_F(EndsTest, WritesThatTakeATimeToLive) {
   expect_stays("set");
 }
 
-TEST_F(EndsTest, APutDropsTheEndAndAnUpdateKeepsIt) {
+TEST_F(EndsTest, APutClearsTheTtlAndAnUpdateKeepsIt) {
   expect_ok(table_.put("k", "1", kAnHour));
   EXPECT_EQ(expect_ok(table_.update("k", "", [](std::string_view) { return "2"; })), "2");
   expect_ends("k");

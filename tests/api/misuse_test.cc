@@ -296,7 +296,7 @@ TEST(MisuseDeathTest, ANodeThatItsOwnCallbackDestroysEndsTheProcessWithItsReason
       "destroyed in one of its own callbacks.*capture a Table");
 }
 
-TEST_F(Misuse, WhoDoesNotWantToKnowMayGiveNoCallback) {
+TEST_F(Misuse, TheCallbackIsOptional) {
   table_.put("a", "1", {}, nullptr);
   table_.update(
       "a", "", [](std::string_view old) { return std::string(old) + "2"; }, {}, nullptr);

@@ -287,7 +287,7 @@ class ContendedTransact : public ::testing::Test {
   TestCluster cluster_{3};
 };
 
-TEST_F(ContendedTransact, CommitsWhoeverElseWrites) {
+TEST_F(ContendedTransact, CommitsDespiteOtherWriters) {
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const Result<std::string> updated =
         cluster_[i].table("t").update("hot", "0", [&](std::string_view) {

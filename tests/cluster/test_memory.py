@@ -93,7 +93,7 @@ class Memory(unittest.TestCase):
                 lambda: "--max-memory of this node" in small.status().get("waiting_for", ""),
                 "it says that it has too little memory")
 
-    def test_info_names_who_hands_out_memory(self):
+    def test_info_names_the_allocator(self):
         with nodes.Nodes() as all_nodes:
             node, = all_nodes.cluster(1)
             with open(f"/proc/{node.process.pid}/maps", encoding="utf-8") as file:

@@ -58,7 +58,7 @@ class Owned(unittest.TestCase):
                 wait_gone(two, "lock")
             self.tearDown()
 
-    def test_who_stood_still_does_not_own(self):
+    def test_a_paused_owner_does_not_own(self):
         one, two, _ = self.nodes
         with one.connect() as owner, two.connect() as heir:
             token = owner.call("RAM.OWN", "lock", "one", "NX")

@@ -73,7 +73,7 @@ class Peers(clients.Checks, unittest.TestCase):
             node.wait_ok()
         return cluster
 
-    def test_a_stranger_never_becomes_a_member(self):
+    def test_an_unauthenticated_node_never_joins(self):
         """The node has no --join, and two others, which are to found a cluster, list its port."""
         with nodes.Nodes() as all_nodes:
             client, peer = nodes.free_ports(2)

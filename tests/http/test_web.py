@@ -171,7 +171,7 @@ class Web(unittest.TestCase):
             self.assertEqual(headers[name], wanted)
         self.assertNotIn("Access-Control-Allow-Origin", headers)
 
-    def test_who_is_silent_or_slow_holds_up_nobody(self):
+    def test_a_silent_or_slow_client_blocks_no_other(self):
         node = self.start().wait_ok()
         port = port_of(node)
         threads = threads_of(node)

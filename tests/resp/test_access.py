@@ -89,7 +89,7 @@ class ThreeNodes(unittest.TestCase):
         self.assertEqual([bob.ask("GET", "k") for bob in bobs], 3 * [NOAUTH])
         self.assertEqual([bob.rest() for bob in bobs], 3 * [b""])  # closed
 
-    def test_who_joins_knows_the_users(self):
+    def test_a_joining_node_gets_the_users(self):
         first, *_ = self.nodes.cluster(3)
         with Raw(first.client_port) as admin:
             admin.ask("ACL", "SETUSER", "bob", "on", ">pw", "~*", "+@all")

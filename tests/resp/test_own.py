@@ -10,7 +10,7 @@ import resp  # found through support
 
 
 class Own(unittest.TestCase):
-    def test_the_keys_of_a_user_who_is_no_more_go(self):
+    def test_the_keys_of_a_deleted_user_are_removed(self):
         here, there, _ = self.enterContext(nodes.Nodes()).cluster(3)
         there.ask("ACL", "SETUSER", "shop", "on", ">secret", "~*", "+@all")
         owner = redis.Connection(port=here.client_port, username="shop", password="secret")

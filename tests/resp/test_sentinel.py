@@ -50,7 +50,7 @@ class Sentinel(unittest.TestCase):
         self.assertEqual(client.get("before"), b"1")
         self.assertIsNot(self.user(client), killed)
 
-    def test_who_has_just_subscribed_hears_of_the_next_master(self):
+    def test_a_new_subscriber_is_notified_of_the_next_master(self):
         # Jedis asks once, and goes by these messages alone from then on.
         def check(leader, heir, _):
             with heir.connect() as client:
@@ -123,7 +123,7 @@ class Sentinel(unittest.TestCase):
         self.assertTrue(client.set("a", "1"))
         self.assertEqual(client.get("a"), b"1")
 
-    def test_who_is_cut_off_sends_clients_on(self):
+    def test_a_partitioned_node_redirects_clients(self):
         alone = self.all[0]
         for node in self.all[1:]:
             node.pause()

@@ -25,7 +25,7 @@ Status check_address_text(const std::string& typed) {
   if (fault.empty() || is_several_addresses(typed)) {
     return Status::invalid("'" + typed + "' is more than one address; write one of them");
   }
-  const std::string meant = meant_address(typed, kUsualPort);
+  const std::string meant = normalize_typed_address(typed, kUsualPort);
   if (!fault_of(meant).empty()) {
     return Status::invalid(without_advice(fault) +
                            "; write for example 127.0.0.1:" + std::string(kUsualPort));

@@ -63,7 +63,7 @@ Status Connection::shake_hands(const std::string& address, Until until) {
   Progress progress = send("", until);
   while (progress == Progress::kDone && !session_->established()) progress = receive(early, until);
   if (session_->established()) return {};
-  if (is_turned_away_) {
+  if (is_rejected_as_full_) {
     return with_reason(
         Reason::kClientLimit,
         Status::unavailable(
@@ -154,7 +154,7 @@ Connection::Progress Connection::pull(std::string& input) {
     return Progress::kDone;
   }
   if (!session_->established()) {
-    is_turned_away_ = classify_reply(wire.substr(1)) == Reason::kClientLimit;
+    is_rejected_as_full_ = classify_reply(wire.substr(1)) == Reason::kClientLimit;
   }
   session_->receive(wire);
   char plain[16'384];

@@ -49,7 +49,7 @@ class Connection {
 
   int socket_;
   std::string unsent_;
-  bool is_turned_away_ = false;  // the server was full, and said so instead of a TLS handshake
+  bool is_rejected_as_full_ = false;  // the server was full, and said so instead of a TLS handshake
   std::unique_ptr<tls::Session> session_;  // null without TLS
 };
 

@@ -155,8 +155,8 @@ std::string explain_address_flags(const CLI::App& ram, const std::vector<std::st
   if (!host && !has_port && flag != "--host") {
     return flag == "-h" ? "-h: it prints the help only as the last word; write " + help : "";
   }
-  const std::string advice =
-      address_advice(app, meant_address(host.value_or("127.0.0.1"), has_port ? *port : "6379"));
+  const std::string advice = address_advice(
+      app, normalize_typed_address(host.value_or("127.0.0.1"), has_port ? *port : "6379"));
   if (advice.empty())
     return flag + ": this subcommand takes no address; " + help + " shows the usage";
   return flag + ": the host and the port are one argument; keep your other options, and " + advice;

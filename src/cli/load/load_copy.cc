@@ -66,7 +66,7 @@ int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   RedisCopy copy(*redis, target);
   Status copied = copy.run(url->table, [&] {
     if (progress.due()) {
-      progress.show(std::to_string(copy.keys()) + " of " + std::to_string(copy.keys_all()) +
+      progress.show(std::to_string(copy.keys()) + " of " + std::to_string(copy.source_key_count()) +
                     " keys");
     }
     return asked_to_stop();

@@ -64,8 +64,8 @@ class RedisCopy final : private resp::rdb::CommandSink {
   // position. `seen` is called periodically; an error from it stops the copy.
   Status run(const std::string& table, const std::function<Status()>& seen);
 
-  uint64_t keys() const { return keys_; }     // seen so far
-  uint64_t keys_all() const { return all_; }  // the source's total
+  uint64_t keys() const { return keys_; }             // seen so far
+  uint64_t source_key_count() const { return all_; }  // the source's total
   // Counts of the keys skipped most recently, by type or reason. The target has the earlier counts.
   const std::map<std::string, uint64_t>& latest_left_out() const { return left_out_; }
 

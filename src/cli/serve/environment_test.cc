@@ -26,7 +26,7 @@ TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
   EXPECT_EQ(read.unknown, Names());
 }
 
-TEST(Environment, AWrongValueIsToldWithItsVariable) {
+TEST(Environment, AWrongValueIsReportedWithItsVariable) {
   EXPECT_TRUE(
       Read({"RAM_MAX_MEMORY=4gig"}).wrong.starts_with("RAM_MAX_MEMORY: '4gig' is not a size; "));
   // Otherwise a node whose join list was left unset would form a cluster of one.

@@ -188,7 +188,7 @@ class Generator {
     const uint64_t form = below(4);
     if (form == 0) return {.ms = ms};
     if (form == 2) return {.ms = elapsed + ms, .is_same = true, .same_wall_ms = wall + 2};
-    return {.ms = wall + ms, .is_wall = true, .is_after_all = form == 3};
+    return {.ms = wall + ms, .is_wall = true, .expires_after_commit = form == 3};
   }
 
   std::string mostly_integer() {

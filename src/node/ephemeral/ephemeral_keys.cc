@@ -132,7 +132,7 @@ Status EphemeralKeys::admit(std::string_view transaction) const {
 // ---- removing the keys of ended owners ----
 
 void EphemeralKeys::end_owners() {
-  have_ended_ = true;
+  has_ended_owners_ = true;
   again_();
 }
 
@@ -151,10 +151,10 @@ Instant EphemeralKeys::led_until(const Surroundings& node) const {
   return led_in_ == node.leads_in ? led_until_ : Instant();
 }
 
-void EphemeralKeys::make_sure_of_leading(Instant now, const Surroundings& node) {
-  if (std::exchange(asks_who_leads_, true)) return;
+void EphemeralKeys::confirm_leadership(Instant now, const Surroundings& node) {
+  if (std::exchange(is_confirming_leadership_, true)) return;
   node.asker.add(kNever, /*quorum=*/true, [this, now, term = node.leads_in](const Status& status) {
-    asks_who_leads_ = false;
+    is_confirming_leadership_ = false;
     if (!status.ok()) return;
     led_until_ = now;
     led_in_ = term;
@@ -164,18 +164,19 @@ void EphemeralKeys::make_sure_of_leading(Instant now, const Surroundings& node) 
 }
 
 // Returns the node whose rows to sweep next, or a null id if there is none.
-NodeId EphemeralKeys::whose_rows_are_due(Instant now, const Surroundings& node) {
+NodeId EphemeralKeys::next_node_to_sweep(Instant now, const Surroundings& node) {
   const store::Store& store = node.slot.current();
   // Other nodes come first, because their rows run out, while this node's may be due again and
   // again.
   for (const auto& [origin, session] : node.machine.sessions().all()) {
     if (!is_given_up(now, origin, node) || rows_of(store, origin) == 0) continue;
     if (is_given_up(led_until(node), origin, node)) return origin;
-    make_sure_of_leading(now, node);
+    confirm_leadership(now, node);
   }
   const size_t own = rows_of(store, self_);
   const bool leaves = node.leaves && own > 0;
-  return own_are_due_ || leaves || own >= kStaleRowsMin + 2 * own_kept_ ? self_ : NodeId();
+  return needs_own_sweep_ || leaves || own >= kStaleRowsMin + 2 * rows_after_own_sweep_ ? self_
+                                                                                        : NodeId();
 }
 
 void EphemeralKeys::turn(Instant now, const Surroundings& node) {
@@ -183,15 +184,16 @@ void EphemeralKeys::turn(Instant now, const Surroundings& node) {
   if (proposes_) return;
   // Ended owners are handled between sweeps. A running sweep may already have passed their rows,
   // and restarting it would make no progress while owners keep ending.
-  if (!sweep_.whose() && !own_are_due_ && std::exchange(have_ended_, false)) {
+  if (!sweep_.whose() && !needs_own_sweep_ && std::exchange(has_ended_owners_, false)) {
     // Once this empty write is applied, so are all writes of the ended owners.
-    propose(value::encode_transaction(0, {}, 0, {}), node.own,
-            [this](bool is_applied) { (is_applied ? own_are_due_ : have_ended_) = true; });
+    propose(value::encode_transaction(0, {}, 0, {}), node.own, [this](bool is_applied) {
+      (is_applied ? needs_own_sweep_ : has_ended_owners_) = true;
+    });
     return;
   }
   if (!sweep_.whose()) {
-    if (!std::exchange(is_due_, false) && !own_are_due_) return;
-    const NodeId due = whose_rows_are_due(now, node);
+    if (!std::exchange(is_due_, false) && !needs_own_sweep_) return;
+    const NodeId due = next_node_to_sweep(now, node);
     if (!due) return;
     sweep_.begin(due);
   }
@@ -202,8 +204,8 @@ void EphemeralKeys::turn(Instant now, const Surroundings& node) {
       sweep_.next(node.slot, [&](uint64_t owner) { return !is_own || !owners_->has(owner); });
   if (sweep_.is_over()) {
     is_due_ = true;
-    if (is_own) own_are_due_ = sweep_.has_found();
-    if (is_own && !own_are_due_) own_kept_ = rows_of(node.slot.current(), self_);
+    if (is_own) needs_own_sweep_ = sweep_.has_found();
+    if (is_own && !needs_own_sweep_) rows_after_own_sweep_ = rows_of(node.slot.current(), self_);
     sweep_.drop();
   }
   if (removals.empty()) {

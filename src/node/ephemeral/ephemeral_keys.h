@@ -103,8 +103,8 @@ class EphemeralKeys {
   void clear_mark(OwnRecords& own);
   bool is_given_up(Instant now, NodeId origin, const Surroundings& node) const;
   Instant led_until(const Surroundings& node) const;
-  void make_sure_of_leading(Instant now, const Surroundings& node);
-  NodeId whose_rows_are_due(Instant now, const Surroundings& node);
+  void confirm_leadership(Instant now, const Surroundings& node);
+  NodeId next_node_to_sweep(Instant now, const Surroundings& node);
   void propose(std::string transaction, OwnRecords& own, std::function<void(bool is_applied)> then);
 
   const NodeId self_;
@@ -119,17 +119,17 @@ class EphemeralKeys {
   bool clears_mark_ = false;  // a write that clears the silence mark is in flight
   bool has_logged_why_lost_ = false;
 
-  bool have_ended_ = false;   // local owners have ended, perhaps with writes in flight
-  bool own_are_due_ = false;  // this node's rows are swept until a sweep finds nothing
-  size_t own_kept_ = 0;       // the rows that remained after that sweep
-  bool is_due_ = false;       // other nodes' rows may need a sweep
+  bool has_ended_owners_ = false;    // local owners have ended, perhaps with writes in flight
+  bool needs_own_sweep_ = false;     // this node's rows are swept until a sweep finds nothing
+  size_t rows_after_own_sweep_ = 0;  // the rows that remained after that sweep
+  bool is_due_ = false;              // other nodes' rows may need a sweep
   NodeId dead_origin_;
   Sweep sweep_;
   bool proposes_ = false;  // a write for a sweep is in flight
 
   Instant led_until_{};  // a quorum confirmed that this node led until then, in term led_in_
   Term led_in_;
-  bool asks_who_leads_ = false;
+  bool is_confirming_leadership_ = false;
 };
 
 }  // namespace ram::node

@@ -27,23 +27,23 @@ namespace ram::node {
 class OwnerLease {
  public:
   // The first owner was created, or the last one has ended.
-  void begin(Instant now) { sure_from_ = now; }
-  void end() { sure_from_ = kNone; }
-  bool is_held() const { return sure_from_ != kNone; }
+  void begin(Instant now) { last_proof_at_ = now; }
+  void end() { last_proof_at_ = kNone; }
+  bool is_held() const { return last_proof_at_ != kNone; }
 
   // Requires: is_held(), and no leader removes a key sooner than `span` after a proof.
-  Instant until(Duration span) const { return sure_from_ + span; }
+  Instant until(Duration span) const { return last_proof_at_ + span; }
 
   // This node's clock has missed `gap`, so the proofs and the request in flight are older than the
   // clock shows. Requires: is_held().
   void age_by(Duration gap) {
-    sure_from_ -= gap;
+    last_proof_at_ -= gap;
     asked_ -= gap;
   }
 
   // Whether to ask for another proof now. Only one request is in flight at a time.
   bool wants_proof(Instant now, Duration every) const {
-    return is_held() && !asks_ && now - std::max(asked_, sure_from_) >= every;
+    return is_held() && !asks_ && now - std::max(asked_, last_proof_at_) >= every;
   }
   void ask(Instant now) {
     asks_ = true;
@@ -52,13 +52,13 @@ class OwnerLease {
   // The last request was answered, or has failed.
   void on_answer(bool is_proof) {
     asks_ = false;
-    if (is_held() && is_proof) sure_from_ = std::max(sure_from_, asked_);
+    if (is_held() && is_proof) last_proof_at_ = std::max(last_proof_at_, asked_);
   }
 
  private:
   static constexpr Instant kNone = Instant::min();
 
-  Instant sure_from_ = kNone;
+  Instant last_proof_at_ = kNone;
   Instant asked_ = Instant{};
   bool asks_ = false;
 };

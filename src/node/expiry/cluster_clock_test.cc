@@ -57,7 +57,7 @@ TEST(ClusterClock, WhatWasToldInAnotherTermWouldEndKeysEarly) {
   EXPECT_EQ(clock.now(0s, 1h), ElapsedMs(600));
 }
 
-TEST(ClusterClock, AWordOfAnOlderTermComesTooLate) {
+TEST(ClusterClock, ATimeFromAnOlderTermIsIgnored) {
   ClusterClock clock;
   clock.hear(Term(5), ElapsedMs(500));
   clock.hear(Term(4), ElapsedMs(700));

@@ -14,7 +14,7 @@ using std::chrono::milliseconds;
 
 // The longest wait between checks. The leader's and the loop's clocks drift negligibly in this
 // time.
-constexpr milliseconds kLookAgain = std::chrono::minutes(1);
+constexpr milliseconds kExpiryCheckIntervalMax = std::chrono::minutes(1);
 
 // Adds the keys that expire by `until`, soonest first: as many as fit into one record, plus `more`.
 void add_due_keys(RemovalRecords& removals, const store::Store& store, ElapsedMs until,
@@ -53,15 +53,16 @@ std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t 
   next_look_ = kNever;
   if (under_way_ > 0) return {};
   const uint64_t ends = store.ending() + expired;
-  const uint64_t added = ends - std::min(ends, ends_at_round_.value_or(ends));
-  const uint64_t added_fields = ends_at_round_ ? field_ttls_set - field_ttls_at_round_ : 0;
-  ends_at_round_.reset();
+  const uint64_t added = ends - std::min(ends, ttl_keys_at_round_.value_or(ends));
+  const uint64_t added_fields = ttl_keys_at_round_ ? field_ttls_set - field_ttls_at_round_ : 0;
+  ttl_keys_at_round_.reset();
   if (!store.has_deadlines()) return {};
   // Times are whole milliseconds. A TTL that began late in one lasts equally far into its last.
   const ElapsedMs passed{static_cast<int64_t>(time) - 1};
   if (const ElapsedMs next = store.next_deadline(); next > passed) {
     const int64_t left = static_cast<int64_t>(next) - static_cast<int64_t>(time);
-    next_look_ = now + milliseconds(std::min<int64_t>(left, kLookAgain.count() - 1) + 1);
+    next_look_ =
+        now + milliseconds(std::min<int64_t>(left, kExpiryCheckIntervalMax.count() - 1) + 1);
     return {};
   }
   RemovalRecords records(round_keys_);
@@ -69,7 +70,7 @@ std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t 
   add_due_fields(records, store, time, round_keys_, added_fields);
   std::vector<std::string> removals = records.take();
   under_way_ = removals.size();
-  ends_at_round_ = ends;
+  ttl_keys_at_round_ = ends;
   field_ttls_at_round_ = field_ttls_set;
   return removals;
 }

@@ -42,15 +42,15 @@ class Expiry {
   // No round can be sent now.
   void rest() { next_look_ = kNever; }
   // This node starts to lead. The writes since its last round say nothing about the current rate.
-  void restart() { ends_at_round_.reset(); }
+  void restart() { ttl_keys_at_round_.reset(); }
 
  private:
   const size_t round_keys_;
   size_t under_way_ = 0;
   // The number of keys that had a TTL or had expired when the last round began. Unset if nothing
   // has been due since.
-  std::optional<uint64_t> ends_at_round_;
-  uint64_t field_ttls_at_round_ = 0;  // valid with ends_at_round_
+  std::optional<uint64_t> ttl_keys_at_round_;
+  uint64_t field_ttls_at_round_ = 0;  // valid with ttl_keys_at_round_
   Instant next_look_ = kNever;
 };
 

@@ -64,9 +64,9 @@ class Departure {
     if (now >= withdrawn_until_) end();
   }
   // Whether to announce the departure now. True once per heartbeat interval.
-  bool says_so(Instant now, const Timeouts& timeouts) {
-    if (now < next_word_) return false;
-    next_word_ = now + timeouts.heartbeat;
+  bool is_announcement_due(Instant now, const Timeouts& timeouts) {
+    if (now < next_announcement_) return false;
+    next_announcement_ = now + timeouts.heartbeat;
     return true;
   }
 
@@ -82,7 +82,7 @@ class Departure {
   bool expelled() const { return expelled_; }
 
   // Another member has announced that it is leaving too.
-  void on_farewell(Instant now) { heard_ = now; }
+  void on_other_leaving(Instant now) { heard_ = now; }
   // No other member has recently announced that it is leaving.
   bool is_the_last(Instant now, const Timeouts& timeouts) const {
     return now - heard_ >= timeouts.missed_heartbeats;
@@ -99,7 +99,7 @@ class Departure {
   bool was_member_ = false;
   bool expelled_ = false;
   uint64_t beats_ = 0;  // heartbeats without a leader
-  Instant next_word_{};
+  Instant next_announcement_{};
   Instant withdrawn_until_ = kNever;
   Instant heard_{};
 };

@@ -20,8 +20,8 @@ void Joining::on_answer(Instant now, ClusterId cluster, const std::string& from,
     return;
   }
   want(cluster);
-  get_acquainted(from);
-  get_acquainted(answer.address);
+  add_member_address(from);
+  add_member_address(answer.address);
   leader_ = answer.kind == JoinAnswer::Kind::kAsk ? answer.address : from;
   if (answer.kind == JoinAnswer::Kind::kFetch) refusal_.clear();
   if (answer.kind != JoinAnswer::Kind::kAsk) name_in_use_until_ = Instant::min();
@@ -39,12 +39,12 @@ void Joining::on_leader(ClusterId cluster, std::string leader) {
 }
 
 void Joining::want(ClusterId cluster) {
-  if (std::exchange(cluster_, cluster) != cluster) acquaintances_.clear();
+  if (std::exchange(cluster_, cluster) != cluster) known_member_addresses_.clear();
 }
 
-void Joining::get_acquainted(const std::string& address) {
+void Joining::add_member_address(const std::string& address) {
   if (address.empty() || address == self_) return;
-  if (acquaintances_.size() < kMembersMax) acquaintances_.insert(address);
+  if (known_member_addresses_.size() < kMembersMax) known_member_addresses_.insert(address);
 }
 
 // ---- join requests ----
@@ -52,7 +52,8 @@ void Joining::get_acquainted(const std::string& address) {
 std::optional<Joining::Whom> Joining::next(std::vector<std::string> seen, bool alone) {
   const size_t others_know = seen.size();
   // The nodes of the join list may be down, so other known members are tried too.
-  if (!alone) seen.insert(seen.end(), acquaintances_.begin(), acquaintances_.end());
+  if (!alone)
+    seen.insert(seen.end(), known_member_addresses_.begin(), known_member_addresses_.end());
   ++attempts_;
   if (!leader_.empty() && attempts_ % 2 != 0) return Whom{leader_, cluster_};
   if (seen.empty()) return std::nullopt;
@@ -64,7 +65,7 @@ void Joining::forget_refusal(Instant before) {
   if (refused_ < before) refusal_.clear();
 }
 
-bool Joining::may_complain(Instant now, const Timeouts& timeouts) {
+bool Joining::is_wait_log_due(Instant now, const Timeouts& timeouts) {
   if (now < next_complaint_) return false;
   const bool first = next_complaint_ == Instant::min();
   next_complaint_ = now + timeouts.waiting_log_interval;
@@ -73,7 +74,7 @@ bool Joining::may_complain(Instant now, const Timeouts& timeouts) {
 
 void Joining::forget_members() {
   leader_.clear();
-  acquaintances_.clear();
+  known_member_addresses_.clear();
 }
 
 }  // namespace ram::node

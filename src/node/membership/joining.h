@@ -35,7 +35,7 @@ class Joining {
   // This node was removed from its cluster, and is to rejoin at `leader` under a new id.
   void turn_to(std::string leader) { leader_ = std::move(leader); }
   // Records the address of a member of the cluster that this node wants to join.
-  void get_acquainted(const std::string& address);
+  void add_member_address(const std::string& address);
 
   // The leader has said that this node's name is in use elsewhere. Returns for how long it has.
   Duration on_name_in_use(Instant now, const Timeouts& timeouts);
@@ -57,7 +57,7 @@ class Joining {
   void forget_members();
 
   // Whether it is time to log again what this node is waiting for.
-  bool may_complain(Instant now, const Timeouts& timeouts);
+  bool is_wait_log_due(Instant now, const Timeouts& timeouts);
 
   const std::string& leader() const { return leader_; }    // its address; empty: not known
   const std::string& refusal() const { return refusal_; }  // the last; empty: none
@@ -66,9 +66,9 @@ class Joining {
   void want(ClusterId cluster);
 
   const std::string self_;
-  std::string leader_;                   // the address that a member named
-  ClusterId cluster_;                    // the cluster of that leader
-  std::set<std::string> acquaintances_;  // addresses of that cluster's members
+  std::string leader_;                            // the address that a member named
+  ClusterId cluster_;                             // the cluster of that leader
+  std::set<std::string> known_member_addresses_;  // addresses of that cluster's members
   uint64_t attempts_ = 0;
   std::string refusal_;
   Instant refused_{};  // when the refusal last arrived

@@ -78,9 +78,9 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!restart_.is_over()) restart_.beat(now, snapshots_.is_fetching());
   if (!restart_.is_starting() && !node_.options().split_from.empty()) seek_parent(now);
   if (!restart_.is_starting() && !restart_.is_survivor()) seek_membership(now);
-  if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
+  if (!node_.has_replica() && joining_.is_wait_log_due(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
-  seek_word(now);
+  ask_if_removed(now);
   descriptions_.ask(now);
   shared_options_.beat(now);
 }

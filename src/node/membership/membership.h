@@ -77,7 +77,7 @@ class Membership {
   void beat(Instant now, FunctionRef<std::string()> waiting_for);
   // Sees each message that arrives before this node has a replica.
   void look_for_cluster(const Peer& from, const Frame& frame);
-  void on_member_seen(const std::string& address) { joining_.get_acquainted(address); }
+  void on_member_seen(const std::string& address) { joining_.add_member_address(address); }
   bool wants_snapshot(Instant now) const;
   // The node has entered a cluster; for on_joined(), by its first snapshot.
   void enter(const machine::Parameters& parameters);
@@ -196,8 +196,8 @@ class Membership {
   bool someone_stays(Instant now) const;
   bool nobody_else_is_there(Instant now) const;
   void withdraw(Instant now);
-  void say_farewell(Instant now, Leaving when);
-  void seek_word(Instant now);
+  void announce_leaving(Instant now, Leaving when);
+  void ask_if_removed(Instant now);
   void be_removed();
   void turn_stopping(Instant now);
   bool may_stop(Instant now);

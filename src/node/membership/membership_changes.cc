@@ -114,7 +114,7 @@ void Membership::manage(Instant now) {
   RAM_CHECK(losing != node_.id());  // a leader hands over first
   if (!next || !losing) removal_.drop();
   if (!next) return;
-  if (losing && !removal_.rest_is_there(node_.context(now), losing, *next, rounds_)) return;
+  if (losing && !removal_.has_remaining_quorum(node_.context(now), losing, *next, rounds_)) return;
   node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
                    std::to_string(next->servers.size()) + " members after the change, " +
                    std::to_string(next->voters()) + " of them voting");

@@ -91,7 +91,7 @@ void Membership::turn_stopping(Instant now) {
   } else {
     departure_.close();
   }
-  if (departure_.says_so(now, node_.timeouts())) say_farewell(now, Leaving::kSoon);
+  if (departure_.is_announcement_due(now, node_.timeouts())) announce_leaving(now, Leaving::kSoon);
   if (node_.leads()) release_stopping_voters(now);
   const bool is_done =
       !hands_over && node_.leader() && is_idle() && has_recent_stamp(node_) && may_stop(now);
@@ -185,13 +185,13 @@ void Membership::turn_leaving(Instant now) {
   } else {
     departure_.close();
   }
-  if (departure_.says_so(now, node_.timeouts())) say_farewell(now, how_far_gone());
+  if (departure_.is_announcement_due(now, node_.timeouts())) announce_leaving(now, how_far_gone());
 }
 
 void Membership::withdraw(Instant now) {
   if (!node_.has_replica()) departure_.end();
   departure_.withdraw(now, node_.timeouts());
-  if (departure_.over() || !departure_.says_so(now, node_.timeouts())) return;
+  if (departure_.over() || !departure_.is_announcement_due(now, node_.timeouts())) return;
   for (const std::string& address : where_members_may_be()) {
     node_.peers().post(address, NodeId(), MembershipQuery{LogIndex(), Leaving::kNow});
   }
@@ -218,10 +218,10 @@ void Membership::release_lease(Instant now) {
 
 // Tells all members that this node is leaving, so that none hands anything over to it. The leader
 // then removes it.
-void Membership::say_farewell(Instant now, Leaving when) {
+void Membership::announce_leaving(Instant now, Leaving when) {
   if (!departure_.stays_member()) admission_.leave(now, node_.id(), when);
   if (when == Leaving::kNow) {
-    if (!snapshots_.gives_out_states(now)) snapshots_.stop_sending("this node leaves");
+    if (!snapshots_.may_send_snapshots(now)) snapshots_.stop_sending("this node leaves");
     release_lease(now);
   }
   const consensus::Configuration members = node_.replica().latest();
@@ -246,7 +246,7 @@ bool Membership::nobody_else_is_there(Instant now) const {
 // ---- detecting this node's removal ----
 
 // A member that hears no leader asks the others, because the cluster may have removed it.
-void Membership::seek_word(Instant now) {
+void Membership::ask_if_removed(Instant now) {
   if (!node_.is_member() || node_.leads() ||
       now - node_.leader_watch().contact() < node_.timeouts().election_max)
     return;
@@ -264,7 +264,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (!node_.has_replica() || from.id == node_.id() || heading.cluster != node_.cluster()) return;
   const bool member = node_.replica().latest().find(from.id) != nullptr;
   if (query.leaving != Leaving::kNo) {
-    departure_.on_farewell(now);
+    departure_.on_other_leaving(now);
     admission_.leave(now, from.id, query.leaving);
     if (member) {
       removal_.hurry();

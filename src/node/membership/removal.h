@@ -23,8 +23,8 @@ class Removal {
   NodeId member() const { return decided_ ? decided_->member : NodeId(); }
   // `member` is to be removed, and `rest` remains. Returns true, and resets this object, once the
   // change may be made.
-  bool rest_is_there(const Context& context, NodeId member, const consensus::Configuration& rest,
-                     FenceRounds& rounds) {
+  bool has_remaining_quorum(const Context& context, NodeId member,
+                            const consensus::Configuration& rest, FenceRounds& rounds) {
     if (!decided_ || decided_->member != member ||
         context.now - decided_->since >= context.timeouts.removal) {
       decided_ = {member, rounds.announce(), context.now};

@@ -86,7 +86,7 @@ void Restart::on_loaded(Instant now) {
 }
 
 bool Restart::has_asked_enough(Instant now) const {
-  if (!found().has_state || !way_in_.empty() || questions_.empty()) return true;
+  if (!found().has_state || !join_address_.empty() || questions_.empty()) return true;
   // After a restart of all nodes, the intact ones need time for an election.
   if (!keeps_id() && now - heard_ < node_.timeouts().no_quorum) return false;
   return (founding_.resolved() && silent_addresses(now).empty()) ||
@@ -154,7 +154,7 @@ bool Restart::act(Instant now) {
     founding_.resume(now, node_.id(), found().bootstrap);
     return false;
   }
-  if (keeps_id() || (found().has_state && way_in_.empty())) {
+  if (keeps_id() || (found().has_state && join_address_.empty())) {
     stage_ = keeps_id() ? Stage::kOver : Stage::kSurviving;
     founding_.joined();
     return true;
@@ -279,9 +279,9 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
   if (cluster && found().cluster && cluster != found().cluster) return true;
   if (standing.leader.empty()) return true;
   if (is_listed) listed_leader_until_ = now + node_.timeouts().no_quorum;
-  way_in_ = standing.leader;
+  join_address_ = standing.leader;
   heard_ = now;
-  if (found().cluster && !keeps_id()) joining_.turn_to(way_in_);
+  if (found().cluster && !keeps_id()) joining_.turn_to(join_address_);
   if (is_survivor() && cluster == node_.cluster()) {
     node_.log().info("the cluster has a leader again; joining it as a new member");
     departure_.expel();
@@ -292,9 +292,9 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
 void Restart::on_recovered(Instant now, const std::string& address, ClusterId heir) {
   // A node that has begun to resume ignores this. Like any member, it is notified again later.
   if (stage_ == Stage::kSyncing && keeps_id()) return;
-  way_in_ = address;
+  join_address_ = address;
   heard_ = now;
-  joining_.get_acquainted(address);
+  joining_.add_member_address(address);
   node_.wake();
   if (std::exchange(was_recovered_elsewhere_, true) || found().heir.cluster == heir) return;
   node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heir) +

@@ -131,7 +131,7 @@ class Restart {
   Meetings& meetings_;
   Stage stage_;
   std::map<std::string, Question> questions_;     // by address
-  std::string way_in_;                            // the address of a leader, or of a recovered node
+  std::string join_address_;                      // the address of a leader, or of a recovered node
   Instant heard_{};                               // when that was last confirmed, or the load ended
   Instant listed_leader_until_ = Instant::min();  // a listed node has named a leader
   std::string withheld_for_;                      // what is wrong

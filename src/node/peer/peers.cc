@@ -38,7 +38,7 @@ void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration
   replica_ = &replica;
   silence_ = silence;
   heard_.clear();
-  straight_.clear();
+  direct_contact_.clear();
   carried_.clear();
   ways_.clear();
   carriers_.clear();
@@ -53,7 +53,7 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
     return;
   }
   heard_[from.id] = now;
-  if (from.on_own_link && shows_an_open_way(message)) straight_[from.id] = now;
+  if (from.on_own_link && proves_direct_link(message)) direct_contact_[from.id] = now;
 }
 
 // Records a sender outside this node's configuration: a candidate that a voter with an old
@@ -70,7 +70,7 @@ void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& mess
 
 // Whether `message`, which arrived directly, proves that the direct link works. A leader needs its
 // own messages to arrive, which only an answer proves. For a follower, any message is enough.
-bool Peers::shows_an_open_way(const PeerMessage& message) const {
+bool Peers::proves_direct_link(const PeerMessage& message) const {
   if (!replica_->is_leader()) return true;
   if (std::holds_alternative<Pong>(message)) return true;
   const auto* raft = std::get_if<RaftMessage>(&message);
@@ -115,7 +115,7 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   ways_.clear();
   const auto is_stranger = [&](const auto& entry) { return !is_member(entry.first); };
   std::erase_if(heard_, is_stranger);
-  std::erase_if(straight_, is_stranger);
+  std::erase_if(direct_contact_, is_stranger);
   std::erase_if(decoded_, is_stranger);
   std::erase_if(relayed_, [&](const auto& ends) {
     return !is_member(ends.first) || !is_member(ends.second);
@@ -301,8 +301,8 @@ bool Peers::is_routed_via(NodeId member, const std::string& address) const {
 }
 
 bool Peers::heard_directly(Instant now, NodeId member) const {
-  const auto heard = straight_.find(member);
-  return heard != straight_.end() && now - heard->second < silence_;
+  const auto heard = direct_contact_.find(member);
+  return heard != direct_contact_.end() && now - heard->second < silence_;
 }
 
 }  // namespace ram::node

@@ -133,7 +133,7 @@ class Peers {
     return heading;
   }
   void fit_to_destination(Heading& heading) const;
-  bool shows_an_open_way(const PeerMessage& message) const;
+  bool proves_direct_link(const PeerMessage& message) const;
   void answer_through(Instant now, NodeId source, NodeId by);
   // Updates carriers_ from ways_, and returns the members that have a new carrier.
   std::vector<NodeId> update_carriers();
@@ -150,7 +150,7 @@ class Peers {
   Duration silence_{};
   std::map<NodeId, Stranger> strangers_;         // senders outside the configuration
   std::map<NodeId, Instant> heard_;              // each member's last direct message
-  std::map<NodeId, Instant> straight_;           // the last proof of a working direct link
+  std::map<NodeId, Instant> direct_contact_;     // the last proof of a working direct link
   std::map<NodeId, Carried> carried_;            // the last relayed message, by source
   std::map<NodeId, Way> ways_;                   // by destination
   std::map<NodeId, NodeId> carriers_;            // of members with a relay, at the last heartbeat

@@ -43,8 +43,8 @@ void Backpressure::on_joiner(const Context& context, NodeId joiner, const JoinRe
   }
 }
 
-const char* Backpressure::why_in_vain(const Context& context, NodeId source,
-                                      const TransferReport& report) {
+const char* Backpressure::reason_to_abort(const Context& context, NodeId source,
+                                          const TransferReport& report) {
   const consensus::Replica& replica = context.replica;
   const bool joins = replica.latest().find(report.receiver) == nullptr;
   if (joins && !replica.term_at(report.index)) return kTooOld;

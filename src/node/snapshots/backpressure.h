@@ -41,7 +41,7 @@ class Backpressure {
                  JoinAnswer& answer);
   // Records the progress of a transfer. Returns null if it may continue. Otherwise returns the
   // reason why the receiver would need another snapshot after this one.
-  const char* why_in_vain(const Context& context, NodeId source, const TransferReport& report);
+  const char* reason_to_abort(const Context& context, NodeId source, const TransferReport& report);
   // Releases the claim of `receiver` on the log.
   void end(NodeId receiver) { claims_.end(receiver); }
   // Once in each pass.

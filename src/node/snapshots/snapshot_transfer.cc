@@ -105,7 +105,7 @@ void SnapshotTransfer::finish_install(Instant now) {
 void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, LogIndex at_least) {
   give_up_fetching();
   if (node_.has_replica() && node_.silence(now) >= node_.timeouts().silence)
-    tell_what_is_stable(at_least);
+    broadcast_stable_index(at_least);
   using Order = machine::StateLoader::Order;
   fetch_.begin(now, Nonce(node_.draw_random() >> 1), source, at_least,
                node_.has_replica() ? Order::kStores : Order::kClusters);
@@ -114,7 +114,7 @@ void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, Log
 // The leader that told this node to fetch a snapshot may have died before it told the others that
 // the snapshot's index is stable. So this node tells them, and they treat it like a late message
 // from that leader (docs/internals/read-leases.md R10).
-void SnapshotTransfer::tell_what_is_stable(LogIndex wanted) {
+void SnapshotTransfer::broadcast_stable_index(LogIndex wanted) {
   node_.raise_stable(wanted);
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (server.id != node_.id()) {
@@ -168,7 +168,7 @@ std::string SnapshotTransfer::next_source(Instant now) {
 // A leader may remove a leaving node at any moment, and can send the snapshot itself. Without a
 // leader, the leaving node is not removed and may be the only one with the data. It must then send
 // snapshots, because the nodes that wait for one cannot vote until they have it.
-bool SnapshotTransfer::gives_out_states(Instant now) const {
+bool SnapshotTransfer::may_send_snapshots(Instant now) const {
   return !members_.is_about_to_exit() || node_.silence(now) >= node_.timeouts().silence;
 }
 
@@ -247,7 +247,7 @@ void SnapshotTransfer::report_transfers(Instant now) {
     if (!node_.leads()) {
       node_.peers().post_to(node_.leader(), report);
     } else if (const char* reason =
-                   backpressure_.why_in_vain(node_.context(now), node_.id(), report)) {
+                   backpressure_.reason_to_abort(node_.context(now), node_.id(), report)) {
       source_.drop(report.transfer, reason, to_receivers());
     }
   }
@@ -259,7 +259,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
                                   const TransferReport& report) {
   if (!node_.accepts(heading) || !node_.leads()) return;
   if (node_.replica().latest().find(from.id) == nullptr) return;
-  if (const char* reason = backpressure_.why_in_vain(node_.context(now), from.id, report)) {
+  if (const char* reason = backpressure_.reason_to_abort(node_.context(now), from.id, report)) {
     node_.peers().post(from.address, from.id, StateRefusal{report.transfer, reason});
   }
 }
@@ -283,7 +283,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
     return;
   }
   if (heading.cluster && heading.cluster != node_.cluster()) return;
-  if (!gives_out_states(now)) {
+  if (!may_send_snapshots(now)) {
     node_.peers().post(from.address, from.id, StateRefusal{request.transfer, "this node leaves"});
     return;
   }

@@ -76,7 +76,7 @@ class SnapshotTransfer {
 
   // In each pass. True: there is more to do at once.
   bool give_out_states();
-  bool gives_out_states(Instant now) const;
+  bool may_send_snapshots(Instant now) const;
   // With each heartbeat.
   void keep_sending(Instant now);
   void stop_sending(const char* reason) { source_.drop_all(reason, to_receivers()); }
@@ -101,7 +101,7 @@ class SnapshotTransfer {
   StateSource::Frozen freeze() const;
   StateSource::Send to_receivers();
   std::string next_source(Instant now);
-  void tell_what_is_stable(LogIndex wanted);
+  void broadcast_stable_index(LogIndex wanted);
   void give_up_fetching();
 
   LocalNode& node_;

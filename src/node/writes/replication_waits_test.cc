@@ -38,7 +38,7 @@ class CopiesTest : public ::testing::Test {
   std::string ended;
 };
 
-TEST_F(CopiesTest, AnAnswerIsGoodForAllWhoWaitForLess) {
+TEST_F(CopiesTest, AnAnswerCoversWaitsForLowerIndexes) {
   add(3, 2, 5s);
   add(5, 2, 5s);
   add(7, 2, 5s);

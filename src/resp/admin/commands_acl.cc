@@ -63,7 +63,7 @@ struct Change {
 constexpr int kAttemptsMax = 100;
 
 // If no user could change users, the only way to regain access would be to lose the data.
-constexpr string_view kNobodyLeft =
+constexpr string_view kNoAdminLeftError =
     "nobody would be left who may change users; first make another one with ACL SETUSER NAME on "
     ">PASSWORD ~* +@all";
 
@@ -130,7 +130,7 @@ Status prepare_user(const Change& change, const Moment& moment, Batch& batch) {
   if (found) {
     account = Account::read(found->value);
   } else if (name == kDefaultUser) {
-    account.rules = access::Rules::of_anybody();
+    account.rules = access::Rules::allow_everything();
   }
   const std::vector<string_view> rules(change.rules.begin(), change.rules.end());
   Status changed = account.rules.change(rules, users.catalogue());
@@ -148,7 +148,7 @@ Status prepare_user(const Change& change, const Moment& moment, Batch& batch) {
   const std::optional<Account> after = users.account(name, Found{.value = text, .revision = 0});
   if (may_change_users(users, before) && !may_change_users(users, after) &&
       !others_may_change_users(change, moment, batch)) {
-    return Status::invalid(std::string(kNobodyLeft));
+    return Status::invalid(std::string(kNoAdminLeftError));
   }
   expect_unchanged(name, found, batch);
   batch.put(kUsersTable, name, text);
@@ -164,7 +164,7 @@ Status prepare_deletion(const Change& change, const Moment& moment, Batch& batch
     batch.erase(kUsersTable, name);
   }
   if (!could || others_may_change_users(change, moment, batch)) return {};
-  return Status::invalid(std::string(kNobodyLeft));
+  return Status::invalid(std::string(kNoAdminLeftError));
 }
 
 void finish_with(const Finish& finish, const Status& failed) {

@@ -261,7 +261,7 @@ struct SharedSettings {
 };
 
 // Returns why `bytes` is not a valid memory limit; empty if it is valid.
-std::string why_no_memory_limit(std::optional<uint64_t> bytes) {
+std::string why_invalid_memory_limit(std::optional<uint64_t> bytes) {
   if (!bytes) return "argument must be a memory value, such as 512mb or 4gb";
   if (*bytes == 0 || *bytes >= kMemoryBytesMin) return {};
   return "argument must be at least 1mb, or 0 for no limit";
@@ -377,7 +377,7 @@ void config_set(ControlCall& call, Reply& reply) {
     }
     if (option == kMemoryOption) {
       shared.memory_limit = parse_redis_size(value);
-      const std::string why = why_no_memory_limit(shared.memory_limit);
+      const std::string why = why_invalid_memory_limit(shared.memory_limit);
       if (!why.empty()) return refuse(reply, typed, why);
       continue;
     }

@@ -138,7 +138,7 @@ TEST_F(Dump, ComesInPiecesHoweverLargeTheValues) {
   EXPECT_GE(pieces, 20u);
 }
 
-TEST_F(Dump, WhoReadsNothingIsGivenUpAndLearnsWhy) {
+TEST_F(Dump, AnIdleDumpIsAbortedWithAReason) {
   ask("SET a 1");
   TestClient& client = connect();
   EXPECT_EQ(ask(client, "RAM.DUMP NEXT\r\n"),

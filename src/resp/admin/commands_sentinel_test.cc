@@ -34,7 +34,7 @@ TEST_F(Sentinel, LeavesOutWhomClientsCannotReach) {
 }
 
 // Members advertise an address without TLS, and this client needs one with TLS.
-TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
+TEST_F(Sentinel, AnUnadvertisedAddressReportsOnlyThisNode) {
   for (const auto& [way, host] :
        {std::pair("10.0.0.1:6380", "10.0.0.1"), std::pair("0.0.0.0:6380", "127.0.0.1")}) {
     Client client;

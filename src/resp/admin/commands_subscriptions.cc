@@ -20,7 +20,7 @@ uint64_t count_of(const Topics& topics, ChannelKind kind) {
 
 void confirm(std::string_view what, const Topic& topic, const Client& client, Reply& reply) {
   reply.push(3);
-  reply.bulk(as_said(topic.kind, what));
+  reply.bulk(with_kind_prefix(topic.kind, what));
   reply.bulk(topic.name);
   reply.integer(count_of(client.topics, topic.kind));
 }
@@ -61,7 +61,7 @@ void end(ControlCall& call, Reply& reply) {
   }
   if (!ended.empty()) return;
   reply.push(3);
-  reply.bulk(as_said(kind, "unsubscribe"));
+  reply.bulk(with_kind_prefix(kind, "unsubscribe"));
   reply.null();
   reply.integer(count_of(client.topics, kind));
 }

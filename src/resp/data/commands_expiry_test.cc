@@ -45,7 +45,7 @@ TEST_F(CommandsExpiry, TimesAreTold) {
 }
 
 // RAM.CAS sets a TTL with PX, keeps it with KEEPTTL, and otherwise removes it.
-TEST_F(CommandsExpiry, CasGivesKeepsAndDropsTheEnd) {
+TEST_F(CommandsExpiry, CasSetsKeepsAndClearsTheTtl) {
   EXPECT_EQ(ask("RAM.CAS a 0 1 PX 1500"), ":1\r\n");
   EXPECT_EQ(ask("PTTL a"), ":1500\r\n");
   EXPECT_NE(ask("INFO keyspace").find("keys=1,expires=1"), std::string::npos);
@@ -75,7 +75,7 @@ TEST_F(CommandsExpiry, ACommandSeesTheOnesBeforeIt) {
             "+OK\r\n:100\r\n:1\r\n:-1\r\n:1\r\n:0\r\n");
 }
 
-TEST_F(CommandsExpiry, AKeyThatIsDueIsToldAsThereUntilItIsRemoved) {
+TEST_F(CommandsExpiry, AnExpiredKeyIsVisibleUntilItIsRemoved) {
   ask("SET a 1 PX 10");
   clock_.pass(20ms);
   fake_node().pass(20ms);

@@ -24,7 +24,7 @@ namespace {
 // A slow script is likely to be slow again. For this long, it goes straight to the slow pool.
 constexpr Duration kStaysSlow = std::chrono::seconds(10);
 // Each quick run shortens that time by this much, because a busy machine may have caused the delay.
-constexpr Duration kForgiven = std::chrono::milliseconds(100);
+constexpr Duration kQuickRunCredit = std::chrono::milliseconds(100);
 // A script that has been quick before counts as slow only if it overruns twice within this time.
 constexpr Duration kOverrunsWithin = std::chrono::seconds(1);
 // If compiling counted against the slice, a long source would never get to run in it.
@@ -53,7 +53,7 @@ ScriptCommands::End refuse(ScriptJob& job, std::string why) {
 }  // namespace
 
 std::string why_late(const ScriptJob& job, const ScriptTries& tries) {
-  if (job.is_outrun) {
+  if (job.had_conflict) {
     return "TRYAGAIN the transaction kept conflicting with other writes; nothing was applied" +
            (tries.why_not_reserved.empty() ? "" : "; " + tries.why_not_reserved);
   }
@@ -128,7 +128,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   AttemptRun commands(job.context, *attempt_, *job.said, job.replies,
                       job.context.asks_for_looks ? &job.replies.looked : nullptr);
   UpdateCall& call = commands.call();
-  host_.begin(call, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
+  host_.begin(call, job, /*may_scan_tables=*/!has_slice(job), shares_revision());
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
   if (job.context.needs_own_revision && shares_revision()) return End::kSlow;
   if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
@@ -362,7 +362,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
     known->slow_until = slice_end_ + kStaysSlow;
     return End::kSlow;
   }
-  if (host_.is_too_much()) {
+  if (host_.exceeds_size_limit()) {
     return on_too_large(job, script_is_too_large() + "; nothing was applied. Split it");
   }
   // A flush earlier in this attempt will drop the remembered scripts, so this one is stored.
@@ -374,7 +374,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   const Instant slow_until = known->slow_until;
   if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {
     // If this is its first quick run, it has probably been late only for compiling.
-    known->slow_until = known->has_run.exchange(true) ? slow_until - kForgiven : Instant();
+    known->slow_until = known->has_run.exchange(true) ? slow_until - kQuickRunCredit : Instant();
   }
   return End::kDone;
 }

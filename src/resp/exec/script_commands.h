@@ -52,7 +52,7 @@ struct ScriptTries {
   // Why the last request for a reservation was refused; empty if it was not.
   std::string why_not_reserved = {};
   // For this many more runs, progress restarts the timeouts of the jobs.
-  uint32_t patient_runs = 8;
+  uint32_t timeout_restarts_left = 8;
   // Scripts yield to blocked clients (wake_check.h). The first one of a group does so only
   // once: it sets `awaits_pops`, and its attempt is void.
   bool awaits_pops = false;
@@ -87,7 +87,7 @@ class ScriptCommands {
   // Whether the last job has, or might have, changed the attempt.
   bool has_begun() const { return has_begun_; }
   // Whether the last script has exceeded a limit of the transaction.
-  bool is_too_much() const { return host_.is_too_much(); }
+  bool exceeds_size_limit() const { return host_.exceeds_size_limit(); }
   // Call it for a job that overran its slice repeatedly. Marks its script and its client as slow.
   void remember_slow(const ScriptJob& job);
   // The size of all commands that scripts have run since begin().

@@ -20,11 +20,11 @@ namespace {
 // Limits on the run time and the command bytes of a group. The jobs beyond them wait for the next
 // group.
 constexpr Duration kTogether = std::chrono::milliseconds(4);
-constexpr size_t kTogetherBytes = size_t{1} << 20;
+constexpr size_t kGroupCommandBytesMax = size_t{1} << 20;
 
 // Whether the job's watched keys are unchanged. If so, the attempt commits only if they stay
 // unchanged.
-bool keeps_watched(const ScriptJob& job, Attempt& attempt) {
+bool guard_watched_keys(const ScriptJob& job, Attempt& attempt) {
   if (job.said->watches.empty()) return true;
   // The job will be refused when it runs, without touching the attempt.
   if (job.context.is_shard && !serves_slots(attempt, job.said->slots())) return true;
@@ -88,7 +88,7 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
   for (; job != jobs.end(); ++job) {
     const bool has_others = job != jobs.begin();
     if (has_others &&
-        (commands_.ended() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
+        (commands_.ended() - began > kTogether || commands_.bytes() > kGroupCommandBytesMax)) {
       break;
     }
     if (!is_clean_ && (!is_first || yields_)) break;
@@ -120,7 +120,7 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
 
 bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool has_others,
                         Jobs& later) {
-  if (!keeps_watched(job, attempt)) {
+  if (!guard_watched_keys(job, attempt)) {
     // A watched key has changed. If the attempt has edits, an earlier job may have changed it, and
     // that job may not commit. The next group then decides.
     if (attempt.changes()) {
@@ -159,7 +159,8 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
     pass_on_(std::move(job), PoolReason::kWrites);
   } else if (is_row) {
     pass_on_(std::move(job), PoolReason::kMustSplit);
-  } else if (end == End::kDone || (end == End::kRefused && has_others && commands_.is_too_much())) {
+  } else if (end == End::kDone ||
+             (end == End::kRefused && has_others && commands_.exceeds_size_limit())) {
     // It may fit when it is the first of a group.
     later.push_back(std::move(job));
   } else if (is_told) {

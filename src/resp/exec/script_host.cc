@@ -85,13 +85,13 @@ std::string script_is_too_large() {
          std::to_string(kScriptReadBytesMax) + " that read";
 }
 
-void ScriptHost::begin(const UpdateCall& outer, ScriptJob& job, bool may_look_at_all,
+void ScriptHost::begin(const UpdateCall& outer, ScriptJob& job, bool may_scan_tables,
                        bool shares_revision) {
   outer_ = &outer;
   job_ = &job;
   read_bytes_ = written_bytes_ = 0;
-  is_too_much_ = wants_to_be_alone_ = false;
-  may_look_at_all_ = may_look_at_all;
+  exceeds_size_limit_ = wants_to_be_alone_ = false;
+  may_look_at_all_ = may_scan_tables;
   shares_revision_ = shares_revision;
 }
 
@@ -149,14 +149,14 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   bytes_ += bytes;
   (writes ? written_bytes_ : read_bytes_) += bytes;
   // A write that changes nothing, such as a DEL of absent keys, counts as a read.
-  if (written_bytes_ > kTransactionBytesMax && !is_too_much_ &&
+  if (written_bytes_ > kTransactionBytesMax && !exceeds_size_limit_ &&
       StagedParts::has_room(outer_->attempt, 0, bytes + kRecountBytes)) [[unlikely]] {
     written_bytes_ -= bytes + kRecountBytes;
     read_bytes_ += bytes + kRecountBytes;
   }
   // Reads have a higher limit, because the attempt keeps only their key names, once each.
-  is_too_much_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > kScriptReadBytesMax;
-  if (is_too_much_) {
+  exceeds_size_limit_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > kScriptReadBytesMax;
+  if (exceeds_size_limit_) {
     return to.error(script_is_too_large());
   }
   // The attempt is void by now. This ends a script that would go on with wrong values.
@@ -166,7 +166,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   call.table = table_;
   reply_on_attempt(*command, call, to);
   job_->replies.lookups += call.lookups;
-  is_too_much_ = !call.over_limit.empty();
+  exceeds_size_limit_ = !call.over_limit.empty();
 }
 
 bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {

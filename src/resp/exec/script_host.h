@@ -19,7 +19,7 @@
 
 namespace ram::resp {
 
-// The error of a script for which ScriptHost::is_too_much() holds.
+// The error of a script for which ScriptHost::exceeds_size_limit() holds.
 std::string script_is_too_large();
 
 // If a script declares more keys than this, its reads are not matched against them, and count as
@@ -31,17 +31,17 @@ class ScriptHost final : public script::Host {
   // Both outlive this.
   ScriptHost(const Clock& clock, Log& log) : clock_(clock), log_(log) {}
 
-  // Starts `job`, whose scripts run their commands nested in `outer`. Without `may_look_at_all`,
+  // Starts `job`, whose scripts run their commands nested in `outer`. Without `may_scan_tables`,
   // commands that read whole tables do not run. With `shares_revision`, the job is never told a
   // revision that may belong to another job.
-  void begin(const UpdateCall& outer, ScriptJob& job, bool may_look_at_all, bool shares_revision);
+  void begin(const UpdateCall& outer, ScriptJob& job, bool may_scan_tables, bool shares_revision);
   // Starts the job's next script, in `table` and with the declared `keys`.
   void begin_script(std::string_view table, Words keys, bool may_write);
   // The size of the commands that all jobs have run on their attempts.
   size_t bytes() const { return bytes_; }
   void forget_bytes() { bytes_ = 0; }
   // Whether the current job has exceeded the size limit of a transaction.
-  bool is_too_much() const { return is_too_much_; }
+  bool exceeds_size_limit() const { return exceeds_size_limit_; }
   // Whether the job tried something that begin() ruled out, and so must run alone.
   bool wants_to_be_alone() const { return wants_to_be_alone_; }
   WakeCheck& wake_check() { return wake_check_; }
@@ -70,7 +70,7 @@ class ScriptHost final : public script::Host {
   // For the current job.
   size_t read_bytes_ = 0;
   size_t written_bytes_ = 0;
-  bool is_too_much_ = false;
+  bool exceeds_size_limit_ = false;
   bool may_look_at_all_ = true;
   bool shares_revision_ = false;
   bool wants_to_be_alone_ = false;

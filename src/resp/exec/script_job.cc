@@ -71,7 +71,7 @@ void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& p
     append_replies(whole->replies, std::move(first), count, whole->context.version);
     rest.said = part(count, total);
     whole->said.reset();  // otherwise each further split would keep another copy
-    rest.writes = rest.is_outrun = false;
+    rest.writes = rest.had_conflict = false;
     rest.restart_timeout(clock.now());
     // The earlier replies are held until the last one is there.
     auto& room = rest.context.reply_bytes_max;

@@ -91,7 +91,7 @@ struct ScriptJob {
   bool writes = false;                // it has tried to write, at least once
   bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read a key that it had not declared
-  bool is_outrun = false;             // it has conflicted at least once
+  bool had_conflict = false;          // it has conflicted at least once
   bool awaits_expiry = false;         // it has left the reading pool to remove an expired key
   bool needs_result_turn = false;     // see data/result_memory.h
   uint64_t revision = 0;              // of its commit

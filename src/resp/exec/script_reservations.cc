@@ -24,7 +24,7 @@ constexpr uint32_t kGroupsBetweenProbes = 64;
 constexpr Duration kUnavailableFor = std::chrono::milliseconds(100);
 
 bool has_conflicted(std::span<const ScriptJob> jobs) {
-  return std::ranges::any_of(jobs, &ScriptJob::is_outrun);
+  return std::ranges::any_of(jobs, &ScriptJob::had_conflict);
 }
 
 bool names_key_changed_after(const ScriptJob& job, const Moment& moment, uint64_t revision) {
@@ -93,7 +93,8 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
     tries.why_not_reserved = reserved.status().message();
   }
   if (held_ || reserved.status().code() == Code::kOverloaded) return true;
-  tries.patient_runs = std::min(tries.patient_runs, 1U);  // the conflict may have been chance
+  tries.timeout_restarts_left =
+      std::min(tries.timeout_restarts_left, 1U);  // the conflict may have been chance
   return false;
 }
 
@@ -113,7 +114,7 @@ void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) con
 }
 
 void ScriptReservations::on_conflict() {
-  if (unavailable_until_) turns_.on_outrun(policy_.conflicts());
+  if (unavailable_until_) turns_.on_conflict_count(policy_.conflicts());
 }
 
 void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& attempt) {

@@ -26,11 +26,11 @@
 namespace ram::resp {
 namespace {
 
-constexpr Duration kAllItHas = std::chrono::hours(24);
+constexpr Duration kUnlimitedSlice = std::chrono::hours(24);
 // More threads would not finish sooner, because there are only a few cores.
 constexpr size_t kSlowThreadsMax = 4;
 // The most jobs in one group: about as much work as is worth one round trip to the other nodes.
-constexpr size_t kTogetherMax = 512;
+constexpr size_t kGroupJobsMax = 512;
 // For this long, all jobs that name a contended key go to the contended pool. If they ran in two
 // pools, they would keep conflicting with each other.
 constexpr Duration kStaysContended = std::chrono::seconds(1);
@@ -99,10 +99,10 @@ bool has_scripts(const Transaction& said) {
 }
 
 ScriptRunner::Pools ScriptRunner::make_pools(bool for_scripts) {
-  return {{{{for_scripts, ScriptPool::kWriting}, 1, kTogetherMax, kScriptSlice},
-           {{for_scripts, ScriptPool::kReading}, 1, kTogetherMax, kScriptSlice},
-           {{for_scripts, ScriptPool::kSlow}, kSlowThreadsMax, 1, kAllItHas},
-           {{for_scripts, ScriptPool::kContended}, 1, kTogetherMax, kScriptSlice}}};
+  return {{{{for_scripts, ScriptPool::kWriting}, 1, kGroupJobsMax, kScriptSlice},
+           {{for_scripts, ScriptPool::kReading}, 1, kGroupJobsMax, kScriptSlice},
+           {{for_scripts, ScriptPool::kSlow}, kSlowThreadsMax, 1, kUnlimitedSlice},
+           {{for_scripts, ScriptPool::kContended}, 1, kGroupJobsMax, kScriptSlice}}};
 }
 
 ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)

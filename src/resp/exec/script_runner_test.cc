@@ -169,7 +169,7 @@ TEST_F(ScriptRunning, NobodyWaitsForOneThatTakesLong) {
   EXPECT_EQ(run("return redis.call('EXISTS', 'a')").get(), ":0\r\n");
 }
 
-TEST_F(ScriptRunning, WhoRunsNoScriptWaitsForNone) {
+TEST_F(ScriptRunning, PlainCommandsSkipSlowScripts) {
   std::vector<std::future<std::string>> slow(8);
   for (std::future<std::string>& reply : slow) reply = run(kForEver);
   EXPECT_EQ(run_all({{"SET", "b", "1"}, {"DBSIZE"}}).get(), "+OK\r\n:1\r\n");

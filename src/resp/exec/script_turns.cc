@@ -20,7 +20,7 @@ constexpr std::string_view kTurnKey = "turn";
 constexpr Duration kTurn = std::chrono::milliseconds(5);
 constexpr Duration kPollInterval = std::chrono::microseconds(200);
 // A worker asks for a turn after this many conflicts. Fewer can happen by chance.
-constexpr uint32_t kChances = 4;
+constexpr uint32_t kConflictsPerTurnRequest = 4;
 
 }  // namespace
 
@@ -43,8 +43,8 @@ void ScriptTurns::give_way() {
   }
 }
 
-void ScriptTurns::on_outrun(uint32_t times) {
-  if (times % kChances != 0) return;
+void ScriptTurns::on_conflict_count(uint32_t times) {
+  if (times % kConflictsPerTurnRequest != 0) return;
   is_asked_ = true;
   Batch batch;
   batch.put(kTurnsTable, kTurnKey, name_);

@@ -26,7 +26,7 @@ class ScriptTurns {
   // Call it before an attempt. Waits for a short time while another worker has the turn.
   void give_way();
   // Call it after a conflict. `times` is the number of conflicts so far.
-  void on_outrun(uint32_t times);
+  void on_conflict_count(uint32_t times);
   // If this worker has asked for a turn, adds a write to `attempt` that ends it, and returns true.
   bool take(Attempt& attempt) const;
   void on_done() { is_asked_ = false; }

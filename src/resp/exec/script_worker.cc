@@ -24,12 +24,12 @@ namespace ram::resp {
 namespace {
 
 // The minimum time that a read-only job gets, because other jobs may have used up its timeout.
-constexpr Duration kToRead = std::chrono::milliseconds(100);
+constexpr Duration kReadOnlyTimeoutMin = std::chrono::milliseconds(100);
 // After this many conflicts of a group, each job is tried alone to find the ones that conflict.
-constexpr uint32_t kOutrunsTogether = 3;
+constexpr uint32_t kGroupConflictsMax = 3;
 
 // Whether nothing was applied, for a reason that another job of the same commit may have caused.
-bool may_be_anothers(const Status& why) {
+bool may_be_caused_by_other_job(const Status& why) {
   return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory ||
          reason_of(why) == Reason::kSlotNotServed;
 }
@@ -132,7 +132,8 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
   const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
-    for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
+    for (ScriptJob& job : jobs)
+      job.deadline = std::max(job.deadline, clock_.now() + kReadOnlyTimeoutMin);
   }
   drop_late(jobs, tries);
   reserve(jobs, tries, later);
@@ -175,7 +176,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       if (jobs.empty() || step == Step::kDone || !fence(jobs, tries)) break;
     }
     drop_late(jobs, tries);
-    if (pool == ScriptPool::kWriting && policy_.conflicts() >= kOutrunsTogether) {
+    if (pool == ScriptPool::kWriting && policy_.conflicts() >= kGroupConflictsMax) {
       sort_out(jobs, tries, later);
     }
   }
@@ -216,7 +217,7 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
                                              std::ranges::all_of(jobs, &ScriptJob::allows_oom));
   }
   if (tries.pool == ScriptPool::kSlow && !jobs.empty()) on_progress(jobs, tries);
-  if (tries.patient_runs > 0) --tries.patient_runs;
+  if (tries.timeout_restarts_left > 0) --tries.timeout_restarts_left;
   // A reservation has to last for the upload, too.
   const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
   return policy_.on_run({changes, needs_preparation, took});
@@ -241,7 +242,7 @@ void ScriptWorker::pass_on_readers(Jobs& jobs, Jobs& later) {
 }
 
 void ScriptWorker::on_progress(Jobs& jobs, const ScriptTries& tries) {
-  if (tries.patient_runs == 0) return;
+  if (tries.timeout_restarts_left == 0) return;
   last_progress_ = clock_.now();
   for (ScriptJob& job : jobs) job.restart_timeout(last_progress_);
 }
@@ -302,7 +303,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
       // out too.
       give_up(alone[0]);
     } else {
-      work_apart(alone, done.status(), tries, later);
+      handle_failed_commit(alone, done.status(), tries, later);
     }
   }
 }
@@ -314,7 +315,7 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
   if (done.ok()) on_progress(jobs, tries);
   if (policy_.on_prepared(done) != Step::kGiveUp) return;
   if (reason_of(done) != Reason::kDisksFull) {
-    return work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
+    return handle_failed_commit(jobs, RetryPolicy::preparation_error(done), tries, later);
   }
   // Only the jobs that have met an expired key fail, also if they only read.
   const bool is_alone = jobs.size() == 1;
@@ -342,7 +343,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
       tries.may_add = false;
       return false;
     }
-    work_apart(jobs, done.status(), tries, later);
+    handle_failed_commit(jobs, done.status(), tries, later);
     return true;
   }
   on_progress(jobs, tries);
@@ -359,8 +360,8 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     policy_.on_false_conflict(round_trip);
     return false;
   }
-  for (ScriptJob& job : jobs) job.is_outrun = true;
-  if (tries.pool == ScriptPool::kSlow && tries.patient_runs == 0 &&
+  for (ScriptJob& job : jobs) job.had_conflict = true;
+  if (tries.pool == ScriptPool::kSlow && tries.timeout_restarts_left == 0 &&
       policy_.run_time() >= patience) {
     // Another run would end too late to commit, and might hold up all other writers.
     for (ScriptJob& job : jobs) job.deadline = clock_.now();
@@ -391,14 +392,15 @@ Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant
 
 // Handles a failed commit. One job may have caused the failure, so each is retried, passed on or
 // refused separately.
-void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later) {
+void ScriptWorker::handle_failed_commit(Jobs& jobs, const Status& why, ScriptTries& tries,
+                                        Jobs& later) {
   const bool is_alone = jobs.size() == 1;
   for (ScriptJob& job : std::exchange(jobs, {})) {
     if (!job.writes) {
       pass_on_(std::move(job), PoolReason::kOnlyReads);
-    } else if (may_be_anothers(why) && has_several(job)) {
+    } else if (may_be_caused_by_other_job(why) && has_several(job)) {
       pass_on_(std::move(job), PoolReason::kMustSplit);
-    } else if (is_alone || !may_be_anothers(why)) {
+    } else if (is_alone || !may_be_caused_by_other_job(why)) {
       refuse_job(job, error_line(why));
     } else {
       Jobs alone;
@@ -494,7 +496,7 @@ bool ScriptWorker::may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant n
 // For a job that has conflicted, a definite error is better than a commit that times out with an
 // unknown outcome.
 bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
-  return job.is_outrun && !policy_.has_time(budget_of(job, now));
+  return job.had_conflict && !policy_.has_time(budget_of(job, now));
 }
 
 // Removes the jobs that are out of time. A job that has not written may be read-only, so it moves

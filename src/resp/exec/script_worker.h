@@ -83,7 +83,7 @@ class ScriptWorker {
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent, OnStall on_stall);
-  void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
+  void handle_failed_commit(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs, const ScriptTries& tries);
   void look_up(Jobs& jobs, const ScriptTries& tries);

@@ -109,7 +109,7 @@ class ScriptWorking : public testing::Test {
     return found ? std::string(found->value) : "none";
   }
   // Another client writes before each of the next `times` commits.
-  void come_between(int times) {
+  void inject_conflicts(int times) {
     fake_node().write_status = [times]() mutable {
       if (!fake_node().is_reserved && times-- > 0) {
         (void)fake_node().cluster().commit(Batch().add("0", "k", 100));
@@ -144,7 +144,7 @@ TEST_F(ScriptWorking, ThoseThatWaitAreOneTransaction) {
 }
 
 TEST_F(ScriptWorking, AllRunAgainWhenSomebodyCameBetween) {
-  come_between(2);
+  inject_conflicts(2);
   for (int i = 0; i < 2; ++i) add_script(kAdd);
   work();
   EXPECT_EQ(replies_, (std::vector<std::string>{":201\r\n", ":202\r\n"}));
@@ -172,7 +172,7 @@ class ScriptWorkingOnManyKeys : public ScriptWorking {
 
 TEST_F(ScriptWorkingOnManyKeys, ATableGuardSeesAWriteToOneOfTheKeys) {
   EXPECT_EQ(run_group(), 1U);
-  come_between(1);
+  inject_conflicts(1);
   EXPECT_EQ(run_group(), 2U);
   EXPECT_EQ(replies_[10], ":102\r\n");
   EXPECT_EQ(value("k"), "102");
@@ -205,7 +205,7 @@ TEST_F(ScriptWorkingOnManyKeys, AGroupWithoutTimeForTwoCommitsGetsKeyGuards) {
 }
 
 // A read of a whole table conflicts with every write. That must not make the other jobs run again.
-TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
+TEST_F(ScriptWorking, AWholeTableScriptIsNotBatched) {
   add_script(kAdd);
   add_script("return redis.call('DBSIZE')");
   Left left = work(std::chrono::milliseconds(500));
@@ -217,7 +217,7 @@ TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
 }
 
 // Otherwise a later job's write would have the revision that an earlier job has returned.
-TEST_F(ScriptWorking, WhoIsToldARevisionHasItsOwn) {
+TEST_F(ScriptWorking, AJobThatReadsARevisionRunsAlone) {
   add({"RAM.CAS", "c", "0", "v"});
   add_script(kAdd);
   add_script("return redis.call('RAM.GETREV', KEYS[1])[4]");
@@ -240,8 +240,8 @@ TEST_F(ScriptWorking, NoScriptIsToldARevisionThatIsNotKnown) {
   EXPECT_EQ(value("k"), "none");
 }
 
-TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
-  come_between(1'000'000);
+TEST_F(ScriptWorking, EndlessConflictsGetTryagain) {
+  inject_conflicts(1'000'000);
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
   jobs_ = work().contended;
   work(std::chrono::hours(1), ScriptPool::kContended);
@@ -251,7 +251,7 @@ TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
 
 TEST_F(ScriptWorking, AContendedScriptCommitsInAReservation) {
   fake_node().reservation_status = [] { return Status(); };
-  come_between(1'000'000);
+  inject_conflicts(1'000'000);
   add_script(kAdd);
   jobs_ = work().contended;
   work(std::chrono::hours(1), ScriptPool::kContended);
@@ -273,7 +273,7 @@ TEST_F(ScriptWorking, ReservationsAreTakenInAdvanceOnlyWhileOthersWriteTheKeys) 
     add_script(kAdd);
     work(std::chrono::hours(1), ScriptPool::kContended);
   };
-  come_between(1);
+  inject_conflicts(1);
   for (int i = 0; i < 30; ++i) run_after_write_of("k");
   EXPECT_EQ(reservations, 30U);
   for (int i = 0; i < 30; ++i) run_after_write_of("unrelated");
@@ -285,7 +285,7 @@ TEST_F(ScriptWorking, ReservationsAreTakenInAdvanceOnlyWhileOthersWriteTheKeys) 
 TEST_F(ScriptWorking, WritesThatDoNotConflictKeepNoKeyContended) {
   fake_node().reservation_status = [] { return Status(); };
   const auto is_contended_after = [&](int conflicts) {
-    come_between(conflicts);
+    inject_conflicts(conflicts);
     (void)fake_node().cluster().commit(Batch().add("0", "k", 1));
     add_script(kAdd);
     work(std::chrono::hours(1), ScriptPool::kContended);
@@ -300,7 +300,7 @@ TEST_F(ScriptWorking, WritesThatDoNotConflictKeepNoKeyContended) {
 
 TEST_F(ScriptWorking, AScriptThatGetsNoReservationIsToldWhy) {
   fake_node().reservation_status = [] { return Status::invalid("it ran too long"); };
-  come_between(1'000'000);
+  inject_conflicts(1'000'000);
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
   work(std::chrono::hours(1), ScriptPool::kSlow);
   EXPECT_THAT(replies_[0],
@@ -323,15 +323,15 @@ TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {
             "-TRYAGAIN the transaction kept conflicting with other writes; nothing was applied");
 }
 
-TEST_F(ScriptWorking, WhoIsOutrunAgainAndAgainHoldsUpNoOther) {
-  come_between(1'000'000);
+TEST_F(ScriptWorking, AConflictingScriptDelaysNoOther) {
+  inject_conflicts(1'000'000);
   add_script(kAdd);
   add({"EVAL", kAdd, "1", "mine"});
   add({"EVAL", "return redis.call('EXISTS', KEYS[1])", "1", "none"});
   jobs_ = work().contended;
   EXPECT_EQ(replies_, (std::vector<std::string>{"none", ":1\r\n", ":0\r\n"}));
   EXPECT_EQ(value("mine"), "1");
-  come_between(5);
+  inject_conflicts(5);
   work(std::chrono::hours(1), ScriptPool::kContended);
   EXPECT_EQ(replies_[0], ":" + value("k") + "\r\n");
 }
@@ -352,7 +352,7 @@ TEST_F(ScriptWorking, WhatOnlyReadsSendsNothing) {
 
 TEST_F(ScriptWorking, WhatTheyLookUpIsCountedOnce) {
   (void)fake_node().cluster().commit(Batch().put("0", "k", "1"));
-  come_between(2);
+  inject_conflicts(2);
   add_exec({{"EVAL", "redis.call('GET', 'none') return redis.call('INCR', KEYS[1])", "1", "k"},
             {"GET", "k"}});
   work();
@@ -571,7 +571,7 @@ TEST_F(ScriptWorking, WhatCameAfterAFlushInTheSameTransactionIsKnown) {
   EXPECT_EQ(replies_[1], ":3\r\n");
 }
 
-TEST_F(ScriptWorking, WhoHadNoTurnIsNotToldThatItTookLong) {
+TEST_F(ScriptWorking, AQueueTimeoutIsNotReportedAsASlowScript) {
   add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
   jobs_[0].deadline = clock_.now();
   work(std::chrono::hours(1), ScriptPool::kSlow);
@@ -658,7 +658,7 @@ TEST_F(ScriptWorking, AWriterThatIsRefusedHarmsNoOther) {
 }
 
 // A read-only script has no write whose outcome could be unknown.
-TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
+TEST_F(ScriptWorking, AReaderDoesNotGetAWritersIndoubt) {
   fake_node().write_status = [] { return Status::unknown_outcome("perhaps"); };
   add_script(kAdd);
   add_script("return redis.call('GET', KEYS[1])");
@@ -672,7 +672,7 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
 }
 
 // Other clients write all the time, but not to the declared key.
-TEST_F(ScriptWorking, WhoReadsWhatItNamedWaitsForNobody) {
+TEST_F(ScriptWorking, ReadingDeclaredKeysNeedsNoBarrier) {
   fake_node().key_lease = true;
   add_script("return redis.call('GET', KEYS[1])");
   work(std::chrono::hours(1), ScriptPool::kReading);
@@ -688,7 +688,7 @@ TEST_F(ScriptWorking, WhoReadsWhatItNamedWaitsForNobody) {
   }
 }
 
-TEST_F(ScriptWorking, WhoHadNoTurnMayYetRead) {
+TEST_F(ScriptWorking, AnOverdueScriptMayStillRead) {
   for (const char* const source : {"return redis.call('GET', KEYS[1])", kAdd}) {
     add({"EVAL", source, "1", "k"}, std::chrono::milliseconds(0));
   }
@@ -723,7 +723,7 @@ TEST_F(ScriptWorking, SlowOnesHaveNobodyRunAgainForEach) {
   EXPECT_LE(log_.lines, size_t{2} * kQuick);
 }
 
-TEST_F(ScriptWorking, WhoSendsSlowOnesIsPutAsideWhateverTheirText) {
+TEST_F(ScriptWorking, AClientWithSlowScriptsMovesToTheSlowPool) {
   const auto is_put_aside = [this](const std::string& source, uint64_t client) {
     add_script(source);
     jobs_.back().context.client = client;
@@ -779,7 +779,7 @@ TEST_F(ScriptWorking, LongSourcesAreReadElsewhere) {
 
 TEST_F(ScriptWorking, EachRunHasTheWholeScriptTimeout) {
   fake_node().reservation_status = [] { return Status(); };
-  come_between(1'000'000);
+  inject_conflicts(1'000'000);
   const std::string source = std::string("for i = 1, 1e6 do end ") + kAdd;
   add({"EVAL", source, "1", "quiet"});
   const Instant began = clock_.now();
@@ -801,7 +801,7 @@ TEST_F(ScriptWorking, ALongScriptWithoutAReservationGetsOneMoreChance) {
   work(std::chrono::hours(1), ScriptPool::kSlow);
   const Duration run_time = clock_.now() - began;
   for (const int conflicts : {1, 2}) {
-    come_between(conflicts);
+    inject_conflicts(conflicts);
     log_.lines = 0;
     add_script(source);
     jobs_[0].deadline = jobs_[0].asked + run_time / 2;
@@ -838,7 +838,7 @@ TEST_F(ScriptWorking, ACommitAfterARefusedReservationRestartsTheTimeoutsOfQueued
   add_script(kAdd);
   Jobs queued = std::exchange(jobs_, {});
   add_script(kAdd);
-  jobs_[0].is_outrun = true;
+  jobs_[0].had_conflict = true;
   work(std::chrono::hours(1), ScriptPool::kContended);
   jobs_ = std::move(queued);
   work(std::chrono::hours(1), ScriptPool::kContended);

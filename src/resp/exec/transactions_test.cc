@@ -30,7 +30,7 @@ class Transactions : public FrontTest {
     return last == std::string::npos ? replies.substr(5) : replies.substr(last + 9);
   }
   // Another client commits `write` before each of the next `times` writes.
-  static void come_between(int times, const Batch& write) {
+  static void inject_conflicts(int times, const Batch& write) {
     fake_node().write_status = [times, write]() mutable {
       if (times-- > 0) (void)fake_node().cluster().commit(Batch(write));
       return Status();
@@ -124,7 +124,8 @@ TEST_F(Transactions, EveryCapturedReadAnswersAsItDoesAlone) {
       for (int i = command.is_subcommand() ? 2 : 1; i < std::abs(command.arity); ++i) line += word;
       const std::string alone = ask(line);
       // An optimistic transaction would conflict with this write, and commit twice.
-      come_between(1, Batch().put_keeping_end("0", "1", "hello").put("0", "0", "").erase("0", "0"));
+      inject_conflicts(
+          1, Batch().put_keeping_end("0", "1", "hello").put("0", "0", "").erase("0", "0"));
       const size_t commits = fake_node().commits;
       EXPECT_EQ(run("SET other x\r\n" + line + "\r\n"), "*2\r\n+OK\r\n" + alone) << line;
       EXPECT_EQ(fake_node().commits, commits + 1) << line;
@@ -143,7 +144,7 @@ TEST_F(Transactions, CapturedReadsSeeTheWritesBeforeThem) {
 
 TEST_F(Transactions, OneBitOfALargeValueIsNotCaptured) {
   ask("SETBIT a 100000 1");
-  come_between(1, Batch().append("0", "a", "x"));
+  inject_conflicts(1, Batch().append("0", "a", "x"));
   const size_t commits = fake_node().commits;
   clients_.front()->type("MULTI\r\nSET b 1\r\nGETBIT a 100000\r\nEXEC\r\n");
   all_of(*clients_.front(), "*2\r\n+OK\r\n:1\r\n");
@@ -152,7 +153,7 @@ TEST_F(Transactions, OneBitOfALargeValueIsNotCaptured) {
 
 TEST_F(Transactions, PartsOfAPagedStringAreCapturedWithoutAConflict) {
   ask("SETBIT a 1000000 1");
-  come_between(1, Batch().append("0", "a", "x"));
+  inject_conflicts(1, Batch().append("0", "a", "x"));
   const size_t commits = fake_node().commits;
   clients_.front()->type(
       "MULTI\r\nGETBIT a 7\r\nSETBIT a 7 1\r\nGETBIT a 7\r\nSTRLEN a\r\nEXEC\r\n");
@@ -223,7 +224,7 @@ TEST_F(Transactions, WhatOnlyReadsIsOfOneMomentAndSendsNoWrite) {
 // one.
 TEST_F(Transactions, WhatLooksAtAWholeTableRunsAgainWhenThatChanges) {
   TestClient& client = connect();
-  come_between(1, Batch().put("0", "theirs", "1"));
+  inject_conflicts(1, Batch().put("0", "theirs", "1"));
   client.type("MULTI\r\nDBSIZE\r\nSET mine 1\r\nDBSIZE\r\nEXEC\r\n");
   EXPECT_THAT(all_of(client, ":2\r\n"), testing::EndsWith("*3\r\n:1\r\n+OK\r\n:2\r\n"));
 }
@@ -305,7 +306,7 @@ TEST_F(Transactions, AnAttemptRunsAgainWhenOthersCameBetween) {
   ask("SET a 1");
   const size_t commits = fake_node().commits;
   TestClient& client = *clients_.front();
-  come_between(1, Batch().append("0", "a", "0"));
+  inject_conflicts(1, Batch().append("0", "a", "0"));
   client.type("INCRBYFLOAT a 1\r\n");
   EXPECT_EQ(all_of(client, "11\r\n"), "$2\r\n11\r\n");
   EXPECT_EQ(ask("GET a"), "$2\r\n11\r\n");
@@ -313,18 +314,18 @@ TEST_F(Transactions, AnAttemptRunsAgainWhenOthersCameBetween) {
 }
 
 // It moves to the script threads, where conflicting transactions take turns.
-TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
+TEST_F(Transactions, AnAttemptThatKeepsConflictingCommitsEventually) {
   ask("SET a ....");
   TestClient& client = *clients_.front();
-  come_between(10, Batch().append("0", "a", "!"));
+  inject_conflicts(10, Batch().append("0", "a", "!"));
   client.type("MULTI\r\nINCRBYFLOAT f 1\r\nSETRANGE a 0 x\r\nPING\r\nGET a\r\nEXEC\r\n");
   EXPECT_THAT(all_of(client, "!\r\n"),
               testing::EndsWith("*4\r\n$1\r\n1\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
 }
 
-TEST_F(Transactions, MeanTheSameWhenTheyAreOutrunOrHaveAScript) {
+TEST_F(Transactions, MeanTheSameAfterAConflictOrWithAScript) {
   TestClient& client = connect();
-  come_between(1, Batch().append("0", "a", "!"));
+  inject_conflicts(1, Batch().append("0", "a", "!"));
   for (const std::string first : {"COPY a copy REPLACE", "EVAL \"return 1\" 0"}) {
     client.type("MULTI\r\n" + first +
                 "\r\nDEL c\r\nRAM.CAS c 0 v\r\nRAM.OWN o v\r\nECHO end\r\nEXEC\r\n");

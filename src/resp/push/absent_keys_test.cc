@@ -46,7 +46,7 @@ TEST_F(AbsentKeysTest, OtherKeysDoNotAbortExec) {
   EXPECT_EQ(exec_behind("", "SET absent0 mine"), "*1 +OK");
 }
 
-TEST_F(AbsentKeysTest, OtherKeysOnTheWayToTheLogDoNotAbortExec) {
+TEST_F(AbsentKeysTest, InFlightWritesToOtherKeysDoNotAbortExec) {
   watch_many();
   EXPECT_EQ(exec_behind(churn(), "INCR count"), "*1 :1");
   EXPECT_EQ(say(one, "GET count"), "1");

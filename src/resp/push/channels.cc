@@ -151,7 +151,7 @@ SharedBytes Channels::encode(const Topic& topic, const Completed::Heard& heard,
   Reply reply(bytes, version);
   const bool is_pattern = topic.kind == ChannelKind::kPattern;
   reply.push(is_pattern ? 4 : 3);
-  reply.bulk(as_said(topic.kind, "message"));
+  reply.bulk(with_kind_prefix(topic.kind, "message"));
   if (is_pattern) reply.bulk(topic.name);
   reply.bulk(heard.channel);
   reply.bulk(heard.text);
@@ -230,7 +230,7 @@ void Channels::unsubscribe_all(SubscribersByTopic::iterator group) {
     std::string bytes;
     Reply reply(bytes, state.version);
     reply.push(3);
-    reply.bulk(as_said(topic.kind, "unsubscribe"));
+    reply.bulk(with_kind_prefix(topic.kind, "unsubscribe"));
     reply.bulk(topic.name);
     reply.integer(uint64_t{state.topics.count(topic.kind)});
     subscriber->tell(share(std::move(bytes)));

@@ -90,7 +90,7 @@ TEST_F(ChannelsTest, NoMessageComesBeforeTheReplyOfExec) {
   EXPECT_EQ(heard(one), "*3 message a 2");
 }
 
-TEST_F(ChannelsTest, PubsubTellsWhoSubscribes) {
+TEST_F(ChannelsTest, PubsubReportsSubscriptions) {
   say(one, "SUBSCRIBE news weather");
   say(one, "PSUBSCRIBE n* m*");
   say(one, "SSUBSCRIBE shard");
@@ -112,7 +112,7 @@ TEST_F(ChannelsTest, PubsubTellsWhoSubscribes) {
   EXPECT_EQ(say(two, "PUBSUB CHANNELS"), "*0");
 }
 
-TEST_F(ChannelsTest, WhoDoesNotReadIsClosedAndNobodyElse) {
+TEST_F(ChannelsTest, OnlyTheSlowSubscriberIsDisconnected) {
   front_->change_options(
       [](FrontOptions& options) { options.output_limits.pubsub.hard_bytes = 1'000; });
   say(one, "SUBSCRIBE a");
@@ -151,7 +151,7 @@ TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
   EXPECT_EQ(front_->report().unread_bytes, 0U);
 }
 
-TEST_F(ChannelsTest, WhoWantsNoRepliesIsToldWhatItSubscribesTo) {
+TEST_F(ChannelsTest, ClientReplyOffStillConfirmsSubscriptions) {
   EXPECT_EQ(say(one, "CLIENT REPLY OFF"), "");
   EXPECT_EQ(say(one, "SUBSCRIBE a"), "*3 subscribe a :1");
   EXPECT_EQ(say(two, "PUBLISH a 1"), ":1");
@@ -185,7 +185,7 @@ TEST_F(ChannelsTest, ManyMessagesTakeTurnsWithOtherClients) {
   EXPECT_EQ(first + " " + heard(one), wanted);
 }
 
-TEST_F(ChannelsTest, WhoMayHaveMissedSomethingIsClosed) {
+TEST_F(ChannelsTest, AMessageGapDisconnectsSubscribers) {
   say(one, "SUBSCRIBE a");
   TestClient& sentinels = connect();
   say(sentinels, "SUBSCRIBE +switch-master");

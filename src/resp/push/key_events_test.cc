@@ -97,7 +97,7 @@ TEST_F(KeyEventsTest, RestoringIsOneEvent) {
   EXPECT_NE(listening.replies().find("__keyevent@0__:restore\r\n"), std::string::npos);
 }
 
-TEST_F(KeyEventsTest, WhatEndsIsTold) {
+TEST_F(KeyEventsTest, ExpiryIsPublished) {
   ask(asking, "SET a 1 PX 20\r\n");
   settle();
   listening.replies();
@@ -105,7 +105,7 @@ TEST_F(KeyEventsTest, WhatEndsIsTold) {
   EXPECT_EQ(told("PING"), "expired a");
 }
 
-TEST_F(KeyEventsTest, WhatIsLookedForAndNotFoundIsToldHere) {
+TEST_F(KeyEventsTest, AKeyMissIsPublishedLocally) {
   told("SET a 1");
   EXPECT_EQ(told("MGET a x y"), "keymiss x, keymiss y");
   EXPECT_EQ(told("MULTI\r\nGET x\r\nSET x 1\r\nGET x\r\nDEL x\r\nEXEC"),

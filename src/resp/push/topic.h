@@ -35,7 +35,7 @@ struct Watched {
 };
 
 // Gives "subscribe", "unsubscribe" or "message" the prefix that Redis uses for `kind`.
-inline std::string as_said(ChannelKind kind, std::string_view word) {
+inline std::string with_kind_prefix(ChannelKind kind, std::string_view word) {
   std::string said(kind == ChannelKind::kPattern ? "p" : kind == ChannelKind::kSharded ? "s" : "");
   return said += word;
 }

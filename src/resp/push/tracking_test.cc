@@ -54,7 +54,7 @@ class TrackingTest : public FrontTest {
   TestClient& two = connect();
 };
 
-TEST_F(TrackingTest, WhoReadAKeyIsToldOnceThatItChanged) {
+TEST_F(TrackingTest, AReaderGetsOneInvalidationPerRead) {
   begin("");
   EXPECT_EQ(say(one, "GET a"), "_\r\n");
   say(two, "SET b 1");
@@ -131,7 +131,7 @@ TEST_F(TrackingTest, ClientsChooseWhatIsFollowed) {
   EXPECT_EQ(one.replies(), stale("a")) << "a refused command counts as the next one";
 }
 
-TEST_F(TrackingTest, WhoBroadcastsIsToldOfAllThatBeginsSo) {
+TEST_F(TrackingTest, BcastInvalidatesEveryKeyWithThePrefix) {
   begin(" BCAST PREFIX user: PREFIX x");
   say(two, "MSET user:1 1 user 2 x 3 y 4 w 5");
   EXPECT_EQ(one.replies(), stale("user:1") + stale("x"));
@@ -174,14 +174,14 @@ TEST_F(TrackingTest, OnesOwnWritesAreKnownWithNoloop) {
   EXPECT_EQ(one.replies(), "+OK\r\n" + stale("b"));
 }
 
-TEST_F(TrackingTest, WhoWroteAKeyTwiceKnowsThat) {
+TEST_F(TrackingTest, NoloopSkipsRepeatedOwnWrites) {
   begin(" NOLOOP");
   EXPECT_EQ(say(one, "GET a\r\nSET a 1\r\nSET a 2"), "_\r\n+OK\r\n+OK\r\n");
   say(two, "SET a 3");
   EXPECT_EQ(one.replies(), stale("a"));
 }
 
-TEST_F(TrackingTest, WhoWroteAKeyIsToldWhatOthersMadeOfItMeanwhile) {
+TEST_F(TrackingTest, NoloopStillInvalidatesOnConcurrentWrites) {
   begin(" NOLOOP");
   say(one, "GET a");
   one.type("SET a 1\r\n");
@@ -237,7 +237,7 @@ TEST_F(TrackingTest, SettingItAnewForgetsNoNews) {
   EXPECT_EQ(one.replies(), "*6\r\n_\r\n_\r\n_\r\n_\r\n_\r\n_\r\n+OK\r\n" + stale("a"));
 }
 
-TEST_F(TrackingTest, WhoHasTooMuchToForgetForgetsAll) {
+TEST_F(TrackingTest, TooManyInvalidationsFlushTheCache) {
   constexpr int kMany = 3'000;
   std::vector<std::string> read = {"MGET"}, write = {"MSET"};
   for (int i = 0; i < kMany; ++i) {
@@ -271,7 +271,7 @@ TEST_F(TrackingTest, ANodeThatIsCutOffHasItsClientsForgetAll) {
   EXPECT_EQ(one.replies(), kAll);
 }
 
-TEST_F(TrackingTest, WhoMayHaveMissedSomethingForgetsAll) {
+TEST_F(TrackingTest, MissedChangesFlushTheClientCache) {
   begin("");
   say(one, "GET a");
   fake_node().miss_changes();

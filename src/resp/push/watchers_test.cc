@@ -202,7 +202,7 @@ TEST_F(WatchersTest, ProgressGoesOnlyToClientsThatAskForIt) {
   EXPECT_EQ(heard(plain), end);
 }
 
-TEST_F(WatchersTest, AChangeCountsOnceForAllWhoWatchIt) {
+TEST_F(WatchersTest, AChangeCountsOnceForAllWatchers) {
   const std::string value(size_t{1} << 20, 'x');
   std::vector<TestClient*> crowd;
   while (crowd.size() * value.size() <= kMessagesWaitingBytesMax) {

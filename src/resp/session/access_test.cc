@@ -94,7 +94,7 @@ void for_each_command(Each each) {
   }
 }
 
-TEST_F(AccessTest, AStrangerCanOnlySayWhoHeIs) {
+TEST_F(AccessTest, OnlyLoginWorksBeforeAuth) {
   set_password("secret");
   for_each_command([&](const Command& command) {
     const std::string reply = ask(connect(), request(words_of(command)));
@@ -161,7 +161,7 @@ TEST_F(AccessTest, NoWayRoundLeadsToATableOrAKey) {
   EXPECT_EQ(ask(connect_as("all pw"), "RAM.DUMP START\r\n"), "+OK\r\n");
 }
 
-TEST_F(AccessTest, WhoMayOnlyReadMayReadFieldsOfBits) {
+TEST_F(AccessTest, AReadOnlyUserMayUseBitfieldGet) {
   set_user("app on >pw %R~a %W~b +@all");
   TestClient& app = connect_as("app pw");
   EXPECT_EQ(ask(app, "BITFIELD a GET u8 0 OVERFLOW SAT GET u8 8\r\n"), "*2\r\n:0\r\n:0\r\n");
@@ -258,7 +258,7 @@ TEST_F(AccessTest, APasswordIsAskedForAsRedisAsksForIt) {
 }
 
 // Clients reconnect by themselves when their connection closes, and then authenticate again.
-TEST_F(AccessTest, WhoIsLetInNoMoreIsToldAndItsConnectionCloses) {
+TEST_F(AccessTest, ARevokedClientGetsAnErrorAndIsDisconnected) {
   TestClient& anybody = connect();
   EXPECT_EQ(ask(anybody, "SET a 1\r\n"), "+OK\r\n");
   set_user("bob on >pw ~* +@all");
@@ -318,7 +318,7 @@ TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   EXPECT_EQ(fake_node().fences, fences);
 }
 
-TEST_F(AccessTest, WhoIsGoneElsewhereChangesNothingHere) {
+TEST_F(AccessTest, AUserRemovedOnAnotherNodeCannotWrite) {
   constexpr std::pair<std::string_view, std::string_view> kSaid[] = {
       {"PING\r\n", "ACL SETUSER carol on\r\n"},
       {"RAM.READS stale\r\n", "SET a 1\r\n"},
@@ -360,7 +360,7 @@ TEST_F(AccessTest, WithoutAPasswordOnlyThisMachineIsServed) {
   EXPECT_EQ(ask(client, "AUTH bob pw\r\nGET a\r\n"), "+OK\r\n$-1\r\n");
 }
 
-TEST_F(AccessTest, WhatAStrangerMakesTheServerHoldIsBounded) {
+TEST_F(AccessTest, MemoryForAnUnauthenticatedClientIsBounded) {
   set_password("secret");
   EXPECT_EQ(ask(connect(), "*11\r\n"), "-ERR Protocol error: unauthenticated multibulk length\r\n");
   EXPECT_EQ(ask(connect(), "*1\r\n$16385\r\n"),
@@ -413,7 +413,7 @@ TEST_F(AccessTest, UsersAreListedAsRedisListsThem) {
 }
 
 // Otherwise the only way to regain access would be to lose the data.
-TEST_F(AccessTest, SomebodyIsLeftWhoMayChangeUsers) {
+TEST_F(AccessTest, TheLastAdminCannotBeLockedOut) {
   const std::string nobody = "-ERR nobody would be left who may change users;";
   EXPECT_EQ(ask("ACL SETUSER default off").substr(0, nobody.size()), nobody);
   EXPECT_EQ(ask("ACL SETUSER default -@admin").substr(0, nobody.size()), nobody);
@@ -426,7 +426,7 @@ TEST_F(AccessTest, SomebodyIsLeftWhoMayChangeUsers) {
   EXPECT_EQ(ask(admin, "ACL SETUSER default on\r\nACL DELUSER admin\r\n"), "+OK\r\n:1\r\n");
 }
 
-TEST_F(AccessTest, OfTwoWhoShutEachOtherOutAtOnceOneStays) {
+TEST_F(AccessTest, OneOfTwoAdminsSurvivesAMutualLockout) {
   for (const auto& [change, rules] : {std::pair("SETUSER", " off"), std::pair("DELUSER", "")}) {
     set_user("ann on >pw ~* +@all");
     set_user("bob on >pw ~* +@all");

@@ -256,7 +256,7 @@ bool Login::may_listen() {
   const access::User* const user = this->user();
   if (user == nullptr || session_.may_listen_as_of == session_.changes) return user != nullptr;
   const auto is_allowed = [&](const Topic& topic) {
-    const std::string asked = as_said(topic.kind, "subscribe");
+    const std::string asked = with_kind_prefix(topic.kind, "subscribe");
     const std::string_view words[] = {asked, topic.name};
     const Command& command = *find_command(asked);
     return acl_.request().check(user->rights, command, words, client_.table).denial ==

@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kSame = std::chrono::minutes(1);
 // A new entry is compared with this many of the latest entries, to find a repeat.
-constexpr size_t kLookedAt = 10;
+constexpr size_t kRepeatSearchDepth = 10;
 // Names that clients supply are truncated to this length.
 constexpr size_t kLoggedNameBytesMax = 128;
 
@@ -20,7 +20,8 @@ void AclLog::add(AclLogEntry denied) {
   denied.object.resize(std::min(denied.object.size(), kLoggedNameBytesMax));
   denied.user.resize(std::min(denied.user.size(), kLoggedNameBytesMax));
   const std::lock_guard lock(mutex_);
-  const auto end = all_.begin() + static_cast<std::ptrdiff_t>(std::min(all_.size(), kLookedAt));
+  const auto end =
+      all_.begin() + static_cast<std::ptrdiff_t>(std::min(all_.size(), kRepeatSearchDepth));
   const auto same = std::find_if(all_.begin(), end, [&denied](const AclLogEntry& each) {
     return each.reason == denied.reason && each.context == denied.context &&
            each.object == denied.object && each.user == denied.user && denied.at - each.at <= kSame;

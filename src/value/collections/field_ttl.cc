@@ -104,7 +104,7 @@ class TtlChange {
     Operation edit = operation_;
     edit.flags &= kRemovesFieldTtls | kKeepsFieldTtls;
     edit.second = 0;
-    edit.until.is_after_all = edit.until.is_wall;
+    edit.until.expires_after_commit = edit.until.is_wall;
     if (is_past_) edit.until = {};
     return edit;
   }

@@ -26,7 +26,7 @@ TEST(KeyEvents, LettersAreShownAsRedisShowsThem) {
   EXPECT_EQ(KeyEvents::read("EnA")->letters(), "g$lshzxetdnE") << "nothing is lost";
 }
 
-TEST(KeyEvents, WithoutAChannelNothingIsTold) {
+TEST(KeyEvents, WithoutAChannelNothingIsPublished) {
   EXPECT_FALSE(KeyEvents().any());
   EXPECT_FALSE(KeyEvents::read("Am")->any());
   EXPECT_FALSE(KeyEvents::read("Am")->have_misses());
