@@ -108,7 +108,7 @@ ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
 ram_resp_entry(follow_cluster_long follow_cluster
   CASES Failovers RefusalsWithDefaults BesideValkeyWithDefaults LABELS long)
-foreach(part IN ITEMS load_files way_back import_status counters limits)
+foreach(part IN ITEMS load_files way_back import_status counters limits transactions)
   ram_resp_entry(${part} ${part})
 endforeach()
 

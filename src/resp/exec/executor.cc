@@ -168,6 +168,10 @@ bool Executor::try_logged(uint64_t* list_growth) {
       steps_.push_back({.command = i, .step = step, .answer = call.answer});
   }
   if (batch.edits() == 0) return false;
+  if (!transaction_->watches.empty() && port_.is_sure_to_conflict(*transaction_)) {
+    refuse({});
+    return true;
+  }
   if (keeps_trees && before_commit_ == nullptr) {
     before_commit_.reset(new Moment(context_.node->moment()));  // make_shared would need a move
     Detail::keep_long(*before_commit_);

@@ -63,6 +63,8 @@ class ExecutorPort {
   virtual void note_reads(const Lookups& lookups, std::span<const Looked> looked) = 0;
   // Calls Transaction::renew() with what the front knows of absent keys.
   virtual bool renew_watches(Transaction& transaction) = 0;
+  // Whether a commit of `transaction` could only report that a watched key has changed.
+  virtual bool is_sure_to_conflict(const Transaction& transaction) = 0;
 
  protected:
   ~ExecutorPort() = default;

@@ -80,6 +80,14 @@ bool Transaction::holds(const Moment& moment) const {
   });
 }
 
+bool Transaction::has_conflict(const Moment& moment) const {
+  return std::ranges::any_of(watches, [&moment](const auto& watched) {
+    const auto& [name, watch] = watched;
+    return moment.last_change(name.first, name.second) != watch.change &&
+           (watch.written == nullptr || *watch.written > watch.revision);
+  });
+}
+
 bool Transaction::renew(const Moment& moment, uint64_t followed_to) {
   bool has_absent = false;
   for (auto& [name, watch] : watches) {

@@ -56,6 +56,9 @@ struct Transaction {
 
   // Whether all watched keys are unchanged.
   bool holds(const Moment& moment) const;
+  // Whether `moment` shows a change that renew() cannot excuse, so that no commit can succeed. A
+  // key whose TTL has run out counts only once the log has removed it.
+  bool has_conflict(const Moment& moment) const;
   // Refreshes the change stamps of absent keys from `moment`, where only writes to other keys have
   // advanced them. Watch::written is current up to the revision `followed_to`. Returns whether
   // there are such keys, and no watched key is known to have changed.

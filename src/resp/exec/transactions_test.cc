@@ -349,12 +349,14 @@ TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
   front_->turn();
   EXPECT_EQ(other.replies(), "+PONG\r\n");
   std::string replies = client.replies();
-  EXPECT_THAT(replies, testing::EndsWith("+QUEUED\r\n"));
+  EXPECT_EQ(replies, "");
   while (!replies.ends_with("xyx\r\n")) {
     settle();
     replies += client.replies();
   }
-  EXPECT_THAT(replies, testing::EndsWith("*4\r\n$1\r\n1\r\n:3\r\n:3\r\n$3\r\nxyx\r\n"));
+  EXPECT_EQ(replies,
+            "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"
+            "*4\r\n$1\r\n1\r\n:3\r\n:3\r\n$3\r\nxyx\r\n");
 }
 
 TEST_F(Transactions, WhatRunsOnceIsAnsweredAgain) {
@@ -424,7 +426,57 @@ TEST_F(Transactions, AConnectionMayGoWhileItsTransactionIsUnderWay) {
   EXPECT_EQ(front_->report().waiting_commands, 0u);
 }
 
+TEST_F(Transactions, ABlockThatArrivesWithItsExecIsAnsweredInOneWrite) {
+  TestClient& client = connect();
+  const std::string expected = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n";
+  for (const char* before : {"PING\r\n", "WATCH k\r\n"}) {
+    ask(client, before);
+    client.wire.largest = 0;
+    client.type("MULTI\r\nSET a 1\r\nSET b 1\r\nEXEC\r\n");
+    front_->turn();
+    EXPECT_EQ(client.replies(), "") << before;
+    settle();
+    EXPECT_EQ(client.replies(), expected) << before;
+    EXPECT_EQ(client.wire.largest, expected.size()) << before;
+  }
+}
+
+TEST_F(Transactions, OtherRepliesDoNotWaitForExec) {
+  TestClient& client = connect();
+  client.type("PING\r\nMULTI\r\nSET a 1\r\nEXEC\r\n");
+  front_->turn();
+  EXPECT_EQ(client.replies(), "+PONG\r\n+OK\r\n+QUEUED\r\n");
+  settle();
+  EXPECT_EQ(client.replies(), "*1\r\n+OK\r\n");
+}
+
 // ---- WATCH ----
+
+TEST_F(Transactions, AConflictThatTheNodeHasAppliedCostsNoCommit) {
+  fake_node().lease = true;
+  TestClient& client = connect();
+  TestClient& other = connect();
+  // The key is absent at the first WATCH.
+  for (const char* change : {"SET k 1\r\n", "INCR k\r\n", "DEL k\r\n"}) {
+    ask(client, "WATCH k\r\n");
+    ask(other, change);
+    const size_t commits = fake_node().commits;
+    EXPECT_EQ(run(client, "SET done 1\r\n"), "*-1\r\n") << change;
+    EXPECT_EQ(fake_node().commits, commits) << change;
+  }
+  ask(client, "WATCH k\r\n");
+  EXPECT_EQ(run(client, "SETNX done 1\r\n"), "*1\r\n:1\r\n");
+}
+
+TEST_F(Transactions, AConflictDoesNotHideTheLossOfTheQuorum) {
+  TestClient& client = connect();
+  ask(client, "SET k 1\r\nWATCH k\r\n");
+  ask(connect(), "SET k 2\r\n");
+  fake_node().lease = false;
+  fake_node().write_status = [] { return Status::unavailable("no majority"); };
+  EXPECT_EQ(run(client, "SET done 1\r\n"), "-CLUSTERDOWN no majority\r\n")
+      << "it answered without a quorum";
+}
 
 TEST_F(Transactions, WatchSeesEveryChange) {
   const auto is_seen = [this](const std::string& before, const std::string& change) {

@@ -82,9 +82,9 @@ TEST_F(ChannelsTest, NoMessageComesBeforeTheReplyOfExec) {
   front_->turn();
   fake_node().run_writes();
   front_->turn();
-  EXPECT_EQ(heard(one), "+OK +QUEUED +QUEUED");
+  EXPECT_EQ(heard(one), "");
   settle();
-  EXPECT_TRUE(heard(one).starts_with("*2 *3 subscribe a :1 "));
+  EXPECT_TRUE(heard(one).starts_with("+OK +QUEUED +QUEUED *2 *3 subscribe a :1 "));
   EXPECT_EQ(heard(two), ":0");
   EXPECT_EQ(say(two, "PUBLISH a 2"), ":1");
   EXPECT_EQ(heard(one), "*3 message a 2");

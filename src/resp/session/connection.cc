@@ -146,7 +146,7 @@ void Connection::flush() {
   if (gone_ || holds_output()) return;
   // A reply must not suggest that it still has its keys.
   if (owner_ && !owner_->holds()) return kill();
-  if (output_.size() > 0) {
+  if (output_.size() > 0 && (closing_ || !pipeline_.output_awaits_exec())) {
     const bool stopped_by_it = output_bytes() >= front_.output_budget().connection_bytes_min();
     send_output();
     // The wire calls when it has drained, but only if the kernel does not take all at once.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/server_port.h"
 #include "resp/exec/script_runner.h"
 #include "resp/push/tracking.h"
 #include "resp/session/client_call.h"
@@ -155,6 +156,23 @@ void Execution::note_reads(const Lookups& lookups, std::span<const Looked> looke
 bool Execution::renew_watches(Transaction& transaction) {
   const Moment now = front_.node().moment();  // first, so that the history covers it
   return transaction.renew(now, connection_.client().absent_keys->catch_up());
+}
+
+bool Execution::is_sure_to_conflict(const Transaction& transaction) {
+  // A commit may also find that a slot has moved, that the owner is lost, or that there is no room.
+  // For a client with a cache, it also orders the reply among the invalidations.
+  if (!front_.options().shard.empty() || connection_.owner() != nullptr ||
+      front_.server().memory()->is_full() || connection_.client().has_cache) {
+    return false;
+  }
+  const Node& node = front_.node();
+  const Moment now = node.moment();
+  if (!has_data(now) || !transaction.has_conflict(now)) return false;
+  // An applied change is committed. The read lease shows only that the node has a quorum, without
+  // which the client must get an error. So pending writes of the keys do not matter.
+  const Reads reads = context_.reads == Reads::kStale ? Reads::kLocal : context_.reads;
+  const std::span<const std::string_view> no_keys;
+  return node.may_read(transaction.table, no_keys, {.reads = reads, .timeout = std::nullopt});
 }
 
 void submit_job(Front& front, const Connection& connection, const RequestContext& context,

@@ -56,6 +56,7 @@ class Execution final : private ExecutorPort {
   void yield() override;
   void note_reads(const Lookups& lookups, std::span<const Looked> looked) override;
   bool renew_watches(Transaction& transaction) override;
+  bool is_sure_to_conflict(const Transaction& transaction) override;
 
   Front& front_;
   Connection& connection_;

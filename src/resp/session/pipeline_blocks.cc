@@ -3,6 +3,7 @@
 //
 // Such a block cannot run again once later writes have been sent. So it must not
 // watch keys, and must be far below the limits of a logged transaction.
+#include <string_view>
 #include <utility>
 
 #include "base/level.h"
@@ -162,6 +163,17 @@ void Pipeline::acknowledge_block(size_t requests) {
       return true;
     });
   }
+}
+
+bool Pipeline::has_only_acknowledgements() const {
+  constexpr std::string_view kOk = "+OK\r\n";
+  constexpr std::string_view kQueued = "+QUEUED\r\n";
+  std::string_view rest = output_.tail();
+  // In the first two cases, an OK is the reply to an earlier command.
+  if (execution_->is_alone() || client_.replies_off || rest.size() != output_.size()) return false;
+  if (rest.starts_with(kOk)) rest.remove_prefix(kOk.size());
+  while (rest.starts_with(kQueued)) rest.remove_prefix(kQueued.size());
+  return rest.empty();
 }
 
 }  // namespace ram::resp
