@@ -10,6 +10,7 @@
 
 #include "base/hash_pieces.h"
 #include "base/random.h"
+#include "base/testing/avx_state.h"
 
 namespace ram {
 namespace {
@@ -36,6 +37,20 @@ TEST(LongHash, PiecesHashAsTheirJoinedBytes) {
     }
     const uint64_t seed = random.one_in(4) ? 0 : random.below(UINT64_MAX);
     ASSERT_EQ(hash_pieces(pieces, seed), XXH3_64bits_withSeed(joined.data(), joined.size(), seed));
+  }
+}
+
+TEST(LongHash, ClearsTheUpperHalvesOfAvxRegisters) {
+  for (const size_t size : {0U, 240U, 241U, 1'024U, 5'000U}) {
+    const std::string bytes(size, 'x');
+    std::vector<SharedBytes> pieces;
+    pieces.emplace_back(std::string(bytes));
+    for (const uint64_t seed : {0U, 1U}) {
+      SCOPED_TRACE(std::to_string(size) + " " + std::to_string(seed));
+      [[maybe_unused]] volatile uint64_t hash = 0;  // keeps the calls from being optimized away
+      EXPECT_FALSE(leaves_avx_in_use([&] { hash = hash_long_bytes(bytes, seed); }));
+      EXPECT_FALSE(leaves_avx_in_use([&] { hash = hash_pieces(pieces, seed); }));
+    }
   }
 }
 

@@ -112,6 +112,9 @@ void join_by_sse2(BitJoin how, char* into, std::string_view other) {
   portable_kernels::join_by<Lanes>(how, into, other);
 }
 
+// Each kernel ends by clearing the upper halves of the vector registers, or SSE code would run
+// slowly on this thread. GCC does not clear them on every path. The portable code comes first,
+// because the compiler may inline and vectorize it.
 namespace avx2_kernels {
 
 constexpr size_t kWidth = sizeof(__m256i);
@@ -139,8 +142,10 @@ constexpr size_t kWidth = sizeof(__m256i);
     }
     sums += _mm256_sad_epu8(counts, _mm256_setzero_si256());
   }
-  return static_cast<uint64_t>(sums[0] + sums[1] + sums[2] + sums[3]) +
-         portable_kernels::count_by_words(bytes);
+  const uint64_t count = static_cast<uint64_t>(sums[0] + sums[1] + sums[2] + sums[3]) +
+                         portable_kernels::count_by_words(bytes);
+  _mm256_zeroupper();
+  return count;
 }
 
 [[gnu::target("avx2")]] size_t count_leading(std::string_view bytes, char byte) {
@@ -150,7 +155,9 @@ constexpr size_t kWidth = sizeof(__m256i);
          _mm256_movemask_epi8(_mm256_cmpeq_epi8(load(bytes.data() + at), wanted)) == -1) {
     at += kWidth;
   }
-  return at + portable_kernels::count_leading(bytes.substr(at), byte);
+  at += portable_kernels::count_leading(bytes.substr(at), byte);
+  _mm256_zeroupper();
+  return at;
 }
 
 [[gnu::target("avx2")]] void raise_to_packed(std::span<uint8_t> numbers, std::string_view packed) {
@@ -169,6 +176,7 @@ constexpr size_t kWidth = sizeof(__m256i);
                         _mm256_max_epu8(load(numbers.data()), unpacked));
   }
   portable_kernels::raise_to_packed(numbers, packed);
+  _mm256_zeroupper();
 }
 
 [[gnu::target("avx2")]] void pack(std::span<const uint8_t> numbers, char* packed) {
@@ -184,11 +192,13 @@ constexpr size_t kWidth = sizeof(__m256i);
         _mm256_permutevar8x32_epi32(_mm256_shuffle_epi8(words, from_words), from_halves));
   }
   portable_kernels::pack(numbers, packed);
+  _mm256_zeroupper();
 }
 
 [[gnu::target("avx2")]] void join(BitJoin how, char* into, std::string_view other) {
   using Lanes [[gnu::vector_size(kWidth)]] = uint64_t;
   portable_kernels::join_by<Lanes>(how, into, other);
+  _mm256_zeroupper();
 }
 
 }  // namespace avx2_kernels

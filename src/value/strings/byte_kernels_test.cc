@@ -6,6 +6,8 @@
 #include <array>
 #include <string>
 
+#include "base/testing/avx_state.h"
+
 namespace ram::value {
 namespace {
 namespace kernel_test {
@@ -103,6 +105,27 @@ TEST(ByteKernels, JoinAtEverySize) {
         std::vector<char> bytes = before;
         kernels.join(static_cast<BitJoin>(how), &bytes[1], {other.data(), size});
         ASSERT_EQ(bytes, expected) << kernels.name << " " << how << " " << size;
+      }
+    }
+  }
+}
+
+TEST(ByteKernels, ClearTheUpperHalvesOfAvxRegisters) {
+  for (const ByteKernels& kernels : supported_byte_kernels()) {
+    for (const size_t size : {0U, 8U, 32U, 64U, 256U, 1'000U, 16'384U}) {
+      SCOPED_TRACE(std::string(kernels.name) + " " + std::to_string(size));
+      const std::string bytes(size, 'x');
+      std::string out(size, '\0');
+      std::vector<uint8_t> numbers(size);
+      const std::string_view packed(bytes.data(), size / 4 * 3);
+      EXPECT_FALSE(leaves_avx_in_use([&] { kernels.count_ones(bytes); }));
+      EXPECT_FALSE(leaves_avx_in_use([&] { kernels.count_leading(bytes, 'x'); }));
+      EXPECT_FALSE(leaves_avx_in_use([&] { kernels.count_leading(bytes, 'y'); }));
+      EXPECT_FALSE(leaves_avx_in_use([&] { kernels.raise_to_packed(numbers, packed); }));
+      EXPECT_FALSE(leaves_avx_in_use([&] { kernels.pack(numbers, out.data()); }));
+      for (size_t how = 0; how <= static_cast<size_t>(BitJoin::kNot); ++how) {
+        const auto join = [&] { kernels.join(static_cast<BitJoin>(how), out.data(), bytes); };
+        EXPECT_FALSE(leaves_avx_in_use(join)) << how;
       }
     }
   }
