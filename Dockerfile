@@ -9,11 +9,16 @@ FROM debian:${DEBIAN}-slim AS build
 # The build dependencies come first, so that a change of the source does not install them again.
 COPY packaging/debian/control /dependencies/debian/control
 RUN apt-get update && apt-get build-dep -y --no-install-recommends /dependencies
+# For RAM_LAYOUT. Without them, the server uses more CPU.
+RUN [ "$(uname -m)" != x86_64 ] || \
+    apt-get install -y --no-install-recommends bolt-19 python3 || true
 COPY . /source
 WORKDIR /build
 ARG DEBEMAIL
 # The number of compiler processes. Empty: one for each processor.
 ARG JOBS
+# OFF keeps the plain binary, which is reproducible.
+ARG RAM_LAYOUT=ON
 RUN /source/packaging/source --output . && \
     tar --extract --file ram-*.tar.gz && \
     cd ram-*/ && \

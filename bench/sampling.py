@@ -77,4 +77,5 @@ class Profile:
             if begun and float(when) < self._windows[begun - 1][1]:
                 counts = self.samples.setdefault(self._windows[begun - 1][2], collections.Counter())
                 is_ours = file.startswith("/") and ".so" not in file
+                function = re.sub(r"\.cold(\.\d+)?$", "", function)  # split off by GCC or BOLT
                 counts[f"{function} ({libraries.get(function, file) if is_ours else file})"] += 1

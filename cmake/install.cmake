@@ -15,7 +15,18 @@ endfunction()
 ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_package_file}")
 ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_server_file}" COMPONENT server_library)
 install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT server)
-ram_strip_installed("${CMAKE_INSTALL_BINDIR}/ram" COMPONENT server)
+# GNU strip corrupts a server that BOLT has rewritten. That one has no debug sections, and is copied
+# again if `cmake --install --strip` has stripped it.
+install(CODE "
+  set(file \"${CMAKE_INSTALL_BINDIR}/ram\")
+  cmake_path(ABSOLUTE_PATH file BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}/\")
+  if(NOT EXISTS \"${ram_plain_server}\")
+    execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \"\$ENV{DESTDIR}\${file}\"
+                    COMMAND_ERROR_IS_FATAL ANY)
+  elseif(CMAKE_INSTALL_DO_STRIP)
+    file(COPY_FILE \"$<TARGET_FILE:ram>\" \"\$ENV{DESTDIR}\${file}\")
+  endif()"
+  COMPONENT server)
 
 # The documents, and the files that they link to, keep their relative paths.
 foreach(file IN ITEMS README.md CHANGELOG.md CONTRIBUTING.md THIRD_PARTY_NOTICES.md

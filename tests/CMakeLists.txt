@@ -8,3 +8,5 @@ ram_script_test(NAME test_runner COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/
                 LABELS quick)
 ram_script_test(NAME test_mutants COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mutants.py
                 LABELS quick)
+ram_script_test(NAME test_layout COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_layout.py
+                LABELS quick)

@@ -23,7 +23,7 @@ PLATFORM = [*BUILD, "tests/platforms", "src/base/platform*", "src/base/watchdog*
 INPUTS = {
     "models": ["model"],
     "packages": [*BUILD, "packaging", "tests/package", "include", "beam/build", "beam/package",
-                 "mix.exs", "rebar.config"],
+                 "mix.exs", "rebar.config", "scripts/lay_out.py"],
     "arm64": [*PLATFORM, "src/value/strings/byte_kernels*"],
     **dict.fromkeys(["newest-gcc", "musl", "page-sizes", "old-kernel", "portable"], PLATFORM),
 }

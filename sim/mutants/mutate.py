@@ -169,7 +169,7 @@ def build(targets: list[str], jobs: int, files: dict[str, bytes]) -> int:
     """Builds inside the copy. With the same relative paths, ccache has all unchanged objects."""
     cache = ROOT / "build" / "release" / "CMakeCache.txt"
     options = SHARED_OPTIONS.findall(cache.read_text()) if cache.is_file() else []
-    options.append(f"RAM_DOWNLOAD_DIR={ROOT / 'build' / 'downloads'}")
+    options += [f"RAM_DOWNLOAD_DIR={ROOT / 'build' / 'downloads'}", "RAM_LAYOUT=OFF"]
     configure = ["cmake", "--preset", "release", *(f"-D{option}" for option in options)]
     make = ["cmake", "--build", "--preset", "release", f"-j{jobs}", "--target", *targets]
     if subprocess.call(configure, cwd=COPY) or subprocess.call(make, cwd=COPY):

@@ -17,6 +17,7 @@ ram_layer(NAME cli
   PRIVATE_THIRD_PARTY tomlplusplus)
 ram_binary(NAME ram SOURCES main.cc DEPENDS cli)
 ram_use_jemalloc(ram)
+ram_lay_out(ram)
 # It costs no compilation, and a build of `ram` and the library can then be installed.
 add_dependencies(ram ram_server_library)
 ram_test(NAME cli

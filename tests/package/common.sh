@@ -42,3 +42,16 @@ check_notices() {
     cmp "$repo/$text" "$1/$text"
   done
 }
+
+# Fails unless the server $1 is hardened, has its function names, and can unwind its stack.
+check_server() {
+  local elf mark
+  elf=$(readelf --wide --program-headers --dynamic --symbols "$1")
+  for mark in 'Flags:.* PIE' GNU_RELRO 'GNU_STACK.* RW ' GNU_EH_FRAME 'FUNC.*run_serve'; do
+    grep -q "$mark" <<<"$elf" || fail "$1 has no '$mark'"
+  done
+  if grep ' RWE ' <<<"$elf"; then
+    fail "$1 has a segment that is writable and executable"
+  fi
+  "$1" --help >/dev/null # CLI11 throws for this
+}

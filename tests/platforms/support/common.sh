@@ -70,7 +70,7 @@ build() {
 configure() {
   step 'configure'
   cmake --preset release -B "$work/build" -DRAM_WERROR=ON -DRAM_BENCH=OFF \
-    -DRAM_HEADER_CHECK=OFF "$@"
+    -DRAM_HEADER_CHECK=OFF -DRAM_LAYOUT=OFF "$@"
 }
 
 # Names a suite of unit tests, $1, that check() is not to run, and says why.

@@ -1,0 +1,234 @@
+#!/usr/bin/env python3
+"""Rewrites the server with BOLT, so that the code which requests run is contiguous.
+
+Between unhurried requests, that code leaves the processor's caches; packed, it loads faster. The
+profile comes from three instrumented nodes on loopback, and is not stored.
+
+On success, BINARY is the rewritten server and BINARY-plain is the linker's output. Otherwise BINARY
+is unchanged, there is no BINARY-plain, and a note says why. The exit code is 0 in both cases.
+"""
+
+import argparse
+import contextlib
+import io
+import os
+import re
+import shlex
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+MEMORY_BYTES_MIN = 3500 << 20  # BOLT's peak is about 3 GB
+SECONDS_MAX = 180
+ROUNDS = 25  # at each node
+PAUSE_SECONDS = 0.001  # lets the nodes fall asleep between requests
+PIPELINE_DEPTH = 16
+ENVIRONMENT: dict[str, str] = {}  # an inherited RAM_JOIN could name a real cluster
+
+# One request on each line, or several that are sent together. # is the number of the round.
+REQUESTS = """\
+SET key:# value
+SET key:# a-value-that-is-too-long-to-be-stored-inline-with-its-key-in-the-table
+SET lock:# owner NX PX 200
+SET session:# value EX 100
+GET key:#
+GET missing
+MSET a 1 b 2
+MGET a b
+INCR counter
+EXISTS a
+EXPIRE a 100
+TTL a
+DEL a
+HSET hash field:# value
+HINCRBY hash count 1
+HGET hash field:#
+HGETALL hash
+SADD set member:#
+SISMEMBER set member:#
+SREM set member:1
+ZADD ranks # member:#
+ZSCORE ranks member:#
+ZRANGE ranks 0 9 WITHSCORES
+RPUSH list a b
+LRANGE list 0 9
+LPOP list
+XADD stream MAXLEN 20 * field value
+XRANGE stream - + COUNT 2
+PUBLISH channel message
+WATCH b
+GET b
+MULTI; SET b #; INCR counter; EXEC
+EVAL "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('GET', KEYS[1])" 1 script #
+EVAL "return tonumber(redis.call('GET', KEYS[1])) + 1" 1 script
+PING""".splitlines() + ["; ".join([request] * PIPELINE_DEPTH) for request in ("SET b #", "GET b")]
+
+
+class GaveUp(Exception):
+    pass
+
+
+class Deadline:
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+        self._end = time.monotonic() + seconds
+
+    def left(self) -> float:
+        if (seconds := self._end - time.monotonic()) <= 0:
+            raise GaveUp(f"not finished within {self._seconds:g} s")
+        return seconds
+
+
+class Client:
+    def __init__(self, stack: contextlib.ExitStack, port: int, deadline: Deadline) -> None:
+        self._socket = stack.enter_context(
+            socket.create_connection(("127.0.0.1", port), min(10, deadline.left())))
+        self._replies = stack.enter_context(io.BufferedReader(self._socket.makefile("rb", 0)))
+
+    def send(self, *requests: str) -> None:
+        self._socket.sendall("".join(
+            f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+            for words in map(shlex.split, requests)).encode())
+
+    def receive(self) -> bool:
+        """Reads one reply. Returns False for an error reply."""
+        if not (line := self._replies.readline()):
+            raise ConnectionResetError
+        if line.startswith(b"$") and int(line[1:]) >= 0:
+            self._replies.read(int(line[1:]) + 2)
+        elif line.startswith(b"*"):
+            for _ in range(int(line[1:])):
+                self.receive()
+        return not line.startswith(b"-")
+
+    def ask(self, *requests: str) -> bool:
+        time.sleep(PAUSE_SECONDS)
+        self.send(*requests)
+        return all([self.receive() for _ in requests])
+
+
+def memory_bytes() -> int:
+    """The available memory, or the lowest limit of this process's cgroups."""
+    sizes = [int(kib) << 10 for kib in
+             re.findall(r"MemAvailable: *(\d+)", Path("/proc/meminfo").read_text())]
+    for group in re.findall(r"^\d+:(?:memory)?:/(.*)", Path("/proc/self/cgroup").read_text(), re.M):
+        for folder in (Path(group), *Path(group).parents):
+            for limit in (f"{folder}/memory.max", f"memory/{folder}/memory.limit_in_bytes"):
+                with contextlib.suppress(OSError, ValueError):  # no such file, or "max"
+                    sizes.append(int(Path("/sys/fs/cgroup", limit).read_text()))
+    return min(sizes, default=0)
+
+
+def run(deadline: Deadline, program: Path, *arguments: str | Path) -> bytes:
+    try:
+        done = subprocess.run([program, *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL,
+                              capture_output=True, timeout=deadline.left(), check=False)
+    except subprocess.TimeoutExpired:
+        raise GaveUp(f"{program.name} has not finished by the deadline") from None
+    if done.returncode:
+        raise GaveUp(f"{program.name} exited with {done.returncode}: "
+                     + done.stderr.decode(errors="replace")[-500:].strip())
+    return done.stdout
+
+
+def play_round(port: int, number: int, deadline: Deadline) -> bool:
+    """Returns whether most requests succeeded. During an election, some do not."""
+    with contextlib.suppress(ConnectionError, TimeoutError), contextlib.ExitStack() as stack:
+        client, subscriber, consumer = (Client(stack, port, deadline) for _ in range(3))
+        if not (client.ask("SET ready yes") and subscriber.ask("SUBSCRIBE channel")):
+            return False
+        successes = [client.ask(*line.replace("#", str(number)).split("; ")) for line in REQUESTS]
+        consumer.send("BLPOP queue 1")
+        client.ask("LPUSH queue job")
+        consumer.receive()
+        return sum(successes) > len(successes) / 2
+    return False
+
+
+def train(instrumented: Path, deadline: Deadline) -> list[Path]:
+    """Runs three nodes, each in a folder of its own. Returns their profiles."""
+    with contextlib.ExitStack() as stack:
+        ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+                 for _ in range(6)]
+    addresses = [f"127.0.0.1:{port}" for port in ports]
+    folders = [instrumented.with_name(f"n{index}") for index in range(3)]
+    with contextlib.ExitStack() as stack:
+        nodes = []
+        for folder, listen, cluster_listen in zip(folders, addresses, addresses[3:]):
+            folder.mkdir()
+            nodes.append(stack.enter_context(subprocess.Popen(
+                [instrumented, "serve", "--name", folder.name, "--listen", listen,
+                 "--cluster-listen", cluster_listen, "--join", ",".join(addresses[3:])],
+                env=ENVIRONMENT, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL)))
+            stack.callback(nodes[-1].kill)
+        rounds = 0
+        while rounds < 3 * ROUNDS:
+            if codes := [node.returncode for node in nodes if node.poll() is not None]:
+                raise GaveUp(f"a node exited with {codes[0]} during training")
+            if play_round(ports[rounds % 3], rounds, deadline):
+                rounds += 1
+            else:
+                time.sleep(0.1)
+        for node in nodes:
+            node.kill()
+            node.wait()
+        # BOLT's child process writes the profile once its node is gone, and then closes the pipe.
+        for node in nodes:
+            node.communicate(timeout=deadline.left())
+    return [folder / "profile" for folder in folders]
+
+
+def rewrite(bolt: Path, binary: Path, work: Path, deadline: Deadline) -> Path:
+    instrumented, profile, rewritten = work / "instrumented", work / "profile", work / "rewritten"
+    # A node ends with _Exit, which writes no profile. With a sleep time, a child process does.
+    run(deadline, bolt, binary, "-o", instrumented, "--instrument",
+        "--instrumentation-file=profile", f"--instrumentation-binpath={instrumented}",
+        "--instrumentation-sleep-time=3600", "--instrumentation-no-counters-clear")
+    profiles = train(instrumented, deadline)
+    if not all(each.stat().st_size for each in profiles):
+        raise GaveUp("a node has written no profile")
+    profile.write_bytes(run(deadline, bolt.with_name("merge-fdata"), *profiles))
+    # Never --use-gnu-stack, which makes the stack executable.
+    run(deadline, bolt, binary, "-o", rewritten, f"--data={profile}", "--reorder-blocks=ext-tsp",
+        "--reorder-functions=cdsort", "--split-functions", "--split-all-cold", "--no-huge-pages")
+    run(deadline, rewritten, "--help")  # CLI11 throws for this, so it checks the unwind tables too
+    return rewritten
+
+
+def lay_out(bolt: Path, binary: Path, deadline: Deadline) -> None:
+    plain = binary.with_name(f"{binary.name}-plain")
+    plain.unlink(missing_ok=True)
+    if (memory := memory_bytes()) < MEMORY_BYTES_MIN:
+        raise GaveUp(f"BOLT needs {MEMORY_BYTES_MIN >> 20} MiB of memory, and has {memory >> 20}")
+    # If memory runs out anyway, the kernel is to kill BOLT and not a compiler.
+    with contextlib.suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_text("1000")
+    # Beside the binary, because /tmp may be in memory or forbid programs.
+    with tempfile.TemporaryDirectory(prefix="layout-", dir=binary.parent) as work:
+        rewritten = rewrite(bolt, binary, Path(work), deadline)
+        rewritten.chmod(binary.stat().st_mode)
+        os.link(binary, plain)
+        rewritten.replace(binary)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("bolt", type=Path, metavar="LLVM_BOLT")
+    parser.add_argument("binary", type=Path, metavar="BINARY")
+    parser.add_argument("--seconds", type=float, default=SECONDS_MAX, help="the deadline")
+    arguments = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # stops the nodes
+    try:
+        # BOLT finds its runtime library only if it is called by its real path.
+        lay_out(arguments.bolt.resolve(), arguments.binary.resolve(), Deadline(arguments.seconds))
+    except (GaveUp, OSError, ValueError, subprocess.SubprocessError) as error:
+        print(f"layout: keeping the plain binary, which uses more CPU: {error}")
+
+
+if __name__ == "__main__":
+    main()

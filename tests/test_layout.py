@@ -1,0 +1,59 @@
+"""scripts/lay_out.py keeps the plain binary, with a note, whatever goes wrong. BOLT and the server
+are stand-ins here; the tests with real processes run the real result."""
+
+import contextlib
+import io
+import os
+import pathlib
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "scripts"))
+
+import lay_out  # noqa: E402
+
+COPIES = '/bin/cp "$1" "$3"'
+
+
+class Fallback(unittest.TestCase):
+    def check(self, note, bolt=COPIES, server="exit 0", seconds=60, memory=8 << 30):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        programs = {folder / name: f"#!/bin/sh\n{body}\n" for name, body in
+                    (("llvm-bolt", bolt), ("ram", server)) if body}
+        for path, text in programs.items():
+            path.write_text(text)
+            path.chmod(0o755)
+        (folder / "ram-plain").touch()  # from an earlier link
+        words = ["", str(folder / "llvm-bolt"), str(folder / "ram"), f"--seconds={seconds}"]
+        with (mock.patch.object(sys, "argv", words),
+              mock.patch.object(lay_out, "memory_bytes", return_value=memory),
+              contextlib.redirect_stdout(io.StringIO()) as said):
+            lay_out.main()
+        self.assertRegex(said.getvalue(), f"^layout: keeping the plain binary.*{note}")
+        self.assertEqual({path: path.read_text() for path in folder.iterdir()}, programs)
+
+    def test_the_tool_is_missing(self):
+        self.check("No such file", bolt=None)
+
+    def test_the_tool_is_killed(self):
+        self.check("llvm-bolt exited with -9", bolt="kill -KILL $$")
+
+    def test_the_tool_is_slow(self):
+        self.check("not finished", bolt="exec /bin/sleep 60", seconds=0.2)
+
+    def test_memory_is_short(self):
+        self.assertGreater(lay_out.memory_bytes(), 0)
+        self.check("MiB of memory", memory=2 << 30)
+
+    def test_a_node_exits_and_has_inherited_no_options(self):
+        with mock.patch.dict(os.environ, RAM_NAME="4"):
+            self.check("a node exited with 3", server="exit ${RAM_NAME:-3}")
+
+    def test_the_nodes_never_answer(self):
+        self.check("not finished", server="exec /bin/sleep 60", seconds=0.5)
+
+
+if __name__ == "__main__":
+    unittest.main()
