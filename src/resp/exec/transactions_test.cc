@@ -442,6 +442,7 @@ TEST_F(Transactions, ABlockThatArrivesWithItsExecIsAnsweredInOneWrite) {
 }
 
 TEST_F(Transactions, OtherRepliesDoNotWaitForExec) {
+  fake_node().lease = true;  // without it, PING waits for the node
   TestClient& client = connect();
   client.type("PING\r\nMULTI\r\nSET a 1\r\nEXEC\r\n");
   front_->turn();
