@@ -120,7 +120,10 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
     const Endpoint there = stream_->peer();
     stream_.reset();
     break_later_.cancel();
-    if (with_tls_ && !greeted_ && options_.security->proof_is_optional()) {
+    // Silence does not show that the peer lacks TLS. A stalled peer that requires TLS would refuse
+    // an attempt without it, and the link would stay down for refused_retry.
+    const bool timed_out = !timer_.running();
+    if (with_tls_ && !greeted_ && !timed_out && options_.security->proof_is_optional()) {
       without_tls_ = trouble_;
       return connect({there});
     }

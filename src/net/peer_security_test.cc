@@ -163,6 +163,32 @@ TEST_F(PeerSecurityTest, WhileTheSecretIsIntroducedAllTalk) {
   }
 }
 
+// The peer may only be stalled, and require TLS. It would refuse an attempt without, and the link
+// would then stay down for refused_retry.
+TEST_F(PeerSecurityTest, ASilentPeerIsDialledWithTlsAgain) {
+  constexpr char kTlsHandshake = 0x16;
+  RawListener silent;
+  alices = knowing("alice", kSecret, /*optional=*/true);
+  const LinkOptions options{.to = silent.address(),
+                            .self = {.source = kAlice, .address = "127.0.0.1:1", .name = "alice"},
+                            .connect_timeout = 50ms,
+                            .retry_min = 1ms,
+                            .security = alices.get()};
+  link = std::make_unique<Link>(loop, random, log, options, LinkEvents{});
+  std::vector<std::unique_ptr<RawPeer>> attempts;
+  std::string first_bytes;
+  ASSERT_TRUE(run_until(loop, [&] {
+    if (auto peer = silent.accept()) attempts.push_back(std::move(peer));
+    first_bytes.clear();
+    for (const auto& attempt : attempts) {
+      attempt->receive();
+      first_bytes += attempt->got.substr(0, 1);
+    }
+    return first_bytes.size() >= 3;
+  }));
+  EXPECT_EQ(first_bytes, std::string(first_bytes.size(), kTlsHandshake));
+}
+
 // The secret is shared, so any node could claim another's name. The handshake includes the name.
 TEST_F(PeerSecurityTest, TheSecretIsShownInOnesOwnName) {
   listen(knowing("bob", kSecret));
