@@ -37,7 +37,12 @@ class BulkWriter {
       *at_++ = static_cast<char>('0' + tens);
     }
     *at_++ = static_cast<char>('0' + size - size_t{10} * tens);
+#pragma GCC diagnostic push
+#if __GNUC__ == 12  // it does not see that the text of a set's integer fits its buffer
+#pragma GCC diagnostic ignored "-Wstringop-overread"
+#endif
     at_ = copy_bytes(copy_bytes(copy_bytes(at_, "\r\n"), bytes), "\r\n");
+#pragma GCC diagnostic pop
   }
   // Calls write(Reply&) for anything else.
   template <class Write>
