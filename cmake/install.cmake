@@ -20,7 +20,9 @@ install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT serv
 install(CODE "
   set(file \"${CMAKE_INSTALL_BINDIR}/ram\")
   cmake_path(ABSOLUTE_PATH file BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}/\")
-  if(NOT EXISTS \"${ram_plain_server}\")
+  execute_process(COMMAND readelf --wide --sections \"$<TARGET_FILE:ram>\"
+                  OUTPUT_VARIABLE sections ERROR_QUIET)
+  if(NOT sections MATCHES [[note.bolt_info]])
     execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \"\$ENV{DESTDIR}\${file}\"
                     COMMAND_ERROR_IS_FATAL ANY)
   elseif(CMAKE_INSTALL_DO_STRIP)

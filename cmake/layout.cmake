@@ -2,12 +2,10 @@
 
 include(CheckSymbolExists)
 
-# The linker's output. It exists only while the server beside it is the rewritten one.
-set(ram_plain_server "${PROJECT_BINARY_DIR}/ram-plain")
-
 function(ram_lay_out target)
+  # The linker's output, which exists only while the server beside it is the rewritten one.
   add_custom_command(TARGET ${target} PRE_LINK VERBATIM
-                     COMMAND "${CMAKE_COMMAND}" -E rm -f "${ram_plain_server}")
+                     COMMAND "${CMAKE_COMMAND}" -E rm -f "${PROJECT_BINARY_DIR}/ram-plain")
   if(NOT RAM_LAYOUT OR NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR RAM_SANITIZE
      OR NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" OR CMAKE_CROSSCOMPILING)
     return()

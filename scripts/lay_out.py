@@ -222,7 +222,8 @@ def main() -> None:
     parser.add_argument("binary", type=Path, metavar="BINARY")
     parser.add_argument("--seconds", type=float, default=SECONDS_MAX, help="the deadline")
     arguments = parser.parse_args()
-    signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))  # stops the nodes
+    for ending in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))  # stops the nodes
     try:
         # BOLT finds its runtime library only if it is called by its real path.
         lay_out(arguments.bolt.resolve(), arguments.binary.resolve(), Deadline(arguments.seconds))

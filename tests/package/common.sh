@@ -30,6 +30,8 @@ begin() {
 prepare_offline() {
   offline=(unshare --net)
   ((EUID == 0)) || offline+=(--map-root-user)
+  # The code layout trains on loopback.
+  offline+=(sh -c 'ip link set lo up && exec "$@"' -)
   "${offline[@]}" true 2>/dev/null || skip 'an offline build needs a network namespace'
 }
 
