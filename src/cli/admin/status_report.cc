@@ -69,8 +69,17 @@ std::vector<std::string> parts_of(const std::string& line, std::string_view sepa
   return parts;
 }
 
-// A node without a quorum waits for "a leader: FAULT; STEP; STEP".
-constexpr std::string_view kWaitsForLeader = "a leader: ";
+// Only line breaks and repeats depend on clauses. Their words are never interpreted.
+constexpr std::string_view kClauseSeparator = "; ";
+
+// Removes the clause of `text` that ends with `quoted`, unless it is the first.
+void erase_quotation(std::string& text, const std::string& quoted) {
+  const std::string separator(kClauseSeparator);
+  const size_t at = (text + separator).find(quoted + separator);
+  if (quoted.empty() || at == std::string::npos) return;
+  const size_t begin = text.rfind(separator, at);
+  if (begin != std::string::npos) text.erase(begin, at + quoted.size() - begin);
+}
 
 // A code of a later version counts as a fault.
 bool is_note(std::string_view name) {
@@ -192,17 +201,17 @@ std::vector<StatusReport::Advice> StatusReport::advice() const {
   }
   const std::string waiting = waiting_for();
   for (Advice& one : all) {
-    if (one.code != "no-quorum" || !one.text.ends_with(waiting)) continue;
-    if (!waiting.starts_with(kWaitsForLeader) || waiting == kWaitsForLeader) continue;
-    one.steps = parts_of(waiting.substr(kWaitsForLeader.size()), "; ");
-    one.text = one.steps.front();
+    // The advice for this code only quotes what the node waits for, which is too long for a line.
+    if (find_health_code(one.code) != HealthCode::kNoQuorum || waiting.empty()) continue;
+    one.steps = parts_of(waiting, kClauseSeparator);
+    one.text = "waiting for " + one.steps.front();
     one.steps.erase(one.steps.begin());
   }
   return all;
 }
 
 bool StatusReport::advice_explains_wait() const {
-  return status_.text("health_advice").find("waiting: " + waiting_for()) != std::string::npos;
+  return status_.text("health_advice").find(waiting_for()) != std::string::npos;
 }
 
 bool StatusReport::allows_restart() const {
@@ -293,13 +302,10 @@ std::string StatusReport::summary() const {
   if (!status_.text("health").empty()) row("health", health_line());
   // What the node waits for appears once: in the reason no-quorum, or else in its own row.
   std::string waiting = waiting_for();
-  const std::string repeated = "; waiting: " + waiting;
   for (Advice& one : advice()) {
-    if (const size_t at = one.text.find(repeated); at != std::string::npos) {
-      one.text.erase(at, repeated.size());
-    } else if (one.code == "no-quorum" && advice_explains_wait()) {
-      waiting = "a leader";
-    }
+    const std::optional<HealthCode> code = find_health_code(one.code);
+    if (code == HealthCode::kJoining) erase_quotation(one.text, waiting);
+    if (code == HealthCode::kNoQuorum) waiting = "a leader";
     row(one.is_note ? "note" : "reason", one.code + ": " + one.text);
     for (const std::string& step : one.steps) row("", step);
   }

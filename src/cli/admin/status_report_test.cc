@@ -321,10 +321,24 @@ TEST(StatusReport, GivesTheFaultAndEachStepOfALostQuorumOneLine) {
   const std::string waiting = "a leader: no answer from n2; start it; or run `ram recover`";
   const std::string table =
       waiting_report("no-quorum", "no quorum; waiting: " + waiting, waiting).table();
-  EXPECT_THAT(table, HasSubstr("\nreason   no-quorum: no answer from n2\n"
+  EXPECT_THAT(table, HasSubstr("\nreason   no-quorum: waiting for a leader: no answer from n2\n"
                                "         start it\n"
                                "         or run `ram recover`\n"));
   EXPECT_THAT(table, HasSubstr("\nwaiting  a leader\n"));
+}
+
+TEST(StatusReport, TheCodeDecidesTheLayoutAndTheWordsDoNot) {
+  const std::string advice = "reworded; it needs x; y; more";
+  EXPECT_THAT(waiting_report("no-quorum", advice, "x; y").table(),
+              HasSubstr("\nreason   no-quorum: waiting for x\n         y\n"));
+  EXPECT_THAT(waiting_report("joining", advice, "x; y").table(),
+              HasSubstr("\nreason   joining: reworded; more\n"));
+  EXPECT_THAT(waiting_report("joining", "reworded; it needs x", "x").table(),
+              HasSubstr("\nreason   joining: reworded\n"));
+  EXPECT_THAT(waiting_report("loading", advice, "x; y").table(),
+              HasSubstr("\nreason   loading: " + advice + "\n"));
+  EXPECT_TRUE(waiting_report("joining", advice, "x; y").advice_explains_wait());
+  EXPECT_FALSE(waiting_report("joining", advice, "z").advice_explains_wait());
 }
 
 TEST(StatusReport, AReasonDoesNotRepeatWhatTheNodeWaitsFor) {
