@@ -10,3 +10,5 @@ ram_script_test(NAME test_mutants COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}
                 LABELS quick)
 ram_script_test(NAME test_layout COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_layout.py
                 LABELS quick)
+ram_script_test(NAME test_build_advice
+                COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_build_advice.py)
