@@ -23,7 +23,9 @@ PLATFORM = [*BUILD, "tests/platforms", "src/base/platform*", "src/base/watchdog*
 INPUTS = {
     "models": ["model"],
     "packages": [*BUILD, "packaging", "tests/package", "include", "beam/build", "beam/package",
-                 "mix.exs", "rebar.config", "scripts/lay_out.py"],
+                 "mix.exs", "rebar.config", "scripts/lay_out.py", "Dockerfile", ".dockerignore",
+                 "compose.yaml", "beam/CMakeLists.txt", "beam/package.exs", "beam/test/new_project",
+                 "beam/test/newest_otp"],
     "arm64": [*PLATFORM, "src/value/strings/byte_kernels*"],
     **dict.fromkeys(["newest-gcc", "musl", "page-sizes", "old-kernel", "portable"], PLATFORM),
 }

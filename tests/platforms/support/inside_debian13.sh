@@ -7,7 +7,7 @@ cd /ram
 work=/ram/build
 
 step 'packages'
-need_packages libgtest-dev libgmock-dev
+need_packages libgtest-dev libgmock-dev git # tests/test_runner.py makes a repository
 g++ --version
 [[ $(g++ -dumpversion) == 14 ]] || fail 'this is not GCC 14'
 build
