@@ -9,7 +9,7 @@ all() ->
     [keys_have_their_golden_bytes, identifiers_have_their_golden_bytes,
      values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
      ordered_keys_have_their_golden_bytes, ordered_keys_compare_as_their_terms_do,
-     fill_marks_have_their_golden_names,
+     fill_marks_have_their_golden_names, bags_have_their_golden_bytes,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
      random_values_decode, terms_decode_as_the_vm_decodes_them,
      large_terms_decode_as_the_vm_decodes_them, large_terms_decode_in_many_steps].
@@ -69,6 +69,11 @@ values_have_their_golden_bytes(_) ->
     ?assertEqual(<<131, 110, 8, 0, 0:56, 128>>, ram_value:encode(1 bsl 63)),
     ?assertEqual(<<"7">>, ram_value:encode_object({key, 7}, 1)),
     ?assertEqual(<<130, 131, 104, 1, 97, 7>>, ram_value:encode_object({7}, 1)).
+
+bags_have_their_golden_bytes(_) ->
+    Row = <<130, 0, 7:32, 131, 104, 2, 97, 7, 97, 2, 130, 0, 5:32, 131, 104, 1, 97, 7>>,
+    ?assertEqual(Row, ram_value:encode_bag([{7, 2}, {7}])),
+    ?assertEqual([{7, 2}, {7}], ram_value:decode_bag(Row)).
 
 %% A deletion at a node of one version cancels a fill at a node of another.
 fill_marks_have_their_golden_names(_) ->

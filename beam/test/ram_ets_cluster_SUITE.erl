@@ -9,7 +9,8 @@
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2, await_members/1]).
 
 all() ->
-    [{group, three_nodes}, bags_survive_a_kill_of_all_nodes, bags_and_their_dumps_need_level_5].
+    [{group, three_nodes}, bags_survive_a_kill_of_all_nodes, bags_and_their_dumps_need_level_5,
+     the_golden_dump_has_its_bags].
 
 groups() ->
     [{three_nodes, [], [random_programs_answer_as_ets_does, inserts_of_all_nodes_never_conflict,
@@ -142,6 +143,14 @@ bags_and_their_dumps_need_level_5(Config) ->
     with_server(#{}, Config, fun(Vm, Address) ->
         Output = ram(["load ", File, " ", Address]),
         ?assertEqual(Bags, call(Vm, fun read_bags/0), Output)
+    end).
+
+the_golden_dump_has_its_bags(Config) ->
+    with_server(#{}, Config, fun(Vm, Address) ->
+        Output = ram(["load \"$RAM_SOURCE_DIR\"/tests/cluster/dump-5.ram ", Address]),
+        [?assertEqual([{<<"key">>, N} || N <- Numbers],
+                      call(Vm, ram_ets, lookup, [Type, <<"key">>]), Output)
+         || {Type, Numbers} <- [{bag, [1, 2]}, {duplicate_bag, [1, 2, 1]}]]
     end).
 
 assert_needs_level(Output) ->

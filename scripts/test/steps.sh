@@ -98,7 +98,7 @@ step_more() {
 # sanitized seeds below run too. CI runs them on the release build, and the step sanitizers runs
 # them sanitized. The release build lacks StoreSteps, so CI runs four seeds of it here.
 slow_under_asan='^(sim[.].*|store.Store(Steps|Tables|Trees|Model)|consensus.ReplicaSim|'
-slow_under_asan+='disk.Crashes|machine.(MachineModel|MachineShortPaths|Level(Two|Three|Four))|'
+slow_under_asan+='disk.Crashes|machine.(MachineModel|MachineShortPaths|Level(Two|Three|Four|Five))|'
 slow_under_asan+='node.(NodeCore.+|Core(Health|Joiners|Survivors|TwoClusters|Upkeep)|Founding.*|'
 slow_under_asan+='Identity.*|Owned.*|Endings.*|Memory|Eviction|Rescue|Receiver.+|Relaying.*)|'
 slow_under_asan+='node.(MemoryAdmission|Room|CoreReservations|Either/Identity.*|Levels)|'

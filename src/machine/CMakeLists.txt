@@ -10,7 +10,7 @@ ram_layer(NAME machine
 
 ram_test(NAME machine
   SOURCES attempt_test.cc expiry_test.cc machine_model_test.cc machine_test.cc parameters_test.cc
-          field_ttls_test.cc level_three_test.cc level_four_test.cc
+          field_ttls_test.cc level_three_test.cc level_four_test.cc level_five_test.cc
           portions_test.cc record_test.cc sessions_test.cc snapshot_codec_test.cc
           snapshot_trees_test.cc paged_strings_test.cc collections_test.cc streams_test.cc
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc

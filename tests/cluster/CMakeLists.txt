@@ -77,6 +77,7 @@ ram_cluster_test(full_disks ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_
 ram_cluster_test(idle_disk CASES Stamps)
 ram_cluster_test(golden_directories)
 ram_cluster_test(golden_0_5)
+ram_cluster_test(golden_0_6)
 ram_cluster_test(host_limits)
 ram_cluster_test(light_rest CASES Short)
 ram_cluster_test(light_peak CASES Large.test_unread_replies Cache.test_changing_sizes

@@ -78,7 +78,7 @@ struct SnapshotItems {
 
   void read_item(Reader& in) {
     static const std::map<int, std::string_view> plain = {
-        {1, "8888vvv18818414188"}, {3, "8vv"}, {4, "1vvb"}, {6, ""}, {7, "8"}};
+        {1, "8888vvv18818414188"}, {3, "8vv"}, {4, "1vvb"}, {6, ""}, {7, "8"}, {12, "8"}};
     static const std::map<int, std::string_view> element = {{1, "fb"}, {3, "8f"}, {6, "fb"}};
     const uint8_t kind = in.u8();
     kinds.insert(kind);

@@ -423,6 +423,20 @@ TEST(PeerMessage, GoldenNumbersOfLevelFour) {
   EXPECT_TRUE(decode_frame(last));
 }
 
+TEST(PeerMessage, GoldenNumbersOfLevelFive) {
+  EXPECT_TRUE(count_from_zero(AdminKind::kEvict, AdminKind::kTransfer, AdminKind::kRaise,
+                              AdminKind::kLeave));
+  EXPECT_TRUE(count_from_zero(WhenFull::kRefuse, WhenFull::kExpireFirst, WhenFull::kEvictOldest,
+                              WhenFull::kAllKeysLru, WhenFull::kAllKeysLfu, WhenFull::kVolatileLru,
+                              WhenFull::kVolatileLfu));
+  const SharedBytes leave = flat(encode_frame({}, AdminRequest{Nonce(5), AdminKind::kLeave, {}}));
+  EXPECT_EQ(hex(leave.view().substr(33)), "1205030000000000000000");
+  EXPECT_TRUE(decode_frame(leave));
+  const SharedBytes last = flat(encode_frame({}, OwnOptions{WhenFull::kVolatileLfu, false, 3}));
+  EXPECT_EQ(hex(last.view().substr(33)), "42060003");
+  EXPECT_TRUE(decode_frame(last));
+}
+
 TEST(PeerMessage, TheHeadingOfAResumedNodeNamesIncarnations) {
   const Heading heading{{}, NodeId(1), NodeId(2), NodeId(7), 300, NodeId()};
   const SharedBytes bytes = flat(encode_frame(heading, CopiesRequest{LogIndex(9)}));
