@@ -107,6 +107,7 @@ void Listener::watch() {
   for (Socket* socket : sockets_) {
     const int error = uv_poll_start(&socket->poll, UV_READABLE, [](uv_poll_t* poll, int, int) {
       Socket& ready = *static_cast<Socket*>(poll->data);
+      ready.owner->loop_.reclaim();
       ready.owner->accept_some(ready);
     });
     RAM_CHECK(error == 0);

@@ -25,6 +25,10 @@ namespace {
 constexpr size_t kScratchBytes = size_t{64} << 10;
 // Those of a loop, the first of a process, and of a listener at a name with a few addresses.
 constexpr size_t kFilesAtStart = 17;
+// The timer descriptor has expired, and stays readable until it is set again.
+constexpr Instant kTimerExpired = Instant::min();
+
+constinit thread_local Loop* visiting_loop = nullptr;  // see Loop::make_visits()
 
 // A library has no business with the signals of a process, save this one: its default is death.
 void ignore_sigpipe() {
@@ -77,6 +81,23 @@ struct Loop::Inside {
   // What the loop thread is calling just now; kept for its memory.
   std::vector<std::function<void()>> taken;
 
+  size_t events = 0;       // of this pass
+  size_t busy_passes = 0;  // that must be calm before the loop is
+  bool accepts_visits = false;
+  bool makes_visits = false;
+  std::vector<std::function<void()>> visits;  // Loop::after_pass
+
+  // A visitor holds the mutex throughout; the owner takes it only to change `is_lent`. Only the
+  // owner writes that flag, so it may read it without the mutex.
+  std::mutex visit_mutex;
+  bool is_lent = false;
+  bool is_visited = false;
+
+  bool is_busy() const { return busy_passes > 0 || events > kCalmEventsMax; }
+  void lend();
+  void reclaim();
+  bool flush_as_visitor();
+  void run_visits();
   void on_bell();
   void set_timer(Duration delay);
   void on_timer();
@@ -90,9 +111,32 @@ struct Loop::Inside {
 
   template <class Handle>
   static Inside& of(Handle* handle) {
-    return *static_cast<Inside*>(handle->data);
+    Inside& in = *static_cast<Inside*>(handle->data);
+    in.reclaim();
+    return in;
   }
 };
+
+void Loop::Inside::lend() {
+  // libuv continues a write or a connect before any callback, so it would race with a visitor.
+  if (!accepts_visits || is_busy() || uv.active_reqs.count > 0) return;
+  const std::lock_guard lock(visit_mutex);
+  is_lent = true;
+}
+
+inline void Loop::Inside::reclaim() {
+  if (!is_lent) return;
+  const std::lock_guard lock(visit_mutex);
+  is_lent = false;
+}
+
+void Loop::Inside::run_visits() {
+  while (!visits.empty()) {
+    const std::function<void()> visit = std::move(visits.back());
+    visits.pop_back();
+    visit();
+  }
+}
 
 void Loop::Inside::on_bell() {
   if (stop.load(std::memory_order_acquire)) uv_stop(&uv);
@@ -136,6 +180,18 @@ void Loop::Inside::run_deferred(Deferred::When when) {
   asked.clear();
 }
 
+// Returns false if a stream has asked again, which is how it leaves work to the owner.
+bool Loop::Inside::flush_as_visitor() {
+  std::vector<Deferred*>& asked = list(Deferred::When::kAfterOnPass);
+  const size_t count = asked.size();
+  for (size_t i = 0; i < count; ++i) {
+    if (Deferred* const one = std::exchange(asked[i], nullptr)) one->run();
+  }
+  if (asked.size() > count) return false;
+  asked.clear();
+  return true;
+}
+
 void Loop::Inside::run_newcomers() {
   for (size_t done = 0; done < Deferred::kFew && !newcomers.empty();) {
     Deferred* const one = newcomers.front();
@@ -158,6 +214,12 @@ void Loop::Inside::end_pass() {
   run_deferred(Deferred::When::kBeforeOnPass);
   if (pass) pass();
   run_deferred(Deferred::When::kAfterOnPass);
+  if (!visits.empty()) run_visits();
+  if (std::exchange(events, 0) > kCalmEventsMax) {
+    busy_passes = kBusyPasses;
+  } else if (busy_passes > 0) {
+    --busy_passes;
+  }
 }
 
 // Ends the wait after `delay`. Zero: never.
@@ -185,16 +247,16 @@ void Loop::Inside::on_prepare() {
   }
   if (ripe_at == kNever && !has_deferred() && bell.may_wait()) {
     uv_idle_stop(&idle);
+    lend();
   } else {
     uv_idle_start(&idle, [](uv_idle_t*) {});
   }
 }
 
-// This only ends the wait: on_prepare() finds what is due.
+// This only ends the wait: on_prepare() finds what is due. It also sets the descriptor before the
+// next wait, which clears it without a read.
 void Loop::Inside::on_timer() {
-  uint64_t expirations = 0;
-  (void)!::read(*timer_fd, &expirations, sizeof expirations);
-  timer_at = kNever;
+  timer_at = kTimerExpired;
 }
 
 Status Loop::check_room() {
@@ -258,9 +320,11 @@ Loop::~Loop() {
 }
 
 void Loop::run() {
+  Loop* const outer = std::exchange(visiting_loop, inside_->makes_visits ? this : nullptr);
   while (!inside_->stop.exchange(false, std::memory_order_acq_rel)) {
     uv_run(&inside_->uv, UV_RUN_DEFAULT);
   }
+  visiting_loop = outer;
 }
 
 void Loop::run_once() {
@@ -294,6 +358,43 @@ void Loop::wake() {
   if (!inside_->wake.exchange(true, std::memory_order_acq_rel)) inside_->bell.ring();
 }
 
+bool Loop::try_visit(FunctionRef<void()> work) {
+  Inside& in = *inside_;
+  bool needs_owner = false;
+  {
+    const std::unique_lock lock(in.visit_mutex, std::try_to_lock);
+    if (!lock.owns_lock() || !in.is_lent || !in.bell.is_waiting()) return false;
+    in.is_visited = true;
+    work();
+    needs_owner = !in.flush_as_visitor() || in.has_deferred() || in.timers.next() < in.timer_at;
+    in.is_visited = false;
+  }
+  if (needs_owner) in.bell.ring();  // without the lock, for which the owner would wait
+  return true;
+}
+
+Loop* Loop::visitor_of_this_thread() {
+  return visiting_loop != nullptr && !visiting_loop->inside_->is_busy() ? visiting_loop : nullptr;
+}
+
+void Loop::after_pass(std::function<void()> visit) {
+  inside_->visits.push_back(std::move(visit));
+}
+void Loop::count_events(size_t events) {
+  inside_->events += events;
+}
+void Loop::accept_visits() {
+  inside_->accepts_visits = true;
+}
+void Loop::make_visits() {
+  inside_->makes_visits = true;
+}
+bool Loop::is_visited() const {
+  return inside_->is_visited;
+}
+void Loop::reclaim() {
+  inside_->reclaim();
+}
 void Loop::on_wake(std::function<void()> fn) {
   inside_->woken = std::move(fn);
 }
@@ -313,6 +414,7 @@ const Clock& Loop::clock() const {
   return inside_->clock;
 }
 uv_loop_s* Loop::uv() const {
+  RAM_CHECK(!inside_->is_visited);
   return &inside_->uv;
 }
 TimerQueue& Loop::timers() {

@@ -15,7 +15,11 @@
 // crowd of them does not keep those waiting who are served.
 //
 // run() is the loop's thread: everything below is for that thread (before run(), for the one that
-// made the loop), except post(), wake() and stop(), which are thread-safe.
+// made the loop), except post(), wake(), stop() and try_visit(), which are thread-safe.
+//
+// Visits. While the loop's thread, the owner, waits for events, another thread may borrow what
+// belongs to it, to write to streams without waking it. libuv is never lent, because the owner is
+// inside it. So each libuv callback must call reclaim() before it uses anything else.
 //
 // Making a Loop sets SIGPIPE to be ignored in the process, unless the process handles it: writing
 // to a closed connection is an error like any other.
@@ -27,6 +31,7 @@
 #include <span>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "net/timer.h"
 #include "ram/status.h"
 
@@ -81,8 +86,39 @@ class Loop {
   // Timer's due when that runs.
   Instant dispatched_until() const;
 
+  // ---- visits ----
+
+  // A loop is busy for kBusyPasses after a pass with more than kCalmEventsMax events. It then
+  // neither visits nor is visited, because a wake-up is shared by many requests, and both threads
+  // should work at once.
+  static constexpr size_t kCalmEventsMax = 3;
+  static constexpr size_t kBusyPasses = 32;
+  // Streams count their reads themselves.
+  void count_events(size_t events);
+
+  // Call these before run().
+  void accept_visits();
+  void make_visits();
+
+  // The loop that the calling thread runs, if it makes visits and is not busy. Otherwise null.
+  static Loop* visitor_of_this_thread();
+  // Calls `visit` once, when this pass has handed its output to the kernel.
+  void after_pass(std::function<void()> visit);
+
+  // Thread-safe, and never waits. Calls `work` in the owner's place, and sends what it has written.
+  // Returns false without a call unless the owner is asleep, has not been woken, and is not busy.
+  //
+  // `work` may write to streams and start timers, but must not open, close, pause or resume a
+  // stream. No callback of a stream or timer runs. The owner is woken if a socket is full or has
+  // failed, or a timer is due before the owner would wake.
+  bool try_visit(FunctionRef<void()> work);
+  // Whether the caller is inside try_visit().
+  bool is_visited() const;
+
   // ---- for the classes of this directory ----
 
+  // Waits for the end of a visit, and allows no other before the owner's next wait.
+  void reclaim();
   uv_loop_s* uv() const;
   TimerQueue& timers();
   // Memory for one read at a time, good until the next one.

@@ -3,7 +3,7 @@
 // This replaces libuv's uv_async_t. Before libuv 1.45, a woken loop spins until the waking thread's
 // system call has returned. On one core, that happens only after the loop has lost the CPU.
 //
-// ring() is thread-safe; the rest is for the loop's thread.
+// ring() and is_waiting() are thread-safe; the rest is for the loop's thread.
 #pragma once
 
 #include <atomic>
@@ -21,6 +21,8 @@ class LoopWakeup {
 
   // Wakes the loop. The loop thread then sees everything that this thread did before the call.
   void ring();
+  // Whether may_wait() has let the loop wait, and nobody has rung since. relaxed: it is a hint.
+  bool is_waiting() const { return state_.load(std::memory_order_relaxed) == State::kWaiting; }
 
   // Call it before the loop polls fd() and its other descriptors. Returns false if ring() has been
   // called, in which case the loop must not wait.

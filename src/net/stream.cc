@@ -1,6 +1,7 @@
 #include "net/stream.h"
 
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <uv.h>
 
 #include <algorithm>
@@ -46,6 +47,11 @@ Status dial_failure(int error, const std::string& prefix) {
                      Status::unavailable(prefix + reason_of(error)));
 }
 
+int result_of_send(ssize_t taken) {
+  if (taken >= 0) return static_cast<int>(taken);
+  return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
+}
+
 }  // namespace
 
 struct Stream::Inside {
@@ -60,6 +66,7 @@ struct Stream::Inside {
 
   Loop& loop;
   uv_tcp_t tcp{};
+  int socket = -1;  // of `tcp`, which a visitor of the loop must not look into
   uv_connect_t connect_request{};
   uv_write_t write_request{};
   uv_shutdown_t shutdown_request{};
@@ -102,7 +109,9 @@ struct Stream::Inside {
   uv_stream_t* handle() { return reinterpret_cast<uv_stream_t*>(&tcp); }
   template <class Handle>
   static Inside& of(Handle* handle) {
-    return *static_cast<Inside*>(handle->data);
+    Inside& in = *static_cast<Inside*>(handle->data);
+    in.loop.reclaim();
+    return in;
   }
 
   void connected(int error);
@@ -168,6 +177,7 @@ Result<std::unique_ptr<Stream>> Stream::dial(Loop& loop, const Endpoint& to,
   if (connect_error != 0) return cannot(connect_error);
   if (int fd = -1; uv_fileno(reinterpret_cast<uv_handle_t*>(&in->tcp), &fd) == 0) {
     close_in_children(fd);
+    in->socket = fd;
   }
   in->connecting = true;
   return stream;
@@ -178,6 +188,7 @@ std::unique_ptr<Stream> Stream::adopt(Loop& loop, int fd, const Endpoint& peer) 
   std::unique_ptr<Stream> stream(new Stream(in));
   in->peer = peer;
   in->accepted = true;
+  in->socket = fd;
   RAM_CHECK(uv_tcp_init(loop.uv(), &in->tcp) == 0);
   RAM_CHECK(uv_tcp_open(&in->tcp, fd) == 0);
   uv_tcp_nodelay(&in->tcp, 1);
@@ -195,6 +206,7 @@ Stream::~Stream() {
 }
 
 void Stream::Inside::shut() {
+  RAM_CHECK(!loop.is_visited());
   closed = true;
   redeliver.cancel();
   flush_later.cancel();
@@ -314,6 +326,7 @@ void Stream::Inside::read(ssize_t size, const uv_buf_t* buffer) {
   if (size < 0) return end(reason_of(static_cast<int>(size)));
   const std::string_view bytes(buffer->base, static_cast<size_t>(size));
   received += bytes.size();
+  loop.count_events(1);
   if (finishing) return;
   if (session) {
     read_sealed(bytes);
@@ -525,22 +538,19 @@ void Stream::Inside::seal() {
   // One piece is the usual case, and send() skips the file layer that write() goes through.
   std::string_view first;
   out.front({&first, 1}, kWriteBytesMax);
-  uv_os_fd_t fd = -1;
-  if (first.size() == out.bytes() && uv_fileno(reinterpret_cast<uv_handle_t*>(&tcp), &fd) == 0) {
+  if (first.size() == out.bytes()) {
     wanted = first.size();
-    const ssize_t taken = ::send(fd, first.data(), first.size(), MSG_NOSIGNAL);
-    if (taken >= 0) return static_cast<int>(taken);
-    return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
+    const ssize_t taken = ::send(socket, first.data(), first.size(), MSG_NOSIGNAL);
+    return result_of_send(taken);
   }
   std::array<std::string_view, kWritePiecesMax> views;
-  std::array<uv_buf_t, kWritePiecesMax> buffers;
+  std::array<iovec, kWritePiecesMax> buffers;
   const size_t count = out.front(views, kWriteBytesMax);
   for (size_t k = 0; k < count; ++k) {
-    buffers[k] =
-        uv_buf_init(const_cast<char*>(views[k].data()), static_cast<unsigned>(views[k].size()));
+    buffers[k] = {.iov_base = const_cast<char*>(views[k].data()), .iov_len = views[k].size()};
     wanted += views[k].size();
   }
-  return uv_try_write(handle(), buffers.data(), static_cast<unsigned>(count));
+  return result_of_send(::writev(socket, buffers.data(), static_cast<int>(count)));
 }
 
 [[gnu::always_inline]] inline void Stream::Inside::flush() {
@@ -561,9 +571,12 @@ void Stream::Inside::seal() {
     if (static_cast<size_t>(taken) < wanted) break;
   }
   if (session && out.empty()) seal();
-  if (!out.empty()) {
+  if (out.empty() && !finishing) return;
+  if (loop.is_visited()) {
+    flush_later.ask();  // the rest needs libuv, and so the loop's owner
+  } else if (!out.empty()) {
     start_write();
-  } else if (finishing) {
+  } else {
     shutdown();
   }
 }
@@ -603,7 +616,9 @@ void Stream::Inside::write_done(int error) {
 
 void Stream::Inside::flush_or_end() {
   flush();
-  if (write_error != 0) end(reason_of(write_error));
+  if (write_error == 0) return;
+  if (loop.is_visited()) return flush_later.ask();  // only the loop's owner calls on_closed
+  end(reason_of(write_error));
 }
 
 void Stream::finish(Duration patience_time) {

@@ -138,6 +138,12 @@ class NodeCore final : consensus::Transport,
 
   // Ends a pass.
   void turn(Instant now);
+  // Ends a pass whose only inputs were submit() calls. It proposes and sends those writes, and
+  // applies nothing; if more is to be done, next_deadline() asks for a turn() at once.
+  // Requires: can_send_only() held before those calls.
+  void send_only(Instant now);
+  // Whether the node serves, nothing is due, and a new write would have to wait for a peer or disk.
+  bool can_send_only(Instant now) const;
 
   // What this one leaves to the one after it, which frees it in small pieces; here it would be
   // freed at once. Afterwards this is only to be destroyed.

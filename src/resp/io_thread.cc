@@ -136,6 +136,7 @@ Status IoThread::start(ServerState& server) {
   front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
   front_->channels().held_switches().start(make_port_prober(loop_));
   loop_.on_pass([this] { pass(); });
+  loop_.make_visits();
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
   Result<SizedThread> thread = try_named_thread("ram-io-" + std::to_string(number_), [this] {
     const CLocale locale;

@@ -5,4 +5,5 @@ ram_layer(NAME runtime
   DEPENDS options node disk net tls changes channels owners store base)
 ram_test(NAME runtime
   SOURCES directory_test.cc mailbox_test.cc node_options_test.cc peer_links_test.cc runtime_test.cc
+          runtime_visit_test.cc
   DEPENDS runtime)

@@ -2,10 +2,10 @@
 //
 // A bounded queue with many producers and one consumer: a mutex held for a few moves of pointers,
 // so that order is plain and a full mailbox is an answer. The consumer takes everything at once.
-// Only a push into an empty mailbox wakes the consumer: under load it is awake anyway, and a
-// wake-up costs more than a call.
+// Only the first push after that wakes the consumer: under load it is awake anyway, and a wake-up
+// costs more than a call.
 //
-// push() is thread-safe; take() and close() belong to the consumer.
+// Pushes and announce() are thread-safe; the takes and close() belong to the consumer.
 #pragma once
 
 #include <cstddef>
@@ -26,10 +26,15 @@ enum class Pushed : uint8_t {
   kClosed,  // nothing was taken, nor will be
 };
 
+enum class Announce : uint8_t {
+  kNow,
+  kLater,  // the producer calls Mailbox::announce(); any other push before that wakes the consumer
+};
+
 template <class Item>
 class Mailbox {
  public:
-  // `wake` is called from any thread, without the lock, after a push into an empty mailbox.
+  // `wake` is called from any thread, without the lock, at most once between two takes.
   Mailbox(size_t calls_max, size_t bytes_max, std::function<void()> wake)
       : calls_max_(calls_max), bytes_max_(bytes_max), wake_(std::move(wake)) {}
 
@@ -42,22 +47,22 @@ class Mailbox {
   }
   // The same for items that stand for so many `calls` together.
   template <class Items>
-  Pushed push_all(Items& items, size_t bytes, size_t calls) {
+  Pushed push_all(Items& items, size_t bytes, size_t calls, Announce when = Announce::kNow) {
     if (items.empty()) return Pushed::kYes;
-    bool was_empty = false;
+    bool wakes = false;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return Pushed::kClosed;
-      was_empty = waiting_.empty();
       if (calls_ + calls > calls_max_) return Pushed::kFull;
-      if (!was_empty && (bytes_ >= bytes_max_ || bytes > bytes_max_ - bytes_)) {
+      if (!waiting_.empty() && (bytes_ >= bytes_max_ || bytes > bytes_max_ - bytes_)) {
         return Pushed::kFull;
       }
       calls_ += calls;
       bytes_ += bytes;
       for (auto& item : items) waiting_.emplace_back(std::move(item));
+      wakes = when == Announce::kNow && !std::exchange(is_announced_, true);
     }
-    if (was_empty) wake_();
+    if (wakes) wake_();
     return Pushed::kYes;
   }
   Pushed push(Item& item, size_t bytes) {
@@ -67,16 +72,25 @@ class Mailbox {
 
   // Like push(), even if the mailbox is full. The caller bounds the number of such items.
   Pushed force(Item& item) {
-    bool was_empty = false;
+    bool wakes = false;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return Pushed::kClosed;
-      was_empty = waiting_.empty();
+      wakes = !std::exchange(is_announced_, true);
       ++calls_;
       waiting_.push_back(std::move(item));
     }
-    if (was_empty) wake_();
+    if (wakes) wake_();
     return Pushed::kYes;
+  }
+
+  // Wakes the consumer if items wait for which it has not been woken.
+  void announce() {
+    {
+      const std::lock_guard lock(mutex_);
+      if (waiting_.empty() || std::exchange(is_announced_, true)) return;
+    }
+    wake_();
   }
 
   // Moves everything that waits to `out`, whose memory is used for what comes next: the consumer
@@ -86,9 +100,13 @@ class Mailbox {
   void take(std::vector<Item>& out) {
     RAM_CHECK(out.empty());
     const std::lock_guard lock(mutex_);
-    waiting_.swap(out);
-    calls_ = 0;
-    bytes_ = 0;
+    move_to(out);
+  }
+  // As take(), but takes nothing unless all that waits was pushed with Announce::kLater.
+  void take_unannounced(std::vector<Item>& out) {
+    RAM_CHECK(out.empty());
+    const std::lock_guard lock(mutex_);
+    if (!is_announced_) move_to(out);
   }
 
   // The last take(): pushes are refused from now on.
@@ -96,12 +114,17 @@ class Mailbox {
     RAM_CHECK(out.empty());
     const std::lock_guard lock(mutex_);
     closed_ = true;
-    waiting_.swap(out);
-    calls_ = 0;
-    bytes_ = 0;
+    move_to(out);
   }
 
  private:
+  void move_to(std::vector<Item>& out) {
+    waiting_.swap(out);
+    calls_ = 0;
+    bytes_ = 0;
+    is_announced_ = false;
+  }
+
   const size_t calls_max_;
   const size_t bytes_max_;
   const std::function<void()> wake_;
@@ -111,6 +134,7 @@ class Mailbox {
   std::vector<Item> waiting_;
   size_t calls_ = 0;
   size_t bytes_ = 0;
+  bool is_announced_ = false;
   bool closed_ = false;
 };
 

@@ -164,5 +164,37 @@ TEST(Mailbox, ManyProducersLoseNothingAndKeepTheirOrder) {
   std::printf("wake-ups per 1000 calls, 4 producers: %.1f\n", 1000.0 * wakes / taken);
 }
 
+TEST(Mailbox, AnUnannouncedPushWakesNobodyUntilItIsAnnounced) {
+  int wakes = 0;
+  Mailbox<int> mailbox(10, 100, [&] { ++wakes; });
+  std::vector<int> items = {1};
+  std::vector<int> taken;
+  ASSERT_EQ(mailbox.push_all(items, 1, 1, Announce::kLater), Pushed::kYes);
+  mailbox.take_unannounced(taken);
+  mailbox.announce();
+  EXPECT_EQ(taken, items);
+  EXPECT_EQ(wakes, 0);
+
+  ASSERT_EQ(mailbox.push_all(items, 1, 1, Announce::kLater), Pushed::kYes);
+  mailbox.announce();
+  mailbox.announce();
+  EXPECT_EQ(wakes, 1);
+}
+
+TEST(Mailbox, AnOrdinaryPushBehindAnUnannouncedOneLeavesBothToTheConsumer) {
+  int wakes = 0;
+  Mailbox<int> mailbox(10, 100, [&] { ++wakes; });
+  std::vector<int> items = {1};
+  std::vector<int> taken;
+  int second = 2;
+  ASSERT_EQ(mailbox.push_all(items, 1, 1, Announce::kLater), Pushed::kYes);
+  ASSERT_EQ(mailbox.push(second, 1), Pushed::kYes);
+  EXPECT_EQ(wakes, 1);
+  mailbox.take_unannounced(taken);
+  EXPECT_TRUE(taken.empty());
+  mailbox.take(taken);
+  EXPECT_EQ(taken, (std::vector<int>{1, 2}));
+}
+
 }  // namespace
 }  // namespace ram::node

@@ -78,11 +78,17 @@ std::vector<net::Endpoint> PeerLinks::endpoints_of(const consensus::Configuratio
 }
 
 void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
+  if (loop_.is_visited() && !only_writes(address, lane, frame)) [[unlikely]] {
+    return loop_.post([this, address, lane, copy = std::vector(frame.begin(), frame.end())] {
+      send(address, lane, copy);
+    });
+  }
   // The frame is dropped if there is no link.
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
 }
 
 void PeerLinks::answer(const std::string& address, Pieces frame) {
+  if (loop_.is_visited()) return send(address, Lane::kControl, frame);
   net::Link* const control = link_to(address, Lane::kControl);
   if (control == nullptr) return;
   const NodeId peer = control->peer();
@@ -95,6 +101,15 @@ void PeerLinks::answer(const std::string& address, Pieces frame) {
 
 void PeerLinks::flush() {
   loop_.flush();
+}
+
+bool PeerLinks::only_writes(const std::string& address, Lane lane, Pieces frame) const {
+  const ByAddress& links = links_[static_cast<size_t>(lane)];
+  const auto found = links.find(address);
+  if (found == links.end() || found->second.link == nullptr) return false;
+  size_t bytes = net::kFrameHeadBytes + found->second.link->queued_bytes();
+  for (const SharedBytes& piece : frame) bytes += piece.size();
+  return found->second.carrier.empty() && bytes <= kLinkBacklogBytesMax;
 }
 
 net::Link* PeerLinks::link_to(const std::string& address, Lane lane) {

@@ -39,6 +39,9 @@ namespace {
 
 // Vectors that a burst has grown beyond this give their memory back.
 constexpr size_t kCallsKept = 16'384;
+// More than this is worth a wake-up, and would keep an I/O thread from its clients.
+constexpr size_t kVisitWritesMax = 4;
+constexpr size_t kVisitBytesMax = size_t{16} << 10U;
 
 uint64_t entropy() {
   uint64_t word = 0;
@@ -314,6 +317,7 @@ void Runtime::run() {
   timer_->start(loop_->now(), [this] { news_ = true; });
   loop_->on_wake([] {});  // waking is enough: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
+  if (accepts_visits()) loop_->accept_visits();
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
@@ -438,6 +442,7 @@ void Runtime::adopt_join_list() {
 void Runtime::pass() {
   const bool owners_ended = owners_->take_ended();
   mailbox_.take(taken_);
+  loop_->count_events(taken_.size());
   if (data_ && data_->finish_jobs()) news_ = true;
   const Instant now = look_at_clocks();
   for (Call& call : taken_) feed(now, call);
@@ -484,6 +489,35 @@ void Runtime::pass() {
   ring_alarms(now);
   tell_listeners(now);
   turn_leaving(now);
+  arm_timer(now);
+}
+
+// A program's callbacks may rely on their thread, so only `ram serve` has visits.
+bool Runtime::accepts_visits() const {
+  return memory_.room != 0;
+}
+
+void Runtime::visit() {
+  loop_->try_visit([this] {
+    const std::thread::id owner = thread_id_.exchange(std::this_thread::get_id());
+    send_as_visitor();
+    thread_id_.store(owner);
+  });
+  mailbox_.announce();  // whatever is left
+}
+
+void Runtime::send_as_visitor() {
+  const Instant now = look_at_clocks();
+  if (!news_ && core_->can_send_only(now)) {
+    mailbox_.take_unannounced(taken_);
+    for (const Call& call : taken_) core_->submit(now, std::get<std::shared_ptr<WriteGroup>>(call));
+    if (!taken_.empty()) {
+      visits_.fetch_add(1, std::memory_order_relaxed);
+      core_->send_only(now);
+    }
+    taken_.clear();
+  }
+  // If the core has work left, the timer is due at once, and that wakes the owner.
   arm_timer(now);
 }
 
@@ -698,7 +732,11 @@ void Runtime::submit(std::span<std::shared_ptr<WriteGroup>> groups) {
     bytes += group->transactions.size();
     calls += group->count;
   }
-  const Status status = status_of(mailbox_.push_all(groups, bytes, calls));
+  const bool may_visit = accepts_visits() && calls <= kVisitWritesMax && bytes <= kVisitBytesMax;
+  net::Loop* const visitor = may_visit ? net::Loop::visitor_of_this_thread() : nullptr;
+  if (visitor != nullptr) visitor->after_pass([this] { visit(); });
+  const Announce when = visitor != nullptr ? Announce::kLater : Announce::kNow;
+  const Status status = status_of(mailbox_.push_all(groups, bytes, calls, when));
   if (status.ok()) return;
   for (const auto& group : groups) group->fail_all(status);
 }

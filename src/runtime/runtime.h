@@ -5,8 +5,12 @@
 // mailbox are fed to it, and the core takes one turn for all of that input. A pass without input
 // does nothing. When the core's incarnation is spent, the next one starts in its place.
 //
+// In `ram serve`, an I/O thread that submits a few small writes to the sleeping node sends them
+// itself, in a visit of the loop (net/loop.h, docs/decisions/0012-resp-server-thread.md).
+//
 // Thread-safe, except for start and stop. Each callback runs exactly once: on the runtime's thread,
-// or on the caller's if the call fails at once. Callbacks must not block.
+// or on the caller's if the call fails at once. A visitor may also refuse a write, and ask blocked
+// calls for their pops, but it never delivers a reply. Callbacks must not block.
 #pragma once
 
 #include <atomic>
@@ -118,7 +122,8 @@ class Runtime {
   // Queues the writes in order, with no other call between them, or fails them all at once. Moves
   // from `writes`.
   void submit(std::span<Write> writes);
-  // The same for groups, which belong to no reservation.
+  // The same for groups, which belong to no reservation. On a loop that makes visits, they may stay
+  // in the mailbox until the end of its pass, so the caller must not wait for them.
   void submit(std::span<std::shared_ptr<WriteGroup>> groups);
   Nonce next_reservation_id() { return Nonce(++reservations_); }
   void reserve(ReserveCall call);
@@ -161,12 +166,15 @@ class Runtime {
   Instant now() const;
   // A deadline `timeout` from now.
   Instant after(Duration timeout) const;
+  // True for a visitor too, while it has the loop.
   bool on_own_thread() const { return std::this_thread::get_id() == thread_id_.load(); }
   // False on the runtime's thread and on the thread that delivers changes to watches, because
   // neither can wait for itself to end.
   bool may_stop_here() const {
     return !on_own_thread() && std::this_thread::get_id() != delivery_thread_id_.load();
   }
+  // How many visits have taken writes.
+  uint64_t visits() const { return visits_.load(std::memory_order_relaxed); }
   const store::StoreSlot& slot() const { return slot_; }
   // Only for `look` callbacks.
   store::StoreSlot& writable_slot() { return slot_; }
@@ -205,6 +213,9 @@ class Runtime {
   void adopt_join_list();
   bool waits_for_join_list() const { return options_.wait_for_join && join_.empty(); }
   void pass();
+  void visit();
+  void send_as_visitor();
+  bool accepts_visits() const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);
   void turn_ok_waits(Instant now);
@@ -251,6 +262,7 @@ class Runtime {
   bool leaves_ = false;                       // even with a disk; written before leave_until_
   std::atomic<size_t> listeners_taken_{0};
   std::atomic<uint64_t> reservations_{0};
+  std::atomic<uint64_t> visits_{0};  // guards no other memory
 
   mutable std::mutex parameters_mutex_;
   std::optional<machine::Parameters> parameters_;  // under the mutex above; of the latest cluster
@@ -260,7 +272,7 @@ class Runtime {
   SizedThread delivery_thread_;       // under delivery_mutex_; started by the first watch
   std::atomic<std::thread::id> delivery_thread_id_;
 
-  // Only the runtime's thread uses the remaining members.
+  // Only the runtime's thread, or a visitor, uses the remaining members.
   std::vector<std::string> join_ = options_.join;
   bool join_changed_ = false;            // since the core was made
   std::unique_ptr<DataDirectory> data_;  // null: memory-only

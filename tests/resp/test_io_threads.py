@@ -72,6 +72,42 @@ class Threaded(unittest.TestCase):
             client.reply()
 
 
+class Visits(unittest.TestCase):
+    """An I/O thread sends a lone write itself, and does not wake the node's thread."""
+
+    @staticmethod
+    def threads(node, prefix):
+        tasks = pathlib.Path(f"/proc/{node.process.pid}/task")
+        return [task for task in tasks.iterdir() if (task / "comm").read_text().startswith(prefix)]
+
+    def sends_without_waking(self, node, client, commands):
+        """An I/O thread calls write() only to wake a thread, because short replies use send()."""
+        def wake_ups():
+            return [(task / "io").read_text().split("syscw:")[1].split()[0]
+                    for task in self.threads(node, "ram-io-")]
+
+        (owner,) = self.threads(node, "ram-node")
+        for _ in range(10):
+            nodes.wait_until(lambda: "(sleeping)" in (owner / "status").read_text(), "it sleeps")
+            before = wake_ups()
+            for command in commands:
+                client.call(*command)
+            if wake_ups() != before:
+                return False
+        return True
+
+    def test_each_route_at_the_leader_and_at_followers(self):
+        routes = ([("SET", "key", "value")], [("PUBLISH", "news", "text")],
+                  [("RPUSH", "list", "element")], [("INCRBYFLOAT", "number", "0.5")],
+                  [("MULTI",), ("INCR", "a"), ("INCR", "b"), ("EXEC",)])
+        cluster = self.enterContext(nodes.Nodes()).cluster(3, ("--io-threads", str(THREADS)))
+        for node in cluster:
+            client = self.enterContext(node.connect())
+            for commands in routes:
+                nodes.wait_until(lambda: self.sends_without_waking(node, client, commands),
+                                 f"ten of {commands} in a row leave the node's thread asleep")
+
+
 class Option(unittest.TestCase):
     def setUp(self):
         self.enterContext(unittest.mock.patch.dict(nodes.ENVIRONMENT))
