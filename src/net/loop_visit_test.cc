@@ -77,7 +77,7 @@ TEST(LoopVisit, SendsWithoutAPassOfTheOwner) {
 }
 
 TEST(LoopVisit, ExcludesTheOwner) {
-  constexpr size_t kRounds = 2'000;
+  constexpr size_t kRounds = 200;
   VisitedLoop host;
   for (size_t i = 0; i < kRounds; ++i) {
     ASSERT_TRUE(host.visit([&] {

@@ -56,7 +56,7 @@ struct VisitedCluster {
   // Returns whether the write was applied, which an election may prevent.
   bool write(Runtime& runtime, const std::string& value = "value") {
     value::Operation set;
-    set.kind = value::OperationKind::kSet;
+    set.kind = value::OperationKind::kPut;
     set.table = "table";
     set.key = "key";
     set.value = value;
