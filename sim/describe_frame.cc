@@ -160,6 +160,7 @@ class Describe {
     out_ << "reservation release " << m.id.value << " last " << m.last.value;
   }
   void operator()(const node::DescriptionRequest&) { out_ << "description request"; }
+  void operator()(const node::IdleNote& m) { out_ << "idle, wants " << m.wanted.value; }
   void operator()(const node::CrashNotice&) { out_ << "crash notice"; }
   void operator()(const node::IncarnationRefused& m) {
     out_ << "incarnation refused " << static_cast<int>(m.reason);

@@ -166,6 +166,10 @@ void Place::end_owners() {
   });
 }
 
+void Place::note_use() {
+  if (lives() && gate().use().mark()) deliver([](node::NodeCore&, Instant) {});
+}
+
 void Place::finish_disk_jobs() {
   deliver([this](node::NodeCore&, Instant) { disk_.run_completions(); });
 }

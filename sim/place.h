@@ -130,6 +130,8 @@ class Place {
   void deliver(Input input);
   // The same for a step of another thread of it.
   void run(std::function<void()> step);
+  // As ram::mark_in_use().
+  void note_use();
 
  private:
   class Lines;

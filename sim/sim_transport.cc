@@ -14,6 +14,7 @@ namespace {
 
 // What a kernel buffers for a peer that does not answer.
 constexpr size_t kWaitingMax = 4'096;
+constexpr auto kLogLane = static_cast<size_t>(Lane::kLog);
 
 Duration random_duration(Random& random, Duration low, Duration high) {
   return Duration(static_cast<int64_t>(
@@ -65,23 +66,66 @@ void SimNetwork::send(size_t from, NodeId source, const std::string& address, La
   if (found == by_address_.end()) return;
   const size_t to = found->second;
   const SharedBytes frame = flatten(std::move(pieces));
+  if (!admit(from, to, lane, source, frame)) return;
+  if (from == to) {
+    world_.after(microseconds(20), [=, this] { deliver_(to, {source, addresses_[from]}, frame); });
+  } else {
+    transmit(from, to, static_cast<size_t>(lane), source, frame);
+  }
+}
+
+// As PeerLinks::answer().
+void SimNetwork::answer(size_t from, NodeId source, const std::string& address, node::Pieces pieces,
+                        Duration probe_interval) {
+  if (const auto found = by_address_.find(address); found != by_address_.end()) {
+    const size_t to = found->second;
+    Stream& carrier = pair(to, from).streams[kLogLane];
+    if (carrier.may_answer && world_.now() < pair(from, to).next_probe) {
+      const SharedBytes frame = flatten(std::move(pieces));
+      if (admit(from, to, Lane::kLog, source, frame)) send_back(from, to, source, frame);
+      return;
+    }
+    carrier.may_answer = false;
+    pair(from, to).next_probe = world_.now() + probe_interval;
+  }
+  send(from, source, address, Lane::kControl, std::move(pieces));
+}
+
+void SimNetwork::send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame) {
+  Pair& between = pair(from, to);
+  if (between.cut || frame.size() > between.frame_bytes_max) {
+    ++counters_.cut_off;
+    return;
+  }
+  if (!ordered_ && weather_.loss > 0 && random_.chance(weather_.loss)) {
+    ++counters_.lost;
+    return;
+  }
+  WorldTime arrival = world_.now() + delay(frame.size());
+  if (ordered_)
+    arrival = between.last_answer = std::max(arrival, between.last_answer + Duration(1));
+  const uint64_t epoch = pair(to, from).streams[kLogLane].epoch;
+  world_.at(arrival, [=, this, moves = moves_[from] + moves_[to]] {
+    if (pair(to, from).streams[kLogLane].epoch != epoch || moves != moves_[from] + moves_[to])
+      return;
+    deliver_(to, {.id = source, .address = addresses_[from], .on_own_link = false}, frame);
+  });
+}
+
+bool SimNetwork::admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame) {
   world_.trace().note(from << 8 | to << 2 | static_cast<size_t>(lane));
   world_.trace().note(frame.view());
   if (world_.trace().has_frames()) {
     world_.line(from + 1, " > ", to + 1, " ", describe_frame(frame));
   }
-  if (tap_ && !tap_(from, source, to, frame)) return;
+  if (tap_ && !tap_(from, source, to, frame)) return false;
   ++counters_.frames;
   counters_.bytes += frame.size();
   if (lane == Lane::kBulk) {
     ++counters_.bulk_frames;
     counters_.bulk_bytes += frame.size();
   }
-  if (from == to) {
-    world_.after(microseconds(20), [=, this] { deliver_(to, {source, addresses_[from]}, frame); });
-  } else {
-    transmit(from, to, static_cast<size_t>(lane), source, frame);
-  }
+  return true;
 }
 
 void SimNetwork::transmit(size_t from, size_t to, size_t lane, NodeId source,
@@ -144,7 +188,7 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
       random_.chance(weather_.replay)) {
     ++counters_.replayed;
     const Duration late = random_duration(random_, milliseconds(1), weather_.replay_max);
-    deliver_at(world_.now() + late, from, to, source, frame);
+    deliver_at(world_.now() + late, from, to, lane, source, frame);
   }
   size_t copies = 1;
   while (copies < 4 && weather_.repeat > 0 && random_.chance(weather_.repeat)) ++copies;
@@ -157,15 +201,17 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
       // Who is late by accident holds up nobody.
       if (arrival <= world_.now() + weather_.delay_max) stream.last_arrival = arrival;
     }
-    deliver_at(arrival, from, to, source, frame);
+    deliver_at(arrival, from, to, lane, source, frame);
   }
 }
 
 // The frame is lost if either end changes its address meanwhile.
-void SimNetwork::deliver_at(WorldTime time, size_t from, size_t to, NodeId source,
+void SimNetwork::deliver_at(WorldTime time, size_t from, size_t to, size_t lane, NodeId source,
                             const SharedBytes& frame) {
   world_.at(time, [=, this, moves = moves_[from] + moves_[to]] {
-    if (moves == moves_[from] + moves_[to]) deliver_(to, {source, addresses_[from]}, frame);
+    if (moves != moves_[from] + moves_[to]) return;
+    pair(from, to).streams[lane].may_answer = true;
+    deliver_(to, {source, addresses_[from]}, frame);
   });
 }
 
@@ -198,8 +244,9 @@ void SimNetwork::send_ordered(size_t from, size_t to, size_t lane, NodeId source
     });
   }
   world_.at(stream.last_arrival, [=, this] {
-    if (pair(from, to).streams[lane].epoch == epoch)
-      deliver_(to, {source, addresses_[from]}, frame);
+    if (pair(from, to).streams[lane].epoch != epoch) return;
+    pair(from, to).streams[lane].may_answer = true;
+    deliver_(to, {source, addresses_[from]}, frame);
   });
 }
 
@@ -207,6 +254,7 @@ void SimNetwork::break_stream(size_t from, size_t to, size_t lane) {
   Stream& stream = pair(from, to).streams[lane];
   ++counters_.broken;
   ++stream.epoch;
+  stream.may_answer = false;
   counters_.lost += stream.waiting.size();
   stream.waiting.clear();
   if (!stream.down) dial_later(from, to, lane);
@@ -276,6 +324,7 @@ void SimNetwork::on_crash(size_t place) {
       ++own.epoch;
       own.down = false;
       own.used = false;
+      own.may_answer = false;
       if (pair(other, place).streams[lane].used) break_stream(other, place, lane);
     }
   }

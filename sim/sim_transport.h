@@ -6,6 +6,8 @@
 // direction, as TCP; instead of losing a frame the stream breaks, with all that is under way, and
 // is made anew some time later, of which the sender is told.
 //
+// An answer (node::Network::answer) goes back on the receiver's log stream, and is lost with it.
+//
 // A cut is one-way; in an ordered network what is sent meanwhile waits, and is then delivered late
 // or lost with its stream.
 #pragma once
@@ -52,6 +54,8 @@ class SimNetwork {
              LinkUp link_up, Lives lives);
 
   void send(size_t from, NodeId source, const std::string& address, Lane lane, node::Pieces pieces);
+  void answer(size_t from, NodeId source, const std::string& address, node::Pieces pieces,
+              Duration probe_interval);
 
   // The next process at `place` listens at `address`, which it may take over from another place.
   void bind(size_t place, const std::string& address);
@@ -106,6 +110,7 @@ class SimNetwork {
     bool down = false;
     bool used = false;
     bool is_blocked = false;
+    bool may_answer = false;  // a frame has arrived since the last probe of the control lane
     NodeId source;
     uint64_t bytes = 0;  // that have arrived, or will have by busy_until
     WorldTime busy_until{};
@@ -117,13 +122,19 @@ class SimNetwork {
     size_t frame_bytes_max = SIZE_MAX;
     uint64_t bytes_per_ms = 0;   // 0: no limit
     Stream streams[kLaneCount];  // by lane
+    WorldTime next_probe{};
+    WorldTime last_answer{};  // when it arrives
   };
 
   Pair& pair(size_t from, size_t to) { return pairs_[from * places_ + to]; }
+  // Traces and counts a frame. False: the tap has dropped it.
+  bool admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame);
+  void send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame);
   Duration delay(size_t bytes);
   void transmit(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_loose(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
-  void deliver_at(WorldTime time, size_t from, size_t to, NodeId source, const SharedBytes& frame);
+  void deliver_at(WorldTime time, size_t from, size_t to, size_t lane, NodeId source,
+                  const SharedBytes& frame);
   void send_ordered(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void break_stream(size_t from, size_t to, size_t lane);
   void dial_later(size_t from, size_t to, size_t lane);
@@ -154,6 +165,9 @@ class SimTransport final : public node::Network {
 
   void send(const std::string& address, Lane lane, node::Pieces frame) override {
     network_.send(place_, self_, address, lane, std::move(frame));
+  }
+  void answer(const std::string& address, node::Pieces frame, Duration probe_interval) override {
+    network_.answer(place_, self_, address, std::move(frame), probe_interval);
   }
   bool is_refused(const std::string& address) const override {
     return network_.is_refused(place_, address);

@@ -18,6 +18,7 @@ class Hosts {
             [this](size_t place, const node::Peer& from, const SharedBytes& frame) {
               EXPECT_EQ(from.address, from.id == NodeId(7) ? "a:1" : "c:1");
               arrived.push_back({place, std::string(frame.view())});
+              on_own_link.push_back(from.on_own_link);
             },
             [this](size_t place, const std::string& address) {
               ups.push_back({place, address});
@@ -33,10 +34,29 @@ class Hosts {
   World world{1, nullptr};
   std::vector<std::pair<size_t, std::string>> arrived;
   std::vector<std::pair<size_t, std::string>> ups;
+  std::vector<bool> on_own_link;
   SimNetwork network;
 };
 
 using Arrived = std::vector<std::pair<size_t, std::string>>;
+
+TEST(SimNetwork, AnswersGoBackOnTheLogStreamBetweenProbes) {
+  for (const bool ordered : {false, true}) {
+    Hosts hosts(ordered);
+    const auto answer_is_on_own_link = [&]() -> bool {
+      hosts.network.send(0, NodeId(7), "c:1", Lane::kLog, {SharedBytes(std::string("entry"))});
+      hosts.pass(10ms);
+      hosts.network.answer(2, NodeId(9), "a:1", {SharedBytes(std::string("ok"))}, 100ms);
+      hosts.pass(10ms);
+      EXPECT_EQ(hosts.arrived.back().second, "ok");
+      return hosts.on_own_link.back();
+    };
+    EXPECT_TRUE(answer_is_on_own_link());
+    EXPECT_FALSE(answer_is_on_own_link());
+    hosts.pass(100ms);
+    EXPECT_TRUE(answer_is_on_own_link());
+  }
+}
 
 TEST(SimNetwork, CarriesAFrameWholeToItsAddress) {
   Hosts hosts(/*ordered=*/false);

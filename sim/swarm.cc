@@ -130,6 +130,11 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   for (node::CoreLimits& limits : swarm.limits) {
     if (window.one_in(2)) limits.replication_bytes = window.between(2'000, 20'000);
   }
+  // So short that followers fall idle between two calls.
+  Random idle = world.stream("idle");
+  for (node::CoreLimits& limits : swarm.limits) {
+    if (!idle.one_in(3)) limits.idle_after = draw(idle, milliseconds(1), milliseconds(200));
+  }
   Random transfers = world.stream("transfers");
   for (node::CoreLimits& limits : swarm.limits) {
     if (transfers.one_in(2)) limits.transfer_log_entries = transfers.between(16, 400);

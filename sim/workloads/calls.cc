@@ -244,6 +244,8 @@ void Calls::read_table(Place& place, std::string table, See see, Done done) {
 }
 
 void Calls::start_read(uint64_t number, Duration span) {
+  // The other calls stand for probes, so that reads and writes also meet nodes that stay idle.
+  if (number % 8 == 0) calls_.at(number).place->note_use();
   ++history_.counters.reads;
   using Trust = node::Trust;
   const std::optional<Trust> asked = !random_.one_in(6)  ? std::nullopt

@@ -413,6 +413,12 @@ std::optional<PendingRange> list_pending_keys(const Node& node, Reads reads, uin
   return PendingRange{.first = pending->first, .last = pending->last};
 }
 
+void mark_in_use(const Node& node) {
+  node::Runtime& runtime = *TableAccess::inside(node).runtime;
+  if (!runtime.gate().use().mark()) return;
+  runtime.look([](const Status&, const node::NodeCore*, Instant) {});  // wakes the loop
+}
+
 Status Node::fence(ReadOptions options) {
   return inside_->pass(inside_->passage_of_fence(options.reads), options);
 }

@@ -194,6 +194,9 @@ RAM_EXPORT void request_compaction(const Node& node);
 
 // ---- life cycle ----
 
+// A client has used the node's data, or still listens (node/reads/client_use.h). Usually one load.
+RAM_EXPORT void mark_in_use(const Node& node);
+
 inline constexpr const char* kDestroyedInCallback =
     "a node was destroyed in one of its own callbacks, and would wait for that thread for ever; "
     "destroy it in another thread, and let callbacks capture a Table instead of a shared_ptr to it";

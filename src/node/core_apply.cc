@@ -20,14 +20,44 @@ constexpr size_t kLongApplyBytes = size_t{128} << 10;
 
 }  // namespace
 
-void NodeCore::send_messages(Instant now) {
-  const bool has_level_three = node_.machine().level() >= kLevelThree;
+// Clients that use this node without sending requests. The server marks the node for subscribers,
+// because only it can tell them from the clients of Sentinel.
+bool NodeCore::has_standing_clients() const {
+  const auto& owners = node_.options().owners;
+  return listeners_.has_waiters_or_watches() || (owners != nullptr && !owners->is_empty());
+}
+
+void NodeCore::watch_use(Instant now) {
+  const Duration idle_after = node_.options().limits.idle_after;
+  if (idle_after == Duration::zero()) return;
+  if (has_standing_clients()) gate_.use().mark();
+  gate_.use().beat(now, idle_after);
+}
+
+// A node that restarts, stops or copies a shard waits for entries itself.
+bool NodeCore::is_idle() const {
+  return gate_.use().is_idle() && node_.machine().level() >= kLevelFive &&
+         !has_standing_clients() && node_.is_described() && !membership_.departure().begun() &&
+         !node_.is_copy();
+}
+
+// Tells the leader how soon this follower needs the stable index.
+void NodeCore::report_use(Instant now) {
+  const LogIndex last = node_.replica().last();
+  const bool lacks_index = node_.stable() < last;
+  if (is_idle()) {
+    const bool waits = lacks_index && reads_.waits_for_entries();
+    return outbox_.report_idle(node_.context(now), waits ? last : LogIndex());
+  }
+  outbox_.report_in_use(node_.context(now));
   // Whether a client of this node could notice a delay of the next entry.
   const bool has_waiting_clients = reads_.waits_for_entries() || !listeners_.is_empty();
-  if (has_level_three && has_waiting_clients && !node_.leads() &&
-      node_.stable() < node_.replica().last()) {
-    outbox_.demand_stable(node_.context(now));
-  }
+  if (lacks_index && has_waiting_clients) outbox_.demand_stable(node_.context(now));
+}
+
+void NodeCore::send_messages(Instant now) {
+  const bool has_level_three = node_.machine().level() >= kLevelThree;
+  if (has_level_three && !node_.leads()) report_use(now);
   ReadGate::barrier();
   outbox_.send(node_.context(now),
                {node_.stable(), leadership_.rounds.latest(), node_.leases(),
@@ -108,7 +138,7 @@ void NodeCore::apply_up_to(LogIndex visible) {
           index, record.view(), this, node_.incarnation(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
-      outbox_.expedite(node_.peers().incarnations().member_of(header.origin));  // its clients wait
+      outbox_.answer_origin(node_.peers().incarnations().member_of(header.origin));
       ephemeral_.losses().end();
       if (header.kind == machine::RecordKind::kSetShard) {
         follow_served_slots();

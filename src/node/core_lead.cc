@@ -89,6 +89,7 @@ void NodeCore::beat_as_replica(Instant now) {
   node_.slot().current().seal_if_idle();
   incarnations_.check_own(now);
   ephemeral_.beat();
+  watch_use(now);
   failover_.beat(now);
   node_.replica().review_election(
       [&](NodeId voter) { return availability_.is_heard(now, voter, node_.timeouts().silence); });

@@ -66,6 +66,8 @@ struct CoreLimits {
   // While the backpressure window is closed, only writes and records up to this size pass
   // (backpressure.h).
   size_t trickle_bytes = SIZE_MAX;
+  // A follower is idle after this long without clients (reads/client_use.h). 0: it never is.
+  Duration idle_after = {};
 };
 
 // A cluster that this node has belonged to, and its members' addresses. Empty: there is none.

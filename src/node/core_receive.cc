@@ -317,7 +317,12 @@ void NodeCore::on_message(Instant, const Peer& /*from*/, const Heading& heading,
 
 void NodeCore::on_message(Instant, const Peer& from, const Heading& heading,
                           const StableDemand& /*demand*/) {
-  if (node_.accepts(heading) && node_.leads()) outbox_.expedite(from.id);
+  if (node_.accepts(heading) && node_.leads()) outbox_.on_demand(from.id);
+}
+
+void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
+                          const IdleNote& note) {
+  if (node_.accepts(heading) && node_.leads()) outbox_.on_idle_note(now, from.id, note.wanted);
 }
 
 void NodeCore::on_message(Instant, const Peer& from, const Heading& heading,

@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 
+#include "base/clock.h"
 #include "base/ids.h"
 #include "base/lane.h"
 #include "base/pieces.h"
@@ -22,9 +23,10 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
-  // Like send() on the control lane, for a short answer to the peer's entries. It may overtake
-  // other frames. Requires: the peer understands cluster level 3.
-  virtual void answer(const std::string& address, Pieces frame) {
+  // Like send() on the control lane, for a short answer to the peer's entries or record. It may
+  // overtake other frames. Once in `probe_interval`, it must take this node's own control link.
+  // Requires: the peer understands cluster level 3.
+  virtual void answer(const std::string& address, Pieces frame, Duration /*probe_interval*/) {
     send(address, Lane::kControl, std::move(frame));
   }
   // Opens the link that send() would use, if there are links.

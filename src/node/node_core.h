@@ -246,6 +246,10 @@ class NodeCore final : consensus::Transport,
   void append_record(Instant now, SharedBytes& record);
 
   // ---- from the log to the store, and to the peers (core_apply.cc) ----
+  bool has_standing_clients() const;
+  void watch_use(Instant now);
+  bool is_idle() const;
+  void report_use(Instant now);
   void send_messages(Instant now);
   bool is_long_apply_due();
   void send_before_applying(Instant now);
@@ -280,6 +284,7 @@ class NodeCore final : consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const StableDemand& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const IdleNote& note);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);

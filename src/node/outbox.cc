@@ -34,12 +34,49 @@ void Outbox::expedite(NodeId member) {
   if (const auto told = told_.find(member); told != told_.end()) told->second.is_waiting = true;
 }
 
+void Outbox::answer_origin(NodeId member) {
+  const auto told = told_.find(member);
+  if (told != told_.end()) told->second.is_waiting = told->second.is_origin = true;
+}
+
+void Outbox::on_demand(NodeId member) {
+  const auto told = told_.find(member);
+  if (told == told_.end()) return;
+  told->second.is_waiting = true;
+  told->second.idle_ends = Instant::min();
+}
+
+void Outbox::on_idle_note(Instant now, NodeId member, LogIndex wanted) {
+  const auto told = told_.find(member);
+  if (told == told_.end()) return;
+  told->second.idle_ends = now + kDemandLifetime;
+  told->second.wanted = wanted;
+}
+
 void Outbox::demand_stable(const Context& context) {
   const consensus::Replica& replica = context.replica;
   if (!replica.leader() || (replica.term() == demanded_in_ && context.now < next_demand_)) return;
   demanded_in_ = replica.term();
   next_demand_ = context.now + kDemandInterval;
   context.peers.post_to(replica.leader(), StableDemand{});
+}
+
+void Outbox::report_idle(const Context& context, LogIndex wanted) {
+  const consensus::Replica& replica = context.replica;
+  const bool is_known =
+      replica.term() == idle_in_ && context.now < next_idle_note_ && wanted <= wanted_;
+  if (is_known || !replica.leader()) return;
+  idle_in_ = replica.term();
+  next_idle_note_ = context.now + kDemandInterval;
+  wanted_ = wanted;
+  context.peers.post_to(replica.leader(), IdleNote{wanted});
+}
+
+// The demand also fetches the index that the leader has held back.
+void Outbox::revoke_idle_note(const Context& context) {
+  if (std::exchange(idle_in_, Term()) != context.replica.term()) return;
+  next_demand_ = Instant::min();
+  demand_stable(context);
 }
 
 void Outbox::restart() {
@@ -71,6 +108,7 @@ LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
   Told& told = told_[member];
   if (std::exchange(told.stable, news.stable) < news.stable) told.advanced = now;
   told.round = news.round;
+  told.is_origin = false;
   if (std::exchange(told.is_waiting, false)) told.demand_ends = now + kDemandLifetime;
   return {now, news.round, news.stable, news.leases.grant(member), news.floor};
 }
@@ -108,8 +146,13 @@ void Outbox::send_messages(const Context& context, const News& news) {
   messages_.clear();
 }
 
-Instant Outbox::stable_due(Instant now, const Told& told, const News& news) const {
+Instant Outbox::stable_due(const Context& context, const Told& told, const News& news) const {
+  const Instant now = context.now;
   if (told.is_waiting) return now;
+  if (now < told.idle_ends) {
+    const bool follows_pause = now - context.timeouts.heartbeat >= told.advanced;
+    return follows_pause || told.stable < told.wanted ? now : kNever;
+  }
   if (news.has_level_three && now >= told.demand_ends) {
     return told.advanced + kIdleStableInterval * news.delay_scale;
   }
@@ -127,14 +170,17 @@ void Outbox::tell_members(const Context& context, const News& news) {
     const bool idle = now - context.timeouts.heartbeat >= told.asked;
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
-      if (const Instant due = stable_due(now, told, news); now < due) {
+      if (const Instant due = stable_due(context, told, news); now < due) {
         delayed_until_ = std::min(delayed_until_, due);
         continue;
       }
     }
     const bool answer = round || idle;
     if (answer) told.asked = now;
-    context.peers.post_to(server.id, Ping{replica.term(), answer, news_for(now, server.id, news)});
+    const Peers::Via via = told.is_origin && !answer && news.has_level_three ? Peers::Via::kAnswer
+                                                                             : Peers::Via::kOwnLink;
+    context.peers.post_to(server.id, Ping{replica.term(), answer, news_for(now, server.id, news)},
+                          via);
   }
 }
 

@@ -7,6 +7,9 @@
 // A new stable index may wait for the next write, which saves a message and a wake-up for each
 // follower. How long depends on the member:
 // - A member that is known to wait for the index gets it at once.
+// - An idle member (reads/client_use.h) gets it with the next entry or heartbeat. Only a write
+//   after a pause is announced at once, which costs less than the heartbeats do. This needs
+//   level 5.
 // - A member that has waited within kDemandLifetime also gets it at once, unless each write closely
 //   follows the previous one. Then the index waits for at most kStableDelayMax.
 // - Any other member gets it kIdleStableInterval after the previous one. This needs cluster level
@@ -42,9 +45,11 @@ class Outbox {
   static constexpr Duration kBackToBackWriteGap = std::chrono::microseconds(200);
   static constexpr size_t kCreditsMin = 32;
   static constexpr size_t kCreditsMax = 3 * kCreditsMin;
-  // A member repeats its demand several times within the lifetime, so one may be lost.
+  // A member repeats its demand or its idle note several times within the lifetime, so one may be
+  // lost. If the demand that revokes a note is lost, the note expires.
   static constexpr Duration kDemandLifetime = std::chrono::seconds(2);
   static constexpr Duration kDemandInterval = kDemandLifetime / 4;
+  static constexpr Duration kIdleAfter = std::chrono::minutes(1);  // see CoreLimits::idle_after
 
   struct News {
     LogIndex stable;
@@ -63,8 +68,19 @@ class Outbox {
 
   // `member` waits for the stable index, so it gets the next one without delay.
   void expedite(NodeId member);
+  // The same for a record of `member`. The index goes back on the connection that brought it.
+  void answer_origin(NodeId member);
+  void on_demand(NodeId member);
+  void on_idle_note(Instant now, NodeId member, LogIndex wanted);
+
   // Clients of this follower wait for an entry that is not yet stable. Requires: level 3.
   void demand_stable(const Context& context);
+  // A follower calls one of these two in each pass. `wanted` is as in IdleNote. The first requires
+  // level 5.
+  void report_idle(const Context& context, LogIndex wanted);
+  void report_in_use(const Context& context) {
+    if (idle_in_) revoke_idle_note(context);
+  }
 
   // This node has become the leader. Forgets what the members were sent before.
   void restart();
@@ -85,11 +101,15 @@ class Outbox {
     bool is_waiting = false;            // for the stable index
     Instant advanced = Instant::min();  // when `stable` last rose
     Instant demand_ends = Instant::min();
+    Instant idle_ends = Instant::min();
+    LogIndex wanted;         // by its last idle note
+    bool is_origin = false;  // of a record that `stable` does not cover
   };
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
   // When `told` must get a new stable index, if no write carries it there first.
-  Instant stable_due(Instant now, const Told& told, const News& news) const;
+  Instant stable_due(const Context& context, const Told& told, const News& news) const;
+  void revoke_idle_note(const Context& context);
   void note_stable(Instant now, LogIndex stable);
   void note_write(Instant now, const News& news);
   void send_messages(const Context& context, const News& news);
@@ -108,6 +128,10 @@ class Outbox {
 
   Term demanded_in_;
   Instant next_demand_ = Instant::min();  // in that term
+
+  Term idle_in_;  // the term of the last idle note; 0: it is revoked
+  Instant next_idle_note_ = Instant::min();
+  LogIndex wanted_;  // by that note
 };
 
 }  // namespace ram::node

@@ -11,6 +11,8 @@ namespace {
 // Three nodes, 10 microseconds apart.
 class OutboxOfALeader : public ::testing::Test {
  protected:
+  explicit OutboxOfALeader(CoreLimits limits = {}) : nodes(3, limits) {}
+
   void SetUp() override {
     ASSERT_TRUE(nodes.until([&] { return nodes.all_ok(); }));
     nodes.run(500ms);
@@ -43,7 +45,7 @@ class OutboxOfALeader : public ::testing::Test {
     return nodes.now() - begun;
   }
 
-  Hamlet nodes{3};
+  Hamlet nodes;
   size_t leader = 0;
   size_t follower = 0;
   size_t pings = 0;  // that only carry the stable index
@@ -135,6 +137,103 @@ TEST_F(OutboxOfALeader, AnswersDoNotHideThatAFollowerNeedsARelay) {
   EXPECT_TRUE(nodes.until([&] { return is_relayed; }));
   EXPECT_TRUE(nodes.write_some(follower, 1));
   EXPECT_EQ(nodes.leader(), leader);
+}
+
+TEST_F(OutboxOfALeader, AnswersAnOriginOnTheConnectionOfItsRecord) {
+  const auto written = nodes.write(follower, "a", "x");
+  const LogIndex before = nodes.replica(follower).last();
+  ASSERT_TRUE(nodes.until([&] { return nodes.replica(follower).last() > before; }));
+  nodes.broken_links = {leader, follower};
+  nodes.run(5 * nodes.step);
+  EXPECT_TRUE(written->has_value());
+}
+
+// Neither follower has had a client. A first write has ended the pause.
+class OutboxWithIdleFollowers : public OutboxOfALeader {
+ protected:
+  static constexpr Duration kIdleAfter = 5s;
+  static constexpr Duration kHeartbeat = 10ms;
+
+  OutboxWithIdleFollowers() : OutboxOfALeader({.idle_after = kIdleAfter}) {}
+
+  void SetUp() override {
+    OutboxOfALeader::SetUp();
+    ASSERT_TRUE(nodes.write_some(leader, 1));
+    pings = 0;
+  }
+
+  // Whether `follower` has to wait for a heartbeat after a few writes.
+  bool is_treated_as_idle() {
+    EXPECT_TRUE(nodes.write_some(leader, 3));
+    return follower_delay() > Outbox::kIdleStableInterval + nodes.step;
+  }
+
+  void wait(Duration time) {
+    const Duration step = std::exchange(nodes.step, 1ms);
+    nodes.run(time);
+    nodes.step = step;
+    nodes.run(1ms);
+  }
+};
+
+TEST_F(OutboxWithIdleFollowers, SendsTheStableIndexOnlyWithEntriesAndHeartbeats) {
+  for (int i = 0; i < 50; ++i) {
+    nodes.run(Outbox::kIdleStableInterval + 500us);
+    ASSERT_TRUE(nodes.write_some(leader, 1));
+  }
+  EXPECT_EQ(pings, 0U);
+  EXPECT_EQ(nodes.visible(follower).next(), nodes.visible(leader));
+  EXPECT_LE(follower_delay(), kHeartbeat + nodes.step);
+}
+
+TEST_F(OutboxWithIdleFollowers, AnnouncesAWriteAfterAPauseAtOnce) {
+  wait(3 * kHeartbeat);
+  ASSERT_TRUE(nodes.write_some(leader, 1));
+  EXPECT_EQ(follower_delay(), nodes.step);
+}
+
+TEST_F(OutboxWithIdleFollowers, EachProbeGetsItsEntryAtOnceAndLeavesTheFollowerIdle) {
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(nodes.write_some(leader, 2));
+    EXPECT_LE(read_delay(), 3 * nodes.step);
+  }
+  EXPECT_EQ(demands, 0U);
+  EXPECT_TRUE(is_treated_as_idle());
+}
+
+TEST_F(OutboxWithIdleFollowers, AClientFetchesTheIndexAndEndsIdlenessForAWhile) {
+  ASSERT_TRUE(nodes.write_some(leader, 2));
+  EXPECT_TRUE(nodes.use(follower).mark());
+  EXPECT_FALSE(nodes.use(follower).mark()) << "the loop is woken once";
+  EXPECT_LE(follower_delay(), 3 * nodes.step);
+  wait(kIdleAfter - 1s);
+  EXPECT_FALSE(is_treated_as_idle());
+  EXPECT_EQ(demands, 1U);
+  wait(2s);
+  EXPECT_TRUE(is_treated_as_idle());
+}
+
+TEST_F(OutboxWithIdleFollowers, AWatchKeepsItsNodeInUse) {
+  const Result<Watch> watch =
+      nodes.watches(follower).watch({}, std::nullopt, [](const Result<Change>&) {});
+  ASSERT_TRUE(watch.ok());
+  EXPECT_FALSE(is_treated_as_idle());
+  wait(2 * kIdleAfter);
+  EXPECT_FALSE(is_treated_as_idle());
+}
+
+TEST(Outbox, SendsNoIdleNoteUnlessTheNodeMayFallIdle) {
+  for (const Duration idle_after : {Duration(), Duration(1s)}) {
+    Hamlet nodes(3, {.idle_after = idle_after});
+    bool has_note = false;
+    nodes.passes = [&](size_t, size_t, const PeerMessage& message) {
+      has_note |= std::holds_alternative<IdleNote>(message);
+      return true;
+    };
+    ASSERT_TRUE(nodes.until([&] { return nodes.all_ok(); }));
+    nodes.run(1s);
+    EXPECT_EQ(has_note, idle_after != Duration());
+  }
 }
 
 // `follower` has had a client, and enough writes came in a row for the leader to expect more.

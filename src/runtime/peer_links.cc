@@ -82,13 +82,14 @@ void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
 }
 
-void PeerLinks::answer(const std::string& address, Pieces frame) {
+void PeerLinks::answer(const std::string& address, Pieces frame, Duration probe_interval) {
   net::Link* const control = link_to(address, Lane::kControl);
   if (control == nullptr) return;
   const NodeId peer = control->peer();
   const Instant now = loop_.now();
-  if (now < next_control_probe_ && inbound_.answer(peer, Lane::kLog, frame)) return;
-  next_control_probe_ = now + kControlProbeInterval;
+  Instant& next_probe = lane_of(Lane::kControl).at(address).next_probe;
+  if (now < next_probe && inbound_.answer(peer, Lane::kLog, frame)) return;
+  next_probe = now + probe_interval;
   inbound_.stop_answering(peer, Lane::kLog);
   (void)control->send(frame);
 }

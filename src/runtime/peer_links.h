@@ -6,9 +6,9 @@
 // and carries the traffic of the others. An address is dialled again when a different peer connects
 // to this node and claims that address.
 //
-// Frequent answers to entries go back on the connection that brought the entries. TCP's own
-// acknowledgements then travel with the frames, which halves the packets of a commit. Once in
-// kControlProbeInterval an answer takes the control link, so that a fault of that link still shows.
+// Answers to entries and records go back on the connection that brought them. TCP's own
+// acknowledgements then travel with the frames, which halves the packets of a commit. Now and then
+// an answer to each peer takes the control link, so that a fault of that link still shows.
 //
 // A frame is dropped if its address cannot be dialled, or if it needs more than kPeerLinksMax
 // links. The core expects a network to lose frames. Dialling stops for a link that is down and has
@@ -54,7 +54,6 @@ class PeerLinks final : public Network {
   };
 
   static constexpr Duration kUnusedMax = std::chrono::minutes(1);
-  static constexpr Duration kControlProbeInterval = std::chrono::milliseconds(5);
 
   // A peer that is silent on the control lane for `dead_after` is dialled again. If `security` is
   // null, peers are not authenticated.
@@ -78,7 +77,7 @@ class PeerLinks final : public Network {
   std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
-  void answer(const std::string& address, Pieces frame) override;
+  void answer(const std::string& address, Pieces frame, Duration probe_interval) override;
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   bool is_refused(const std::string& address) const override;
@@ -93,6 +92,7 @@ class PeerLinks final : public Network {
     Instant used;
     NodeId peer;          // the node that last answered at this address
     std::string carrier;  // another address of that peer, whose link is used; empty: none
+    Instant next_probe = Instant::min();  // on the control lane: when an answer must take it
   };
   using ByAddress = std::map<std::string, Outbound>;
 
@@ -117,7 +117,6 @@ class PeerLinks final : public Network {
   net::Inbound inbound_;
   std::array<ByAddress, kLaneCount> links_;  // by Lane
   net::Timer sweeper_;
-  Instant next_control_probe_ = Instant::min();
 };
 
 }  // namespace ram::node

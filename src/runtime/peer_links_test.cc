@@ -88,7 +88,7 @@ TEST(PeerLinks, FrequentAnswersUseTheLogConnectionAndStillProbeTheControlLink) {
     const std::optional<uint64_t> before = alice.links.bytes_received(kBob, Lane::kControl);
     alice.links.send(bob.at("127.0.0.1"), Lane::kLog, frame);
     EXPECT_TRUE(net::run_until(loop, [&] { return bob.heard.size() == exchanges; }));
-    bob.links.answer(alice.at("127.0.0.1"), frame);
+    bob.links.answer(alice.at("127.0.0.1"), frame, 5ms);
     EXPECT_TRUE(net::run_until(loop, [&] { return alice.heard.size() == exchanges; }));
     return alice.links.bytes_received(kBob, Lane::kControl) != before;
   };
@@ -98,6 +98,28 @@ TEST(PeerLinks, FrequentAnswersUseTheLogConnectionAndStillProbeTheControlLink) {
     while (exchange() != on_control) ASSERT_LT(loop.now(), deadline);
   }
   EXPECT_EQ(alice.heard, std::vector(exchanges, kBob));
+}
+
+TEST(PeerLinks, TheControlLinkOfEachPeerIsProbedOnceInTheInterval) {
+  net::Loop loop;
+  End alice(loop, kAlice, "127.0.0.1:0"), bob(loop, kBob, "127.0.0.1:0");
+  End carol(loop, kCarol, "127.0.0.1:0");
+  const Pieces frame = {SharedBytes(std::string("frame"))};
+  // True if Bob's answer came on the control link.
+  const auto exchange = [&](End& asker) {
+    const std::optional<uint64_t> before = asker.links.bytes_received(kBob, Lane::kControl);
+    bob.heard.clear();
+    asker.heard.clear();
+    asker.links.send(bob.at("127.0.0.1"), Lane::kLog, frame);
+    EXPECT_TRUE(net::run_until(loop, [&] { return !bob.heard.empty(); }));
+    bob.links.answer(asker.at("127.0.0.1"), frame, 1h);
+    EXPECT_TRUE(net::run_until(loop, [&] { return !asker.heard.empty(); }));
+    return asker.links.bytes_received(kBob, Lane::kControl) != before;
+  };
+  EXPECT_TRUE(exchange(alice));
+  EXPECT_TRUE(exchange(carol));
+  EXPECT_FALSE(exchange(alice));
+  EXPECT_FALSE(exchange(carol));
 }
 
 // Bob's second address becomes Carol's.

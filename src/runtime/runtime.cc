@@ -403,6 +403,8 @@ void Runtime::make_core() {
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.share_memory = [this](size_t limit) { return shares_of(options_, memory_, limit); };
   if (memory_.room != 0) core.fitting_bytes = largest_limit(memory_.room);
+  // The calls of a program that embeds the node do not mark it as used.
+  if (memory_.room != 0) core.limits.idle_after = Outbox::kIdleAfter;
   core.on_enter = [this](const machine::Parameters& parameters) {
     const std::lock_guard lock(parameters_mutex_);
     parameters_ = parameters;

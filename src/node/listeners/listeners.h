@@ -40,6 +40,7 @@ class Listeners final : public machine::ChangeSink {
         deltas_(watches.history()) {}
 
   bool is_empty() const { return waiters_.empty() && audience_.is_empty() && watches_.is_empty(); }
+  bool has_waiters_or_watches() const { return !waiters_.empty() || !watches_.is_empty(); }
 
   // Subscriptions and watches may use a share of the memory limit.
   void set_memory_limit(size_t bytes) {

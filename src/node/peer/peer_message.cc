@@ -526,6 +526,10 @@ void fields(auto io, Is<OptionsNote> auto& m) {
   printable_field(io, m.text, kReasonBytesMax);
 }
 
+void fields(auto io, Is<IdleNote> auto& m) {
+  io(m.wanted);
+}
+
 // ---- the frame ----
 
 template <class... Messages>

@@ -562,6 +562,13 @@ struct OptionsNote {
   std::string text;
 };
 
+// To the leader: the sender has no clients, so its stable index may wait for the next entry or
+// heartbeat (outbox.h). Kind 59 revokes that. From level 5 on.
+struct IdleNote {
+  static constexpr uint8_t kKind = 68;
+  LogIndex wanted;  // a probe waits for this entry; 0: none does
+};
+
 // In the order of their kinds.
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
@@ -574,7 +581,7 @@ using PeerMessage = std::variant<
     RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
     SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand,
     ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck, DataDropped, MayGo,
-    OwnOptions, OptionsNote>;
+    OwnOptions, OptionsNote, IdleNote>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

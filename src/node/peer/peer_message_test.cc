@@ -182,7 +182,8 @@ std::vector<PeerMessage> all_kinds() {
           DataDropped{Term(3)},
           MayGo{true},
           OwnOptions{WhenFull::kAllKeysLru, true, 5},
-          OptionsNote{"hi"}};
+          OptionsNote{"hi"},
+          IdleNote{LogIndex(300)}};
 }
 
 TEST(PeerMessage, TheFloorOfLevelFiveFollowsItsFlag) {
@@ -355,7 +356,8 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "40 03",
       "41 01",
       "42 03 01 05",
-      "43 026869"};
+      "43 026869",
+      "44 ac02"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
   EXPECT_EQ(kinds.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";

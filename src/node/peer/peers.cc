@@ -198,7 +198,8 @@ void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   Pieces frame = encode_frame(heading_to(cluster_, node), message);
   const bool relayed = way != ways_.end() && relay(node, message, frame);
   if (address.empty() || (relayed && alone)) return;
-  if (via == Via::kAnswer) return network_.answer(address, std::move(frame));
+  // Only answers on the control link count for heard_directly(), so several fit into `silence_`.
+  if (via == Via::kAnswer) return network_.answer(address, std::move(frame), silence_ / 4);
   network_.send(address, lane_of(message), std::move(frame));
 }
 

@@ -32,6 +32,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/ids.h"
+#include "node/reads/client_use.h"
 #include "node/reads/pending_records.h"
 
 namespace ram::node {
@@ -92,6 +93,7 @@ class ReadGate {
     mine.store(mine.load(std::memory_order_relaxed) + reads, std::memory_order_relaxed);
   }
   uint64_t counted_local() const;
+  ClientUse& use() const { return use_; }
 
   // ---- the loop ----
 
@@ -159,6 +161,7 @@ class ReadGate {
   alignas(kLine) std::array<std::atomic<uint64_t>, kTableCells> table_cells_{};
   mutable std::array<Stripe, kStripes> counts_;
   mutable PendingRecords records_;
+  alignas(kLine) mutable ClientUse use_;
 };
 
 }  // namespace ram::node

@@ -110,6 +110,7 @@ class Hamlet {
   changes::Watches& watches(size_t at) { return *houses_[at]->watches; }
   NodeId id(size_t at) const { return houses_[at]->id; }
   LogIndex visible(size_t at) const { return houses_[at]->gate.applied(); }
+  ClientUse& use(size_t at) { return houses_[at]->gate.use(); }
   Instant now() const { return now_; }
 
   std::shared_ptr<std::optional<Status>> write(size_t at, std::string_view key,
@@ -187,7 +188,7 @@ class Hamlet {
     void send(const std::string& to, Lane, Pieces frame) override {
       hamlet->post(at, to, std::move(frame));
     }
-    void answer(const std::string& to, Pieces frame) override {
+    void answer(const std::string& to, Pieces frame, Duration) override {
       hamlet->post(at, to, std::move(frame), /*is_answer=*/true);
     }
     void flush() override { hamlet->on_flush(at); }

@@ -1,5 +1,6 @@
 #include "resp/push/channels.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -134,6 +135,10 @@ void Channels::on_counted(Subscriber& subscriber) {
 
 bool Channels::is_local(const Topic& topic) {
   return SentinelEvents::is_known(topic) || topic.name == kInvalidationChannel;
+}
+
+bool Channels::has_cluster_topics() const {
+  return std::ranges::any_of(by_topic_, [](const auto& group) { return !is_local(group.first); });
 }
 
 void Channels::drop(SubscribersByTopic::iterator place) {

@@ -65,6 +65,9 @@ class Channels {
   // them.
   static bool is_local(const Topic& topic);
 
+  // Whether a client subscribes to a topic that is not local.
+  bool has_cluster_topics() const;
+
   // Delivers a message, or the end of a subscription, that came from the node.
   void deliver(const Completed::Heard& heard);
   // Call it for each entry of the client in Completed::counted.

@@ -96,6 +96,7 @@ bool DirectReads::collect(Connection& connection) {
 
 // If the batch had no room for all reads of its last connection, the rest start the next one.
 void DirectReads::answer_batch() {
+  front_.note_use();
   const Client& client = readers_.front().connection.client();
   look_up_leased(front_.node(), client.table, std::span(keys_).first(count_), client.reads, views_,
                  [this](const LeasedLookups& lookups) {

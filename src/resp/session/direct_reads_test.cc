@@ -38,6 +38,24 @@ class DirectReadsTest : public FrontTest {
   const std::string null_ = "$-1\r\n";
 };
 
+TEST_F(DirectReadsTest, OnlyCommandsOnDataMarkTheNodeAsUsed) {
+  TestClient& client = connect_and_say();
+  const auto marks = [&](const std::string& input) {
+    FakeNode::use_marks = 0;
+    ask(client, input);
+    return FakeNode::use_marks > 0;
+  };
+  for (const char* line : {"PING\r\n", "ECHO a\r\n", "TIME\r\n", "CLIENT ID\r\n"}) {
+    EXPECT_FALSE(marks(line)) << line;
+  }
+  EXPECT_TRUE(marks(get_));
+  for (const char* line : {"GET a\r\n", "SET a 1\r\n", "RAM.READS stale\r\nGET a\r\n"}) {
+    EXPECT_TRUE(marks(line)) << line;
+  }
+  EXPECT_FALSE(marks("SUBSCRIBE +switch-master\r\n"));
+  EXPECT_TRUE(marks("SUBSCRIBE news\r\n"));
+}
+
 TEST_F(DirectReadsTest, RepliesAndCountsAreThoseOfTheQueue) {
   const std::vector<std::vector<std::string>> reads = {
       {"GET", "a"},     {"get", "none"},    {"TTL", "a"},     {"TTL", "t"},

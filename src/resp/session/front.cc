@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "api/server_port.h"
 #include "base/check.h"
 #include "resp/exec/loop_link.h"
 #include "resp/exec/script_runner.h"
@@ -197,6 +198,7 @@ void Front::turn() {
   run_queue_.run_batch([this] { return !output_budget_.is_exceeded(); },
                        [this](Connection& connection) { direct_reads_->run(connection); });
   direct_reads_->finish();
+  if (std::exchange(is_used_, false)) mark_in_use(node_);
   if (key_events_.has_misses()) publish_misses();
   if (monitors_.has_lines()) monitors_.publish();
   if (tracking_->is_active()) {
@@ -314,6 +316,10 @@ void Front::sweep() {
     for (const auto& [id, connection] : connections_) {
       if (connection->is_blocked()) again(*connection);
     }
+  }
+  // The node itself knows of watches, blocked clients and owners of ephemeral keys.
+  if (channels_.has_cluster_topics() || tracking_->is_active() || monitors_.are_on()) {
+    mark_in_use(node_);
   }
   quorum_.look();
   channels_.sweep();

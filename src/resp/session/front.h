@@ -82,6 +82,9 @@ class Front {
     if (recent_time_uses_++ % kUsesPerReading == 0) recent_time_ = clock_.now();
     return recent_time_;
   }
+  // A client has used the data in this turn, which keeps a follower from falling idle. Probes,
+  // metrics and Sentinel's clients do not call this.
+  void note_use() { is_used_ = true; }
   // Something happened to `connection`: it is pumped in this turn.
   void mark(Connection& connection) { run_queue_.mark(connection.run_entry()); }
   // Runs `connection` in the next turn, which follows at once.
@@ -169,6 +172,7 @@ class Front {
   FrontInbox inbox_;
   std::map<uint64_t, Connection*> connections_;
   bool in_turn_ = false;
+  bool is_used_ = false;
   std::optional<Instant> arrival_;
 
   RunQueue run_queue_;

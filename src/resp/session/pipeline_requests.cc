@@ -202,6 +202,7 @@ bool Pipeline::dispatch() {
     bool operator()(Scripted) { return self.dispatch_script(command, words); }
   };
   client_.last_command = command;
+  if (!command->is<ControlHandler>() || command->has(kReadonly)) front_.note_use();
   const uint64_t last_queued = number_;
   const uint64_t errors_before = front_.stats().errors_replied;
   if (command->blocks != nullptr && command->blocks(words)) [[unlikely]] {
@@ -251,6 +252,7 @@ bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, 
     client_.skip_next_reply = false;
     reply(run);
     client_.replies_off = replies_off;
+    if (front_.channels().has_cluster_topics()) front_.note_use();
   } else {
     reply(run);
   }

@@ -199,6 +199,10 @@ CompactionFigures compaction_figures(const Node&) {
 
 void request_compaction(const Node&) {}
 
+void mark_in_use(const Node&) {
+  ++FakeNode::use_marks;
+}
+
 void ask_shard_report(const Node&, const std::function<void(Result<ShardReport>)>& done) {
   done(ShardReport());
 }

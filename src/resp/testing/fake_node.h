@@ -74,6 +74,7 @@ class FakeNode {
   size_t copies = 2;
   const std::shared_ptr<owners::Owners> owners =
       std::make_shared<owners::Owners>([] { return Instant(); }, [] {});
+  static inline std::atomic<uint64_t> use_marks = 0;  // calls of mark_in_use(), for any node
 
   // What was asked for so far; several threads may ask.
   std::mutex asked;

@@ -1,0 +1,85 @@
+// When a follower without clients learns the stable index (node/outbox.h).
+#include <gtest/gtest.h>
+
+#include <string>
+#include <variant>
+
+#include "node/outbox.h"
+#include "sim/plays/test_play.h"
+
+namespace ram::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+Swarm with_idle_followers(Swarm swarm = Script::swarm()) {
+  for (node::CoreLimits& limits : swarm.limits) limits.idle_after = 1min;
+  return swarm;
+}
+
+// Whether `follower` shows the last of a few writes long before the next heartbeat.
+bool learns_promptly(Script& s, Place& leader, const Place& follower) {
+  for (int i = 0; i < 3; ++i) {
+    s.expect(s.written(leader, "key", std::to_string(i)), "a write fails");
+  }
+  return s.pass_until([&] { return follower.core().applied() == leader.core().applied(); }, 8ms);
+}
+
+bool follower_falls_idle_and_is_used(Script& s) {
+  if (!s.found()) return false;
+  s.pass(1s);
+  Place& leader = s.leader();
+  Place& follower = s.other(0, {&leader});
+  s.expect(!learns_promptly(s, leader, follower), "an idle follower gets a lone stable index");
+  const auto has_all = [&] { return follower.core().applied() == leader.core().applied(); };
+  s.expect(s.pass_until(has_all, 60ms), "an idle follower never learns the last index");
+
+  follower.note_use();
+  s.pass(5ms);
+  s.expect(learns_promptly(s, leader, follower), "a follower in use stays idle");
+  s.pass(2 * node::Outbox::kDemandLifetime);
+  s.expect(learns_promptly(s, leader, follower), "a follower falls idle too soon");
+  return true;
+}
+
+TEST(IdleFollowers, LearnTheIndexLateUntilAClientComes) {
+  expect_well(follower_falls_idle_and_is_used, with_idle_followers());
+}
+
+bool end_of_idleness_is_lost(Script& s) {
+  if (!s.found()) return false;
+  s.pass(1s);
+  Place& leader = s.leader();
+  Place& follower = s.other(0, {&leader});
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::StableDemand>(frame.message);
+  });
+  follower.note_use();
+  s.pass(node::Outbox::kDemandLifetime + 10ms);
+  s.expect(learns_promptly(s, leader, follower), "a follower in use stays idle");
+  return true;
+}
+
+TEST(IdleFollowers, ALostDemandHeals) {
+  expect_well(end_of_idleness_is_lost, with_idle_followers());
+}
+
+bool idle_followers_lose_their_leader(Script& s) {
+  if (!s.found()) return false;
+  s.pass(1s);
+  Place& leader = s.leader();
+  if (!s.written(leader, "key", "first") || !s.written(leader, "key", "last")) return false;
+  leader.crash();
+  s.pass(5s);
+  for (const Place* place : s.but(leader)) {
+    s.expect(Script::value(*place, "key") == "last", "an acknowledged write stays invisible");
+  }
+  return true;
+}
+
+TEST(IdleFollowers, ApplyTheLastWriteOfACrashedLeader) {
+  expect_well(idle_followers_lose_their_leader, with_idle_followers(Script::durable()));
+}
+
+}  // namespace
+}  // namespace ram::sim
