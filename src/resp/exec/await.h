@@ -29,10 +29,13 @@ using OnStall = FunctionRef<void()>;
 // often wake only to block on that lock. These objects are never destroyed, so they can be notified
 // after the wait is over. Threads may share one.
 struct CommitSignal {
-  static CommitSignal& of_this_thread() {
+  static CommitSignal& take() {
     static auto* const all = new std::array<CommitSignal, 16>;
     static std::atomic<size_t> next = 0;
-    thread_local CommitSignal* const mine = &(*all)[next++ % all->size()];
+    return (*all)[next++ % all->size()];
+  }
+  static CommitSignal& of_this_thread() {
+    thread_local CommitSignal* const mine = &take();
     return *mine;
   }
 

@@ -54,6 +54,7 @@ void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t coun
 
 void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& pass_on) {
   row.replies = {};
+  row.done_is_brief = false;
   const auto whole = std::make_shared<ScriptJob>(row);
   const auto part = [whole](size_t begin, size_t end) {
     auto said = std::make_shared<Transaction>();

@@ -144,12 +144,16 @@ Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout, On
   const bool is_reserved = is_held();
   Result<BatchResult> done =
       held_ ? commit_reserved() : committed(node_, std::move(batch), timeout, on_stall);
+  on_commit(done, is_reserved);
+  return done;
+}
+
+void ScriptReservations::on_commit(const Result<BatchResult>& done, bool was_reserved) {
   if (done.ok() && done->outcome == ram::Outcome::kApplied) {
     turns_.on_done();
-    was_uncontended_ = !is_reserved;
+    was_uncontended_ = !was_reserved;
   }
   if (done.ok()) last_revision_ = std::max(last_revision_, done->revision);
-  return done;
 }
 
 }  // namespace ram::resp

@@ -53,6 +53,8 @@ class ScriptReservations {
   // Both commit within the reservation, if there is one. The second ends it.
   Status commit_preparation(Batch batch, Duration timeout, OnStall on_stall);
   Result<BatchResult> commit(Batch batch, Duration timeout, OnStall on_stall);
+  // Call it after a commit of the jobs that was not sent through commit().
+  void on_commit(const Result<BatchResult>& done, bool was_reserved);
 
   bool is_held() const { return held_.has_value(); }
   bool asks_in_advance() const { return groups_in_advance_ > 0; }

@@ -169,6 +169,7 @@ void ScriptRunner::go() {
   if (!is_given_.load(std::memory_order_relaxed) || !is_given_.exchange(false)) return;
   std::array<Pool*, 2 * std::tuple_size_v<Pools>> to_wake{};
   size_t count = 0;
+  std::array<ScriptWorker*, 2> needed{};  // one for each set of pools
   std::vector<ScriptJob> refused;
   {
     const std::lock_guard lock(mutex_);
@@ -176,10 +177,16 @@ void ScriptRunner::go() {
       if (pool->jobs.empty()) continue;
       add_threads(*pool, refused);
       if (pool->idle > 0 && pool->jobs.size() >= pool->awaited) to_wake[count++] = pool;
+      if (ScriptWorker* const worker = spared_worker(*pool); worker != nullptr && pool->idle == 0) {
+        needed[pool->id.has_scripts ? 1 : 0] = worker;
+      }
     }
   }
   // Not under the lock: a thread that is woken often preempts this one, and would block on it.
   for (Pool* const pool : std::span(to_wake).first(count)) pool->changed.notify_all();
+  for (ScriptWorker* const worker : needed) {
+    if (worker != nullptr) worker->need();
+  }
   for (ScriptJob& job : refused) job.answer();
 }
 
@@ -236,6 +243,7 @@ void ScriptRunner::pass_on(ScriptJob job, PoolReason why) {
   std::vector<ScriptJob> refused;
   add_threads(pool, refused);
   pool.changed.notify_all();
+  if (ScriptWorker* const worker = spared_worker(pool)) worker->need();
   lock.unlock();
   for (ScriptJob& one : refused) one.answer();
 }
@@ -291,6 +299,11 @@ std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& w
   return jobs;
 }
 
+ScriptWorker* ScriptRunner::spared_worker(const Pool& pool) {
+  const bool has_one = pool.id.kind == ScriptPool::kWriting && !pool.workers.empty();
+  return has_one ? pool.workers.front().get() : nullptr;
+}
+
 void ScriptRunner::await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock) {
   ++pool.idle;
   pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
@@ -329,6 +342,8 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
   await_jobs(pool, lock);
   while (!is_closing_) {
     std::vector<ScriptJob> jobs = take_jobs(pool, worker, pool.at_once);
+    // Under the lock, so that it cannot undo the need() of a job that is queued later.
+    if (&worker == spared_worker(pool)) pool.jobs.empty() ? worker.spare() : worker.need();
     lock.unlock();
     const Instant began = clock_.now();
     std::vector<ScriptJob> later =

@@ -96,6 +96,8 @@ class ScriptRunner {
   // `refused`, to be answered without the lock.
   void add_threads(Pool& pool, std::vector<ScriptJob>& refused);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);
+  // The worker that may sleep through the end of its commit, or null. Requires that mutex_ is held.
+  static ScriptWorker* spared_worker(const Pool& pool);
   void await_jobs(Pool& pool, std::unique_lock<std::mutex>& lock);
   // The same with a delay, after the commit of a group that started at `began`.
   void await_group(Pool& pool, std::unique_lock<std::mutex>& lock, ScriptWorker::Commit commit,

@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <future>
 #include <memory>
 #include <string>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "resp/registry/command_table.h"
+#include "resp/testing/fake_cluster.h"
 #include "resp/testing/fake_node.h"
 
 namespace ram::resp {
@@ -57,16 +59,29 @@ class ScriptRunning : public testing::Test {
                   .asked = now,
                   .deadline = now + std::chrono::hours(1),
                   .done =
-                      [promise](const ScriptJob::Replies& replies) {
+                      [this, promise](const ScriptJob::Replies& replies) {
+                        answered_by_ = std::this_thread::get_id();
                         std::string all = replies.is_refused ? "-" + replies.refusal : "";
                         for (const std::string& each : replies.each) all += each;
                         promise->set_value(std::move(all));
                       },
-                  .replies = {}});
+                  .replies = {},
+                  .done_is_brief = true});
     runner_->go();
     return reply;
   }
 
+  // Calls `before` on the node's thread before each commit, with the number of the commit.
+  void before_commits(std::function<Status(int)> before) {
+    fake_node().write_status = [this, before = std::move(before), number = 0]() mutable {
+      node_thread_ = std::this_thread::get_id();
+      return before(++number);
+    };
+  }
+  bool has_node_answered() const { return answered_by_.load() == node_thread_.load(); }
+
+  std::atomic<std::thread::id> answered_by_;
+  std::atomic<std::thread::id> node_thread_;
   const std::unique_ptr<Node> node_;
   PassingClock clock_;
   NoLog log_;
@@ -156,6 +171,89 @@ TEST_F(ScriptRunning, ADelayEndsThoughNoClientReturns) {
   for (size_t i = 1; i <= 3 * CommitDelay::kTrial; ++i) {
     run(kAdd).wait();
     ASSERT_EQ(second.get(), ":" + std::to_string(2 * i) + "\r\n");
+  }
+}
+
+constexpr const char* kIncrement = "return redis.call('INCR', 'n')";
+
+// A worker that no job wakes continues after kStall, so the test compares the time with that.
+TEST_F(ScriptRunning, TheNodeAnswersALoneScriptAndTheNextWakesTheWorker) {
+  constexpr int kScripts = 200;
+  before_commits([](int) { return Status(); });
+  std::future<int> by_node = std::async(std::launch::async, [this] {
+    int count = 0;
+    for (int i = 1; i <= kScripts; ++i) {
+      EXPECT_EQ(run(kIncrement).get(), ":" + std::to_string(i) + "\r\n");
+      count += has_node_answered() ? 1 : 0;
+    }
+    return count;
+  });
+  EXPECT_EQ(by_node.wait_for(kScripts * kStall * 3 / 4), std::future_status::ready);
+  // The worker answers a script that it has taken before the call of need() for it.
+  EXPECT_GT(by_node.get(), kScripts / 10);
+}
+
+TEST_F(ScriptRunning, ALoneScriptThatConflictsRunsAgain) {
+  before_commits([](int number) {
+    if (number == 1) (void)fake_node().cluster().commit(Batch().add("0", "n", 100));
+    return Status();
+  });
+  EXPECT_EQ(run(kIncrement).get(), ":101\r\n");
+  EXPECT_FALSE(has_node_answered());
+}
+
+TEST_F(ScriptRunning, TheWorkerAnswersALoneScriptWhoseCommitFails) {
+  before_commits([](int) { return Status::unknown_outcome("perhaps"); });
+  EXPECT_TRUE(run(kIncrement).get().starts_with("-INDOUBT"));
+  EXPECT_FALSE(has_node_answered());
+}
+
+// Each part's completion queues the next part, which takes the runner's mutex.
+TEST_F(ScriptRunning, TheNodeAnswersNoPartOfASplitRow) {
+  before_commits([](int number) { return number == 1 ? Status::out_of_memory("full") : Status(); });
+  EXPECT_EQ(run_row({kIncrement, kIncrement}).get(), ":1\r\n:2\r\n");
+  EXPECT_FALSE(has_node_answered());
+}
+
+TEST_F(ScriptRunning, AReaderPassesALoneCommitThatStalls) {
+  fake_node().lease = true;
+  before_commits([this](int number) {
+    if (number == 1) {
+      EXPECT_EQ(run("return redis.call('EXISTS', 'n')").get(), ":0\r\n");
+    }
+    return Status();
+  });
+  EXPECT_EQ(run(kIncrement).get(), ":1\r\n");
+}
+
+TEST_F(ScriptRunning, ItEndsOnlyAfterALoneCommit) {
+  std::promise<void> is_sent;
+  std::promise<void> may_apply;
+  const std::future<void> sent = is_sent.get_future();
+  before_commits([&is_sent, allowed = may_apply.get_future().share()](int) {
+    is_sent.set_value();
+    allowed.wait();
+    return Status();
+  });
+  std::future<std::string> reply = run(kIncrement);
+  sent.wait();
+  const std::future<void> ended = std::async(std::launch::async, [this] { runner_.reset(); });
+  EXPECT_EQ(ended.wait_for(2 * kStall), std::future_status::timeout);
+  may_apply.set_value();
+  EXPECT_EQ(reply.get(), ":1\r\n");
+}
+
+TEST(ScriptCommitWait, ReturnsOnlyAfterTheCommitEvenIfNoJobFollows) {
+  for (const bool is_needed : {false, true}) {
+    ScriptCommitWait wait;
+    wait.spare_worker();
+    if (is_needed) wait.need_worker();
+    int stalls = 0;
+    wait.wait([&] {
+      ++stalls;
+      wait.end_commit(/*needs_worker=*/false);
+    });
+    EXPECT_EQ(stalls, 1);
   }
 }
 

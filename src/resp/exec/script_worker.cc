@@ -331,13 +331,18 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
 }
 
 // Commits `batch`. Returns false if the jobs should run again. Otherwise only the jobs that were
-// applied remain in `jobs`.
+// applied, and are still to be answered, remain in `jobs`.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
   Instant sent = clock_.now();
+  const auto on_stall = [&] { pass_on_readers(jobs, later); };
+  const bool answers = may_answer_in_callback(jobs, later);
+  Instant ended;
   const Result<BatchResult> done =
-      commit(std::move(batch), patience, sent, [&] { pass_on_readers(jobs, later); });
-  const Duration round_trip = clock_.now() - sent;
+      answers ? commit_and_answer(jobs, std::move(batch), patience, ended, on_stall)
+              : commit(std::move(batch), patience, sent, on_stall);
+  if (!answers) ended = clock_.now();
+  const Duration round_trip = ended - sent;
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
       tries.may_add = false;
@@ -349,8 +354,9 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   on_progress(jobs, tries);
   const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
-    last_progress_ = clock_.now();  // for the queued jobs, even if these have no patient run left
-    last_commit_ = {.jobs = jobs.size(), .commands = count_commands(jobs), .at = last_progress_};
+    last_progress_ = ended;  // for the queued jobs, even if these have no patient run left
+    last_commit_ = {.jobs = jobs.size(), .commands = count_commands(jobs), .at = ended};
+    if (answers) jobs.clear();
     for (ScriptJob& job : jobs) job.revision = done->revision;
     if (jobs.size() == 1 && jobs[0].context.needs_own_revision) note_own_write(jobs[0], node_);
     policy_.on_applied(round_trip);
@@ -388,6 +394,37 @@ Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant
     }
   }
   return reservations_.commit(std::move(batch), patience, on_stall);
+}
+
+// Whether the worker has nothing else to do, and the job needs nothing but its finished replies. An
+// owner must end soon after its connection, so a sleeping worker must not keep it alive.
+bool ScriptWorker::may_answer_in_callback(const Jobs& jobs, const Jobs& later) const {
+  if (commit_wait_.is_worker_needed() || jobs.size() != 1 || !later.empty()) return false;
+  const ScriptJob& job = jobs[0];
+  return job.done_is_brief && job.writes && job.replies.unwritten.empty() && job.owner == nullptr &&
+         !job.context.needs_own_revision && upload_ == nullptr && !reservations_.is_held();
+}
+
+// As commit(), but if the batch is applied, the node's thread answers the only job. This may return
+// much later, so `ended` gets the time of the result.
+Result<BatchResult> ScriptWorker::commit_and_answer(Jobs& jobs, Batch batch, Duration patience,
+                                                    Instant& ended, OnStall on_stall) {
+  Jobs alone = std::exchange(jobs, {});  // out of the reach of `on_stall`
+  std::optional<Result<BatchResult>> done;
+  const auto on_result = [this, &alone, &done, &ended](Result<BatchResult> result) {
+    const bool is_applied = result.ok() && result->outcome == ram::Outcome::kApplied;
+    ended = clock_.now();
+    done.emplace(std::move(result));
+    if (is_applied) alone[0].answer();
+    commit_wait_.end_commit(/*needs_worker=*/!is_applied);
+  };
+  std::vector<Node::Call> calls;
+  calls.push_back({std::move(batch), on_result, /*restarts_timeout=*/true});
+  node_.commit(std::move(calls), {.timeout = patience});
+  commit_wait_.wait(on_stall);
+  jobs = std::move(alone);
+  reservations_.on_commit(done.value(), /*was_reserved=*/false);
+  return std::move(done).value();
 }
 
 // Handles a failed commit. One job may have caused the failure, so each is retried, passed on or

@@ -16,6 +16,8 @@
 // all jobs that have not written yet. The reading pool returns those that turn out to write, or
 // that must remove an expired key.
 //
+// When a lone job's commit succeeds, its callback answers the client (script_commit_wait.h).
+//
 // Not thread-safe, except where noted. It blocks while it waits for the node.
 #pragma once
 
@@ -31,6 +33,7 @@
 #include "ram/node.h"
 #include "resp/exec/await.h"
 #include "resp/exec/script_commands.h"
+#include "resp/exec/script_commit_wait.h"
 #include "resp/exec/script_group.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_reservations.h"
@@ -69,7 +72,14 @@ class ScriptWorker {
 
   // Thread-safe; see ScriptCommands.
   bool kill() { return group_.kill(); }
-  void close() { group_.close(); }
+  void close() {
+    group_.close();
+    need();
+  }
+  // Thread-safe. After spare(), work() may go on sleeping when it has answered its job, until
+  // need() is called.
+  void spare() { commit_wait_.spare_worker(); }
+  void need() { commit_wait_.need_worker(); }
 
  private:
   using Step = RetryPolicy::Step;
@@ -83,6 +93,9 @@ class ScriptWorker {
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent, OnStall on_stall);
+  bool may_answer_in_callback(const Jobs& jobs, const Jobs& later) const;
+  Result<BatchResult> commit_and_answer(Jobs& jobs, Batch batch, Duration patience, Instant& ended,
+                                        OnStall on_stall);
   void handle_failed_commit(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs, const ScriptTries& tries);
@@ -103,6 +116,7 @@ class ScriptWorker {
   RetryPolicy policy_;
   ScriptReservations reservations_;
   TableGuards table_guards_;
+  ScriptCommitWait commit_wait_;
   std::unique_ptr<StagedUpload> upload_;  // of the last attempt, if it has large values
   Instant last_progress_ = Instant::min();
   Commit last_commit_;

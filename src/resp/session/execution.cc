@@ -217,6 +217,7 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
     };
     completions->push_without_waking(call, std::move(answer));
   };
+  job.done_is_brief = true;
   front.server().scripts().run(std::move(job));
 }
 
