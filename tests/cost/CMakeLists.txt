@@ -1,3 +1,8 @@
+if(RAM_TESTS AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT RAM_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  ram_script_test(NAME call_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_calls.py)
+  set_tests_properties(call_costs PROPERTIES RUN_SERIAL ON)  # busy cores change the counts
+endif()
+
 # How many instructions the hot paths take. What sanitizers add, or another compiler makes of them,
 # is not what the budgets are about.
 find_path(RAM_VALGRIND_INCLUDE valgrind/callgrind.h)

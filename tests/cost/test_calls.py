@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Counts the system calls and packets of unhurried requests on three nodes, and fails if a request
+takes more than call_budgets.txt allows. Needs root and perf.
+
+The loads and the counting are those of bench/unhurried, so timers and heartbeats are included.
+A busy machine stretches a window, which then has more of those. But a regression raises the counts
+of every window. So the best window counts, and a load is repeated until it fits or time is up.
+"""
+
+import contextlib
+import math
+import os
+import pathlib
+import sys
+import time
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", ROOT / "build" / "release"))
+os.environ.setdefault("RAM_BINARY", str(BUILD / "ram"))
+sys.path.insert(0, str(ROOT / "bench"))
+import counting  # noqa: E402
+import paced  # noqa: E402
+import servers  # noqa: E402
+from servers import nodes  # noqa: E402
+
+BUDGETS = HERE / "call_budgets.txt"
+RATE = 500  # requests a second
+WINDOW_REQUESTS = 250
+WINDOWS_MIN = 2  # of each load, so that the printed counts are close to the best
+SECONDS = 10  # for all loads; each gets WINDOWS_MIN even after that
+CLUSTERS_MAX = 3
+
+
+def read_budgets():
+    rows = (line.split() for line in BUDGETS.read_text().splitlines() if not line.startswith("#"))
+    return {name: (float(calls), float(packets)) for name, calls, packets in rows}
+
+
+def fits(name, budget, cluster, clients, deadline):
+    calls_max, packets_max = budget
+    requests = paced.LOADS[name].requests(clients)
+    paced.run(requests, RATE, paced.LEAD_IN)
+    calls = packets = math.inf
+    windows, is_within = 0, False
+    while windows < WINDOWS_MIN or (not is_within and time.monotonic() < deadline):
+        counts = counting.count(servers.processes_of(cluster), clients.sockets(),
+                                lambda: len(paced.run(requests, RATE, WINDOW_REQUESTS)))
+        calls, packets = min(calls, counts.calls), min(packets, counts.packets)
+        windows, is_within = windows + 1, calls <= calls_max and packets <= packets_max
+    print(f"{name:9} {calls:4.1f} of {calls_max:4.1f} system calls, {packets:5.2f} of "
+          f"{packets_max:5.2f} packets, best of {windows}{'' if is_within else ': TOO MANY'}",
+          flush=True)
+    return is_within
+
+
+def all_fit(budgets, cluster):
+    ports = [node.client_port for node in servers.followers_first(cluster)]
+    clients = paced.Clients(waits=False)
+    with clients.at(ports):
+        clients.fill()
+    deadline = time.monotonic() + SECONDS
+    results = []
+    for name in sorted(budgets, key=list(paced.LOADS).index):  # their order matters
+        with clients.at(ports):
+            results.append(fits(name, budgets[name], cluster, clients, deadline))
+    return all(results)
+
+
+def term_of(cluster):
+    return nodes.leader_of(cluster).status()["term"]
+
+
+def main():
+    try:
+        network = counting.Network()
+        counting.check()
+    except counting.Unavailable as error:
+        print(f"SKIPPED: {error}")
+        return
+    # The nodes inherit this real-time policy, so busy cores hardly stretch the windows. A lower
+    # nice value is not enough.
+    with contextlib.suppress(PermissionError):
+        os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+    budgets = read_budgets()
+    # After an election, a follower has had clients, and so costs more. Only a new cluster helps.
+    for _ in range(CLUSTERS_MAX):
+        with network.entered(), nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3)
+            term = term_of(cluster)
+            if all_fit(budgets, cluster):
+                return
+            if term_of(cluster) == term:
+                break
+        print("an election has distorted these counts")
+    sys.exit(f"A request takes too many system calls or packets; `strace -f` shows which. If they "
+             f"are worth their cost, raise {BUDGETS.name}.")
+
+
+if __name__ == "__main__":
+    main()
