@@ -43,5 +43,5 @@ ram_test(NAME sim
           plays/life_cycle_test.cc plays/fixed_options_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc plays/restarted_users_test.cc
-          plays/subscriber_counts_test.cc plays/small_rooms_test.cc
+          plays/subscriber_counts_test.cc plays/small_rooms_test.cc plays/no_op_writes_test.cc
   DEPENDS sim SLOW_IF_SANITIZED)

@@ -313,6 +313,10 @@ Status Node::Inside::pass_hash(HashRead read) const {
   return wait_for<Status>([&](auto done) { pass_hash(std::move(read), done); });
 }
 
+size_t write_room(const Node& node, const Moment& moment) {
+  return TableAccess::inside(node).runtime->slot().write_room(Revision(moment.revision()));
+}
+
 Result<bool> await_removal(const Node& node, std::string_view table, std::string_view key,
                            node::ReadFields fields, Duration age) {
   return TableAccess::inside(node).await_removal(table, key, fields, age);

@@ -132,6 +132,10 @@ RAM_EXPORT Status read_changes(const Node& node, ChangePage& page, size_t skippe
 
 // ---- writes ----
 
+// A write that grows the data by fewer bytes would be neither refused nor held, if the node has a
+// quorum. 0: that is not known of any write. It reflects `moment`, or a later state.
+RAM_EXPORT size_t write_room(const Node& node, const Moment& moment);
+
 // A CommitSink that also derives from this gets a long first answer without a copy.
 class SharedAnswerSink {
  public:

@@ -4,7 +4,7 @@ ram_layer(NAME machine
           staging.cc staging_apply.cc staging_pair.cc staging_series.cc tables.cc
           key_order.cc tables_ordered.cc snapshot_codec.cc snapshot_loader.cc snapshot_trees.cc
           attempt.cc dry_run.cc
-          import_mode.cc shard_table.cc attempt_ranges.cc snapshot_salvage.cc
+          import_mode.cc shard_table.cc attempt_ranges.cc snapshot_salvage.cc no_op_check.cc
   DEPENDS value store base
   PRIVATE_THIRD_PARTY xxhash)
 
@@ -15,4 +15,5 @@ ram_test(NAME machine
           snapshot_trees_test.cc paged_strings_test.cc collections_test.cc streams_test.cc
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc
           work_limits_test.cc shard_table_test.cc series_test.cc guarded_pops_test.cc
+          no_op_check_test.cc
   DEPENDS machine)

@@ -106,7 +106,10 @@ void NodeCore::send_own_records(Instant now) {
       lowered.record_bytes = std::min(limits.record_bytes, limits.trickle_bytes);
       own_.set_limits(lowered);
     }
-    own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    // Without a disk, a commit is no dearer than a read barrier.
+    bool are_kept = persistence_ && keeps_no_ops(gate, window);
+    own_.pack(now, are_kept ? 0 : (trickles ? 1 : window), carry, &gate,
+              has_waiters ? &waiters_ : nullptr);
     if (trickles) own_.set_limits(limits);
     if (has_waiters && waiters_.has_changes() && !own_.has_deferred_dry_run()) {
       // Blocked calls run here, so that their pops leave in the same message as these writes. The
@@ -115,8 +118,9 @@ void NodeCore::send_own_records(Instant now) {
       waiters_.turn(now, !has_writes && node_.is_idle_leader());
       log_admission_.refuse_writes();
       node_.set_woken(was_woken);
-      own_.pack(now, window, carry, &gate, &waiters_);
-      node_.wake_if(own_.waiting() > 0);
+      are_kept = persistence_ && keeps_no_ops(gate, window);
+      own_.pack(now, are_kept ? 0 : window, carry, &gate, &waiters_);
+      node_.wake_if(own_.waiting() > 0 && !are_kept);
     }
     if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());

@@ -66,6 +66,7 @@
 #include "node/snapshots/data_drop.h"
 #include "node/snapshots/log_floor.h"
 #include "node/snapshots/snapshot_transfer.h"
+#include "node/writes/no_op_writes.h"
 #include "node/writes/own_records.h"
 #include "node/writes/own_reservations.h"
 #include "node/writes/replication_waits.h"
@@ -245,6 +246,13 @@ class NodeCore final : consensus::Transport,
   void submit_record(Instant now, SharedBytes& record);
   void append_record(Instant now, SharedBytes& record);
 
+  // ---- writes that need no commit (core_no_ops.cc) ----
+  // For a reason other than the quorum or the memory limit.
+  bool refuses_or_holds_writes() const;
+  // Whether the waiting writes stay unsent, as they change nothing. Requires: a data directory.
+  bool keeps_no_ops(const MemoryGate& gate, size_t window);
+  void publish_write_room();
+
   // ---- from the log to the store, and to the peers (core_apply.cc) ----
   void send_messages(Instant now);
   bool is_long_apply_due();
@@ -412,6 +420,7 @@ class NodeCore final : consensus::Transport,
   Administration admin_;
   QuorumRecovery recovery_;
   Reporter reporter_;
+  NoOpWrites no_ops_{node_, own_, reads_.asker(), reporter_};
 
   ShardLog shard_log_{node_, silence_marks_, [this](Instant now, SharedBytes record) {
                         return append_shard_record(now, std::move(record));

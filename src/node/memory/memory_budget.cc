@@ -184,6 +184,11 @@ void MemoryBudget::set_shares(const MemoryShares& shares) {
                                         : SIZE_MAX;
 }
 
+size_t MemoryBudget::room(const store::Store& store) const {
+  if (limits_changed_at(store) != limits_changed_at_) return 0;
+  return limit_.bytes - std::min(limit_.bytes, store.memory_bytes());
+}
+
 MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const store::Store& store,
                               Log& log) {
   if (limits_changed_at(store) != limits_changed_at_) follow(members, store, log);

@@ -407,6 +407,25 @@ void OwnRecords::fail_waiting(const Status& status, Judge judge) {
   for (const Run& run : refused) run.fail(status);
 }
 
+bool OwnRecords::all_of_waiting(FunctionRef<bool(WriteGroup&, std::string_view)> holds) {
+  merge_ahead();
+  return std::ranges::all_of(waiting_,
+                             [&](const Waiting& run) { return holds(*run.group, run.bytes); });
+}
+
+void OwnRecords::answer_waiting(FunctionRef<bool(const WriteGroup&)> matches,
+                                std::span<const value::Reply> replies) {
+  size_t next = 0;
+  for (const Run& run : take_waiting([&](const Waiting& one) { return matches(*one.group); })) {
+    RAM_CHECK(run.end - run.begin <= replies.size() - next);
+    for (uint32_t index = run.begin; index < run.end; ++index) {
+      run.group->on_reply(index, replies[next++]);
+    }
+    run.group->flush();
+  }
+  RAM_CHECK(next == replies.size());
+}
+
 void OwnRecords::fail_all(const Status& status) {
   fail_waiting(status);
   for (Unanswered& run : unanswered_) {

@@ -116,6 +116,13 @@ class OwnRecords {
   // stays.
   using Judge = FunctionRef<std::vector<bool>(std::span<const std::string_view> transactions)>;
   void fail_waiting(const Status& status, Judge judge);
+  // Whether `holds` is true for all that waits. It gets consecutive writes of one group, each
+  // prefixed with its length, in order.
+  bool all_of_waiting(FunctionRef<bool(WriteGroup& group, std::string_view writes)> holds);
+  // Ends the waiting writes of the groups that `matches` selects, without sending them.
+  // Requires: `replies` has one for each, in the order of all_of_waiting().
+  void answer_waiting(FunctionRef<bool(const WriteGroup&)> matches,
+                      std::span<const value::Reply> replies);
   // Ends everything: what waits with `status`, what was sent as kUnknownOutcome.
   void fail_all(const Status& status);
 

@@ -66,6 +66,7 @@ class WriteGroup {
   // Writes with the same series, unless that is 0, are never split over records: those that do not
   // fit are withdrawn, with an on_failure() whose status is OK.
   uint64_t series = 0;
+  uint64_t barrier = 0;  // that the writes wait for instead of a commit (no_op_writes.h); 0: none
 };
 
 // One write with a callback.

@@ -479,6 +479,16 @@ TEST_F(Transactions, AConflictDoesNotHideTheLossOfTheQuorum) {
       << "it answered without a quorum";
 }
 
+TEST_F(Transactions, AConflictDoesNotHideThatWritesAreRefused) {
+  fake_node().lease = true;
+  TestClient& client = connect();
+  ask(client, "SET k 1\r\nWATCH k\r\n");
+  ask(connect(), "SET k 2\r\n");
+  fake_node().write_room = 0;
+  fake_node().write_status = [] { return Status::out_of_memory("full"); };
+  EXPECT_THAT(run(client, "SET done 1\r\n"), testing::StartsWith("-OOM"));
+}
+
 TEST_F(Transactions, WatchSeesEveryChange) {
   const auto is_seen = [this](const std::string& before, const std::string& change) {
     TestClient& client = connect();

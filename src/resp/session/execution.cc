@@ -159,15 +159,23 @@ bool Execution::renew_watches(Transaction& transaction) {
 }
 
 bool Execution::is_sure_to_conflict(const Transaction& transaction) {
-  // A commit may also find that a slot has moved, that the owner is lost, or that there is no room.
-  // For a client with a cache, it also orders the reply among the invalidations.
+  // A commit may also find that a slot has moved, or that the owner is lost. For a client with a
+  // cache, it also orders the reply among the invalidations.
   if (!front_.options().shard.empty() || connection_.owner() != nullptr ||
-      front_.server().memory()->is_full() || connection_.client().has_cache) {
+      connection_.client().has_cache) {
     return false;
   }
   const Node& node = front_.node();
   const Moment now = node.moment();
   if (!has_data(now) || !transaction.has_conflict(now)) return false;
+  // A generous bound of the growth: short elements have an overhead, and a key may get a large
+  // value.
+  constexpr size_t kGrowthPerByte = 64;
+  constexpr size_t kGrowthPerCommand = size_t{16} << 10U;
+  if (write_room(node, now) <=
+      kGrowthPerByte * transaction.bytes + kGrowthPerCommand * transaction.commands.size()) {
+    return false;
+  }
   // An applied change is committed. The read lease shows only that the node has a quorum, without
   // which the client must get an error. So pending writes of the keys do not matter.
   const Reads reads = context_.reads == Reads::kStale ? Reads::kLocal : context_.reads;

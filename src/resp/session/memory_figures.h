@@ -27,8 +27,6 @@ class MemoryFigures : public std::enable_shared_from_this<MemoryFigures> {
   uint64_t cluster_limit() const { return cluster_limit_; }
   // The most that the data took at any refresh().
   uint64_t peak() const { return peak_; }
-  // Whether some node refuses writes because its memory or its disk is full.
-  bool is_full() const { return is_full_; }
 
   // About once a second.
   void refresh(Node& node) {
@@ -36,9 +34,6 @@ class MemoryFigures : public std::enable_shared_from_this<MemoryFigures> {
       if (!status.ok()) return;
       self->peak_ = std::max(self->peak(), status->memory_bytes);
       self->cluster_limit_ = status->memory_bytes_max;
-      self->is_full_ =
-          status->memory_full ||
-          std::ranges::count(status->reasons, HealthCode::kDiskFull, &HealthReason::code) > 0;
       node.members([self, id = status->id](const Result<std::vector<Member>>& members) {
         if (!members.ok()) return;
         const auto own = std::ranges::find(*members, id, &Member::id);
@@ -57,7 +52,6 @@ class MemoryFigures : public std::enable_shared_from_this<MemoryFigures> {
   std::atomic<uint64_t> own_limit_;
   std::atomic<uint64_t> cluster_limit_;
   std::atomic<uint64_t> peak_ = 0;
-  std::atomic<bool> is_full_ = false;
 };
 
 }  // namespace ram::resp

@@ -211,6 +211,10 @@ void send_shard_request(const Node&, const ShardRequest&, const std::function<vo
   done(Status::invalid("a fake node does not split"));
 }
 
+size_t write_room(const Node& /*node*/, const Moment& /*moment*/) {
+  return fake_node().write_room;
+}
+
 Result<bool> await_removal(const Node&, std::string_view, std::string_view,
                            std::optional<std::span<const std::string_view>>, Duration) {
   return false;
