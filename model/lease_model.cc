@@ -72,6 +72,7 @@ static struct Par {
                    // (taken only if their term is not above ours)
   int hb = 1;      // AppendEntries without entries allowed
   int enl = 0;     // R5.1 Enlist: lend may be raised to E without a grant, whatever match is
+  int part = 0;    // R5.1: a grant, or an enlistment, may end at any time before E
   int vj = 0;      // R4.2: the result of a real vote counts as a message of term T (with det=1 a
                    // refusal, too)
   int snap =
@@ -96,7 +97,12 @@ static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_ba
 static bool V_markkeep, V_markleader, V_marklevel, V_markfirst, V_markpending, V_markcleared,
     V_shortwait, V_resetdead, V_noteearly, V_noteready, V_noteall, V_notename, V_noterecover;
 static bool V_forgetquiet, V_oldgrant, V_resumedready, V_twin, V_twinnews, V_twinleader;
+static bool V_shortlend, V_shortunbounded, V_remainder;
 static int W0, EPSN;  // EPSN = 1+eps
+// R4.3: the wait that is left after a voter's silence.
+static int waitAfter(int quiet) {
+  return std::max(0, V_remainder ? EPSN * (P.D - quiet) : W0 - quiet);
+}
 static void setVariant(const std::string& s) {
   P.v = s;
 #define X(name)      \
@@ -123,6 +129,9 @@ static void setVariant(const std::string& s) {
   X(twin);
   X(twinnews);
   X(twinleader);
+  X(shortlend);
+  X(shortunbounded);
+  X(remainder);
   X(nowait)
   X(unbounded)
   X(applycommit) X(nopending) X(nobarrier) X(barrieracked) X(rmnowait) X(recvtime) X(nodrop)
@@ -1086,10 +1095,11 @@ static void succ(const State& s, CB cb) {
           bool bar = V_nobarrier      ? true
                      : V_barrieracked ? a.lm[f] >= a.b
                                       : (a.c >= a.b && a.lm[f] >= a.b);
-          int e = V_unbounded ? P.D : E;
-          if (bar && (a.joined >> f & 1) && (a.lm[f] >= a.sg || V_regrant) &&
-              ((cme >> f & 1) || V_uncommittedcfg) && e > 0) {
-            int d = V_drift || e >= INF ? e : e / EPSN;
+          int most = V_unbounded ? P.D : V_shortunbounded && E ? std::max(E, P.D - 1) : E;
+          bool may = bar && (a.joined >> f & 1) && (a.lm[f] >= a.sg || V_regrant) &&
+                     ((cme >> f & 1) || V_uncommittedcfg);
+          for (int e = most; may && e > 0 && (P.part || e == most); e--) {
+            int d = V_drift || e >= INF ? e : (V_shortlend ? most : e) / EPSN;
             if (d > 0 && (V_grantold || V_nodrop ||
                           (s.n[f].term <= a.term && (s.n[f].term < a.term || d > s.n[f].lease)))) {
               State t = s;
@@ -1111,12 +1121,13 @@ static void succ(const State& s, CB cb) {
             }
           }
         }
-        if (P.enl && a.c >= a.b && (cme >> f & 1) && E > a.lend[f]) {  // R5.1 Enlist
+        bool enlists = P.enl && a.c >= a.b && (cme >> f & 1);  // R5.1 Enlist
+        for (int e = E; enlists && e > a.lend[f] && (P.part || e == E); e--) {
           State t = s;
           Viol vi;
-          t.n[n].lend[f] = E;
+          t.n[n].lend[f] = e;
           leaderWork(t, n, vi);
-          emit(t, {A_ENLIST, (u8)n, (u8)f, (u8)E}, vi, cb);
+          emit(t, {A_ENLIST, (u8)n, (u8)f, (u8)e}, vi, cb);
         }
         if (V_dropslow && a.lend[f]) {
           State t = s;
@@ -1239,7 +1250,7 @@ static void succ(const State& s, CB cb) {
           if (q >> o & 1) {
             if (P.opt && !V_optself) {
               int la = s.n[o].role == LEAD ? 0 : s.n[o].la;
-              w = std::max(w, W0 - la / EPSN);
+              w = std::max(w, waitAfter(la));
             }
             bump(t, o, tm);
           }
@@ -1263,7 +1274,7 @@ static void succ(const State& s, CB cb) {
           t.n[w].voted = n + 1;
           t.n[n].votes |= 1 << w;
           if (P.vj) t.n[n].joined |= 1 << w;
-          if (P.opt && !V_optself) t.n[n].W = std::max<int>(t.n[n].W, W0 - t.n[w].la / EPSN);
+          if (P.opt && !V_optself) t.n[n].W = std::max<int>(t.n[n].W, waitAfter(t.n[w].la));
           emit(t, {A_VOTE, (u8)w, (u8)n, 0}, {}, cb);
         }
         if (o.term < a.term) {
@@ -1876,6 +1887,8 @@ int main(int argc, char** argv) {
       P.reads = x;
     else if (k == "opt")
       P.opt = x;
+    else if (k == "part")
+      P.part = x;
     else if (k == "midp")
       P.midp = x;
     else if (k == "ticks")
