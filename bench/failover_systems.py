@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -12,7 +13,7 @@ import debian
 import peers
 import servers
 from etcd import Etcd
-from servers import nodes, resp
+from servers import netns, nodes, resp
 from system import Program
 
 # A client gives up an attempt after this long, and tries again on a new connection. Otherwise the
@@ -70,14 +71,45 @@ class RamCluster(Cluster):
         super().__init__(stack)
         self.title = servers.ram_title()
         self._nodes = stack.enter_context(nodes.Nodes())
-        cluster = servers.followers_first(self._nodes.cluster(3, program=self.PROGRAM))
-        self.processes = [node.process for node in cluster]
-        self.ports = [node.client_port for node in cluster]
+        self._members = self._start()
+        self.put_leader_last()
+
+    def _start(self) -> list[Any]:
+        return list(self._nodes.cluster(3, program=self.PROGRAM))
+
+    def put_leader_last(self) -> None:
+        self._members = servers.followers_first(self._members)
+        self.processes = [node.process for node in self._members]
+        self.ports = [node.client_port for node in self._members]
 
     def add_frozen_member(self) -> None:
         guest = self._nodes.add("guest", *nodes.free_ports(2), [self._nodes.all[0].peer],
                                 ("--non-voting",))
         guest.start().wait_ok().pause()
+
+
+class NamespacedCluster(RamCluster):
+    """Each node has its own network namespace, so that it can be cut off. Moves this process into
+    a new namespace too, which needs root."""
+
+    def __init__(self, stack: contextlib.ExitStack) -> None:
+        switch = self.PROGRAM.parent / "tests" / "cluster" / "packet_switch"
+        os.environ.setdefault("RAM_PACKET_SWITCH", str(switch))
+        self._network = netns.Network(3, seed=1)
+        stack.callback(self._network.close)
+        super().__init__(stack)
+
+    def _start(self) -> list[Any]:
+        return list(self._nodes.cluster_in(self._network.places))
+
+    def _connect(self, member: int) -> Any:
+        node = self._members[member]
+        client = resp.Client(node.client_port, ATTEMPT_SECONDS, host=node.place.client_host)
+        client.call("AUTH", node.password)
+        return client
+
+    def cut_off(self, member: int) -> None:
+        self._network.isolate(self._members[member].place)
 
 
 class EmbeddedCluster(RamCluster):

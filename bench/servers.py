@@ -18,6 +18,7 @@ RESULTS = ROOT / "bench" / "RESULTS.md"
 RAM = os.environ.setdefault("RAM_BINARY", str(ROOT / "build" / "release" / "ram"))
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 import contention as contention  # type: ignore[import]  # noqa: E402, F401
+import netns as netns  # type: ignore[import]  # noqa: E402, F401
 import nodes as nodes  # type: ignore[import]  # noqa: E402
 import resp as resp  # type: ignore[import]  # noqa: E402, F401
 
