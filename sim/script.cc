@@ -101,6 +101,7 @@ Swarm Script::swarm(size_t founders, size_t joiners) {
   swarm.limits.resize(swarm.places());
   lease::Times times = swarm.times();
   times.lease = times.short_lease = 6 * times.election;
+  times.lateness_window = lease::kForever;  // so grants stay that long
   swarm.lease_times = times;
   return swarm;
 }

@@ -222,6 +222,12 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
     }
     if (swarm.lease_times) swarm.lease_times->short_lease = swarm.lease_times->lease / 2;
   }
+  // Grants become short after a quiet minute, which is longer than a run.
+  if (Random grants = world.stream("short grants"); grants.one_in(3)) {
+    lease::Times times = swarm.times();
+    times.lateness_window = draw(grants, times.heartbeat, 2 * times.election);
+    swarm.lease_times = times;
+  }
   Random watchdogs = world.stream("watchdogs");
   const bool has_watchdogs = watchdogs.one_in(2);
   for (size_t i = 0; has_watchdogs && i < swarm.places(); ++i) {

@@ -48,6 +48,29 @@ TEST(Elections, TheOldLeadersLeaseEndsBeforeTheFirstWrite) {
   expect_well(fast_winner);
 }
 
+// The winner relies on the silence that its voter reports, and both have fast clocks.
+TEST(Elections, AVoterWithAFastClockOverstatesItsSilence) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& old = s.leader();
+    Place& voter = s.other(0, {&old});
+    Place& winner = s.other(1, {&old});
+    s.isolate(winner);
+    s.pass(4s);
+    voter.clock().set_drift_ppm(195'000);
+    winner.clock().set_drift_ppm(195'000);
+    old.stall(4s);
+    s.isolate(old);
+    s.pass(500ms);
+    s.mend(voter, winner);
+    if (!s.pass_until([&] { return Script::leads(voter) || Script::leads(winner); }, 2s)) {
+      return false;
+    }
+    return Script::leads(winner) && s.written(winner, "key", "value");
+  };
+  expect_well(play, without_silence_marks());
+}
+
 // Who would have voted, and did not, has not entered the term, and reads on under its lease.
 bool pre_voter(Script& s) {
   if (!s.found()) return false;

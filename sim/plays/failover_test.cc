@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -315,6 +316,137 @@ TEST(ShortLease, NoSettingIsAdvisedThatTheOptionRefuses) {
   EXPECT_TRUE(advice.ends_with("no --failover-after is long enough for that link")) << advice;
 }
 
+// ---- short grants ----
+
+// Grants are short after `window` without a stall, instead of a minute.
+Swarm with_short_grants(Swarm swarm, Duration window = 800ms) {
+  lease::Times times = swarm.times();
+  times.lateness_window = window;
+  swarm.lease_times = times;
+  return swarm;
+}
+
+TEST(ShortGrants, EndBeforeAWriteGoesOnWithoutTheMember) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    const Cast cast(s);
+    s.pass(1s);
+    cast.old.clock().set_drift_ppm(195'000);
+    s.isolate(cast.member);
+    return s.written(cast.old, "key", "value");
+  };
+  expect_well(play, with_short_grants(with_round_trip(2ms)));
+}
+
+TEST(ShortGrants, EndNoLaterThanTheLeadersOwnLease) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& old = s.leader();
+    Place& holder = s.other(3, {&old});  // the last ranked candidate
+    s.pass(1s);
+    // Its grants stay below D, but are long enough to outlast an election.
+    holder.pause(100ms);
+    s.pass(200ms);
+    s.isolate(old, {&holder});
+    s.isolate(holder, {&old});
+    return s.written(s.other(0, {&old}), "key", "value");
+  };
+  expect_well(play, with_short_grants(with_round_trip(500us, 5)));
+}
+
+// Counts the messages of 200 steps, with or without a write in each.
+size_t count_messages(const Swarm& swarm, Duration step, bool writes) {
+  size_t messages = 0;
+  Script s(1, swarm);
+  EXPECT_TRUE(s.found());
+  const Cast cast(s);
+  s.pass(2s);
+  s.lose([&](size_t, size_t, const node::Frame&) {
+    ++messages;
+    return false;
+  });
+  const auto has_gap = [&] {
+    return !Script::has_lease(cast.next) || !Script::has_lease(cast.member);
+  };
+  for (int i = 0; i < 200; ++i) {
+    if (writes) s.write(cast.old, "key", "value");
+    EXPECT_FALSE(s.pass_until(has_gap, step));
+  }
+  EXPECT_EQ(s.failure(), "");
+  return messages;
+}
+
+TEST(ShortGrants, HaveNoGapsAndCostNoMessages) {
+  for (const Duration round_trip : {500us, 20'000us}) {
+    const Swarm swarm = with_round_trip(round_trip);
+    for (const auto& [step, writes] : {std::pair{10ms, false}, {2ms, true}, {37ms, true}}) {
+      EXPECT_LE(count_messages(with_short_grants(swarm), step, writes),
+                count_messages(swarm, step, writes))
+          << "short grants cost messages, with steps of " << step / 1ms << " ms";
+    }
+  }
+}
+
+// Returns how long a write takes that begins with a stall of the member.
+Duration write_during_stall(Script& s, const Cast& cast, Duration stall) {
+  EXPECT_TRUE(s.written(cast.old, "key", "value"));
+  const WorldTime start = s.now();
+  cast.member.pause(stall);
+  EXPECT_TRUE(s.written(cast.old, "key", "value"));
+  return s.now() - start;
+}
+
+TEST(ShortGrants, GrowAfterTheFirstStallWithoutABackoff) {
+  Script s(1, with_round_trip(500us));
+  ASSERT_TRUE(s.found());
+  const Cast cast(s);
+  for (int minute = 0; minute < 2; ++minute) {
+    s.pass(61s);
+    EXPECT_LE(write_during_stall(s, cast, 110ms) / 1ms, 92);
+    EXPECT_FALSE(Script::has_lease(cast.member));
+    ASSERT_TRUE(s.pass_until([&] { return Script::has_lease(cast.member); }, 50ms))
+        << "the stall started a back-off";
+    s.pass(55s);
+    EXPECT_GE(write_during_stall(s, cast, 100ms) / 1ms, 100);
+    ASSERT_TRUE(Script::has_lease(cast.member)) << "the next stall ended the lease too";
+  }
+  EXPECT_EQ(s.failure(), "");
+}
+
+TEST(ShortGrants, DoNotSpareASilentMemberItsBackoff) {
+  Script s(1, with_short_grants(with_round_trip(500us)));
+  ASSERT_TRUE(s.found());
+  const Cast cast(s);
+  s.pass(1s);
+  EXPECT_LE(write_during_stall(s, cast, 300ms) / 1ms, 92);
+  const auto has_lease = [&] { return Script::has_lease(cast.member); };
+  EXPECT_FALSE(s.pass_until(has_lease, 1s)) << "the silence started no back-off";
+  EXPECT_TRUE(s.pass_until(has_lease, 2s));
+  EXPECT_EQ(s.failure(), "");
+}
+
+// Counts how often a follower loses its lease when its disk becomes slow.
+int count_lost_leases(const Swarm& swarm) {
+  Script s(1, swarm);
+  EXPECT_TRUE(s.found() && s.settle());
+  const Cast cast(s);
+  s.pass(2s);
+  cast.member.disk().set_slowdown(100ms);
+  int lost = 0;
+  for (int i = 0; i < 8; ++i) {
+    s.write(cast.old, "key", "value");
+    if (s.pass_until([&] { return !Script::has_lease(cast.member); }, 400ms)) ++lost;
+    s.pass(1110ms);
+  }
+  EXPECT_EQ(s.failure(), "");
+  return lost;
+}
+
+TEST(ShortGrants, CostASlowDiskItsLeaseAtMostOnce) {
+  const Swarm swarm = Script::durable();
+  EXPECT_LE(count_lost_leases(with_short_grants(swarm, 1800ms)), count_lost_leases(swarm) + 1);
+}
+
 // ---- ranked candidates ----
 
 // The followers in the order of their turns.
@@ -507,11 +639,31 @@ TEST(WritePauses, OfAFrozenOrUnreachableNode) {
   const Fault freeze = [](Script&, Place& victim) { victim.pause(1min); };
   const Fault cut = [](Script& s, Place& victim) { s.isolate(victim); };
   for (const Fault& fault : {freeze, cut}) {
-    EXPECT_LE(longest_write(with_round_trip(500us), /*hits_leader=*/true, fault), 350);
+    EXPECT_LE(longest_write(with_round_trip(500us), /*hits_leader=*/true, fault), 250);
     EXPECT_LE(longest_write(with_round_trip(500us), /*hits_leader=*/false, fault), 220);
     EXPECT_LE(longest_write(with_round_trip(20ms), /*hits_leader=*/true, fault), 350);
     EXPECT_LE(longest_write(with_round_trip(20ms), /*hits_leader=*/false, fault), 260);
+    for (const auto& [round_trip, most] : {std::pair{500us, 100}, {20'000us, 160}}) {
+      const Swarm quiet = with_short_grants(with_round_trip(round_trip));
+      EXPECT_LE(longest_write(quiet, /*hits_leader=*/false, fault), most);
+    }
   }
+}
+
+// The advice of docs/operating/plan.md, and its price.
+TEST(WritePauses, AreShorterWithASettingThatTakesAStallForAFailure) {
+  Swarm swarm = with_round_trip(500us);
+  swarm.parameters.failover_after = 180ms;
+  const Fault freeze = [](Script&, Place& victim) { victim.pause(1min); };
+  for (const bool hits_leader : {true, false}) {
+    EXPECT_LT(longest_write(swarm, hits_leader, freeze), 100) << hits_leader;
+  }
+  Script s(1, swarm);
+  ASSERT_TRUE(s.found());
+  const Term term = Script::term(s.leader());
+  s.leader().stall(90ms);
+  s.pass(1s);
+  EXPECT_GT(Script::term(s.leader()), term);
 }
 
 TEST(WritePauses, OfAPlannedStopBesideADeadNode) {

@@ -19,7 +19,7 @@ std::string derived_times_as_markdown() {
   };
   table << "| time | times `--failover-after` | default, ms |\n|---|---|---|\n";
   row("heartbeat interval", timeouts.short_pace.heartbeat);
-  row("read lease", timeouts.short_pace.lease);
+  row("longest read lease", timeouts.short_pace.lease);
   row("silence of the leader before an election", timeouts.short_pace.first_turn);
   row("further wait of each later candidate", timeouts.short_pace.turn_step);
   row("longest wait before a failed election is repeated", timeouts.election_max);

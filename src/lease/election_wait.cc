@@ -18,8 +18,10 @@ void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, D
   vote.entered = vote.entered || is_described;
   if (!granted) return;
   vote.granted = true;
-  vote.end =
-      std::max(vote.end, now - times_.shrunk(std::max(quiet, Duration::zero())) + full_wait(now));
+  // At least quiet/(1+epsilon) of D has passed on the old leader's clock, and the rest takes at
+  // most 1+epsilon times as long on ours.
+  const Duration remainder = full_wait(now) - std::clamp(quiet, Duration::zero(), kForever);
+  vote.end = std::max(vote.end, now + remainder);
 }
 
 Duration ElectionWait::full_wait(Instant now) const {

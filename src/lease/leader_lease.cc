@@ -47,6 +47,7 @@ void LeaderLease::doubt_clock(Instant sound_until, Instant now) {
     state.echo = Instant::min();
     state.unanswered = false;  // we do not know when its message came
     state.owed = LogIndex();
+    state.grant_length = {};
     if (state.lend >= sound_until) state.lend = std::max(state.lend, now + long_times_.lease);
   }
 }
@@ -80,6 +81,7 @@ void LeaderLease::on_news(Instant received, NodeId from, const MemberNews& news,
     // A repeated echo would measure for how long the member has not heard from us.
     state.round_trip = received - news.echo;
     state.round_trip_at = received;
+    if (clock_trusted_) state.grant_length.on_answer(times_, received, news.echo);
   }
   if (news.epoch < state.epoch) return;  // a late one
   if (news.epoch > state.epoch) {
@@ -181,6 +183,12 @@ bool LeaderLease::may_lease(NodeId member, const State& state) const {
          holds(membership_.committed, member);
 }
 
+// L after the member's latest answer, but never after our own lease (R5.1).
+Instant LeaderLease::grant_end(const State& state) const {
+  const Duration length = state.grant_length.get();
+  return length < times_.lease ? std::min(ready_until_, state.received + length) : ready_until_;
+}
+
 // That it may still read, for all we know.
 bool LeaderLease::promised(Instant now, const State& state) const {
   return clock_trusted_ ? now <= state.lend : state.lend != Instant::min();
@@ -216,7 +224,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
     if (state.echo == Instant::min() || !may_lease(member, state)) continue;
     const Duration round_trip = state.received - state.echo;
     if (state.match >= committed_before(now - times_.heartbeat - round_trip)) {
-      state.lend = std::max(state.lend, ready_until_);
+      state.lend = std::max(state.lend, grant_end(state));
     }
   }
   LogIndex index = commit;
@@ -259,8 +267,12 @@ bool LeaderLease::may_grant(NodeId member, const State& state) const {
 bool LeaderLease::grant_due(Instant now, NodeId member) const {
   const auto found = members_.find(member);
   if (found == members_.end() || !may_grant(member, found->second)) return false;
-  // One that would end no later than the last is no news.
-  return found->second.lend < std::min(now + times_.lease / 2, ready_until_);
+  const State& state = found->second;
+  const Instant end = grant_end(state);
+  // Half a grant outlasts the wait for the next heartbeat, which carries the renewal for free.
+  const Duration half = std::min(state.grant_length.get(), times_.lease) / 2;
+  // One that is over, or would end no later than the last, is no news.
+  return now < end && state.lend < std::min(state.received + half, end);
 }
 
 std::optional<Grant> LeaderLease::grant(NodeId member) {
@@ -269,10 +281,12 @@ std::optional<Grant> LeaderLease::grant(NodeId member) {
   State& state = found->second;
   if (!may_grant(member, state)) return std::nullopt;
   RAM_CHECK(clock_trusted_);  // or else this leader would not be ready
-  const Duration length = times_.shrunk(ready_until_ - state.received);
+  const Instant end = grant_end(state);
+  const Duration length = times_.shrunk(end - state.received);
   if (length <= Duration::zero()) return std::nullopt;
-  state.lend = std::max(state.lend, ready_until_);
+  state.lend = std::max(state.lend, end);
   state.unanswered = false;
+  state.has_short_grant = state.grant_length.get() < times_.lease;
   return Grant{state.time, length, state.epoch};
 }
 
@@ -338,6 +352,11 @@ Instant LeaderLease::echo(NodeId member) const {
 bool LeaderLease::lags(NodeId member) const {
   const State* state = find(member);
   return state != nullptr && state->lags;
+}
+
+bool LeaderLease::has_short_grant(NodeId member) const {
+  const State* state = find(member);
+  return state != nullptr && state->has_short_grant;
 }
 
 Duration LeaderLease::readmitted_in(Instant now, NodeId member) const {

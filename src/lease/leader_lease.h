@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "lease/follower_lease.h"
+#include "lease/grant_length.h"
 #include "lease/times.h"
 
 namespace ram::lease {
@@ -92,7 +93,7 @@ class LeaderLease {
   bool ready(Instant now) const { return now < ready_until_; }
   // A grant for `member`, to be sent now, in this pass; notes it.
   std::optional<Grant> grant(NodeId member);
-  // There would be one, and the member's lease is half over or it has none.
+  // There would be one, and the member's lease was half over when it answered, or it has none.
   bool grant_due(Instant now, NodeId member) const;
   // True while `member` is in S: nothing is stable that it lacks.
   bool counts(Instant now, NodeId member) const;
@@ -103,6 +104,8 @@ class LeaderLease {
   bool leased(Instant now, NodeId member) const { return leased_for(now, member) > Duration(); }
   Duration leased_for(Instant now, NodeId member) const;
   bool lags(NodeId member) const;
+  // Whether L was below D at the latest grant to `member`.
+  bool has_short_grant(NodeId member) const;
   Duration readmitted_in(Instant now, NodeId member) const;
   // Who keeps what is committed from being stable, as of the latest turn; none: nobody.
   NodeId waiting_for() const { return waiting_for_; }
@@ -129,6 +132,8 @@ class LeaderLease {
     bool wants_lease = false;
     Epoch epoch;
     Instant lend = Instant::min();
+    GrantLength grant_length;
+    bool has_short_grant = false;
     Duration round_trip{};
     Instant round_trip_at = Instant::min();
     // Lag (R6.5).
@@ -146,6 +151,7 @@ class LeaderLease {
   void watch_lag(Instant now, State& state, LogIndex commit) const;
   bool may_grant(NodeId member, const State& state) const;
   bool may_lease(NodeId member, const State& state) const;
+  Instant grant_end(const State& state) const;
   bool promised(Instant now, const State& state) const;
   LogIndex committed_before(Instant then) const;
 

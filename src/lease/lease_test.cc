@@ -1,7 +1,10 @@
 #include <gtest/gtest.h>
 
+#include <utility>
+
 #include "lease/election_wait.h"
 #include "lease/follower_lease.h"
+#include "lease/grant_length.h"
 #include "lease/leader_lease.h"
 
 namespace ram::lease {
@@ -111,8 +114,8 @@ TEST(ElectionWait, CountsFromTheVoterThatAnsweredLast) {
   Quiet own;
   own.answered(at(1s));
   election.on_vote(at(1600ms), Term(2), kBob, true, 120ms);
-  // 120 ms of Bob's are at least 100 of ours; 1.2 * 300 from there.
-  EXPECT_EQ(election.end(at(1601ms), Term(2), kAda, own, kThree), at(1500ms + 360ms));
+  // 120 ms of Bob's are at least 100 of the old leader's. Its other 200 are at most 240 of ours.
+  EXPECT_EQ(election.end(at(1601ms), Term(2), kAda, own, kThree), at(1600ms + 240ms));
 }
 
 TEST(ElectionWait, CountsOurOwnAnswers) {
@@ -397,6 +400,125 @@ TEST(LeaderLease, CountsForHowLongEachMemberKeptWritesWaiting) {
   ada.lease.set_membership({{kAda, kCarol}, {kAda, kCarol}, {kAda, kCarol}});
   EXPECT_EQ(ada.lease.delayed_by(kBob), 0ms);
   EXPECT_EQ(ada.lease.delayed_by(kCarol), 5ms);
+}
+
+// ---- the length of a grant ----
+
+// A member that answers each heartbeat. h = 25 ms, D = 200 ms.
+struct Answering {
+  Times times = kTimes.shortened();
+  GrantLength length;
+  Duration sent{};
+
+  Duration answer(Duration gap, Duration round_trip) {
+    sent += gap;
+    length.on_answer(times, at(sent + round_trip), at(sent));
+    return length.get();
+  }
+  Duration answer_for(Duration span, Duration round_trip = 0ms) {
+    for (const Duration end = sent + span; sent < end;) answer(25ms, round_trip);
+    return length.get();
+  }
+};
+
+TEST(GrantLength, FallsAfterAQuietMinuteToWhatTheLinkNeeds) {
+  for (const auto& [round_trip, needed] : {std::pair{0ms, 90ms}, {20ms, 134ms}, {50ms, 200ms}}) {
+    Answering member;
+    EXPECT_GE(member.length.get(), 200ms);
+    EXPECT_GE(member.answer_for(60s, round_trip), 200ms);
+    EXPECT_EQ(member.answer_for(25ms, round_trip), needed);
+  }
+}
+
+TEST(GrantLength, IgnoresJitter) {
+  Answering member;
+  member.answer_for(61s);
+  for (int i = 0; i < 100; ++i) {
+    EXPECT_LE(member.answer(38ms, 12ms), 91ms);
+    EXPECT_EQ(member.answer(25ms, 0ms), 90ms);
+  }
+}
+
+TEST(GrantLength, FollowsTheWorstLatenessOfTheLastMinute) {
+  Answering member;
+  member.answer_for(61s);
+  EXPECT_EQ(member.answer(125ms, 0ms), 180ms);
+  member.answer_for(30s);
+  EXPECT_EQ(member.answer(75ms, 0ms), 180ms);
+  EXPECT_EQ(member.answer_for(29s), 180ms);
+  EXPECT_EQ(member.answer_for(1s), 120ms);
+  EXPECT_EQ(member.answer_for(29s), 120ms);
+  EXPECT_EQ(member.answer_for(1s), 90ms);
+}
+
+// As when each answer waits for a slow disk, or in a long queue.
+TEST(GrantLength, CoversASuddenDelayAtOnceAndALastingOneAsDistance) {
+  Answering member;
+  member.answer_for(61s);
+  EXPECT_GE(member.times.shrunk(member.answer(25ms, 40ms)), 40ms + 50ms);
+  EXPECT_EQ(member.answer_for(65s, 40ms), 178ms);
+}
+
+// Both members have answered at once for a minute, until 61 s. L = 180 ms.
+Leader quiet_leader() {
+  Leader ada;
+  for (Duration now = 0ms; now <= 61s; now += 50ms) {
+    ada.news(now, kBob, 1, now);
+    ada.news(now, kCarol, 1, now);
+    ada.turn(now, 1);
+    EXPECT_EQ(ada.lease.grant_due(at(now), kBob), now == 0ms) << "a heartbeat renews in time";
+    EXPECT_TRUE(ada.lease.grant(kBob));
+    EXPECT_EQ(ada.lease.has_short_grant(kBob), now >= 60s);
+  }
+  return ada;
+}
+
+TEST(LeaderLease, WritesWaitForAShortGrantOnly) {
+  Leader ada = quiet_leader();
+  ada.news(61'050ms, kBob, 1, 61'050ms);
+  ada.news(61'070ms, kCarol, 2, 61'070ms);
+  EXPECT_EQ(ada.turn(61'070ms, 2), 1U);
+  EXPECT_EQ(ada.lease.grant(kBob).value_or(Grant()).length, 150ms);
+  EXPECT_EQ(ada.lease.next_change(), at(61'230ms) + Duration(1));
+  EXPECT_EQ(ada.turn(61'230ms, 2), 1U);
+  EXPECT_EQ(ada.turn(61'230ms + 1ns, 2), 2U);
+}
+
+TEST(LeaderLease, AShortGrantEndsWithTheLeadersOwnLease) {
+  Leader ada = quiet_leader();
+  ada.news(61'240ms, kBob, 1, 61s);  // a repeated echo
+  ada.turn(61'240ms, 1);
+  EXPECT_EQ(ada.lease.grant(kBob).value_or(Grant()).length, 50ms);
+}
+
+TEST(LeaderLease, ALateAnswerIsRenewedAtOnce) {
+  Leader ada = quiet_leader();
+  ada.news(61'095ms, kBob, 1, 61'095ms);
+  ada.turn(61'095ms, 1);
+  EXPECT_TRUE(ada.lease.grant_due(at(61'095ms), kBob));
+}
+
+TEST(LeaderLease, AMemberIsEnlistedForAShortGrantOnly) {
+  Leader ada = quiet_leader();
+  ada.news(61'050ms, kBob, 2, 61'050ms);
+  ada.news(61'050ms, kCarol, 1, 61'050ms);
+  EXPECT_EQ(ada.turn(61'050ms, 2), 2U);
+  ada.turn(61'051ms, 2);
+  EXPECT_EQ(ada.lease.leased_for(at(61'050ms), kCarol), 180ms + 1ns);
+}
+
+TEST(LeaderLease, GrantsAreLongAgainForANewIncarnationOrAfterAJumpOfTheClock) {
+  for (const bool has_jumped : {false, true}) {
+    Leader ada = quiet_leader();
+    if (has_jumped) {
+      ada.lease.doubt_clock(at(61s), at(61'010ms));
+    } else {
+      ada.lease.on_replaced(kBob);
+    }
+    ada.news(61'050ms, kBob, 1, 61'050ms);
+    ada.turn(61'050ms, 1);
+    EXPECT_EQ(ada.lease.grant(kBob).value_or(Grant()).length, 250ms);
+  }
 }
 
 // ---- the leader's clock ----

@@ -32,6 +32,8 @@ struct Times {
   // This node's clock may miss a suspend, so it neither holds nor grants a lease. It still waits
   // for those of earlier leaders: on such a clock, a wait only takes longer.
   bool declined = false;
+  // For how long a late answer lengthens a member's grants (grant_length.h).
+  Duration lateness_window = std::chrono::minutes(1);
 
   // A span that on any other clock is at least `span`: (1+epsilon) times it, rounded up.
   Duration stretched(Duration span) const {

@@ -91,6 +91,7 @@ class Availability {
     Instant prompt_from = Instant::min();  // it counts as keeping up from then on
     Instant slow_until = Instant::min();   // it is reported as slow until then
     Duration unleased_for{};
+    LogIndex missed;             // it lacks this entry, which waited until its short grant ran out
     bool lacks_entries = false;  // entries were withheld from it
   };
   // A committed entry that is not stable, because a lease holder lacks it.

@@ -71,7 +71,11 @@ void Availability::count_wait(Instant now, const Wait& wait) {
   const bool is_slow = member.delay.since(now - timeouts.delay_window) >= timeouts.member_delay_max;
   const bool outlasted_lease = node_.leases().leader().match(wait.member) < wait.index;
   if (is_slow) member.slow_until = now + timeouts.delay_window;
-  if (is_slow || outlasted_lease || length >= node_.leases().times().lag)
+  // One stall can outlast a short grant. It lengthens the next ones, so it needs no back-off unless
+  // it goes on for a whole lease (watch_leases).
+  const bool was_short = node_.leases().leader().has_short_grant(wait.member);
+  if (outlasted_lease && was_short) member.missed = wait.index;
+  if (is_slow || (outlasted_lease && !was_short) || length >= node_.leases().times().lag)
     back_off(now, wait.member, member);
 }
 
@@ -86,6 +90,11 @@ void Availability::watch_leases(Instant now, Duration elapsed) {
   const Timeouts& timeouts = node_.timeouts();
   lease::LeaderLease& leases = node_.leases().leader();
   for (auto& [id, member] : led_.members) {
+    if (member.missed && leases.match(id) >= member.missed) member.missed = {};
+    if (member.missed && member.progress.stalled_for() >= node_.pace().lease) {
+      member.missed = {};
+      back_off(now, id, member);
+    }
     if (leases.lags(id) || member.progress.stalled_for() >= noticeable_delay()) {
       member.prompt_from = now + timeouts.lag;
     }
