@@ -11,6 +11,7 @@
 
 #include "api/attempt_inside.h"
 #include "api/hashed_lookups.h"
+#include "api/moment_inside.h"
 #include "api/node_inside.h"
 #include "api/server_port.h"
 #include "api/table_access.h"
@@ -314,7 +315,8 @@ Status Node::Inside::pass_hash(HashRead read) const {
 }
 
 size_t write_room(const Node& node, const Moment& moment) {
-  return TableAccess::inside(node).runtime->slot().write_room(Revision(moment.revision()));
+  const size_t limit = TableAccess::inside(node).runtime->slot().write_limit();
+  return limit - std::min(limit, MomentAccess::inside(moment).reading->store().memory_bytes());
 }
 
 Result<bool> await_removal(const Node& node, std::string_view table, std::string_view key,

@@ -33,8 +33,8 @@ class GrantLength {
 
   Instant echo_ = Instant::min();
   Duration round_trip_{};
-  // Each is older and later than the next, so the first is the worst in the window. They are whole
-  // milliseconds up to D, which bounds their number.
+  // Each is older than the next, with a greater lateness, so the first is the worst in the window.
+  // They are whole milliseconds up to D, which bounds their number.
   std::vector<LateAnswer> late_answers_;
   Duration length_ = kForever;
 };

@@ -324,6 +324,7 @@ void Loop::run() {
   while (!inside_->stop.exchange(false, std::memory_order_acq_rel)) {
     uv_run(&inside_->uv, UV_RUN_DEFAULT);
   }
+  inside_->run_visits();  // those of the last pass, which has no end
   visiting_loop = outer;
 }
 

@@ -32,7 +32,8 @@ struct VisitedLoop {
     std::array<int, 2> ends{};
     EXPECT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends.data()), 0);
     peer = std::make_unique<RawPeer>(ends[1]);
-    stream = Stream::adopt(loop, ends[0], Endpoint());
+    socket = ends[0];
+    stream = Stream::adopt(loop, socket, Endpoint());
     stream->start({.on_data =
                        [this](std::string_view unread) {
                          shared_count += unread.size();
@@ -57,6 +58,7 @@ struct VisitedLoop {
   Loop loop;
   Timer timer{loop};
   std::unique_ptr<RawPeer> peer;
+  int socket = -1;  // of `stream`
   std::unique_ptr<Stream> stream;
   size_t shared_count = 0;  // only the loop's lock protects it
   std::atomic<int> passes = 0;
@@ -117,7 +119,7 @@ TEST(LoopVisit, LeavesAFullSocketToTheOwner) {
 TEST(LoopVisit, LeavesAFailedSocketToTheOwner) {
   VisitedLoop host;
   ASSERT_TRUE(host.visit([&] {
-    host.peer->close();
+    EXPECT_EQ(::shutdown(host.socket, SHUT_WR), 0);  // no event: only the visitor can tell
     host.stream->write("hello");
   }));
   ASSERT_TRUE(holds_soon([&] { return host.closed_on.load() != std::thread::id(); }));

@@ -1,5 +1,5 @@
-// When a NodeCore lets a write that changes nothing go without a commit: only if that commit would
-// be neither refused nor held, so that clients see no difference.
+// When a NodeCore lets a write that changes nothing go without a commit: only if this node would
+// neither refuse nor hold that commit, so that clients get the same replies.
 
 #include <algorithm>
 
@@ -21,11 +21,10 @@ bool NodeCore::keeps_no_ops(const MemoryGate& gate, size_t window) {
          !silence_marks_.is_marked(node_.incarnation()) && no_ops_.answer_or_keep(gate);
 }
 
-void NodeCore::publish_write_room() {
-  const store::Store& store = node_.slot().current();
-  const size_t room = refuses_or_holds_writes() ? 0 : memory_.room(store);
+void NodeCore::publish_write_limit() {
+  const size_t limit = refuses_or_holds_writes() ? 0 : memory_.known_limit(node_.slot().current());
   const size_t pending = own_.waiting_bytes() + static_cast<size_t>(own_.footprint().bound);
-  node_.slot().set_write_room(room - std::min(room, pending), store.revision());
+  node_.slot().set_write_limit(limit - std::min(limit, pending));
 }
 
 }  // namespace ram::node

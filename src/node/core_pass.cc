@@ -143,7 +143,7 @@ void NodeCore::apply_phase(Instant now) {
   compactor_.after_apply(now);
 
   // What follows from the applied entries.
-  publish_write_room();
+  publish_write_limit();
   forwarding_.turn();
   if (are_shards_due_) turn_shards(now);
   if (!node_.is_described()) {

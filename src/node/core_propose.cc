@@ -57,6 +57,7 @@ void NodeCore::send_only(Instant now) {
   node_.set_stable(leases.turn(now, current, node_.stable()));
   node_.wake_if(own_.note_log(node_.applied(), current.last()));
   send_messages(now);
+  // Writes that still wait may have asked for a read barrier, which only turn() sends.
   node_.wake_if(own_.waiting() > 0 || (node_.leads() && node_.applied() < node_.stable()));
 }
 

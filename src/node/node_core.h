@@ -139,8 +139,9 @@ class NodeCore final : consensus::Transport,
 
   // Ends a pass.
   void turn(Instant now);
-  // Ends a pass whose only inputs were submit() calls. It proposes and sends those writes, and
-  // applies nothing; if more is to be done, next_deadline() asks for a turn() at once.
+  // Ends a pass whose only inputs were submit() calls. It proposes and sends those writes, with
+  // any evictions and pops that are due, and applies nothing. If more is to be done,
+  // next_deadline() asks for a turn() at once.
   // Requires: can_send_only() held before those calls.
   void send_only(Instant now);
   // Whether the node serves, nothing is due, and a new write would have to wait for a peer or disk.
@@ -257,7 +258,7 @@ class NodeCore final : consensus::Transport,
   bool refuses_or_holds_writes() const;
   // Whether the waiting writes stay unsent, as they change nothing. Requires: a data directory.
   bool keeps_no_ops(const MemoryGate& gate, size_t window);
-  void publish_write_room();
+  void publish_write_limit();
 
   // ---- from the log to the store, and to the peers (core_apply.cc) ----
   bool has_standing_clients() const;

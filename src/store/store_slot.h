@@ -83,17 +83,10 @@ class StoreSlot {
     is_expiry_stalled_.store(is_stalled, std::memory_order_release);
   }
 
-  // Any thread. A write that grows the data by less would be neither refused nor held, given a
-  // quorum. It is 0 if the loop has not yet looked at `revision`.
-  size_t write_room(Revision revision) const {
-    // acquire: the room is at least as new as the revision.
-    const bool is_current = write_room_at_.load(std::memory_order_acquire) >= revision.value;
-    return is_current ? write_room_.load(std::memory_order_relaxed) : 0;
-  }
-  void set_write_room(size_t bytes, Revision revision) {
-    write_room_.store(bytes, std::memory_order_relaxed);
-    write_room_at_.store(revision.value, std::memory_order_release);
-  }
+  // While the data stays below this size, the node neither refuses nor holds a write, given a
+  // quorum. Any thread. relaxed: it is as of the latest pass, and guards no other memory.
+  size_t write_limit() const { return write_limit_.load(std::memory_order_relaxed); }
+  void set_write_limit(size_t bytes) { write_limit_.store(bytes, std::memory_order_relaxed); }
 
   // What the wall clock of the node that leads shows at `time`, if it goes on as it did when it was
   // last set; or less.
@@ -126,8 +119,7 @@ class StoreSlot {
   // On lines of its own: it is written in every pass, and readers begin with current_.
   alignas(128) TimeEstimate time_;
   std::atomic<int64_t> wall_ahead_{0};
-  std::atomic<size_t> write_room_{0};
-  std::atomic<uint64_t> write_room_at_{0};
+  std::atomic<size_t> write_limit_{0};
   mutable CompactionStatus compaction_status_;
 };
 

@@ -184,9 +184,8 @@ void MemoryBudget::set_shares(const MemoryShares& shares) {
                                         : SIZE_MAX;
 }
 
-size_t MemoryBudget::room(const store::Store& store) const {
-  if (limits_changed_at(store) != limits_changed_at_) return 0;
-  return limit_.bytes - std::min(limit_.bytes, store.memory_bytes());
+size_t MemoryBudget::known_limit(const store::Store& store) const {
+  return limits_changed_at(store) == limits_changed_at_ ? limit_.bytes : 0;
 }
 
 MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const store::Store& store,

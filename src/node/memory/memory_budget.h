@@ -56,8 +56,8 @@ class MemoryBudget {
   void report(const consensus::Configuration* members, const store::Store& store,
               NodeStatus& status) const;
 
-  // The growth that the gate is sure to admit. It is 0 until a new limit has been read.
-  size_t room(const store::Store& store) const;
+  // The size up to which the gate admits all writes. It is 0 until a new limit has been read.
+  size_t known_limit(const store::Store& store) const;
   // Returns the gate for the writes that are sent in this pass.
   MemoryGate gate(const consensus::Configuration& members, const store::Store& store, Log& log);
 

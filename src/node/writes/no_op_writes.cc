@@ -15,6 +15,8 @@ namespace {
 // A commit would follow the leader's removal of an expired key, which a barrier can miss. So keys
 // this close to their deadline get a commit. The margin covers the error of a follower's estimate.
 constexpr int64_t kNoOpExpiryMarginMs = 1'000;
+// In flight at once. Reads need the other questions of the FenceAsker.
+constexpr uint64_t kNoOpBarriersMax = 2;
 
 }  // namespace
 
@@ -60,7 +62,7 @@ bool NoOpWrites::check_waiting(const MemoryGate& gate) {
     // The new writes get their barrier in the next pass, with those that the callbacks add.
     own_.answer_waiting(is_due, replies);
     node_.wake_if(own_.waiting() > 0);
-  } else if (has_new) {
+  } else if (has_new && asked_ - std::max(passed_, failed_) < kNoOpBarriersMax) {
     ask_for_barrier();
   }
   return true;

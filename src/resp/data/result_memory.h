@@ -54,6 +54,8 @@ class ResultShare {
   const std::string& refusal() const { return refusal_; }
   // Whether the run was stopped only for the results of others, and so has to run again in turn.
   bool needs_turn() const { return needs_turn_; }
+  // Whether other workers see results of this one in the total.
+  bool is_counted() const { return counted_ > 0; }
 
  private:
   // The total is updated in steps of this size, so small results never touch it.

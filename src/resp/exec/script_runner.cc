@@ -175,11 +175,10 @@ void ScriptRunner::go() {
     const std::lock_guard lock(mutex_);
     for (Pool* const pool : all_) {
       if (pool->jobs.empty()) continue;
+      ScriptWorker* const worker = spared_worker(*pool);  // a new one looks for jobs anyway
+      if (worker != nullptr && pool->idle == 0) needed[pool->id.has_scripts ? 1 : 0] = worker;
       add_threads(*pool, refused);
       if (pool->idle > 0 && pool->jobs.size() >= pool->awaited) to_wake[count++] = pool;
-      if (ScriptWorker* const worker = spared_worker(*pool); worker != nullptr && pool->idle == 0) {
-        needed[pool->id.has_scripts ? 1 : 0] = worker;
-      }
     }
   }
   // Not under the lock: a thread that is woken often preempts this one, and would block on it.

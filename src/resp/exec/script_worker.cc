@@ -336,7 +336,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   const Duration patience = patience_of(jobs);
   Instant sent = clock_.now();
   const auto on_stall = [&] { pass_on_readers(jobs, later); };
-  const bool answers = may_answer_in_callback(jobs, later);
+  const bool answers = !tries.results.is_counted() && may_answer_in_callback(jobs, later);
   Instant ended;
   const Result<BatchResult> done =
       answers ? commit_and_answer(jobs, std::move(batch), patience, ended, on_stall)
