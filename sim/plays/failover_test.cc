@@ -444,7 +444,8 @@ int count_lost_leases(const Swarm& swarm) {
 
 TEST(ShortGrants, CostASlowDiskItsLeaseAtMostOnce) {
   const Swarm swarm = Script::durable();
-  EXPECT_LE(count_lost_leases(with_short_grants(swarm, 1800ms)), count_lost_leases(swarm) + 1);
+  EXPECT_EQ(count_lost_leases(swarm), 0);
+  EXPECT_LE(count_lost_leases(with_short_grants(swarm, 1800ms)), 1);
 }
 
 // ---- ranked candidates ----

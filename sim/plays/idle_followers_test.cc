@@ -81,5 +81,28 @@ TEST(IdleFollowers, ApplyTheLastWriteOfACrashedLeader) {
   expect_well(idle_followers_lose_their_leader, with_idle_followers(Script::durable()));
 }
 
+bool idle_follower_survives_alone(Script& s) {
+  if (!s.found() || !s.settle()) return false;
+  s.pass(1s);
+  Place& leader = s.leader();
+  Place& survivor = s.other(0, {&leader});
+  if (!s.written(leader, "key", "first") || !s.written(leader, "key", "last")) return false;
+  leader.crash();
+  s.other(1, {&leader}).crash();
+  s.pass(4s);
+  if (Script::value(survivor, "key") == "last") return false;  // a heartbeat has brought the index
+  const auto recovered = s.recover(survivor, /*others_are_dead=*/true);
+  s.expect(s.pass_until([&] { return recovered->has_value(); }) && (*recovered)->ok(),
+           "the recovery fails");
+  s.expect(s.pass_until([&] { return Script::value(survivor, "key") == "last"; }),
+           "an acknowledged write is lost");
+  return true;
+}
+
+TEST(IdleFollowers, KeepTheLastWriteInARecovery) {
+  expect_well(idle_follower_survives_alone, with_idle_followers());
+  expect_well(idle_follower_survives_alone, with_idle_followers(Script::durable()));
+}
+
 }  // namespace
 }  // namespace ram::sim

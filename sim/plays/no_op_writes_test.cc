@@ -3,7 +3,9 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "sim/checkers/model.h"
@@ -18,15 +20,16 @@ using namespace std::chrono_literals;
 
 enum class Erased : uint8_t { kPending, kFailed, kNothing, kKey };
 
-std::shared_ptr<Erased> erase_key(Place& place) {
+std::shared_ptr<Erased> erase_key(Place& place, const owners::Writers& writers = {}) {
   const Transaction erase{
       .edits = {{.kind = value::OperationKind::kErase, .key = {"script", "key"}}}};
   auto result = std::make_shared<Erased>(Erased::kPending);
-  place.deliver([bytes = encode(erase), result](node::NodeCore& core, Instant now) {
-    core.submit(now, bytes, now + 5s, [result](const Status& status, const value::Reply* reply) {
+  place.deliver([bytes = encode(erase), writers, result](node::NodeCore& core, Instant now) {
+    const auto done = [result](const Status& status, const value::Reply* reply) {
       *result = Erased::kFailed;
       if (status.ok()) *result = reply->revision ? Erased::kKey : Erased::kNothing;
-    });
+    };
+    core.submit(now, bytes, now + 5s, done, /*allow_oom=*/false, writers);
   });
   return result;
 }
@@ -123,6 +126,136 @@ TEST(NoOpWrites, DoNotTrustTheLeadersLease) {
     s.isolate(leader);
     if (!Script::has_lease(leader)) return false;
     s.expect(await(s, erase_key(leader)) == Erased::kFailed, "a write succeeds without a quorum");
+    return true;
+  });
+}
+
+// ---- what keeps its commit ----
+
+LogIndex end_of_log(Script& s) {
+  return s.leader().core().replica()->last();
+}
+
+TEST(NoOpWrites, WaitForAReservation) {
+  expect_well_on_disks([](Script& s) {
+    if (!start_idle(s)) return false;
+    Place& holder = s.other(0, {&s.leader()});
+    const auto is_granted = std::make_shared<bool>(false);
+    holder.deliver([is_granted](node::NodeCore& core, Instant now) {
+      core.reserve(now,
+                   {.id = Nonce(1),
+                    .run_time = 400ms,
+                    .deadline = now + 1min,
+                    .done = [is_granted](const Status& status) { *is_granted = status.ok(); }});
+    });
+    if (!s.pass_until([&] { return *is_granted; })) return false;
+    const std::vector polls = {erase_key(holder), erase_key(s.leader())};
+    s.pass(100ms);
+    for (const auto& poll : polls) s.expect(*poll == Erased::kPending, "a poll is not held");
+    holder.deliver([](node::NodeCore& core, Instant) { core.release(Nonce(1)); });
+    for (const auto& poll : polls) s.expect(await(s, poll) == Erased::kNothing, "a poll failed");
+    return true;
+  });
+}
+
+// A full disk has room for only a few deletes that free nothing.
+TEST(NoOpWrites, AreRefusedOnAFullDisk) {
+  const Play play = [](Script& s) {
+    if (!start_idle(s)) return false;
+    Place& only = s.at(0);
+    only.disk().fill();
+    for (int i = 0; s.written(only, "filler", std::string(4000, 'v')); ++i) {
+      if (i == 1'000) return false;
+    }
+    bool is_refused = false;
+    for (int i = 0; i < 1'000 && !is_refused; ++i) {
+      is_refused = await(s, erase_key(only)) == Erased::kFailed;
+    }
+    s.expect(is_refused, "polls ignore a full disk");
+    return true;
+  };
+  expect_well(play, Script::durable(1));
+}
+
+TEST(NoOpWrites, AreCommittedIfTheyNameTheirWriter) {
+  expect_well_on_disks([](Script& s) {
+    if (!start_idle(s)) return false;
+    const LogIndex before = end_of_log(s);
+    const auto erased = erase_key(s.leader(), owners::Writers{1});
+    s.expect(await(s, erased) == Erased::kNothing, "a poll failed");
+    s.expect(end_of_log(s) > before, "the poll of an owner was not committed");
+    return true;
+  });
+}
+
+constexpr uint64_t kLockAttempts = 20;
+
+// Takes a lock, and tries that again and again. Returns the entries of all attempts.
+uint64_t contend_for_lock(Script& s, const std::string& name, int64_t ttl_ms) {
+  const KeyName key{"script", name};
+  const Transaction lock{
+      .conditions = {{.kind = value::ConditionKind::kAbsent, .key = key}},
+      .edits = {{.kind = value::OperationKind::kPutUntil, .key = key, .delta = ttl_ms}}};
+  const LogIndex before = end_of_log(s);
+  for (uint64_t i = 0; i < kLockAttempts; ++i) {
+    const auto is_answered = std::make_shared<bool>(false);
+    s.leader().deliver([bytes = encode(lock), is_answered](node::NodeCore& core, Instant now) {
+      core.submit(now, bytes, now + 5s, [is_answered](const Status& status, const value::Reply*) {
+        *is_answered = status.ok();
+      });
+    });
+    s.expect(s.pass_until([&] { return *is_answered; }), "an attempt has no reply");
+  }
+  return end_of_log(s) - before;
+}
+
+TEST(NoOpWrites, AreCommittedCloseToTheExpiryOfTheirKey) {
+  expect_well_on_disks([](Script& s) {
+    if (!start_idle(s)) return false;
+    s.expect(contend_for_lock(s, "long", 60'000) < kLockAttempts / 2, "any TTL costs commits");
+    s.expect(contend_for_lock(s, "short", 800) >= kLockAttempts, "a barrier may miss an expiry");
+    return true;
+  });
+}
+
+// ---- barriers ----
+
+TEST(NoOpWrites, HaveAtMostTwoBarriersInFlight) {
+  expect_well_on_disks([](Script& s) {
+    if (!start_idle(s)) return false;
+    Place& follower = s.other(0, {&s.leader()});
+    std::set<Nonce> asked;
+    s.lose([&](size_t from, size_t, const node::Frame& frame) {
+      const auto* request = std::get_if<node::FenceRequest>(&frame.message);
+      if (request != nullptr && from == follower.number()) asked.insert(request->nonce);
+      return request != nullptr;
+    });
+    std::vector<std::shared_ptr<Erased>> polls;
+    for (int i = 0; i < 10; ++i) {
+      polls.push_back(erase_key(follower));
+      s.pass(1ms);
+    }
+    s.lose(nullptr);
+    s.expect(asked.size() == 2, std::to_string(asked.size()) + " barriers are in flight");
+    for (const auto& poll : polls) s.expect(await(s, poll) == Erased::kNothing, "a poll failed");
+    return true;
+  });
+}
+
+TEST(NoOpWrites, GetNewBarriersAfterBothHaveFailed) {
+  expect_well_on_disks([](Script& s) {
+    if (!start_idle(s)) return false;
+    Place& follower = s.other(0, {&s.leader()});
+    s.isolate(follower);
+    const auto first = erase_key(follower);
+    s.pass(1ms);
+    const auto second = erase_key(follower);
+    s.expect(await(s, first) == Erased::kFailed && await(s, second) == Erased::kFailed,
+             "a write succeeds without a quorum");
+    s.rejoin(follower);
+    if (!s.settle()) return false;
+    s.pass(3s);
+    s.expect(poll_often(s, follower) < 250, "polls stay in the log");
     return true;
   });
 }

@@ -74,6 +74,12 @@ TEST_F(NoOps, WhatDependsOnTheTimeNeedsACommit) {
   EXPECT_EQ(checked(lock, ElapsedMs(150)), "commit");
 }
 
+TEST_F(NoOps, AKeyOfAnotherShardNeedsACommit) {
+  NoOpCheck check(node_.store(), ServedSlots{{0, 8'192}, ShardState::kServing}, ElapsedMs());
+  EXPECT_TRUE(check.reply_to(Transaction().erase("bar").bytes()).has_value());   // slot 5061
+  EXPECT_FALSE(check.reply_to(Transaction().erase("foo").bytes()).has_value());  // slot 12182
+}
+
 }  // namespace no_op_check_test
 }  // namespace
 }  // namespace ram::machine

@@ -4,7 +4,7 @@ import unittest
 
 import nodes
 import resp
-from test_bad_disks import MEGABYTE, Disks, ask, disk_info
+from test_bad_disks import Disks, ask, disk_info
 
 ROUNDS = 20
 POLLS = [
@@ -15,6 +15,7 @@ POLLS = [
     ("ZREMRANGEBYSCORE absent 0 1", 0), ("ZREM absent a", 0), ("SREM absent a", 0),
     ("HDEL absent a", 0), ("LREM absent 0 a", 0),
     ("SET string w NX", None), ("SET string w NX PX 30000", None), ("SETNX string w", 0),
+    ("SET lock w NX PX 30000", None),
     ("BRPOP absent other 0.001", None), ("BLPOP absent 0.001", None),
     ("BLMOVE absent list LEFT RIGHT 0.001", None), ("BZPOPMIN absent 0.001", None),
 ]
@@ -28,6 +29,7 @@ class Polls(Disks):
     def test_polls_cost_no_sync(self):
         cluster = self.cluster(3)
         ask(cluster[0], "SET", "string", "v")
+        ask(cluster[0], "SET", "lock", "v", "EX", 3600)
         ask(cluster[0], "RPUSH", "list", "a")
 
         def scenario(leader, follower, _):
@@ -78,18 +80,23 @@ class Polls(Disks):
             client.call("XREADGROUP", "GROUP", "group", "worker", "STREAMS", "stream", ">")
             self.assertEqual(len(client.call("XINFO", "CONSUMERS", "stream", "group")), 1)
 
-            client.call("SET", "lock", "a", "PX", 50)
-            nodes.wait_until(lambda: client.call("SET", "lock", "b", "NX"), "the lock expires")
+            # The lock always has under a second left. If it expires, taking it is a commit too.
+            before = client.map("RAM.STATUS")["applied"]
+            replies = [client.call("SET", "lock", "a", "NX", "PX", 500) for _ in range(ROUNDS)]
+            self.assertIn(None, replies)
+            self.assertGreaterEqual(client.map("RAM.STATUS")["applied"] - before, ROUNDS)
 
     def test_a_lost_exec_reports_full_memory_at_once(self):
+        # The EXEC is so small that it would surely fit if the node were empty.
+        value = b"x" * (64 << 10)
         node, = self.cluster(1)
         with node.connect() as client, node.connect() as other:
-            other.call("CONFIG", "SET", "maxmemory", "32mb")
+            other.call("CONFIG", "SET", "maxmemory", "16mb")
             client.call("WATCH", "0")
             with self.assertRaisesRegex(resp.NotApplied, "OOM"):
-                for key in range(64):
-                    other.call("SET", key, MEGABYTE)
-            client.call_all([("MULTI",), ("SET", "more", MEGABYTE * 2)])
+                for key in range(512):
+                    other.call("SET", key, value)
+            client.call_all([("MULTI",), ("SET", "more", value * 2)])
             with self.assertRaisesRegex(resp.NotApplied, "OOM"):
                 client.call("EXEC")
 

@@ -17,7 +17,14 @@ class MemoryOnly(upgrade_steps.MemoryOnly, Release):
 
 
 class Durable(upgrade_steps.Durable, Release):
-    pass
+    def check_features(self, cluster):
+        """A new follower answers a poll after a read barrier, which an old leader must confirm."""
+        super().check_features(cluster)
+        for place, node in enumerate(cluster):
+            self.assertIsNone(node.ask("RPOP", "polled"))
+            self.assertIsNone(node.ask("SET", "ttl:long", "w", "NX"))
+            cluster[place - 1].ask("LPUSH", "polled", "job")
+            self.assertEqual(node.ask("RPOP", "polled"), b"job")
 
 
 class DeadOldNode(upgrade_steps.DeadOldNode, Release):

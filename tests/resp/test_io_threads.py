@@ -22,6 +22,7 @@ import support
 from support import nodes
 
 import resp  # found through support
+from test_security import Authority
 
 THREADS = 3
 # For claims that a race would break only now and then.
@@ -106,6 +107,16 @@ class Visits(unittest.TestCase):
             for commands in routes:
                 nodes.wait_until(lambda: self.sends_without_waking(node, client, commands),
                                  f"ten of {commands} in a row leave the node's thread asleep")
+
+    def test_with_tls_between_the_nodes_and_data_directories(self):
+        self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", True))
+        all_nodes = self.enterContext(nodes.Nodes())
+        authority = Authority(all_nodes.directory)
+        tls = (*authority.issue("node"), "--tls-ca", authority.path, "--cluster-tls", "required")
+        for node in all_nodes.cluster(3, ("--io-threads", str(THREADS), *tls)):
+            client = self.enterContext(node.connect())
+            nodes.wait_until(lambda: self.sends_without_waking(node, client, [("INCR", "a")]),
+                             f"ten writes in a row leave the thread of {node.name} asleep")
 
 
 class Option(unittest.TestCase):
