@@ -45,7 +45,8 @@ TEST_F(DirectReadsTest, OnlyCommandsOnDataMarkTheNodeAsUsed) {
     ask(client, input);
     return FakeNode::use_marks > 0;
   };
-  for (const char* line : {"PING\r\n", "ECHO a\r\n", "TIME\r\n", "CLIENT ID\r\n"}) {
+  for (const char* line :
+       {"PING\r\n", "ECHO a\r\n", "TIME\r\n", "CLIENT ID\r\n", "RAM.STATUS\r\n"}) {
     EXPECT_FALSE(marks(line)) << line;
   }
   EXPECT_TRUE(marks(get_));

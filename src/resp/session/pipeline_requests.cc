@@ -202,7 +202,9 @@ bool Pipeline::dispatch() {
     bool operator()(Scripted) { return self.dispatch_script(command, words); }
   };
   client_.last_command = command;
-  if (!command->is<ControlHandler>() || command->has(kReadonly)) front_.note_use();
+  // Probes such as RAM.STATUS are read-only too, but they answer in any state.
+  const bool reads_data = command->has(kReadonly) && !command->has(kStale);
+  if (reads_data || !command->is<ControlHandler>()) front_.note_use();
   const uint64_t last_queued = number_;
   const uint64_t errors_before = front_.stats().errors_replied;
   if (command->blocks != nullptr && command->blocks(words)) [[unlikely]] {
