@@ -24,6 +24,7 @@ from pathlib import Path
 
 MEMORY_BYTES_MIN = 3500 << 20  # BOLT's peak is about 3 GB
 SECONDS_MAX = 180
+PROFILE_SECONDS_MAX = 15  # for writing one profile
 ROUNDS = 25  # at each node
 PAUSE_SECONDS = 0.001  # lets the nodes fall asleep between requests
 PIPELINE_DEPTH = 16
@@ -149,8 +150,14 @@ def play_round(port: int, number: int, deadline: Deadline) -> bool:
     return False
 
 
+def kill_group(leader: int) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        os.killpg(leader, signal.SIGKILL)
+
+
 def train(instrumented: Path, deadline: Deadline) -> list[Path]:
-    """Runs three nodes, each in a folder of its own. Returns their profiles."""
+    """Runs three nodes, each in a folder of its own. Returns their profiles, or none if it must be
+    repeated."""
     with contextlib.ExitStack() as stack:
         ports = [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
                  for _ in range(6)]
@@ -159,13 +166,13 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
     with contextlib.ExitStack() as stack:
         nodes = []
         for folder, listen, cluster_listen in zip(folders, addresses, addresses[3:]):
-            folder.mkdir()
+            folder.mkdir(exist_ok=True)
             nodes.append(stack.enter_context(subprocess.Popen(
                 [instrumented, "serve", "--name", folder.name, "--listen", listen,
                  "--cluster-listen", cluster_listen, "--join", ",".join(addresses[3:])],
                 env=ENVIRONMENT, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                stderr=subprocess.DEVNULL)))
-            stack.callback(nodes[-1].kill)
+                stderr=subprocess.DEVNULL, start_new_session=True)))
+            stack.callback(kill_group, nodes[-1].pid)
         rounds = 0
         while rounds < 3 * ROUNDS:
             if codes := [node.returncode for node in nodes if node.poll() is not None]:
@@ -174,12 +181,19 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
                 rounds += 1
             else:
                 time.sleep(0.1)
-        for node in nodes:
-            node.kill()
-            node.wait()
         # BOLT's child process writes the profile once its node is gone, and then closes the pipe.
+        # It spins for ever if the node has died with a lock on the counters. That is rare while the
+        # node is idle, so all are stopped before any can react to another's end.
+        for ending in (signal.SIGSTOP, signal.SIGKILL):
+            for node in nodes:
+                node.send_signal(ending)
         for node in nodes:
-            node.communicate(timeout=deadline.left())
+            node.wait()
+        try:
+            for node in nodes:
+                node.communicate(timeout=min(PROFILE_SECONDS_MAX, deadline.left()))
+        except subprocess.TimeoutExpired:
+            return []
     return [folder / "profile" for folder in folders]
 
 
@@ -189,7 +203,8 @@ def rewrite(bolt: Path, binary: Path, work: Path, deadline: Deadline) -> Path:
     run(deadline, bolt, binary, "-o", instrumented, "--instrument",
         "--instrumentation-file=profile", f"--instrumentation-binpath={instrumented}",
         "--instrumentation-sleep-time=3600", "--instrumentation-no-counters-clear")
-    profiles = train(instrumented, deadline)
+    while not (profiles := train(instrumented, deadline)):
+        deadline.left()
     if not all(each.stat().st_size for each in profiles):
         raise GaveUp("a node has written no profile")
     profile.write_bytes(run(deadline, bolt.with_name("merge-fdata"), *profiles))

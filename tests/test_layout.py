@@ -5,6 +5,7 @@ import contextlib
 import io
 import os
 import pathlib
+import select
 import sys
 import tempfile
 import unittest
@@ -53,6 +54,26 @@ class Fallback(unittest.TestCase):
 
     def test_the_nodes_never_answer(self):
         self.check("not finished", server="exec /bin/sleep 60", seconds=0.5)
+
+
+class StuckProfileWriter(unittest.TestCase):
+    def test_it_is_ended_and_the_training_is_to_be_repeated(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        os.mkfifo(folder / "alive")
+        alive = os.open(folder / "alive", os.O_RDONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, alive)
+        server = folder / "instrumented"
+        server.write_text("#!/bin/sh\nexec 3>../alive\n/bin/sleep 60 &\n: >started\nwait\n")
+        server.chmod(0o755)
+
+        def have_started(*_):
+            return len(list(folder.glob("n?/started"))) == 3
+
+        with (mock.patch.object(lay_out, "play_round", have_started),
+              mock.patch.object(lay_out, "PROFILE_SECONDS_MAX", 0.2)):
+            self.assertEqual(lay_out.train(server, lay_out.Deadline(60)), [])
+        # The pipe ends when the last process that holds it does.
+        self.assertTrue(select.select([alive], [], [], 30)[0], "a process is left running")
 
 
 if __name__ == "__main__":
