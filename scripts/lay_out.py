@@ -177,7 +177,8 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
         while rounds < 3 * ROUNDS:
             if codes := [node.returncode for node in nodes if node.poll() is not None]:
                 raise GaveUp(f"a node exited with {codes[0]} during training")
-            if play_round(ports[rounds % 3], rounds, deadline):
+            # One node after the other, so that the profile has followers without clients too.
+            if play_round(ports[rounds // ROUNDS], rounds, deadline):
                 rounds += 1
             else:
                 time.sleep(0.1)

@@ -18,6 +18,13 @@ constexpr Duration kInterval = std::chrono::milliseconds(2);
 constexpr Duration kIntervalWithRoom = std::chrono::milliseconds(100);
 // A release is large if more is free than in use, and more than this.
 constexpr size_t kLargeReleaseBytesMin = size_t{64} << 20;
+// Reading the allocator's figures costs as much as a write. With plenty of room, slow growth can
+// wait until it has taken this many page faults.
+constexpr int64_t kFaultsWithRoomMin = 64;
+
+bool has_grown(int64_t new_faults, size_t allowance_bytes) {
+  return new_faults >= (allowance_bytes == Purger::kNoAllowance ? kFaultsWithRoomMin : 1);
+}
 
 Duration interval(size_t allowance_bytes) {
   return allowance_bytes == Purger::kNoAllowance ? kIntervalWithRoom : kInterval;
@@ -55,7 +62,9 @@ Purger::~Purger() {
 void Purger::look_for_faults(Instant now, size_t allowance_bytes) {
   next_look_ = now + purger::interval(allowance_bytes);
   allowance_bytes_.store(allowance_bytes, std::memory_order_relaxed);
-  if (is_watching_ || purger::page_faults() == faults_seen_.load(std::memory_order_relaxed)) return;
+  if (is_watching_) return;
+  const int64_t new_faults = purger::page_faults() - faults_seen_.load(std::memory_order_relaxed);
+  if (!purger::has_grown(new_faults, allowance_bytes)) return;
   const std::lock_guard lock(mutex_);
   is_watching_ = true;
   changed_.notify_one();
@@ -68,9 +77,13 @@ void Purger::run() {
     if (is_stopping_) return;
     lock.unlock();
     const int64_t faults = purger::page_faults();
-    const bool has_grown = faults_seen_.exchange(faults, std::memory_order_relaxed) != faults;
     const size_t allowance_bytes = allowance_bytes_.load(std::memory_order_relaxed);
-    if (has_grown) purger::purge_above(allowance_bytes);
+    const bool has_grown =
+        purger::has_grown(faults - faults_seen_.load(std::memory_order_relaxed), allowance_bytes);
+    if (has_grown) {
+      faults_seen_.store(faults, std::memory_order_relaxed);
+      purger::purge_above(allowance_bytes);
+    }
     lock.lock();
     is_watching_ = has_grown;
     if (has_grown) {
