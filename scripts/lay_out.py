@@ -10,6 +10,7 @@ is unchanged, there is no BINARY-plain, and a note says why. The exit code is 0 
 
 import argparse
 import contextlib
+import hashlib
 import io
 import os
 import re
@@ -24,14 +25,16 @@ from pathlib import Path
 
 MEMORY_BYTES_MIN = 3500 << 20  # BOLT's peak is about 3 GB
 SECONDS_MAX = 180
-PROFILE_SECONDS_MAX = 15  # for writing one profile
+PROFILE_SECONDS_MAX = 30  # for writing one profile
 ROUNDS = 25  # at each node
 PAUSE_SECONDS = 0.001  # lets the nodes fall asleep between requests
 PIPELINE_DEPTH = 16
 ENVIRONMENT: dict[str, str] = {}  # an inherited RAM_JOIN could name a real cluster
 
+SCRIPT = "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('GET', KEYS[1])"
+
 # One request on each line, or several that are sent together. # is the number of the round.
-REQUESTS = """\
+REQUESTS = f"""\
 SET key:# value
 SET key:# a-value-that-is-too-long-to-be-stored-inline-with-its-key-in-the-table
 SET lock:# owner NX PX 200
@@ -64,7 +67,8 @@ PUBLISH channel message
 WATCH b
 GET b
 MULTI; SET b #; INCR counter; EXEC
-EVAL "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('GET', KEYS[1])" 1 script #
+EVAL "{SCRIPT}" 1 script #
+EVALSHA {hashlib.sha1(SCRIPT.encode()).hexdigest()} 1 script #
 EVAL "return tonumber(redis.call('GET', KEYS[1])) + 1" 1 script
 PING""".splitlines() + ["; ".join([request] * PIPELINE_DEPTH) for request in ("SET b #", "GET b")]
 

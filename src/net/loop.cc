@@ -28,7 +28,7 @@ constexpr size_t kFilesAtStart = 17;
 // The timer descriptor has expired, and stays readable until it is set again.
 constexpr Instant kTimerExpired = Instant::min();
 
-constinit thread_local Loop* visiting_loop = nullptr;  // see Loop::make_visits()
+constinit thread_local Loop* running_loop = nullptr;
 
 // A library has no business with the signals of a process, save this one: its default is death.
 void ignore_sigpipe() {
@@ -320,12 +320,12 @@ Loop::~Loop() {
 }
 
 void Loop::run() {
-  Loop* const outer = std::exchange(visiting_loop, inside_->makes_visits ? this : nullptr);
+  Loop* const outer = std::exchange(running_loop, this);
   while (!inside_->stop.exchange(false, std::memory_order_acq_rel)) {
     uv_run(&inside_->uv, UV_RUN_DEFAULT);
   }
   inside_->run_visits();  // those of the last pass, which has no end
-  visiting_loop = outer;
+  running_loop = outer;
 }
 
 void Loop::run_once() {
@@ -374,8 +374,14 @@ bool Loop::try_visit(FunctionRef<void()> work) {
   return true;
 }
 
+bool Loop::any_runs_on_this_thread() {
+  return running_loop != nullptr;
+}
+
 Loop* Loop::visitor_of_this_thread() {
-  return visiting_loop != nullptr && !visiting_loop->inside_->is_busy() ? visiting_loop : nullptr;
+  if (running_loop == nullptr) return nullptr;
+  const Inside& in = *running_loop->inside_;
+  return in.makes_visits && !in.is_busy() ? running_loop : nullptr;
 }
 
 void Loop::after_pass(std::function<void()> visit) {

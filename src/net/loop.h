@@ -100,6 +100,7 @@ class Loop {
   void accept_visits();
   void make_visits();
 
+  static bool any_runs_on_this_thread();
   // The loop that the calling thread runs, if it makes visits and is not busy. Otherwise null.
   static Loop* visitor_of_this_thread();
   // Calls `visit` once, when this pass has handed its output to the kernel.

@@ -499,6 +499,10 @@ bool Runtime::accepts_visits() const {
   return memory_.room != 0;
 }
 
+bool Runtime::may_visit(size_t writes, size_t bytes) const {
+  return accepts_visits() && writes <= kVisitWritesMax && bytes <= kVisitBytesMax;
+}
+
 void Runtime::visit() {
   loop_->try_visit([this] {
     const std::thread::id owner = thread_id_.exchange(std::this_thread::get_id());
@@ -512,10 +516,11 @@ void Runtime::send_as_visitor() {
   const Instant now = look_at_clocks();
   if (!news_ && core_->can_send_only(now)) {
     mailbox_.take_unannounced(taken_);
-    for (const Call& call : taken_) core_->submit(now, std::get<std::shared_ptr<WriteGroup>>(call));
+    for (Call& call : taken_) feed(now, call);
     if (!taken_.empty()) {
       visits_.fetch_add(1, std::memory_order_relaxed);
       core_->send_only(now);
+      news_ = false;
     }
     taken_.clear();
   }
@@ -722,9 +727,16 @@ void Runtime::submit(std::span<Write> writes) {
     write.in = in;
     bytes += write.transaction.size();
   }
-  const Status status = status_of(mailbox_.push_all(writes, bytes));
-  if (status.ok()) return;
-  for (const Write& write : writes) write.done(status, nullptr);
+  // In `ram serve`, a thread without a loop is a worker, which would only wait for the reply.
+  const bool visits =
+      may_visit(writes.size(), bytes) && !in.id && !net::Loop::any_runs_on_this_thread();
+  const Announce when = visits ? Announce::kLater : Announce::kNow;
+  const Status status = status_of(mailbox_.push_all(writes, bytes, writes.size(), when));
+  if (!status.ok()) {
+    for (const Write& write : writes) write.done(status, nullptr);
+  } else if (visits) {
+    visit();
+  }
 }
 
 void Runtime::submit(std::span<std::shared_ptr<WriteGroup>> groups) {
@@ -734,8 +746,8 @@ void Runtime::submit(std::span<std::shared_ptr<WriteGroup>> groups) {
     bytes += group->transactions.size();
     calls += group->count;
   }
-  const bool may_visit = accepts_visits() && calls <= kVisitWritesMax && bytes <= kVisitBytesMax;
-  net::Loop* const visitor = may_visit ? net::Loop::visitor_of_this_thread() : nullptr;
+  net::Loop* const visitor =
+      may_visit(calls, bytes) ? net::Loop::visitor_of_this_thread() : nullptr;
   if (visitor != nullptr) visitor->after_pass([this] { visit(); });
   const Announce when = visitor != nullptr ? Announce::kLater : Announce::kNow;
   const Status status = status_of(mailbox_.push_all(groups, bytes, calls, when));

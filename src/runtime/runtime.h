@@ -5,8 +5,8 @@
 // mailbox are fed to it, and the core takes one turn for all of that input. A pass without input
 // does nothing. When the core's incarnation is spent, the next one starts in its place.
 //
-// In `ram serve`, an I/O thread that submits a few small writes to the sleeping node sends them
-// itself, in a visit of the loop (net/loop.h, docs/decisions/0012-resp-server-thread.md).
+// In `ram serve`, an I/O thread or a worker that submits a few small writes to the sleeping node
+// sends them itself, in a visit of the loop (net/loop.h, and decision 12).
 //
 // Thread-safe, except for start and stop. Each callback runs exactly once: on the runtime's thread,
 // or on the caller's if the call fails at once. A visitor may also refuse a write, and ask blocked
@@ -216,6 +216,7 @@ class Runtime {
   void visit();
   void send_as_visitor();
   bool accepts_visits() const;
+  bool may_visit(size_t writes, size_t bytes) const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);
   void turn_ok_waits(Instant now);

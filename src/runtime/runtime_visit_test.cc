@@ -31,6 +31,31 @@ bool is_one_of_voters(Runtime& runtime, size_t voters) {
   return answer->get_future().get();
 }
 
+auto put_of(const std::string& value) {
+  value::Operation set;
+  set.kind = value::OperationKind::kPut;
+  set.table = "table";
+  set.key = "key";
+  set.value = value;
+  std::string section;
+  (void)value::encode(section, set);
+  return value::encode_transaction(0, "", 1, section);
+}
+
+// As VisitedCluster::write(), from a thread without a loop.
+bool write_as_worker(Runtime& runtime) {
+  const auto answer = std::make_shared<std::promise<bool>>();  // shared: with the runtime's thread
+  Runtime::Write write{
+      .transaction = put_of("value"),
+      .deadline = runtime.after(kVisitPatience),
+      .done = [answer, caller = std::this_thread::get_id()](const Status& status, auto) {
+        EXPECT_FALSE(status.ok() && std::this_thread::get_id() == caller) << "the visitor applied";
+        answer->set_value(status.ok());
+      }};
+  runtime.submit(std::span(&write, 1));
+  return answer->get_future().get();
+}
+
 struct VisitedCluster {
   VisitedCluster(size_t size, uint64_t room) {
     io_loop.make_visits();
@@ -55,13 +80,6 @@ struct VisitedCluster {
 
   // Returns whether the write was applied, which an election may prevent.
   bool write(Runtime& runtime, const std::string& value = "value") {
-    value::Operation set;
-    set.kind = value::OperationKind::kPut;
-    set.table = "table";
-    set.key = "key";
-    set.value = value;
-    std::string section;
-    (void)value::encode(section, set);
     bool is_applied = false;
     const auto done = [&, caller = std::this_thread::get_id()](const Status& status, auto) {
       is_applied = status.ok();
@@ -69,8 +87,8 @@ struct VisitedCluster {
       io_loop.stop();
     };
     io_loop.post([&] {
-      std::shared_ptr<WriteGroup> group = std::make_shared<SingleWrite>(
-          value::encode_transaction(0, "", 1, section), runtime.after(kVisitPatience), done);
+      std::shared_ptr<WriteGroup> group =
+          std::make_shared<SingleWrite>(put_of(value), runtime.after(kVisitPatience), done);
       runtime.submit(std::span(&group, 1));
       EXPECT_FALSE(runtime.on_own_thread());
     });
@@ -102,8 +120,22 @@ TEST(RuntimeVisit, SendsAtTheLeaderAndAtFollowersButAppliesNothing) {
   }
 }
 
+TEST(RuntimeVisit, AWorkerSendsAtOnce) {
+  const VisitedCluster cluster(3, kServerRoomBytes);
+  const Instant deadline = cluster.io_loop.now() + kVisitPatience;
+  for (const auto& runtime : cluster.runtimes) {
+    for (int applied = 0; applied < 50;) {
+      ASSERT_LT(cluster.io_loop.now(), deadline);
+      const uint64_t before = runtime->visits();
+      if (write_as_worker(*runtime) && runtime->visits() > before) ++applied;
+    }
+  }
+}
+
 TEST(RuntimeVisit, AnEmbeddedNodeIsNeverVisited) {
-  VisitedCluster(3, /*room=*/0).expect_no_visits(1'000, "value");
+  VisitedCluster cluster(3, /*room=*/0);
+  for (int i = 0; i < 200; ++i) (void)write_as_worker(*cluster.runtimes[0]);
+  cluster.expect_no_visits(1'000, "value");
 }
 
 TEST(RuntimeVisit, ASoleVoterWithoutADiskIsWokenToApply) {
