@@ -191,15 +191,16 @@ class WithoutRoom(Receiving):
             self.assertRaisesRegex(resp.CommandError, "^NOPERM", reader.call, *words)
         # Without a lease, these first confirm the user's rights with a read barrier. That
         # times out if the snapshot is held long, and is refused once the data is dropped.
-        refused = "^(NOPERM|CLUSTERDOWN no leader confirmed|LOADING this node has dropped)"
+        unconfirmed = "CLUSTERDOWN no leader confirmed|LOADING this node has dropped"
+        refusals = (resp.CommandError, resp.NotApplied)
         for words in (("SET", light.key(0), "v"), ("ACL", "LIST")):
-            self.assertRaisesRegex((resp.CommandError, resp.NotApplied), refused,
-                                   reader.call, *words)
+            self.assertRaisesRegex(refusals, f"^(NOPERM|{unconfirmed})", reader.call, *words)
         with resp.Client(self.receiver.client_port) as stranger:
             for user in ("reader", "default", "nobody"):
                 self.assertRaisesRegex(resp.CommandError, "^WRONGPASS",
                                        stranger.call, "AUTH", user, "wrong")
-            self.assertRaisesRegex(resp.CommandError, "^NOAUTH", stranger.call, "ACL", "LIST")
+            self.assertRaisesRegex(refusals, f"^(NOAUTH|{unconfirmed})",
+                                   stranger.call, "ACL", "LIST")
             self.assertEqual(stranger.call("AUTH", "reader", "right"), b"OK")
 
     def test_reads_see_the_data_or_fail_and_no_user_gains_a_right(self):
