@@ -104,7 +104,7 @@ void PeerLinks::flush() {
   loop_.flush();
 }
 
-bool PeerLinks::only_writes(const std::string& address, Lane lane, Pieces frame) const {
+bool PeerLinks::only_writes(const std::string& address, Lane lane, const Pieces& frame) const {
   const ByAddress& links = links_[static_cast<size_t>(lane)];
   const auto found = links.find(address);
   if (found == links.end() || found->second.link == nullptr) return false;

@@ -98,9 +98,8 @@ class PeerLinks final : public Network {
 
   ByAddress& lane_of(Lane lane) { return links_[static_cast<size_t>(lane)]; }
   std::unique_ptr<net::Link> dial(const std::string& address, Lane lane);
-  // Whether sending `frame` would neither dial nor cut a link, which a visitor of the loop must
-  // not.
-  bool only_writes(const std::string& address, Lane lane, Pieces frame) const;
+  // Whether sending `frame` would neither dial nor cut a link. A visitor may do neither.
+  bool only_writes(const std::string& address, Lane lane, const Pieces& frame) const;
   // Null: there is no link.
   net::Link* link_to(const std::string& address, Lane lane);
   void on_up(const std::string& address, Lane lane, NodeId peer);
