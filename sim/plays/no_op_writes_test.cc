@@ -172,6 +172,7 @@ TEST(NoOpWrites, AreRefusedOnAFullDisk) {
       is_refused = await(s, erase_key(only)) == Erased::kFailed;
     }
     s.expect(is_refused, "polls ignore a full disk");
+    s.expect(only.slot().write_limit() == 0, "a lost EXEC ignores a full disk");
     return true;
   };
   expect_well(play, Script::durable(1));

@@ -140,7 +140,9 @@ class Registers final : public Cells {
         write(place, {.kind = Kind::kErase}, one(OperationKind::kErase, key), std::move(next));
         break;
       case 6:
-        write(place, {.kind = Kind::kTake}, one(OperationKind::kTake, key), std::move(next));
+        // Only with a disk does a poll that finds nothing skip the log.
+        if (!scene_.swarm.disks.empty()) return pass_job(place, random, key, next);
+        take(place, key, std::move(next));
         break;
       case 7:
         write(place, {.kind = Kind::kGet}, one(OperationKind::kGet, key), std::move(next));
@@ -171,6 +173,23 @@ class Registers final : public Cells {
     const int64_t value = scene_.calls.unique_value();
     const auto edit = kind == Kind::kPut ? OperationKind::kPut : OperationKind::kExchange;
     write(place, {.kind = kind, .argument = value}, one(edit, key, value), std::move(next));
+  }
+
+  void take(Place& place, const KeyName& key, Next next) {
+    write(place, {.kind = Kind::kTake}, one(OperationKind::kTake, key), std::move(next));
+  }
+
+  // A worker empties the key, a producer at another node fills it, and the worker polls at once.
+  void pass_job(Place& worker, Random& random, const KeyName& key, const Next& next) {
+    Place& producer = *scene_.places[random.below(scene_.places.size())];
+    const auto then_at = [this, next](Place& place, const Next& step) -> Next {
+      return [this, next, &place, step] {
+        scene_.world.after(Duration(0), [next, &place, step] { place.lives() ? step() : next(); });
+      };
+    };
+    const Next poll = then_at(worker, [this, &worker, key, next] { take(worker, key, next); });
+    take(worker, key,
+         then_at(producer, [this, &producer, key, poll] { set(producer, Kind::kPut, key, poll); }));
   }
 
   void compare_and_set(Place& place, const KeyName& key, Next next) {
