@@ -194,7 +194,8 @@ class Load:
     is_paced: bool = True
 
 
-# Loads that use a follower come last: a leader goes on treating it as used for a while.
+# A follower counts as used for a minute after its last client, and then costs more. So the loads
+# come in the order of how many followers they use.
 LOADS = {
     "set": Load("`SET`", sets),
     "lone": Load("`SET`, back to back", sets, is_paced=False),
@@ -202,9 +203,9 @@ LOADS = {
     "pop": Load("`RPUSH`, `BLPOP`", pushes),
     "script": Load("script", scripts),
     "publish": Load("`PUBLISH`", publishes),
-    "read": Load("`SET`, followers read", sets_beside_reads),
     "follower": Load("`SET` at a follower", sets_at_follower),
     "fresh": Load("`SET`, then `GET` at a follower", fresh_reads),
+    "read": Load("`SET`, followers read", sets_beside_reads),
 }
 
 

@@ -1,6 +1,7 @@
 #include "resp/io_thread.h"
 
 #include <algorithm>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -107,7 +108,8 @@ class IoThread::Peer final : public Wire {
   }
   void finish() override { stream_->finish(); }
   void close() override {
-    stream_->close();
+    // A visitor cannot close the stream, so the next pass destroys it.
+    thread_.loop_.is_visited() ? thread_.loop_.wake() : stream_->close();
     thread_.on_closed(id_);
   }
 
@@ -127,8 +129,16 @@ class IoThread::Peer final : public Wire {
   Connection connection_;
 };
 
+// For a visit, which the node's thread may make after the server is gone.
+struct IoThread::Handle {
+  std::mutex mutex;
+  IoThread* thread = nullptr;
+};
+
 IoThread::IoThread(size_t number, OnTlsFailure on_tls_failure)
-    : number_(number), on_tls_failure_(std::move(on_tls_failure)) {}
+    : number_(number),
+      on_tls_failure_(std::move(on_tls_failure)),
+      handle_(std::make_shared<Handle>()) {}
 
 IoThread::~IoThread() = default;
 
@@ -137,6 +147,9 @@ Status IoThread::start(ServerState& server) {
   front_->channels().held_switches().start(make_port_prober(loop_));
   loop_.on_pass([this] { pass(); });
   loop_.make_visits();
+  loop_.accept_visits();
+  handle_->thread = this;
+  front_->calls().completions()->on_light_results([this] { on_light_results(); });
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
   Result<SizedThread> thread = try_named_thread("ram-io-" + std::to_string(number_), [this] {
     const CLocale locale;
@@ -148,6 +161,10 @@ Status IoThread::start(ServerState& server) {
 }
 
 void IoThread::join() {
+  {
+    const std::lock_guard lock(handle_->mutex);
+    handle_->thread = nullptr;
+  }
   loop_.stop();
   if (thread_.joinable()) thread_.join();
   peers_.clear();
@@ -190,6 +207,19 @@ void IoThread::pass() {
     connection_count_.fetch_sub(peers_.erase(id), std::memory_order_relaxed);
   }
   closed_.clear();
+}
+
+void IoThread::on_light_results() {
+  net::Loop* const visitor = net::Loop::visitor_of_this_thread();
+  if (visitor == nullptr) return loop_.wake();
+  visitor->after_pass([handle = handle_] {
+    const std::lock_guard lock(handle->mutex);
+    if (handle->thread != nullptr) handle->thread->visit();
+  });
+}
+
+void IoThread::visit() {
+  if (!loop_.try_visit([this] { front_->send_results(); })) loop_.wake();
 }
 
 void IoThread::sweep() {

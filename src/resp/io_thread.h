@@ -77,15 +77,20 @@ class IoThread {
 
  private:
   class Peer;
+  struct Handle;
 
   // Destroys the connection at the end of the pass, since a turn may be running.
   void on_closed(uint64_t client) { closed_.push_back(client); }
   void pass();
+  // These two run on the thread that has a result.
+  void on_light_results();
+  void visit();
   void sweep();
   void check_drained(Instant deadline, const std::function<void()>& drained);
 
   const size_t number_;
   const OnTlsFailure on_tls_failure_;
+  const std::shared_ptr<Handle> handle_;
   net::Loop loop_;
   net::Timer sweep_timer_{loop_};
   net::Timer drain_timer_{loop_};

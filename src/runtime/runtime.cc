@@ -317,7 +317,11 @@ void Runtime::run() {
   timer_->start(loop_->now(), [this] { news_ = true; });
   loop_->on_wake([] {});  // waking is enough: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
-  if (accepts_visits()) loop_->accept_visits();
+  // A program's callbacks may rely on their thread, so only `ram serve` has visits.
+  if (is_server()) {
+    loop_->accept_visits();
+    loop_->make_visits();
+  }
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
@@ -406,9 +410,9 @@ void Runtime::make_core() {
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.share_memory = [this](size_t limit) { return shares_of(options_, memory_, limit); };
-  if (memory_.room != 0) core.fitting_bytes = largest_limit(memory_.room);
+  if (is_server()) core.fitting_bytes = largest_limit(memory_.room);
   // The calls of a program that embeds the node do not mark it as used.
-  if (memory_.room != 0) core.limits.idle_after = Outbox::kIdleAfter;
+  if (is_server()) core.limits.idle_after = Outbox::kIdleAfter;
   core.on_enter = [this](const machine::Parameters& parameters) {
     const std::lock_guard lock(parameters_mutex_);
     parameters_ = parameters;
@@ -494,13 +498,8 @@ void Runtime::pass() {
   arm_timer(now);
 }
 
-// A program's callbacks may rely on their thread, so only `ram serve` has visits.
-bool Runtime::accepts_visits() const {
-  return memory_.room != 0;
-}
-
 bool Runtime::may_visit(size_t writes, size_t bytes) const {
-  return accepts_visits() && writes <= kVisitWritesMax && bytes <= kVisitBytesMax;
+  return is_server() && writes <= kVisitWritesMax && bytes <= kVisitBytesMax;
 }
 
 void Runtime::visit() {

@@ -215,7 +215,8 @@ class Runtime {
   void pass();
   void visit();
   void send_as_visitor();
-  bool accepts_visits() const;
+  // Whether this is the node of `ram serve`, and not one that a program embeds.
+  bool is_server() const { return memory_.room != 0; }
   bool may_visit(size_t writes, size_t bytes) const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);

@@ -22,7 +22,8 @@ constexpr Failure kFailures[] = {
      "there is no quorum, the node is leaving, the slot is not served, or the write could not be "
      "sent before its deadline",
      "retry later, or on another node"},
-    {"LOADING", "kJoining", "no", "the node is loading its data, or is not part of a cluster yet",
+    {"LOADING", "kJoining", "no",
+     "the node is loading its data, is not part of a cluster yet, or is stopping",
      "retry later, or on another node"},
     {"TRYAGAIN", "kOverloaded", "no", "a queue is full", "retry after a pause"},
     {"TRYAGAIN", "kUnavailable", "no",

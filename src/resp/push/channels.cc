@@ -218,6 +218,13 @@ void Channels::deliver(const Completed::Heard& heard) {
   }
 }
 
+bool Channels::is_light(const Completed::Heard& heard) const {
+  constexpr size_t kClientsMax = 4;
+  const auto found = by_number_.find(heard.topic);
+  return heard.topic != SentinelEvents::kNumber && heard.ended.ok() && found != by_number_.end() &&
+         found->second->second.clients.size() <= kClientsMax;
+}
+
 void Channels::end_outside(SlotRange range) {
   for (const auto& [topic, group] : by_topic_) {
     if (topic.kind == ChannelKind::kSharded && !range.has_key(topic.name)) {

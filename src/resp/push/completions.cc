@@ -7,6 +7,16 @@
 
 namespace ram::resp {
 
+bool Completed::is_light() const {
+  constexpr size_t kResultsMax = 4;
+  constexpr size_t kBytesMax = size_t{16} << 10U;
+  if (replies.size() + heard.size() > kResultsMax) return false;
+  size_t bytes = answer_bytes.size();
+  for (const Heard& each : heard) bytes += each.channel.size() + each.text.size();
+  return bytes <= kBytesMax && writes.empty() && calls.empty() && fences.empty() && lost.empty() &&
+         counted.empty();
+}
+
 void Completed::clear() {
   replies.clear();
   answer_bytes.clear();
@@ -37,10 +47,11 @@ void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add, bool
   add(waiting_);
   has_any_.store(true, std::memory_order_release);
   if (!was_empty || !wakes) return;
+  const bool offers = offer_ && waiting_.is_light();
   // The woken thread often preempts this one, and would then block in take().
   const std::lock_guard waking(wake_mutex_);
   lock.unlock();
-  wake_();
+  offers ? offer_() : wake_();
 }
 
 template <class Add>
@@ -135,9 +146,14 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
 }
 
 void Completions::take(Completed& out) {
+  take_if(out, [](const Completed&) { return true; });
+}
+
+bool Completions::take_if(Completed& out, FunctionRef<bool(const Completed&)> accepts) {
   RAM_CHECK(out.writes.empty() && out.calls.empty() && out.fences.empty() && out.lost.empty());
   RAM_CHECK(out.counted.empty() && out.replies.empty() && out.answer_bytes.empty());
   const std::lock_guard lock(mutex_);
+  if (!accepts(waiting_)) return false;
   std::swap(waiting_.replies, out.replies);
   std::swap(waiting_.answer_bytes, out.answer_bytes);
   std::swap(waiting_.writes, out.writes);
@@ -146,17 +162,18 @@ void Completions::take(Completed& out) {
   std::swap(waiting_.lost, out.lost);
   std::swap(waiting_.counted, out.counted);
   has_any_.store(!out.heard.empty() && !waiting_.heard.empty(), std::memory_order_relaxed);
-  if (!out.heard.empty()) return;
+  if (!out.heard.empty()) return true;
   std::swap(waiting_.heard, out.heard);
   heard_bytes_ = 0;
   beyond_limit_.clear();
+  return true;
 }
 
 void Completions::close() {
   const std::lock_guard lock(mutex_);
   const std::lock_guard waking(wake_mutex_);
   closed_ = true;
-  wake_ = nullptr;
+  wake_ = offer_ = nullptr;
   waiting_.clear();
 }
 

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "api/server_port.h"
+#include "base/function_ref.h"
 #include "ram/batch.h"
 #include "ram/detail_pipeline.h"
 #include "ram/message.h"
@@ -69,6 +70,9 @@ struct Completed {
     return replies.empty() && writes.empty() && calls.empty() && fences.empty() && lost.empty() &&
            counted.empty() && heard.empty();
   }
+  // Whether there are only a few short replies and messages. Sending those takes less time than
+  // waking a thread for it.
+  bool is_light() const;
   void clear();
 };
 
@@ -76,6 +80,8 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
  public:
   // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
+  // `offer` is called in place of `wake` if the first results are light. Set it before any push.
+  void on_light_results(std::function<void()> offer) { offer_ = std::move(offer); }
 
   // Announces `count` more results.
   void expect(size_t count);
@@ -100,8 +106,10 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   // Moves the results to `out`, which must have none. Messages are moved only if `out.heard` is
   // empty.
   void take(Completed& out);
+  // The same, but only if `accepts` the results.
+  bool take_if(Completed& out, FunctionRef<bool(const Completed&)> accepts);
 
-  // After this, pushes are dropped, and `wake` is not called again.
+  // After this, pushes are dropped, and neither `wake` nor `offer` is called again.
   void close();
 
  private:
@@ -120,6 +128,7 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   // Held while wake_ is called, so that it is never called after close(). Taken under mutex_.
   std::mutex wake_mutex_;
   std::function<void()> wake_;
+  std::function<void()> offer_;
   std::mutex mutex_;
   // The rest is under mutex_.
   bool closed_ = false;

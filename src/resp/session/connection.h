@@ -58,6 +58,10 @@ class Connection final : public Subscriber {
   void wake_within(Duration time) { wire_.wake_within(time); }
   // Whether pump() would parse requests, with the limits of an authenticated client.
   bool takes_requests() const { return is_open() && !is_unauthenticated_ && !holds_output(); }
+  // As in Pipeline. Neither pump() nor flush() would pause, resume or finish the wire.
+  bool only_awaits_writes() const {
+    return is_open() && !ended_ && !paused_ && pipeline_.only_awaits_writes();
+  }
   // As in Pipeline. It also counts the replies, and pauses or resumes the socket.
   void skip_answered(size_t bytes);
   // For the front, at the end of a turn: hands the replies to the wire.

@@ -173,13 +173,33 @@ void Front::count_tracking() {
 
 // ---- a turn ----
 
-void Front::turn() {
+inline void Front::begin_turn() {
   in_turn_ = true;
   arrival_.reset();
   recent_time_uses_ = 0;
   acl_.begin_turn();
   output_budget_.begin_turn();
   calls_.begin_turn();
+}
+
+inline void Front::end_turn() {
+  calls_.hand_over();
+  run_queue_.finish_batch([](Connection& connection) {
+    connection.flush();
+    connection.count_unread();
+  });
+  command_stats_.settle();
+  output_budget_.end_turn();
+
+  if (run_queue_.has_ready() || calls_.has_writes() ||
+      (run_queue_.has_waiting_for_room() && calls_.has_room()) || output_budget_.is_exceeded()) {
+    wake_();
+  }
+  in_turn_ = false;
+}
+
+void Front::turn() {
+  begin_turn();
   if (!redirected_.empty()) post_redirected();
   if (tracking_->is_active()) limit_tracking();
   inbox_.run();
@@ -206,26 +226,37 @@ void Front::turn() {
     count_tracking();
   }
   server_.scripts().go();
-  calls_.hand_over();
-  run_queue_.finish_batch([](Connection& connection) {
-    connection.flush();
-    connection.count_unread();
-  });
-  command_stats_.settle();
-  output_budget_.end_turn();
+  end_turn();
+}
 
-  if (run_queue_.has_ready() || calls_.has_writes() ||
-      (run_queue_.has_waiting_for_room() && calls_.has_room()) || output_budget_.is_exceeded()) {
-    wake_();
+void Front::send_results() {
+  const auto are_light = [this](const Completed& results) {
+    return results.is_light() &&
+           std::ranges::all_of(results.heard, std::bind_front(&Channels::is_light, &channels_));
+  };
+  // Invalidations and watch events must keep their place among the replies.
+  if (tracking_->is_active() || watchers_.is_active() || !completed_.heard.empty() ||
+      !calls_.completions()->take_if(completed_, are_light)) {
+    return wake_();
   }
-  in_turn_ = false;
+  begin_turn();
+  deliver(/*has_rest=*/false);
+  if (!options_.shard.empty()) follow_shard();
+  if (run_queue_.all_ready_are(std::mem_fn(&Connection::only_awaits_writes))) {
+    run_queue_.run_batch([] { return true; }, std::mem_fn(&Connection::pump));
+  }
+  end_turn();
 }
 
 void Front::collect() {
-  // What was heard goes out a turn's worth at a time, the last here first: between them others are
-  // answered, and the kernel takes what was sent. What comes meanwhile is left where it is.
   const bool has_rest = !completed_.heard.empty();
   calls_.completions()->take(completed_);
+  deliver(has_rest);
+}
+
+void Front::deliver(bool has_rest) {
+  // What was heard goes out a turn's worth at a time, the last here first: between them others are
+  // answered, and the kernel takes what was sent. What comes meanwhile is left where it is.
   if (!has_rest) std::ranges::reverse(completed_.heard);
   const uint64_t sent_before = stats_.output_bytes;
   while (!completed_.heard.empty() && stats_.output_bytes - sent_before < options_.turn_bytes_max) {

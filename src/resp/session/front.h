@@ -57,6 +57,10 @@ class Front {
 
   // At the end of each pass of the loop.
   void turn();
+  // For a visitor of the loop: a turn that only sends a few replies and messages. It runs no
+  // request, and of the wires it calls only those functions that write, and close(). Whatever else
+  // is due, it leaves to `wake`.
+  void send_results();
   // Call it about once a second.
   void sweep();
   // Closes each connection once its commands are answered. Watchers are told first.
@@ -157,7 +161,10 @@ class Front {
   void count_redirect_source(uint64_t client, int by);
   void limit_tracking();
   void count_tracking();
+  void begin_turn();
+  void end_turn();
   void collect();
+  void deliver(bool has_rest);
   void follow_shard();
   void publish_misses();
   void sample_rate(Instant now);

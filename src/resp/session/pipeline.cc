@@ -96,6 +96,16 @@ void Pipeline::release_memory() {
 
 // ---- the queue ----
 
+bool Pipeline::only_awaits_writes() const {
+  constexpr size_t kWritesMax = 4;
+  if (unparsed_bytes() > 0 || execution_ != nullptr || group_ != nullptr) return false;
+  if (queue_.size() > kWritesMax) return false;
+  for (size_t i = 0; i < queue_.size(); ++i) {
+    if (queue_[i].kind != Kind::kWrite) return false;
+  }
+  return true;
+}
+
 // An empty pipeline may always take one command.
 bool Pipeline::has_room() {
   if (queue_.size() >= front_.options().waiting_commands_per_client_max) return false;

@@ -82,6 +82,8 @@ class Pipeline {
 
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
+  // Whether run() would start no request, and do no more than reply to a few plain writes.
+  bool only_awaits_writes() const;
   // Whether there are requests that cannot be started yet.
   bool is_stalled() const { return stalled_; }
   size_t unparsed_bytes() const { return input_.end() - parsed_; }

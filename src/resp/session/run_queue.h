@@ -3,6 +3,7 @@
 // Loop thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <utility>
@@ -45,6 +46,10 @@ class RunQueue {
   }
 
   bool has_ready() const { return !ready_.empty(); }
+  template <class Predicate>
+  bool all_ready_are(Predicate holds) const {
+    return std::ranges::all_of(ready_, [&](Entry* entry) { return holds(entry->connection); });
+  }
   bool has_waiting_for_room() const { return !for_room_.empty(); }
 
   void begin_turn() {
