@@ -119,6 +119,53 @@ class Visits(unittest.TestCase):
                              f"ten writes in a row leave the thread of {node.name} asleep")
 
 
+class Replies(Threaded):
+    """The node's thread sends a lone reply itself, and does not wake the I/O thread."""
+
+    def replies_without_waking(self, request):
+        (task,) = Visits.threads(self.node, "ram-node")
+
+        def wake_ups():
+            return (task / "io").read_text().split("syscw:")[1].split()[0]
+
+        before = wake_ups()
+        for _ in range(10):
+            request()
+        return wake_ups() == before
+
+    def start_cluster(self):
+        cluster = self.enterContext(nodes.Nodes()).cluster(3, ("--io-threads", str(THREADS)))
+        self.node = cluster[0]
+        return cluster
+
+    def test_writes_and_messages_at_the_leader_and_at_followers(self):
+        self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", False))  # a log is written
+        for self.node in self.start_cluster():
+            writer, subscriber = self.on(0), self.on(1)
+            subscriber.call("SUBSCRIBE", self.node.name)
+
+            def publish():
+                writer.call("PUBLISH", self.node.name, "text")
+                self.assertEqual(subscriber.reply()[2], b"text")
+
+            for request in (lambda: writer.call("SET", "key", "value"), publish):
+                nodes.wait_until(lambda: self.replies_without_waking(request),
+                                 "ten replies in a row leave the I/O threads asleep")
+
+    def test_a_subscriber_that_a_message_takes_over_its_limit_is_closed(self):
+        self.start_cluster()
+        writer = self.connect()
+        writer.call("CONFIG", "SET", "client-output-buffer-limit", "pubsub 1 0 0")
+        for number in range(20):
+            subscriber = self.connect()
+            subscriber.call("SUBSCRIBE", number)
+            writer.call("PUBLISH", number, "text")
+            with self.assertRaisesRegex(resp.Unknown, "closed|Reset"):
+                self.assertEqual(subscriber.reply()[2], b"text")  # it may still arrive
+                subscriber.reply()
+        self.wait_for_info(writer, "connected_clients", 1)
+
+
 class Option(unittest.TestCase):
     def setUp(self):
         self.enterContext(unittest.mock.patch.dict(nodes.ENVIRONMENT))

@@ -30,6 +30,26 @@ TEST(Completions, WakesOnceForAllThatGathers) {
   EXPECT_EQ(wakes, 2);
 }
 
+TEST(Completions, OffersOnlyLightResults) {
+  int wakes = 0;
+  int offers = 0;
+  const auto completions = Completions::create([&] { ++wakes; });
+  completions->on_light_results([&] { ++offers; });
+  completions->push_heard(1, Message{.channel = "c", .text = "short"});
+  completions->push_lost(1);
+  EXPECT_EQ(offers, 1);
+  EXPECT_EQ(wakes, 0) << "the offer covers what follows it";
+  Completed taken;
+  EXPECT_FALSE(completions->take_if(taken, [](const Completed& all) { return all.is_light(); }));
+  EXPECT_TRUE(taken.empty());
+  completions->take(taken);
+  EXPECT_EQ(taken.heard.size() + taken.lost.size(), 2U);
+  const std::string large(size_t{32} << 10U, 'x');
+  completions->push_heard(1, Message{.channel = "c", .text = large});
+  EXPECT_EQ(offers, 1);
+  EXPECT_EQ(wakes, 1);
+}
+
 TEST(Completions, AFloodEndsOnlyItsOwnSubscription) {
   const auto completions = Completions::create([] {});
   const std::string large(kMessagesWaitingBytesMax / 2, 'x');

@@ -11,4 +11,5 @@ ram_folder(
   TESTS reply_buffer_test.cc
         access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
         node_calls_test.cc output_limit_test.cc server_state_test.cc
-        shard_router_test.cc shared_commits_test.cc direct_reads_test.cc)
+        shard_router_test.cc shared_commits_test.cc direct_reads_test.cc
+        send_results_test.cc)
