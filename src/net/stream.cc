@@ -430,6 +430,7 @@ void Stream::Inside::at_end() {
 void Stream::pause() {
   Inside& in = *inside_;
   if (in.closed || in.paused) return;
+  RAM_CHECK(!in.loop.is_visited());
   in.paused = true;
   if (!in.finishing) uv_read_stop(in.handle());
 }
@@ -437,6 +438,7 @@ void Stream::pause() {
 void Stream::resume() {
   Inside& in = *inside_;
   if (in.closed || !in.paused) return;
+  RAM_CHECK(!in.loop.is_visited());
   in.paused = false;
   if (in.started) in.read_start();
   in.redeliver.ask();
@@ -624,7 +626,7 @@ void Stream::Inside::flush_or_end() {
 void Stream::finish(Duration patience_time) {
   Inside& in = *inside_;
   if (in.closed || in.finishing) return;
-  RAM_CHECK(in.started);
+  RAM_CHECK(in.started && !in.loop.is_visited());
   in.finishing = true;
   in.redeliver.cancel();
   in.unread.clear();

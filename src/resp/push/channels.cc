@@ -220,9 +220,16 @@ void Channels::deliver(const Completed::Heard& heard) {
 
 bool Channels::is_light(const Completed::Heard& heard) const {
   constexpr size_t kClientsMax = 4;
+  // After a change of rights, a delivery checks all topics of its client again.
+  constexpr size_t kTopicsMax = 64;
   const auto found = by_number_.find(heard.topic);
-  return heard.topic != SentinelEvents::kNumber && heard.ended.ok() && found != by_number_.end() &&
-         found->second->second.clients.size() <= kClientsMax;
+  if (heard.topic == SentinelEvents::kNumber || !heard.ended.ok() || found == by_number_.end()) {
+    return false;
+  }
+  const auto& clients = found->second->second.clients;
+  return clients.size() <= kClientsMax && std::ranges::all_of(clients, [](const auto& client) {
+           return client.second->state().topics.size() <= kTopicsMax;
+         });
 }
 
 void Channels::end_outside(SlotRange range) {

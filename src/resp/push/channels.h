@@ -70,7 +70,7 @@ class Channels {
 
   // Delivers a message, or the end of a subscription, that came from the node.
   void deliver(const Completed::Heard& heard);
-  // Whether that is an ordinary message for a few clients.
+  // Whether `heard` is an ordinary message for a few clients.
   bool is_light(const Completed::Heard& heard) const;
   // Call it for each entry of the client in Completed::counted.
   static void on_counted(Subscriber& subscriber);

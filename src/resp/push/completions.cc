@@ -10,11 +10,16 @@ namespace ram::resp {
 bool Completed::is_light() const {
   constexpr size_t kResultsMax = 4;
   constexpr size_t kBytesMax = size_t{16} << 10U;
-  if (replies.size() + heard.size() > kResultsMax) return false;
+  if (replies.size() + writes.size() + heard.size() > kResultsMax) return false;
   size_t bytes = answer_bytes.size();
   for (const Heard& each : heard) bytes += each.channel.size() + each.text.size();
-  return bytes <= kBytesMax && writes.empty() && calls.empty() && fences.empty() && lost.empty() &&
-         counted.empty();
+  for (const Write& each : writes) {
+    const Result<BatchResult>& result = *each.result;
+    if (!result.ok() || result->answers.size() > kResultsMax) return false;
+    bytes += each.first_value.size();
+    for (const Answer& answer : result->answers) bytes += answer.value ? answer.value->size() : 0;
+  }
+  return bytes <= kBytesMax && calls.empty() && fences.empty() && lost.empty() && counted.empty();
 }
 
 void Completed::clear() {
@@ -46,8 +51,9 @@ void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add, bool
   const bool was_empty = waiting_.empty();
   add(waiting_);
   has_any_.store(true, std::memory_order_release);
-  if (!was_empty || !wakes) return;
-  const bool offers = offer_ && waiting_.is_light();
+  if (!wakes || !(was_empty || is_offered_)) return;
+  const bool offers = is_offered_ = offer_ && waiting_.is_light();
+  if (offers && !was_empty) return;
   // The woken thread often preempts this one, and would then block in take().
   const std::lock_guard waking(wake_mutex_);
   lock.unlock();
@@ -154,6 +160,7 @@ bool Completions::take_if(Completed& out, FunctionRef<bool(const Completed&)> ac
   RAM_CHECK(out.counted.empty() && out.replies.empty() && out.answer_bytes.empty());
   const std::lock_guard lock(mutex_);
   if (!accepts(waiting_)) return false;
+  is_offered_ = false;
   std::swap(waiting_.replies, out.replies);
   std::swap(waiting_.answer_bytes, out.answer_bytes);
   std::swap(waiting_.writes, out.writes);

@@ -2,7 +2,7 @@
 //
 // The node's callbacks only move their results in here. The first result wakes the loop, which
 // takes all of them. A switch between threads costs more than most commands, so as many results as
-// possible share one.
+// possible share one. A few short results need none: the node's thread may send them itself.
 //
 // The node may answer after the server is gone, so a Completions keeps itself alive with a
 // shared_ptr while results are outstanding. A callback therefore needs only a plain pointer and a
@@ -80,7 +80,8 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
  public:
   // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
-  // `offer` is called in place of `wake` if the first results are light. Set it before any push.
+  // `offer` is called in place of `wake` for light results. `wake` follows if more arrive, and they
+  // are no longer light. Set it before any push.
   void on_light_results(std::function<void()> offer) { offer_ = std::move(offer); }
 
   // Announces `count` more results.
@@ -132,6 +133,7 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   std::mutex mutex_;
   // The rest is under mutex_.
   bool closed_ = false;
+  bool is_offered_ = false;  // for waiting_, only `offer` was called
   Completed waiting_;
   size_t heard_bytes_ = 0;                   // in waiting_
   std::map<uint64_t, size_t> beyond_limit_;  // bytes in waiting_, by topic; SIZE_MAX: it has ended

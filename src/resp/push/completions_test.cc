@@ -36,18 +36,22 @@ TEST(Completions, OffersOnlyLightResults) {
   const auto completions = Completions::create([&] { ++wakes; });
   completions->on_light_results([&] { ++offers; });
   completions->push_heard(1, Message{.channel = "c", .text = "short"});
-  completions->push_lost(1);
+  completions->expect(1);
+  completions->push(1, BatchResult{.revision = 7});
   EXPECT_EQ(offers, 1);
-  EXPECT_EQ(wakes, 0) << "the offer covers what follows it";
+  EXPECT_EQ(wakes, 0) << "the offer covers both";
+  completions->push_lost(1);
+  completions->push_lost(2);
+  EXPECT_EQ(wakes, 1) << "other results do not wait for the end of the node's pass";
   Completed taken;
   EXPECT_FALSE(completions->take_if(taken, [](const Completed& all) { return all.is_light(); }));
   EXPECT_TRUE(taken.empty());
   completions->take(taken);
-  EXPECT_EQ(taken.heard.size() + taken.lost.size(), 2U);
+  EXPECT_EQ(taken.heard.size() + taken.writes.size() + taken.lost.size(), 4U);
   const std::string large(size_t{32} << 10U, 'x');
   completions->push_heard(1, Message{.channel = "c", .text = large});
   EXPECT_EQ(offers, 1);
-  EXPECT_EQ(wakes, 1);
+  EXPECT_EQ(wakes, 2);
 }
 
 TEST(Completions, AFloodEndsOnlyItsOwnSubscription) {

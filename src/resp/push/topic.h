@@ -56,6 +56,7 @@ class Topics {
   }
 
   bool empty() const { return all_.empty(); }
+  size_t size() const { return all_.size(); }
   size_t count(ChannelKind kind) const { return counts_[static_cast<size_t>(kind)]; }
   auto begin() const { return all_.begin(); }
   auto end() const { return all_.end(); }

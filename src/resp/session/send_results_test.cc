@@ -79,6 +79,37 @@ TEST_F(SendResultsTest, LeavesAMessageForManyClientsToATurn) {
   EXPECT_EQ(heard(one), ":5");
 }
 
+TEST_F(SendResultsTest, LeavesAClientWithManyTopicsToATurn) {
+  for (int i = 0; i < 100; ++i) say(two, "SUBSCRIBE topic" + std::to_string(i));
+  expect_left_to_a_turn("PUBLISH topic0 text", ":1");
+  EXPECT_EQ(heard(two), "*3 message topic0 text");
+}
+
+TEST_F(SendResultsTest, SendsNoMessageToAClientThatHasLostItsRights) {
+  say(one, "ACL SETUSER reader on nopass +@all &*");
+  say(two, "AUTH reader any");
+  say(two, "SUBSCRIBE news");
+  start(one, "PUBLISH news text");
+  fake_node().run_all();
+  front_->send_results();
+  EXPECT_EQ(heard(two), "*3 message news text");
+  EXPECT_EQ(heard(one), ":1");
+
+  // On another front, so that this one has no turn in between.
+  Front other(*server_, [] {});
+  TestClient& admin = connect_to(other);
+  admin.type("ACL SETUSER reader resetchannels\r\nPUBLISH news secret\r\n");
+  for (int turn = 0; turn < 10; ++turn) {
+    other.turn();
+    fake_node().run_all();
+  }
+  front_->send_results();
+  EXPECT_EQ(heard(admin), "+OK :1");
+  EXPECT_EQ(heard(two), "");
+  EXPECT_TRUE(two.wire.closed);
+  clients_.pop_back();
+}
+
 TEST_F(SendResultsTest, LeavesTheEndOfAConnectionToATurn) {
   start(one, "SET a 1");
   one.connection.end();
@@ -88,6 +119,11 @@ TEST_F(SendResultsTest, LeavesTheEndOfAConnectionToATurn) {
   settle();
   EXPECT_EQ(heard(one), "+OK");
   EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(SendResultsTest, DoesNotOvertakeAWatchEvent) {
+  say(two, "RAM.WATCH a");
+  expect_left_to_a_turn("SET a 1", "+OK");
 }
 
 TEST_F(SendResultsTest, DoesNotOvertakeAnInvalidation) {
