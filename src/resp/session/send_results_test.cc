@@ -86,6 +86,7 @@ TEST_F(SendResultsTest, LeavesAClientWithManyTopicsToATurn) {
 }
 
 TEST_F(SendResultsTest, SendsNoMessageToAClientThatHasLostItsRights) {
+  fake_node().lease = true;
   say(one, "ACL SETUSER reader on nopass +@all &*");
   say(two, "AUTH reader any");
   say(two, "SUBSCRIBE news");
