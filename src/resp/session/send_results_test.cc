@@ -96,19 +96,15 @@ TEST_F(SendResultsTest, SendsNoMessageToAClientThatHasLostItsRights) {
   EXPECT_EQ(heard(two), "*3 message news text");
   EXPECT_EQ(heard(one), ":1");
 
-  // On another front, so that this one has no turn in between.
-  Front other(*server_, [] {});
-  TestClient& admin = connect_to(other);
-  admin.type("ACL SETUSER reader resetchannels\r\nPUBLISH news secret\r\n");
-  for (int turn = 0; turn < 10; ++turn) {
-    other.turn();
-    fake_node().run_all();
-  }
+  // Both writes are applied together, so no turn of this front sees the new rights before.
+  one.type("ACL SETUSER reader resetchannels\r\n");
+  front_->turn();
+  fake_node().run_fences();
+  start(connect(), "PUBLISH news secret");
+  ASSERT_EQ(fake_node().run_writes(), 2U);
   front_->send_results();
-  EXPECT_EQ(heard(admin), "+OK :1");
   EXPECT_EQ(heard(two), "");
   EXPECT_TRUE(two.wire.closed);
-  clients_.pop_back();
 }
 
 TEST_F(SendResultsTest, LeavesTheEndOfAConnectionToATurn) {
