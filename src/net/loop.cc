@@ -27,6 +27,9 @@ constexpr size_t kScratchBytes = size_t{64} << 10;
 constexpr size_t kFilesAtStart = 17;
 // The timer descriptor has expired, and stays readable until it is set again.
 constexpr Instant kTimerExpired = Instant::min();
+// Setting the timer costs less than a needless wake-up, but too much to do it at each restart. So a
+// timer that has moved on is set again only when its old time is this near.
+constexpr Duration kTimerCorrectedWithin = std::chrono::milliseconds(1);
 
 constinit thread_local Loop* running_loop = nullptr;
 
@@ -100,6 +103,7 @@ struct Loop::Inside {
   void run_visits();
   void on_bell();
   void set_timer(Duration delay);
+  bool set_timer_for_next(Instant now);
   void on_timer();
   void on_prepare();
   void on_check();
@@ -236,15 +240,20 @@ inline void Loop::Inside::set_timer(Duration delay) {
   }
 }
 
+// Returns false if a timer is due already.
+inline bool Loop::Inside::set_timer_for_next(Instant now) {
+  if (!is_busy()) timers.correct(now + kTimerCorrectedWithin);
+  const Instant next = timers.next();
+  if (next <= now) return false;
+  if (next != timer_at) set_timer(next == kNever ? Duration::zero() : next - now);
+  timer_at = next;
+  return true;
+}
+
 void Loop::Inside::on_prepare() {
   if (!by_hand) end_pass();
   asked_at = clock.now();
-  if (const Instant next = timers.next(); next <= asked_at) {
-    ripe_at = asked_at;
-  } else if (next != timer_at) {
-    set_timer(next == kNever ? Duration::zero() : next - asked_at);
-    timer_at = next;
-  }
+  if (!set_timer_for_next(asked_at)) ripe_at = asked_at;
   if (ripe_at == kNever && !has_deferred() && bell.may_wait()) {
     uv_idle_stop(&idle);
     lend();
@@ -367,6 +376,8 @@ bool Loop::try_visit(FunctionRef<void()> work) {
     if (!lock.owns_lock() || !in.is_lent || !in.bell.is_waiting()) return false;
     in.is_visited = true;
     work();
+    // Before the sends, which may take longer than the timer has left.
+    if (in.timer_fd) in.set_timer_for_next(in.clock.now());
     needs_owner = !in.flush_as_visitor() || in.has_deferred() || in.timers.next() < in.timer_at;
     in.is_visited = false;
   }

@@ -135,6 +135,18 @@ TEST(LoopVisit, WakesTheOwnerForAnEarlierTimer) {
       << "the timer did not run";
 }
 
+TEST(LoopVisit, ATimerOfAVisitorRunsOnTheOwnerAndNotEarly) {
+  VisitedLoop host;
+  ASSERT_TRUE(host.visit([&] {
+    const Instant due = host.loop.now() + std::chrono::milliseconds(5);
+    host.timer.start(due, [&host, due] {
+      EXPECT_GE(host.loop.now(), due);
+      host.timer_ran_on = std::this_thread::get_id();
+    });
+  }));
+  EXPECT_TRUE(holds_soon([&] { return host.timer_ran_on.load() == host.owner.get_id(); }));
+}
+
 TEST(LoopVisit, ABusyLoopIsNotVisitedUntilItHasCalmedDown) {
   VisitedLoop host;
   int busy_at = 0;

@@ -52,6 +52,15 @@ void TimerQueue::remove(Timer& timer) {
   timer.queued_at_ = kNever;
 }
 
+void TimerQueue::correct(Instant until) {
+  while (!entries_.empty() && entries_.begin()->at <= until) {
+    Timer& timer = *entries_.begin()->timer;
+    if (timer.due_ == timer.queued_at_) return;
+    remove(timer);
+    place(timer, timer.due_);
+  }
+}
+
 void TimerQueue::run(Instant now) {
   started_from_ = now + Duration(1);
   while (!entries_.empty() && entries_.begin()->at <= now) {

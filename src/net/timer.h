@@ -61,6 +61,9 @@ class TimerQueue {
  public:
   // When run() should be called next; kNever: no timer runs.
   Instant next() const { return entries_.empty() ? kNever : entries_.begin()->at; }
+  // A timer that was restarted keeps its earlier place, so next() may be too early. This corrects
+  // the first places, up to `until`.
+  void correct(Instant until);
   // Calls what is due at `now`. What those functions start waits for the next run.
   void run(Instant now);
   size_t size() const { return entries_.size(); }

@@ -46,6 +46,19 @@ TEST(Timer, FiresInOrderOfTimeThenOfStart) {
   EXPECT_EQ(order, "abc");
 }
 
+TEST(Timer, CorrectsOnlyThePlacesThatAreNear) {
+  TimerQueue queue;
+  Timer near(queue), far(queue);
+  near.start(at(1ms), [] {});
+  far.start(at(5ms), [] {});
+  near.restart(at(7ms));
+  far.restart(at(9ms));
+  queue.correct(at(2ms));
+  EXPECT_EQ(queue.next(), at(5ms));
+  queue.correct(at(8ms));
+  EXPECT_EQ(queue.next(), at(7ms));
+}
+
 TEST(Timer, RestartingLaterLeavesTheQueueAlone) {
   TimerQueue queue;
   Timer timer(queue);
