@@ -28,7 +28,7 @@ constexpr size_t kFilesAtStart = 17;
 // The timer descriptor has expired, and stays readable until it is set again.
 constexpr Instant kTimerExpired = Instant::min();
 // Setting the timer costs less than a needless wake-up, but too much to do it at each restart. So a
-// timer that has moved on is set again only when its old time is this near.
+// calm loop sets it again only when the old time of a restarted timer is this near.
 constexpr Duration kTimerCorrectedWithin = std::chrono::milliseconds(1);
 
 constinit thread_local Loop* running_loop = nullptr;

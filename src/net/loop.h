@@ -109,9 +109,9 @@ class Loop {
   // Thread-safe, and never waits. Calls `work` in the owner's place, and sends what it has written.
   // Returns false without a call unless the owner is asleep, has not been woken, and is not busy.
   //
-  // `work` may write to streams and start timers, but must not open, close, pause or resume a
-  // stream. No callback of a stream or timer runs. The owner is woken if a socket is full or has
-  // failed, or a timer is due before the owner would wake.
+  // `work` may write to streams and start timers, but must not open, close, finish, pause or resume
+  // a stream. No callback of a stream or timer runs. The owner is woken if a socket is full or has
+  // failed, or if the visitor cannot set the loop's timer in time.
   bool try_visit(FunctionRef<void()> work);
   // Whether the caller is inside try_visit().
   bool is_visited() const;

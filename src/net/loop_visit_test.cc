@@ -1,15 +1,18 @@
 // Visits of a sleeping Loop. The test's thread is the visitor.
 #include <gtest/gtest.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
 #include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 
+#include "base/platform.h"
 #include "net/clock_boot.h"
 #include "net/loop.h"
 #include "net/testing/test_support.h"
@@ -145,6 +148,19 @@ TEST(LoopVisit, ATimerOfAVisitorRunsOnTheOwnerAndNotEarly) {
     });
   }));
   EXPECT_TRUE(holds_soon([&] { return host.timer_ran_on.load() == host.owner.get_id(); }));
+}
+
+TEST(LoopVisit, ADistantTimerDoesNotWakeTheOwner) {
+  const std::optional<int> timer_fd = platform::open_timer();
+  if (!timer_fd) return;  // only the owner can set libuv's timer
+  ::close(*timer_fd);
+  VisitedLoop host;
+  int passes = 0;
+  ASSERT_TRUE(host.visit([&] {
+    passes = host.passes;
+    host.timer.start(std::chrono::hours(1), [] {});
+  }));
+  EXPECT_TRUE(host.loop.try_visit([&] { EXPECT_EQ(host.passes, passes); }));
 }
 
 TEST(LoopVisit, ABusyLoopIsNotVisitedUntilItHasCalmedDown) {

@@ -25,7 +25,7 @@ void Timer::restart(Instant at) {
   RAM_CHECK(fn_ != nullptr);
   RAM_CHECK(at != kNever);
   due_ = std::max(at, queue_.started_from_);
-  // Standing earlier in the queue is harmless: run() moves it on.
+  // Standing earlier in the queue is harmless: run() or correct() moves it on.
   if (queued_at_ <= due_) return;
   queue_.remove(*this);
   queue_.place(*this, due_);

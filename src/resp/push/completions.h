@@ -91,7 +91,7 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   void push(std::span<const ShortReply> replies, std::string_view answer_bytes) override;
   void push_shared(uint32_t call, BatchResult result, SharedBytes first_value) override;
   void push(uint32_t call, AnswerFunction answer) override;
-  // The caller must wake the loop soon: until then, later pushes do not.
+  // The caller must wake the loop soon: until then, later pushes may not.
   void push_without_waking(uint32_t call, AnswerFunction answer);
   void push_fence(uint64_t number, Status status);
 
