@@ -43,6 +43,10 @@ def all_clients(client):
     return [fields(line) for line in client.call("CLIENT", "LIST").splitlines()]
 
 
+def write_calls(task):
+    return (task / "io").read_text().split("syscw:")[1].split()[0]
+
+
 class Threaded(unittest.TestCase):
     """Each test has a node with three threads, and a client on each: a, b and c."""
 
@@ -84,8 +88,7 @@ class Visits(unittest.TestCase):
     def sends_without_waking(self, node, client, commands):
         """An I/O thread calls write() only to wake a thread, because short replies use send()."""
         def wake_ups():
-            return [(task / "io").read_text().split("syscw:")[1].split()[0]
-                    for task in self.threads(node, "ram-io-")]
+            return [write_calls(task) for task in self.threads(node, "ram-io-")]
 
         (owner,) = self.threads(node, "ram-node")
         for _ in range(10):
@@ -124,14 +127,10 @@ class Replies(Threaded):
 
     def replies_without_waking(self, request):
         (task,) = Visits.threads(self.node, "ram-node")
-
-        def wake_ups():
-            return (task / "io").read_text().split("syscw:")[1].split()[0]
-
-        before = wake_ups()
+        before = write_calls(task)
         for _ in range(10):
             request()
-        return wake_ups() == before
+        return write_calls(task) == before
 
     def start_cluster(self):
         cluster = self.enterContext(nodes.Nodes()).cluster(3, ("--io-threads", str(THREADS)))
