@@ -4,6 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "base/shard_rows.h"
+#include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_listeners.h"
 
 namespace ram::resp {
@@ -118,6 +120,19 @@ TEST_F(SendResultsTest, LeavesTheEndOfAConnectionToATurn) {
   EXPECT_TRUE(one.wire.finished);
 }
 
+TEST_F(SendResultsTest, LeavesTheLossOfEphemeralKeysToATurn) {
+  start(one, "RAM.OWN lock holder");
+  start(two, "SET a 1");
+  ASSERT_EQ(fake_node().run_writes(), 2U);
+  ASSERT_EQ(fake_node().owners->lose_all(), 1U);
+  EXPECT_TRUE(needs_turn());
+  EXPECT_FALSE(one.wire.closed) << "the visitor closed a connection";
+  settle();
+  EXPECT_TRUE(one.wire.closed);
+  EXPECT_EQ(heard(one), "") << "the client was told that it has the lock";
+  EXPECT_EQ(heard(two), "+OK");
+}
+
 TEST_F(SendResultsTest, DoesNotOvertakeAWatchEvent) {
   say(two, "RAM.WATCH a");
   expect_left_to_a_turn("SET a 1", "+OK");
@@ -128,6 +143,78 @@ TEST_F(SendResultsTest, DoesNotOvertakeAnInvalidation) {
   say(one, "CLIENT TRACKING ON");
   say(one, "GET a");
   expect_left_to_a_turn("SET a 1", "+OK >2 invalidate *1 a");
+}
+
+// A split moves the key "a" (slot 15495) to the child. The key "b" (3300) stays.
+class SendResultsOnShardTest : public FrontTest {
+ protected:
+  static constexpr uint16_t kHalf = kSlotCount / 2;
+
+  SendResultsOnShardTest() : FrontTest({.redis_cluster = true, .shard = "left"}) {
+    self_.name = "left";
+    self_.range = kAllSlots;
+    fake_node().cluster().set_shard(self_, {});
+  }
+
+  static ShardRow row(const std::string& name, uint16_t first) {
+    return {.name = name,
+            .first = first,
+            .split_id = {1, 2},
+            .cluster = {1, 2},
+            .leader = NodeId{2},
+            .members = {{NodeId{2}, static_cast<uint8_t>(MemberState::kUp), "10.0.0.2:8000",
+                         "10.0.0.2:7000"}}};
+  }
+  void grant_slots() {
+    ShardSelf granted = self_;
+    granted.state = ShardState::kGranted;
+    granted.split = {"right", kHalf, {1, 2}, {{NodeId{1}, "founder"}}, row("left", 0)};
+    fake_node().cluster().set_shard(granted, {});
+  }
+  void finish_split() {
+    self_.range = {0, kHalf};
+    fake_node().cluster().set_shard(self_, {row("right", kHalf)});
+  }
+  // Lets the node answer one write. Returns whether a turn is still needed after the visit.
+  bool next_write_needs_turn() {
+    EXPECT_EQ(fake_node().run_writes(1), 1U);
+    wakes_ = 0;
+    front_->send_results();
+    return wakes_ > 0;
+  }
+
+  ShardSelf self_;
+  TestClient& writer_ = connect();
+};
+
+TEST_F(SendResultsOnShardTest, HoldsRepliesDuringASplitAndThenRedirectsInOrder) {
+  writer_.type("INCR a\r\nINCR b\r\nINCR b\r\n");
+  front_->turn();
+  grant_slots();
+  EXPECT_TRUE(next_write_needs_turn()) << "the visitor took a failed write";
+  front_->turn();
+
+  writer_.wire.wakes_within = {};
+  EXPECT_FALSE(next_write_needs_turn());
+  EXPECT_EQ(writer_.replies(), "");
+  EXPECT_GT(writer_.wire.wakes_within.count(), 0) << "no timer ends the hold";
+
+  finish_split();  // no turn sees this before the visit
+  EXPECT_FALSE(next_write_needs_turn());
+  EXPECT_EQ(writer_.replies(), "-MOVED 15495 10.0.0.2:7000\r\n:1\r\n:2\r\n");
+}
+
+TEST_F(SendResultsOnShardTest, LeavesTheEndOfAMovedSubscriptionToATurn) {
+  TestClient& subscriber = connect();
+  ask(subscriber, "SSUBSCRIBE a\r\n");
+  writer_.type("INCR b\r\n");
+  front_->turn();
+  finish_split();
+  EXPECT_TRUE(next_write_needs_turn()) << "the visitor missed the split";
+  EXPECT_EQ(writer_.replies(), ":1\r\n");
+  EXPECT_EQ(subscriber.replies(), "");
+  settle();
+  EXPECT_EQ(subscriber.replies(), "*3\r\n$12\r\nsunsubscribe\r\n$1\r\na\r\n:0\r\n");
 }
 
 }  // namespace
