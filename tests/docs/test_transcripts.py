@@ -78,9 +78,14 @@ class Transcripts(unittest.TestCase):
 
         example = marks.fenced(PAGES / "clients.md", "import Sentinel")
         example = re.sub(r'"10\.0\.0\.\d", 6379', f'"127.0.0.1", {tls}', example)
+        names = {}
         with contextlib.redirect_stdout(io.StringIO()) as output:
-            exec(example.replace("/etc/ram/ca.pem", authority.path), {})
+            exec(example.replace("/etc/ram/ca.pem", authority.path), names)
         self.assertEqual(output.getvalue().strip(), example.rpartition("# ")[2].strip())
+
+        # The user may also run MULTI and EXEC.
+        transaction = names["client"].pipeline(transaction=True)
+        self.assertEqual(transaction.incr("shop:orders").get("shop:orders").execute(), [1, b"1"])
 
 
 if __name__ == "__main__":
