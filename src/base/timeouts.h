@@ -53,6 +53,9 @@ struct Timeouts {
   Duration election_max = 2 * election;
   // A node or link that has been silent for this long counts as down.
   Duration silence = failover_after;
+  // Only answers on the control link show that a peer is reached directly, so several take that
+  // link within `silence`.
+  Duration control_probe_interval = silence / 4;
   // An election can end a little before this node's own timeout, so a replaced leader is reported
   // as unreachable sooner.
   Duration replaced_leader_silence = failover_after * 2 / 5;

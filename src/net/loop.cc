@@ -398,6 +398,9 @@ Loop* Loop::visitor_of_this_thread() {
 void Loop::after_pass(std::function<void()> visit) {
   inside_->visits.push_back(std::move(visit));
 }
+size_t Loop::planned_visits() const {
+  return inside_->visits.size();
+}
 void Loop::count_events(size_t events) {
   inside_->events += events;
 }

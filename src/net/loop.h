@@ -105,6 +105,8 @@ class Loop {
   static Loop* visitor_of_this_thread();
   // Calls `visit` once, when this pass has handed its output to the kernel.
   void after_pass(std::function<void()> visit);
+  // How many of those have yet to begin.
+  size_t planned_visits() const;
 
   // Thread-safe, and never waits. Calls `work` in the owner's place, and sends what it has written.
   // Returns false without a call unless the owner is asleep, has not been woken, and is not busy.

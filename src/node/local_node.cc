@@ -60,7 +60,7 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
   }
   replica_ = std::make_unique<consensus::Replica>(
       id_, replica_options(), static_cast<uint32_t>(random_.next()), transport, listener);
-  peers_.enter(cluster_, *replica_, timeouts_.silence);
+  peers_.enter(cluster_, *replica_, timeouts_);
   gate.set_cluster(cluster_);
   lease::Times times = options_.lease_times.value_or(lease::times_of(
       parameters.leases, parameters.failover_after, parameters.clock_drift_permille));

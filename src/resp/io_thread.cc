@@ -25,8 +25,6 @@ constexpr Duration kReservedIdleMax = std::chrono::seconds(2);
 // A message may have subscribers on every I/O thread, and those should then send it side by side.
 constexpr size_t kVisitsPerPassMax = 2;
 
-constinit thread_local size_t planned_visits = 0;
-
 // A connection that owns ephemeral keys is in use, because they would end with it.
 bool is_unused(const Connection& connection, Instant now) {
   const Client& client = connection.client();
@@ -215,10 +213,8 @@ void IoThread::pass() {
 
 void IoThread::on_light_results() {
   net::Loop* const visitor = net::Loop::visitor_of_this_thread();
-  if (visitor == nullptr || planned_visits == kVisitsPerPassMax) return loop_.wake();
-  ++planned_visits;
+  if (visitor == nullptr || visitor->planned_visits() >= kVisitsPerPassMax) return loop_.wake();
   visitor->after_pass([handle = handle_] {
-    --planned_visits;
     const std::lock_guard lock(handle->mutex);
     if (handle->thread != nullptr) handle->thread->visit();
   });

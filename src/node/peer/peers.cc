@@ -33,10 +33,11 @@ bool is_said_to_strangers(const PeerMessage& message) {
   return std::holds_alternative<JoinAnswer>(message) || std::holds_alternative<Removed>(message);
 }
 
-void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration silence) {
+void Peers::enter(ClusterId cluster, const consensus::Replica& replica, const Timeouts& timeouts) {
   cluster_ = cluster;
   replica_ = &replica;
-  silence_ = silence;
+  silence_ = timeouts.silence;
+  probe_interval_ = timeouts.control_probe_interval;
   heard_.clear();
   direct_contact_.clear();
   carried_.clear();
@@ -198,8 +199,7 @@ void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   Pieces frame = encode_frame(heading_to(cluster_, node), message);
   const bool relayed = way != ways_.end() && relay(node, message, frame);
   if (address.empty() || (relayed && alone)) return;
-  // Only answers on the control link count for heard_directly(), so several fit into `silence_`.
-  if (via == Via::kAnswer) return network_.answer(address, std::move(frame), silence_ / 4);
+  if (via == Via::kAnswer) return network_.answer(address, std::move(frame), probe_interval_);
   network_.send(address, lane_of(message), std::move(frame));
 }
 

@@ -25,6 +25,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/timeouts.h"
 #include "consensus/replica.h"
 #include "node/core_options.h"
 #include "node/peer/heard_incarnations.h"
@@ -44,7 +45,7 @@ class Peers {
 
   // This node is a member of `cluster` from now on. `replica` must stay valid while this object
   // uses it.
-  void enter(ClusterId cluster, const consensus::Replica& replica, Duration silence);
+  void enter(ClusterId cluster, const consensus::Replica& replica, const Timeouts& timeouts);
 
   // ---- receiving ----
 
@@ -148,6 +149,7 @@ class Peers {
   ClusterId cluster_;
   const consensus::Replica* replica_ = nullptr;  // null until enter()
   Duration silence_{};
+  Duration probe_interval_{};
   std::map<NodeId, Stranger> strangers_;         // senders outside the configuration
   std::map<NodeId, Instant> heard_;              // each member's last direct message
   std::map<NodeId, Instant> direct_contact_;     // the last proof of a working direct link

@@ -7,6 +7,13 @@
 
 namespace ram::resp {
 
+size_t Completed::Write::value_bytes() const {
+  size_t bytes = 0;
+  if (!result->ok()) return bytes;
+  for (const Answer& answer : (*result)->answers) bytes += answer.value ? answer.value->size() : 0;
+  return bytes;
+}
+
 bool Completed::is_light() const {
   constexpr size_t kResultsMax = 4;
   constexpr size_t kBytesMax = size_t{16} << 10U;
@@ -16,8 +23,7 @@ bool Completed::is_light() const {
   for (const Write& each : writes) {
     const Result<BatchResult>& result = *each.result;
     if (!result.ok() || result->answers.size() > kResultsMax) return false;
-    bytes += each.first_value.size();
-    for (const Answer& answer : result->answers) bytes += answer.value ? answer.value->size() : 0;
+    bytes += each.first_value.size() + each.value_bytes();
   }
   return bytes <= kBytesMax && calls.empty() && fences.empty() && lost.empty() && counted.empty();
 }

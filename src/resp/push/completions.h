@@ -41,6 +41,8 @@ struct Completed {
     size_t replies_before;  // its place among `replies`
     std::unique_ptr<Result<BatchResult>> result;
     SharedBytes first_value = {};  // as in SharedAnswerSink
+
+    size_t value_bytes() const;  // of the answers in `result`
   };
   struct Call {
     uint32_t call;

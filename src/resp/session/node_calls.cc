@@ -14,13 +14,6 @@ const Status kOkStatus;
 // How many calls are prefetched, in the order in which they will be used.
 constexpr size_t kCallsPrefetched = 4;
 
-size_t bytes_of(const Result<BatchResult>& result) {
-  size_t bytes = 0;
-  if (!result.ok()) return bytes;
-  for (const Answer& answer : result->answers) bytes += answer.value ? answer.value->size() : 0;
-  return bytes;
-}
-
 void count_shared_value(NodeCalls::Caller& caller, std::string_view value) {
   if (!value.empty() && ++caller.shared_values[value.data()] == 1)
     caller.result_bytes += value.size();
@@ -224,7 +217,7 @@ NodeCalls::Call* NodeCalls::complete_write(uint32_t index, uint64_t revision, si
 void NodeCalls::complete(Completed::Write& write) {
   Result<BatchResult>& result = *write.result;
   Call* const call =
-      complete_write(write.call, result.ok() ? result->revision : 0, bytes_of(result));
+      complete_write(write.call, result.ok() ? result->revision : 0, write.value_bytes());
   if (call == nullptr) return;
   count_shared_value(*call->caller, write.first_value.view());
   call->decoded =
