@@ -215,6 +215,23 @@ TEST_F(ScriptRunning, TheNodeAnswersNoPartOfASplitRow) {
   EXPECT_FALSE(has_node_answered());
 }
 
+// If the node answered one of them, the worker would sleep for kStall before the next.
+TEST_F(ScriptRunning, TheWorkerAnswersAGroupThatIsRetriedOneByOne) {
+  // Without a script, because a stalled commit would pass queued scripts on to the readers.
+  const auto increment = [this] { return run_all({{"INCR", "n"}}); };
+  std::vector<std::future<std::string>> group(2);
+  before_commits([&](int number) {
+    if (number == 1) {
+      for (std::future<std::string>& reply : group) reply = increment();
+    }
+    return number == 2 ? Status::out_of_memory("full") : Status();
+  });
+  EXPECT_EQ(increment().get(), ":1\r\n");
+  EXPECT_EQ(group[0].get(), ":2\r\n");
+  EXPECT_EQ(group[1].get(), ":3\r\n");
+  EXPECT_FALSE(has_node_answered());
+}
+
 TEST_F(ScriptRunning, AReaderPassesALoneCommitThatStalls) {
   fake_node().lease = true;
   before_commits([this](int number) {

@@ -323,9 +323,7 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
     if (is_alone) {
       refuse_job(job, error_line(done));
     } else {
-      Jobs alone;
-      alone.push_back(std::move(job));
-      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
+      retry_alone(std::move(job), tries, later);
     }
   }
 }
@@ -440,11 +438,16 @@ void ScriptWorker::handle_failed_commit(Jobs& jobs, const Status& why, ScriptTri
     } else if (is_alone || !may_be_caused_by_other_job(why)) {
       refuse_job(job, error_line(why));
     } else {
-      Jobs alone;
-      alone.push_back(std::move(job));
-      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
+      retry_alone(std::move(job), tries, later);
     }
   }
+}
+
+void ScriptWorker::retry_alone(ScriptJob job, const ScriptTries& tries, Jobs& later) {
+  need();  // the rest of the job's group waits, so the worker must not sleep after this commit
+  Jobs alone;
+  alone.push_back(std::move(job));
+  std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
 }
 
 // Answers the scripts that read only their declared keys, if no write to those keys is pending.

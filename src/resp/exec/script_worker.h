@@ -97,6 +97,7 @@ class ScriptWorker {
   Result<BatchResult> commit_and_answer(Jobs& jobs, Batch batch, Duration patience, Instant& ended,
                                         OnStall on_stall);
   void handle_failed_commit(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
+  void retry_alone(ScriptJob job, const ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs, const ScriptTries& tries);
   void look_up(Jobs& jobs, const ScriptTries& tries);
