@@ -1,6 +1,7 @@
 // When a follower without clients learns the stable index (node/outbox.h).
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
 #include <variant>
 
@@ -11,6 +12,8 @@ namespace ram::sim {
 namespace {
 
 using namespace std::chrono_literals;
+
+constexpr size_t kCountedWrites = 20;
 
 Swarm with_idle_followers(Swarm swarm = Script::swarm()) {
   for (node::CoreLimits& limits : swarm.limits) limits.idle_after = 1min;
@@ -62,6 +65,42 @@ bool end_of_idleness_is_lost(Script& s) {
 
 TEST(IdleFollowers, ALostDemandHeals) {
   expect_well(end_of_idleness_is_lost, with_idle_followers());
+}
+
+// How many of a stream's last writes `follower` shows before the next one begins.
+size_t count_announced(Script& s, Place& leader, const Place& follower) {
+  constexpr size_t kLeadIn = 2 * node::Outbox::kStreamWritesMin;
+  size_t announced = 0;
+  for (size_t i = 0; i < kLeadIn + kCountedWrites; ++i) {
+    s.expect(s.written(leader, "key", std::to_string(i)), "a write fails");
+    s.pass(3ms);
+    if (i >= kLeadIn && follower.core().applied() == leader.core().applied()) ++announced;
+  }
+  return announced;
+}
+
+bool reader_meets_a_stream(Script& s) {
+  if (!s.found()) return false;
+  s.pass(node::Outbox::kIdleAfter + 1s);
+  Place& leader = s.leader();
+  Place& follower = s.other(0, {&leader});
+  s.expect(count_announced(s, leader, follower) < kCountedWrites / 2,
+           "a stream does not carry the stable index");
+
+  if (!s.written(leader, "key", "read")) return false;
+  const auto is_read = std::make_shared<bool>(false);
+  follower.deliver([is_read, index = leader.core().applied()](node::NodeCore& core, Instant now) {
+    core.wait_applied(now, index, kNever, [is_read](const Status& end) { *is_read = end.ok(); });
+  });
+  s.expect(s.pass_until([&] { return *is_read; }, 3ms), "a read waits for more than a round trip");
+  s.pass(2 * node::Outbox::kDemandLifetime);
+  s.expect(count_announced(s, leader, follower) == kCountedWrites,
+           "a stream delays a follower whose reader has waited");
+  return true;
+}
+
+TEST(IdleFollowers, AStreamCarriesTheIndexUntilAReadWaits) {
+  expect_well(reader_meets_a_stream);
 }
 
 bool idle_followers_lose_their_leader(Script& s) {

@@ -315,9 +315,9 @@ void NodeCore::on_message(Instant, const Peer& /*from*/, const Heading& heading,
   if (node_.accepts(heading)) reads_.asker().on_answer(answer.nonce, answer.index);
 }
 
-void NodeCore::on_message(Instant, const Peer& from, const Heading& heading,
+void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
                           const StableDemand& /*demand*/) {
-  if (node_.accepts(heading) && node_.leads()) outbox_.on_demand(from.id);
+  if (node_.accepts(heading) && node_.leads()) outbox_.on_demand(now, from.id);
 }
 
 void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -39,10 +39,11 @@ void Outbox::answer_origin(NodeId member) {
   if (told != told_.end()) told->second.is_waiting = told->second.is_origin = true;
 }
 
-void Outbox::on_demand(NodeId member) {
+void Outbox::on_demand(Instant now, NodeId member) {
   const auto told = told_.find(member);
   if (told == told_.end()) return;
   told->second.is_waiting = true;
+  told->second.is_waking = now < told->second.idle_ends;
   told->second.idle_ends = Instant::min();
 }
 
@@ -81,7 +82,7 @@ void Outbox::revoke_idle_note(const Context& context) {
 
 void Outbox::restart() {
   told_.clear();
-  credits_ = 0;
+  credits_ = stream_writes_ = 0;
 }
 
 void Outbox::note_stable(Instant now, LogIndex stable) {
@@ -90,8 +91,9 @@ void Outbox::note_stable(Instant now, LogIndex stable) {
 
 void Outbox::note_write(Instant now, const News& news) {
   if (stable_moved_ == kNever) return;
-  const bool is_close =
-      now - std::exchange(stable_moved_, kNever) < kBackToBackWriteGap * news.delay_scale;
+  const Duration gap = now - std::exchange(stable_moved_, kNever);
+  stream_writes_ = gap < kStreamGapMax * news.delay_scale ? stream_writes_ + 1 : 0;
+  const bool is_close = gap < kBackToBackWriteGap * news.delay_scale;
   credits_ =
       is_close ? std::min(credits_ + 1, kCreditsMax) : credits_ - std::min(credits_, kCreditsMin);
 }
@@ -109,7 +111,10 @@ LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
   if (std::exchange(told.stable, news.stable) < news.stable) told.advanced = now;
   told.round = news.round;
   told.is_origin = false;
-  if (std::exchange(told.is_waiting, false)) told.demand_ends = now + kDemandLifetime;
+  if (std::exchange(told.is_waiting, false)) {
+    told.demand_ends = now + kDemandLifetime;
+    if (!std::exchange(told.is_waking, false)) told.waited = now;
+  }
   return {now, news.round, news.stable, news.leases.grant(member), news.floor};
 }
 
@@ -154,7 +159,11 @@ Instant Outbox::stable_due(const Context& context, const Told& told, const News&
     return follows_pause || told.stable < told.wanted ? now : kNever;
   }
   if (news.has_level_three && now >= told.demand_ends) {
-    return told.advanced + kIdleStableInterval * news.delay_scale;
+    const bool is_stream = stream_writes_ >= kStreamWritesMin;
+    const bool has_waited = now - kIdleAfter < told.waited;
+    const Duration interval =
+        is_stream && !has_waited ? kStreamStableInterval : kIdleStableInterval;
+    return told.advanced + interval * news.delay_scale;
   }
   const bool expects_write = credits_ >= kCreditsMin && stable_moved_ != kNever;
   return expects_write ? stable_moved_ + kStableDelayMax * news.delay_scale : now;

@@ -14,6 +14,9 @@
 //   follows the previous one. Then the index waits for at most kStableDelayMax.
 // - Any other member gets it kIdleStableInterval after the previous one. This needs cluster level
 //   3, where members report that their clients wait.
+// - In a stream of writes, that interval is kStreamStableInterval for a member that has not waited
+//   within kIdleAfter: it takes no writes, and rarely reads the keys being written. Its next read
+//   of such a key pays a round trip, and its stale reads lag by up to the interval.
 //
 // One thread.
 #pragma once
@@ -36,9 +39,13 @@ namespace ram::node {
 class Outbox {
  public:
   // The delay spans several writes, because setting the timer for each would cost as much as a
-  // message. The first three durations are multiplied by News::delay_scale.
+  // message. The first five durations are multiplied by News::delay_scale.
   static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
   static constexpr Duration kIdleStableInterval = std::chrono::milliseconds(2);
+  static constexpr Duration kStreamStableInterval = std::chrono::milliseconds(6);
+  // A stream is at least kStreamWritesMin writes, each within kStreamGapMax of the previous one.
+  static constexpr size_t kStreamWritesMin = 32;
+  static constexpr Duration kStreamGapMax = std::chrono::milliseconds(25);
   // A write that comes within kBackToBackWriteGap of the stable index earns one credit, and a later
   // one costs kCreditsMin. The index waits only while there are that many. So a client that reads
   // each of its writes at a follower is delayed at most once in kCreditsMin writes.
@@ -70,7 +77,7 @@ class Outbox {
   void expedite(NodeId member);
   // The same for a record of `member`. The index goes back on the connection that brought it.
   void answer_origin(NodeId member);
-  void on_demand(NodeId member);
+  void on_demand(Instant now, NodeId member);
   void on_idle_note(Instant now, NodeId member, LogIndex wanted);
 
   // Clients of this follower wait for an entry that is not yet stable. Requires: level 3.
@@ -101,6 +108,8 @@ class Outbox {
     bool is_waiting = false;            // for the stable index
     Instant advanced = Instant::min();  // when `stable` last rose
     Instant demand_ends = Instant::min();
+    Instant waited = Instant::min();  // last, for an entry
+    bool is_waking = false;           // `is_waiting` says only that it has revoked its idle note
     Instant idle_ends = Instant::min();
     LogIndex wanted;         // by its last idle note
     bool is_origin = false;  // of a record that `stable` does not cover
@@ -124,6 +133,7 @@ class Outbox {
   // When stable_ first moved after the latest write was sent; kNever: it has not.
   Instant stable_moved_ = kNever;
   size_t credits_ = 0;
+  size_t stream_writes_ = 0;        // since the last gap of kStreamGapMax
   Instant delayed_until_ = kNever;  // kNever: no member's index is delayed
 
   Term demanded_in_;

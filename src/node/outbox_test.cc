@@ -45,6 +45,24 @@ class OutboxOfALeader : public ::testing::Test {
     return nodes.now() - begun;
   }
 
+  void wait(Duration time) {
+    const Duration step = std::exchange(nodes.step, 1ms);
+    nodes.run(time);
+    nodes.step = step;
+    nodes.run(1ms);
+  }
+
+  // Returns how many pings these writes have caused. Their gaps are between the two intervals.
+  size_t write_slowly(size_t count) {
+    pings = 0;
+    for (size_t i = 0; i < count; ++i) {
+      nodes.run((Outbox::kIdleStableInterval + Outbox::kStreamStableInterval) / 2);
+      EXPECT_TRUE(nodes.write_some(leader, 1));
+    }
+    return pings;
+  }
+  void start_stream() { write_slowly(2 * Outbox::kStreamWritesMin); }
+
   Hamlet nodes;
   size_t leader = 0;
   size_t follower = 0;
@@ -92,6 +110,42 @@ TEST_F(OutboxOfALeader, ALostDemandCostsAReadAtMostTheInterval) {
   ASSERT_TRUE(nodes.write_some(leader, 3));
   EXPECT_LE(read_delay(), Outbox::kIdleStableInterval + nodes.step);
   EXPECT_EQ(demands, 1U);
+}
+
+TEST_F(OutboxOfALeader, LetsAStreamOfWritesCarryTheStableIndex) {
+  start_stream();
+  EXPECT_EQ(write_slowly(20), 0U);
+  EXPECT_LE(follower_delay(), Outbox::kStreamStableInterval + nodes.step);
+}
+
+TEST_F(OutboxOfALeader, APauseEndsTheStream) {
+  start_stream();
+  wait(Outbox::kStreamGapMax);
+  ASSERT_TRUE(nodes.write_some(leader, 2));
+  EXPECT_LE(follower_delay(), Outbox::kIdleStableInterval + nodes.step) << "delayed after a pause";
+}
+
+TEST_F(OutboxOfALeader, AStreamDelaysAFollowersReadersOnceAMinute) {
+  start_stream();
+  EXPECT_LE(read_delay(), 3 * nodes.step);
+  EXPECT_EQ(demands, 1U);
+
+  wait(Outbox::kIdleAfter - 1s);
+  start_stream();
+  EXPECT_EQ(follower_delay(), nodes.step) << "delayed twice in a minute";
+  EXPECT_EQ(write_slowly(20), 20U) << "the other follower has had no reader";
+
+  wait(1s);
+  start_stream();
+  EXPECT_EQ(write_slowly(20), 0U);
+}
+
+// Its scripts read without a barrier, so they would conflict.
+TEST_F(OutboxOfALeader, AStreamDoesNotDelayAFollowerThatWritesNowAndThen) {
+  ASSERT_TRUE(nodes.write_some(follower, 1));
+  wait(2 * Outbox::kDemandLifetime);
+  start_stream();
+  EXPECT_EQ(follower_delay(), nodes.step);
 }
 
 TEST_F(OutboxOfALeader, DoesNotDelayASubscriber) {
@@ -167,13 +221,6 @@ class OutboxWithIdleFollowers : public OutboxOfALeader {
     EXPECT_TRUE(nodes.write_some(leader, 3));
     return follower_delay() > Outbox::kIdleStableInterval + nodes.step;
   }
-
-  void wait(Duration time) {
-    const Duration step = std::exchange(nodes.step, 1ms);
-    nodes.run(time);
-    nodes.step = step;
-    nodes.run(1ms);
-  }
 };
 
 TEST_F(OutboxWithIdleFollowers, SendsTheStableIndexOnlyWithEntriesAndHeartbeats) {
@@ -211,6 +258,14 @@ TEST_F(OutboxWithIdleFollowers, AClientFetchesTheIndexAndEndsIdlenessForAWhile) 
   EXPECT_EQ(demands, 1U);
   wait(2s);
   EXPECT_TRUE(is_treated_as_idle());
+}
+
+TEST_F(OutboxWithIdleFollowers, AClientThatHasNotWaitedLeavesTheIndexToAStream) {
+  EXPECT_TRUE(nodes.use(follower).mark());
+  wait(Outbox::kDemandLifetime + kHeartbeat);
+  start_stream();
+  EXPECT_EQ(write_slowly(20), 0U);
+  EXPECT_LE(follower_delay(), Outbox::kStreamStableInterval + nodes.step);
 }
 
 TEST_F(OutboxWithIdleFollowers, AWatchKeepsItsNodeInUse) {

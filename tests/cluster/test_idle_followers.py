@@ -8,7 +8,7 @@ import nodes
 
 WRITES = 100
 # Between writes. With less, the next write would carry the stable index to any follower.
-GAP_SECONDS = 0.004
+GAP_SECONDS = 0.008
 
 
 def socket_reads(node):
