@@ -194,8 +194,8 @@ class Load:
     is_paced: bool = True
 
 
-# A follower counts as used for a minute after its last client, and then costs more. So the loads
-# come in the order of how many followers they use.
+# A follower costs more for a minute after its last client, and more still if that has waited for a
+# write. So the loads come in that order.
 LOADS = {
     "set": Load("`SET`", sets),
     "lone": Load("`SET`, back to back", sets, is_paced=False),
@@ -203,9 +203,9 @@ LOADS = {
     "pop": Load("`RPUSH`, `BLPOP`", pushes),
     "script": Load("script", scripts),
     "publish": Load("`PUBLISH`", publishes),
+    "read": Load("`SET`, followers read", sets_beside_reads),
     "follower": Load("`SET` at a follower", sets_at_follower),
     "fresh": Load("`SET`, then `GET` at a follower", fresh_reads),
-    "read": Load("`SET`, followers read", sets_beside_reads),
 }
 
 
