@@ -2,6 +2,17 @@
 
 include(CheckSymbolExists)
 
+# Links the static form of the pkg-config library NAME, so that its hot code is packed with ram's.
+# The shared one is then not needed, and stays only if none of the archives in ARGN exists.
+function(ram_link_for_layout target name)
+  find_library(archive NAMES ${ARGN} PATHS "${ram_pc_${name}_LIBDIR}" NO_DEFAULT_PATH NO_CACHE)
+  if(archive)
+    target_link_options(${target} PRIVATE
+      "LINKER:--whole-archive,${archive},--no-whole-archive,--as-needed")
+    set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS "${archive}")
+  endif()
+endfunction()
+
 function(ram_lay_out target)
   # The linker's output, which exists only while the server beside it is the rewritten one.
   add_custom_command(TARGET ${target} PRE_LINK VERBATIM
@@ -23,6 +34,12 @@ function(ram_lay_out target)
     # BOLT needs the relocations to move functions.
     target_link_options(${target} PRIVATE LINKER:--emit-relocs)
     set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS "${script}")
+    ram_link_for_layout(${target} libuv libuv_a.a libuv.a)
+    if(RAM_JEMALLOC)
+      ram_link_for_layout(${target} jemalloc libjemalloc_pic.a)
+      # The script workers look it up with dlsym.
+      target_link_options(${target} PRIVATE LINKER:--export-dynamic-symbol=mallctl)
+    endif()
     set(step "${RAM_LAYOUT_PYTHON}" "${script}" "${RAM_BOLT}" $<TARGET_FILE:${target}>)
   else()
     set(step "${CMAKE_COMMAND}" -E echo

@@ -3,6 +3,7 @@
 import hashlib
 import itertools
 import os
+import re
 import resource
 import subprocess
 import unittest
@@ -96,8 +97,10 @@ class Memory(unittest.TestCase):
     def test_info_names_the_allocator(self):
         with nodes.Nodes() as all_nodes:
             node, = all_nodes.cluster(1)
-            with open(f"/proc/{node.process.pid}/maps", encoding="utf-8") as file:
-                name = b"jemalloc-" if "libjemalloc" in file.read() else b"libc"
+            # jemalloc is a shared library, or else linked in and exported.
+            dynamic = subprocess.check_output(
+                ["readelf", "--wide", "--dynamic", "--dyn-syms", f"/proc/{node.process.pid}/exe"])
+            name = b"jemalloc-" if re.search(rb"libjemalloc|\d mallctl\n", dynamic) else b"libc"
             self.assertIn(b"\r\nmem_allocator:" + name, node.ask("INFO", "memory"))
 
     def test_what_was_erased_goes_back_to_the_system(self):
