@@ -68,6 +68,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     -Wno-restrict -Wno-error=array-bounds -Wno-error=stringop-overflow -Wno-error=stringop-overread
     -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object
     $<$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>:-Wno-array-bounds -Wno-stringop-overflow>)
+  # Newer versions have such false alarms too, which users would take for buffer overflows.
+  if(NOT RAM_WERROR AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    target_compile_options(ram_flags INTERFACE -Wno-array-bounds -Wno-maybe-uninitialized)
+  endif()
 endif()
 if(RAM_TEST_SWITCHES)
   target_compile_definitions(ram_flags INTERFACE RAM_TEST_SWITCHES=1)
