@@ -70,7 +70,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     $<$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>:-Wno-array-bounds -Wno-stringop-overflow>)
   # Newer versions have such false alarms too, which users would take for buffer overflows.
   if(NOT RAM_WERROR AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-    target_compile_options(ram_flags INTERFACE -Wno-array-bounds -Wno-maybe-uninitialized)
+    target_compile_options(ram_flags INTERFACE
+      -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread -Wno-maybe-uninitialized)
   endif()
 endif()
 if(RAM_TEST_SWITCHES)
