@@ -97,12 +97,13 @@ step_more() {
 # Suites that take minutes when sanitized: mostly simulated clusters and disks, whose code the
 # sanitized seeds below run too. CI runs them on the release build, and the step sanitizers runs
 # them sanitized. The release build lacks StoreSteps, so CI runs four seeds of it here.
+# Add no parentheses: ctest ignores a pattern with more than nine groups.
 slow_under_asan='^(sim[.].*|store.Store(Steps|Tables|Trees|Model)|consensus.ReplicaSim|'
 slow_under_asan+='disk.Crashes|machine.(MachineModel|MachineShortPaths|Level(Two|Three|Four|Five))|'
 slow_under_asan+='node.(NodeCore.+|Core(Health|Joiners|Survivors|TwoClusters|Upkeep)|Founding.*|'
 slow_under_asan+='Identity.*|Owned.*|Endings.*|Memory|Eviction|Rescue|Receiver.+|Relaying.*)|'
 slow_under_asan+='node.(MemoryAdmission|Room|CoreReservations|Either/Identity.*|Levels)|'
-slow_under_asan+='tree.Shapes/TreeModel|machine.MachineTables|'
+slow_under_asan+='tree.Shapes/TreeModel|machine.MachineTables|node.OutboxOfALeader|'
 slow_under_asan+='resp.(SharedCommits|TrackingModelTest)|options.OptionText|'
 slow_under_asan+='public_api.(LockFailures|ContendedTransact))$'
 
