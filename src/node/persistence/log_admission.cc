@@ -71,7 +71,7 @@ bool LogAdmission::admits(std::string_view transaction, size_t bytes_ahead, bool
   int64_t freed = 0;
   if (const std::optional<OwnRemovals> removals = removals_in(store, transaction)) {
     if (!is_allowed && removals->is_expiry_or_eviction) {
-      wanted = std::max(1 + data / kRemovalDivisor, std::ssize(transaction));
+      wanted = std::max<int64_t>(1 + data / kRemovalDivisor, std::ssize(transaction));
     }
     freed = removals->bytes;
   } else {
