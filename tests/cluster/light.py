@@ -158,6 +158,7 @@ class Writes(threading.Thread):
         self._open = lambda: bed.open(node)
         self._data, self._batches = data, batches(data, itertools.cycle(numbers))
         self._stopping = threading.Event()
+        self._gap = 0  # seconds between two batches
         self._acknowledged = 0
         self._trouble = None
 
@@ -175,6 +176,9 @@ class Writes(threading.Thread):
         if kind is None:
             self.join(nodes.PATIENCE)
 
+    def reduce(self):
+        self._gap = min(4 * self._gap or 0.1, 2)
+
     def wait_for_more(self, writes=1):
         wanted = self._acknowledged + writes
         try:
@@ -186,7 +190,7 @@ class Writes(threading.Thread):
         while not self._stopping.wait(0.02):
             try:
                 with self._open() as connection:
-                    while not self._stopping.is_set():
+                    while not self._stopping.wait(self._gap):
                         replies = exchange(connection, self._data, next(self._batches))
                         self._acknowledged += sum(reply[:1] != b"-" for reply in replies)
                         self._trouble = errors_in(replies) or self._trouble

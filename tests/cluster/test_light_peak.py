@@ -124,9 +124,17 @@ class Full:
 
     def test_split(self):
         self.fill(self.bed.start("a")["a"])
-        with self.writes():
+        with self.writes() as writes:
             children = self.bed.add_shard("b", parent="a")
-            self.bed.split("b")
+
+            def has_split():
+                """Follows the command's advice. Writers wait only briefly for the copies."""
+                code, _, error = self.bed.run("split", "b", "--timeout", "5s", at=self.leader)
+                if "waits for fewer writes" in error:
+                    writes.reduce()
+                self.assertTrue(code == 0 or "timed out after 5s" in error, error)
+                return code == 0
+            nodes.wait_until(has_split, "the shard has split")
             self.bed.wait_ok()
         self.assertGreater(children[0].ask("DBSIZE"), 0)
         self.check_copies_and_peaks(split=self.cluster, new_shard=children)
