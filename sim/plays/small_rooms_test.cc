@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 
@@ -238,6 +239,45 @@ TEST(SmallRooms, ATransferEndsUnderRecordsThatAreLargerThanTheLog) {
   ASSERT_TRUE(drops_its_data(s, follower));
   s.lose(nullptr);
   EXPECT_TRUE(catches_up_under_load(s, follower, 40'000)) << "snapshots repeat for ever";
+  EXPECT_EQ(s.failure(), "");
+}
+
+// How many snapshots the follower fetches until it has caught up under load; 0 if it never does.
+size_t snapshots_to_catch_up(Script& s, const Place& follower) {
+  std::set<Nonce> transfers;
+  s.lose([&](size_t, size_t, const node::Frame& frame) {
+    const auto* piece = std::get_if<node::StatePiece>(&frame.message);
+    if (piece != nullptr) transfers.insert(piece->transfer);
+    return false;
+  });
+  const bool has_caught_up = catches_up_under_load(s, follower, 1'000);
+  s.lose(nullptr);
+  return has_caught_up ? transfers.size() : 0;
+}
+
+// The log is overrun so soon that Raft still takes the member for reachable.
+TEST(SmallRooms, APausedMemberFetchesOneSnapshot) {
+  Script s(1, with_small_rooms(Script::swarm()));
+  ASSERT_TRUE(s.found());
+  Place& follower = s.other(0, {&s.leader()});
+  follower.pause(1h);
+  ASSERT_TRUE(write_keys(s, 200, 3'000));
+  follower.wake();
+  EXPECT_EQ(snapshots_to_catch_up(s, follower), 1U) << "it has followed an outdated token";
+  EXPECT_EQ(s.failure(), "");
+}
+
+// The link is so long that a token is always in flight.
+TEST(SmallRooms, ATokenThatArrivesAfterTheSnapshotStartsNoOther) {
+  Swarm swarm = with_small_rooms(Script::swarm());
+  swarm.calm.delay_min = swarm.calm.delay_max = 25ms;
+  Script s(1, swarm);
+  ASSERT_TRUE(s.found());
+  Place& follower = s.other(0, {&s.leader()});
+  s.isolate(follower);
+  ASSERT_TRUE(write_keys(s, 100, 1'000));
+  s.rejoin(follower);
+  EXPECT_EQ(snapshots_to_catch_up(s, follower), 1U) << "it has followed a newer token";
   EXPECT_EQ(s.failure(), "");
 }
 

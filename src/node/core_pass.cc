@@ -210,9 +210,21 @@ void NodeCore::compact(Instant now) {
   const consensus::EntryLog& log = node_.replica().log();
   const CoreLimits& limits = node_.options().limits;
   if (!floor_.may_forget(log, limits)) return;
-  const LogIndex start = floor_.kept_after(node_.replica(), limits, claimed_log(now));
+  const LogIndex claimed = claimed_log(now);
+  const LogIndex start = floor_.kept_after(node_.replica(), limits, claimed);
   if (start == log.offset()) return;
   const LogIndex base = std::min(node_.applied(), node_.replica().commit());
+  // Raft repeats its latest token during a transfer. A newer one that arrives just after the
+  // snapshot would make the receiver start again, so the token stays at the claim until then. The
+  // replica refuses that if it has a later token or membership change.
+  const auto has_installed = [&](const consensus::Server& server) {
+    return node_.replica().match(server.id) == claimed;
+  };
+  if (start < claimed && claimed < base && node_.leads() &&
+      std::ranges::none_of(node_.replica().latest().servers, has_installed)) {
+    node_.replica().compact(now, claimed, claimed - start);
+    if (start == log.offset()) return;
+  }
   node_.replica().compact(now, node_.applied(), base > start ? base - start : 0);
 }
 

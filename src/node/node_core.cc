@@ -209,6 +209,12 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
 
 void NodeCore::send(NodeId to, consensus::Message message) {
   if (availability_.is_silent() && availability_.withholds(to, message)) return;
+  // A paused member would read the token when the log after it is gone, and so fetch two snapshots.
+  // Raft repeats the offer, at the latest after Timeouts::snapshot_offer.
+  if (std::holds_alternative<consensus::InstallSnapshot>(message)) {
+    const Instant now = node_.replica().leader_heard();  // this node leads
+    if (now - membership_.admission().last_heard(to) > node_.pace().own_pause) return;
+  }
   outbox_.add(to, std::move(message));
 }
 
