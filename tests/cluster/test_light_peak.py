@@ -129,7 +129,8 @@ class Full:
 
             def has_split():
                 """Follows the command's advice. Writers wait only briefly for the copies."""
-                code, _, error = self.bed.run("split", "b", "--timeout", "5s", at=self.leader)
+                brief = ("--timeout", "5s")  # tidy: timing: to read what it waits for
+                code, _, error = self.bed.run("split", "b", *brief, at=self.leader)
                 if "waits for fewer writes" in error:
                     writes.reduce()
                 self.assertTrue(code == 0 or "timed out after 5s" in error, error)
