@@ -15,3 +15,5 @@ foreach(library IN ITEMS bullmq sidekiq celery rq)
 endforeach()
 ram_script_test(NAME queues_cleanup COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cleanup.py
   LABELS process long TIMEOUT 1500)
+# On shared cores, its largest scripts exceed their time limit.
+set_tests_properties(queues_cleanup PROPERTIES RUN_SERIAL ON)
