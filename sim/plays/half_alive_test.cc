@@ -369,15 +369,19 @@ TEST(HalfAlive, TheBackoffOutlastsRestartsAndElections) {
   EXPECT_LE(pauses, 2);
 }
 
+Swarm with_short_logs(Swarm swarm) {
+  for (node::CoreLimits& limits : swarm.limits) {
+    limits.log_bytes = 256 << 10;
+    limits.transfer_log_bytes = 1 << 20;
+    limits.state_piece_bytes = 4 << 10;
+  }
+  return swarm;
+}
+
 TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatRestoresAVoter) {
   for (const bool is_needed : {false, true}) {
-    Swarm swarm = defaults(3, 1);
+    Swarm swarm = with_short_logs(defaults(3, 1));
     swarm.parameters.voters_max = 5;
-    for (node::CoreLimits& limits : swarm.limits) {
-      limits.log_bytes = 256 << 10;
-      limits.transfer_log_bytes = 1 << 20;
-      limits.state_piece_bytes = 4 << 10;
-    }
     Cluster cluster(swarm, 1);
     Place& leader = cluster.leader();
     Place& joiner = cluster.at(3);
@@ -397,6 +401,32 @@ TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatRestoresAVoter) {
     EXPECT_EQ(was_told, !is_needed);
     EXPECT_TRUE(cluster.pass_until([&] { return Script::has_lease(joiner); }));
   }
+}
+
+TEST(HalfAlive, ACopyOnASlowLinkAsksForFewerWritesAndThenCatchesUp) {
+  Swarm swarm = with_short_logs(defaults(3, 1));
+  swarm.shards = {{.name = "a"}, {.name = "b", .first_place = 3, .nodes = 1}};
+  Cluster cluster(swarm, 1);
+  Place& leader = cluster.leader();
+  const auto report = [&] { return leader.core().shard_report(leader.clock().now()); };
+  for (int i = 0; i < 100; ++i) cluster.write(leader, std::to_string(i), std::string(4'000, 'x'));
+  ShardRequest init{.kind = ShardRequest::Kind::kInit, .name = "a"};
+  init.cluster = report().cluster;
+  leader.deliver([&](node::NodeCore& core, Instant now) {
+    core.shard_admin(now, init, kNever, [](const Status&) {});
+  });
+  ASSERT_TRUE(cluster.pass_until([&] { return report().table.self.has_value(); }));
+  for (size_t from = 0; from < 3; ++from) cluster.network().limit(from, 3, 200);
+  cluster.at(3).start();
+  const auto waits_for = [&] {
+    const std::vector<ShardCopy> copies = report().copies;
+    return copies.empty() ? "no copy" : copies.front().waits_for;
+  };
+  for (const WorldTime end = cluster.now() + 3s; !waits_for().starts_with("fewer writes");) {
+    ASSERT_LT(cluster.now(), end) << waits_for();
+    cluster.write(leader, "0", std::string(3'000, 'x'));
+  }
+  EXPECT_TRUE(cluster.pass_until([&] { return waits_for().empty(); })) << waits_for();
 }
 
 // ---- pairs ----

@@ -1,10 +1,8 @@
 // How a NodeCore drives the parts in shards/, and how a founder forks (docs/internals/shards.md).
 
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "consensus/configuration_codec.h"
 #include "consensus/saved_state.h"
@@ -15,20 +13,6 @@
 
 namespace ram::node {
 namespace {
-
-// An outpaced copy starts its snapshot again and again, which would otherwise look like progress.
-// `nodes` are members or joiners.
-void mark_outpaced(std::vector<ShardCopy>& copies, const auto& nodes,
-                   const std::set<NodeId>& outpaced) {
-  for (const auto& node : nodes) {
-    if (!outpaced.contains(node.id)) continue;
-    const std::optional<MemberDescription> member = decode_description(node.description);
-    for (ShardCopy& copy : copies) {
-      if (!member || copy.name != member->name || copy.waits_for.empty()) continue;
-      copy.waits_for = "fewer writes: its link is slower than the writes";
-    }
-  }
-}
 
 // Connects in advance, so that no handshake delays the child shard's first election.
 void connect_future_founders(LocalNode& node) {
@@ -159,11 +143,6 @@ ShardReport NodeCore::shard_report(Instant now) const {
     return report;
   }
   report = shard_requests_.report(now);
-  if (node_.leads()) {
-    const std::set<NodeId>& outpaced = availability_.outpaced();
-    mark_outpaced(report.copies, node_.replica().latest().servers, outpaced);
-    mark_outpaced(report.copies, membership_.admission().candidates(node_.replica()), outpaced);
-  }
   report.calls = contacts_.calls(now);
   // Only the leader can tell, because a follower may merely be behind.
   report.has_no_data = !report.table.self && shard_log_.leads();

@@ -441,7 +441,7 @@ class NodeCore final : consensus::Transport,
   ShardHints hints_{node_, shard_log_};
   ShardContacts contacts_{node_, shard_log_, hints_, reporter_, memory_};
   Split split_{node_, shard_log_, hints_, membership_, reads_.asker()};
-  ShardRequests shard_requests_{node_, shard_log_, hints_, membership_.admission()};
+  ShardRequests shard_requests_{node_, shard_log_, hints_, membership_.admission(), availability_};
   bool are_shards_due_ = false;  // for a turn
   bool must_fork_ = false;
 

@@ -30,10 +30,14 @@ ShardReport ShardRequests::report(Instant now) const {
 std::vector<ShardRequests::Copy> ShardRequests::copies(Instant now) const {
   std::vector<Copy> found;
   if (!node_.leads()) return found;
-  const auto add = [&](NodeId id, const std::string& description, const std::string& waits_for) {
+  const auto add = [&](NodeId id, const std::string& description, std::string waits_for) {
     MemberDescription member = description_or_empty(description);
     if (!std::exchange(member.is_copy, false)) return;
     if (find_shard(log_.table().map, member.shard) != nullptr) return;  // it is being removed
+    // An outpaced copy starts its snapshot again and again, which would look like progress.
+    if (!waits_for.empty() && availability_.outpaced().contains(id)) {
+      waits_for = "fewer writes: its link is slower than the writes";
+    }
     found.push_back(
         {{member.shard, member.name, waits_for, member.client}, {id, encode_description(member)}});
   };

@@ -9,6 +9,7 @@
 #include "base/shard_admin.h"
 #include "node/local_node.h"
 #include "node/membership/admission.h"
+#include "node/progress/availability.h"
 #include "node/shards/hints.h"
 #include "node/shards/shard_log.h"
 
@@ -17,8 +18,9 @@ namespace ram::node {
 class ShardRequests {
  public:
   // The references outlive this object.
-  ShardRequests(LocalNode& node, ShardLog& log, const ShardHints& hints, const Admission& admission)
-      : node_(node), log_(log), hints_(hints), admission_(admission) {}
+  ShardRequests(LocalNode& node, ShardLog& log, const ShardHints& hints, const Admission& admission,
+                const Availability& availability)
+      : node_(node), log_(log), hints_(hints), admission_(admission), availability_(availability) {}
 
   ShardReport report(Instant now) const;
   // As NodeCore::shard_admin().
@@ -42,6 +44,7 @@ class ShardRequests {
   ShardLog& log_;
   const ShardHints& hints_;
   const Admission& admission_;
+  const Availability& availability_;
 };
 
 }  // namespace ram::node
