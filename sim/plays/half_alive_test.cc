@@ -410,6 +410,7 @@ TEST(HalfAlive, ACopyOnASlowLinkAsksForFewerWritesAndThenCatchesUp) {
   Place& leader = cluster.leader();
   const auto report = [&] { return leader.core().shard_report(leader.clock().now()); };
   for (int i = 0; i < 100; ++i) cluster.write(leader, std::to_string(i), std::string(4'000, 'x'));
+  ASSERT_TRUE(cluster.pass_until([&] { return report().listened >= kShardListenTime; }));
   ShardRequest init{.kind = ShardRequest::Kind::kInit, .name = "a"};
   init.cluster = report().cluster;
   leader.deliver([&](node::NodeCore& core, Instant now) {
@@ -424,7 +425,7 @@ TEST(HalfAlive, ACopyOnASlowLinkAsksForFewerWritesAndThenCatchesUp) {
   };
   for (const WorldTime end = cluster.now() + 3s; !waits_for().starts_with("fewer writes");) {
     ASSERT_LT(cluster.now(), end) << waits_for();
-    cluster.write(leader, "0", std::string(3'000, 'x'));
+    ASSERT_TRUE(cluster.written(leader, "0", std::string(3'000, 'x')));
   }
   EXPECT_TRUE(cluster.pass_until([&] { return waits_for().empty(); })) << waits_for();
 }
