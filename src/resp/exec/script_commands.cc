@@ -94,6 +94,9 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   if (end_portion() && end == End::kDone) end = End::kYields;
   is_first_job_ = false;
   ended_ = take_time();
+  // An abandoned run does not count against the job's timeout, because one command can overrun the
+  // slice by seconds.
+  if (end == End::kLate || end == End::kSlow) job.restart_timeout(job.asked + (ended_ - began_));
   return end;
 }
 

@@ -217,9 +217,14 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
                                              std::ranges::all_of(jobs, &ScriptJob::allows_oom));
   }
   if (tries.pool == ScriptPool::kSlow && !jobs.empty()) on_progress(jobs, tries);
-  if (tries.timeout_restarts_left > 0) --tries.timeout_restarts_left;
+  const Instant ended = clock_.now();
+  if (tries.timeout_restarts_left > 0) {
+    --tries.timeout_restarts_left;
+    // Otherwise one slow command could leave the whole group no time to commit.
+    for (ScriptJob& job : jobs) job.restart_timeout(std::min(job.asked + (ended - began), ended));
+  }
   // A reservation has to last for the upload, too.
-  const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
+  const Duration took = ended - began + (upload_ ? upload_->expected_time() : Duration());
   return policy_.on_run({changes, needs_preparation, took});
 }
 

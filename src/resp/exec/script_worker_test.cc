@@ -581,6 +581,38 @@ TEST_F(ScriptWorking, AQueueTimeoutIsNotReportedAsASlowScript) {
   EXPECT_TRUE(replies_[1].starts_with("-ERR the script took longer than 50 ms")) << replies_[1];
 }
 
+TEST_F(ScriptWorking, RunsThatOverrunTheSliceDoNotCountAsWaiting) {
+  constexpr std::chrono::milliseconds kSlice{2};
+  add_script(std::string("for i = 1, 1e7 do end ") + kAdd);
+  jobs_[0].context.script_timeout = std::chrono::minutes(1);
+  jobs_[0].deadline = jobs_[0].asked + kSlice / 2;
+  jobs_ = work(kSlice).slow;
+  ASSERT_EQ(jobs_.size(), 1U);
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  EXPECT_EQ(replies_[0], ":1\r\n");
+}
+
+TEST_F(ScriptWorking, AMoveToTheSlowPoolGivesBackTheRunTimeButNotTheWait) {
+  add_script("for i = 1, 1e7 do end return redis.call('DBSIZE')");
+  jobs_[0].asked -= kPatience / 2;
+  jobs_[0].deadline -= kPatience / 2;
+  const Left left = work(kPatience / 2);
+  ASSERT_EQ(left.slow.size(), 1U);
+  const Duration time_left = left.slow[0].deadline - clock_.now();
+  EXPECT_LT(time_left, kPatience / 2);
+  EXPECT_GT(time_left, kPatience / 2 - std::chrono::milliseconds(1));
+}
+
+TEST_F(ScriptWorking, ASlowScriptLeavesTheRestOfItsGroupTimeToCommit) {
+  constexpr std::chrono::milliseconds kSlice{20};
+  add_script(kAdd);
+  jobs_[0].deadline = jobs_[0].asked + kSlice;
+  add_script("while true do end");
+  ASSERT_EQ(work(kSlice).slow.size(), 1U);
+  EXPECT_EQ(replies_[0], ":1\r\n");
+  EXPECT_GT(fake_node().commit_timeout, kSlice / 2);
+}
+
 TEST_F(ScriptWorking, ATransactionOfManyShortScriptsTakesLong) {
   add_exec(std::vector<std::vector<std::string>>(1'000, {"EVAL", kAdd, "1", "k"}));
   Left left = work(std::chrono::milliseconds(1));
