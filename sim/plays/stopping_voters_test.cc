@@ -58,6 +58,31 @@ TEST(StoppingVoters, ABlueGreenDeployKeepsItsQuorum) {
   }
 }
 
+TEST(StoppingVoters, TheyWaitForANewNodeWhoseDiskIsPending) {
+  Script s(1, with_standbys(3, 3, 5));
+  ASSERT_TRUE(s.found(3));
+  for (const size_t i : {3U, 4U}) s.at(i).start();
+  ASSERT_TRUE(s.pass_until([&] { return voters(s.leader()) == 5; }));
+  const WorldTime registers_at = s.now() + 1s;
+  s.lose([&s, registers_at](size_t from, size_t, const node::Frame& frame) {
+    return from == 5 && s.now() < registers_at &&
+           std::holds_alternative<node::DescriptionRequest>(frame.message);
+  });
+  const Place& leader = s.leader();
+  const auto listed = [&] { return leader.core().reporter().members(leader.clock().now()); };
+  s.at(5).start();
+  ASSERT_TRUE(s.pass_until([&] { return listed().size() == 6; }));
+  s.at(5).disk().stall();
+  ASSERT_TRUE(s.pass_until([&] { return leader.core().replica()->latest().servers.size() == 6; }));
+  s.at(5).disk().unstall();
+  ASSERT_TRUE(s.written(s.at(5), "key", "ready"));
+  ASSERT_EQ(listed().back().disk, node::DiskStatus::State::kPending);
+  // The leader stops last, so that its hand-over succeeds at once.
+  for (const size_t i : {1U, 2U, 3U}) EXPECT_LT(stop(s, {(leader.number() + i) % 3}), 1500ms);
+  ASSERT_TRUE(s.written(s.at(5), "key", "value")) << "the quorum is lost";
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(StoppingVoters, OneOfFourGivesUpItsVoteAndGetsItBack) {
   Script s(1, Script::durable(4));
   ASSERT_TRUE(s.found() && s.settle());

@@ -56,6 +56,17 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
   return next;
 }
 
+// The configuration after all standbys have registered their pending disks.
+Configuration with_pending_disks(Configuration members) {
+  for (Server& server : members.servers) {
+    auto described = decode_description(server.description);
+    if (server.role != Role::kStandby || !described || !described->disk_pending) continue;
+    described->disk = true;
+    server.description = encode_description(*described);
+  }
+  return members;
+}
+
 size_t count_voters(const Configuration& members, Admission::IsUp counts) {
   return static_cast<size_t>(std::ranges::count_if(members.servers, [&](const Server& server) {
     return server.role == Role::kVoter && counts(server);
@@ -123,11 +134,13 @@ bool Admission::is_being_removed(Instant now, const Server& server) const {
 std::string Admission::why_must_stay(Instant now, const Configuration& members, NodeId member,
                                      Going how, IsUp is_up) const {
   if (how == Going::kStops) {
+    // A new node serves before its disk is registered, so a deploy may already stop the old ones.
+    const Configuration soon = with_pending_disks(members);
     const auto is_successor = [&](const Server& server) {
-      return can_succeed(members, server, member) && is_up(server);
+      return can_succeed(soon, server, member) && is_up(server);
     };
     const bool vote_can_move =
-        can_spare_vote(members, member) || std::ranges::any_of(members.servers, is_successor);
+        can_spare_vote(members, member) || std::ranges::any_of(soon.servers, is_successor);
     return vote_can_move ? "its vote can move" : "";
   }
   Configuration rest = members;
