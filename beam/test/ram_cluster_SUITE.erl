@@ -298,14 +298,13 @@ two_clusters_are_reported_and_never_merged(_) ->
     {ok, _} = call(A, application, ensure_all_started, [sasl]),
     [ok = call(Vm, fun() -> ram:start_cluster([node()]), ram:put(key, node()) end) || Vm <- [A, B]],
     connect([A, B, C]),
-    ok = call(C, fun ram:start/0),
     Alarm = {ram_other_cluster, [name(B)]},
     eventually(fun() -> lists:member(Alarm, call(A, fun alarm_handler:get_alarms/0)) end),
     #{other_clusters := Others, health := ok, health_codes := Codes} = status(A),
     ?assertEqual({[name(B)], true}, {Others, lists:member(other_cluster, Codes)}),
-    eventually(fun() ->
-        <<"the connected nodes lead to two clusters", _/binary>> = map_get(waiting_for, status(C))
-    end),
+    %% A new node does not wait for silent addresses, which may be dead. So it joins one cluster if
+    %% the other answers late, and then the test starts it again.
+    ?assert(lists:any(fun(_) -> starts_and_sees_two_clusters(C) end, [1, 2, 3])),
     ?assertEqual({error, other_cluster}, call(A, ram, add_node, [name(B)])),
     ?assertEqual({error, several_clusters}, call(A, ram, start_cluster, [name([A, B])])),
     ?assertEqual([name(A), name(B)], on_all([A, B], fun() -> ram:get(key) end)),
@@ -315,6 +314,17 @@ two_clusters_are_reported_and_never_merged(_) ->
     await_members([A, B, C]),
     ?assertEqual(name(A), call(B, ram, get, [key])),
     eventually(fun() -> call(A, fun alarm_handler:get_alarms/0) =:= [] end).
+
+starts_and_sees_two_clusters(Vm) ->
+    ok = call(Vm, fun ram:start/0),
+    Outcome = eventually(fun() ->
+        case status(Vm) of
+            #{waiting_for := <<"the connected nodes lead to two clusters", _/binary>>} -> waits;
+            #{state := ok} -> joined
+        end
+    end),
+    [ok = call(Vm, fun ram:stop/0) || Outcome =:= joined],
+    Outcome =:= waits.
 
 no_cluster_is_started_beside_a_paused_member(_) ->
     [A, B] = start_all([a, b], #{}),
