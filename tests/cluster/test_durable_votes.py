@@ -59,11 +59,14 @@ class DurableVotes(unittest.TestCase):
         blue = self.nodes.cluster(3)
         ask(blue[0], "SET", "key", "value")
         green = [self.nodes.add(f"green{i}", *nodes.free_ports(2), [node.peer for node in blue])
-                 .start() for i in range(3)]
-        for node in blue + green:
-            node.wait_ok()
-            nodes.wait_until(lambda: [m["disk"] for m in node.members()] == ["ok"] * 6
-                             and len(voters_at(node)) == 5, f"{node.name} knows all disks")
+                 for i in range(3)]
+        for node in green[:2]:
+            node.start().wait_ok()
+        # The sixth node is a standby, and its first snapshot takes longer than a voter's stop.
+        switch = self.break_syncs("DELAY_SYNCS_IF")
+        switch.touch()
+        self.assertEqual(green[2].start().wait_ok().status()["disk"], "ok")
+        switch.unlink()
         for node in blue:
             node.process.terminate()
         self.assertEqual([node.process.wait(nodes.PATIENCE) for node in blue], [0, 0, 0])

@@ -134,7 +134,7 @@ bool Admission::is_being_removed(Instant now, const Server& server) const {
 std::string Admission::why_must_stay(Instant now, const Configuration& members, NodeId member,
                                      Going how, IsUp is_up) const {
   if (how == Going::kStops) {
-    // A new node serves before its disk is registered, so a deploy may already stop the old ones.
+    // A new node can see that its disk is registered, and report `ok`, before this node sees it.
     const Configuration soon = with_pending_disks(members);
     const auto is_successor = [&](const Server& server) {
       return can_succeed(soon, server, member) && is_up(server);

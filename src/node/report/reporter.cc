@@ -56,6 +56,14 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
                  .damaged_files = own.damaged_files};
 }
 
+// A standby with a pending disk cannot take a stopping voter's vote. It does not report `ok` yet,
+// because a deploy stops the old voters as soon as the new nodes do.
+bool needs_disk_to_vote(const consensus::Configuration& members, const consensus::Server& member) {
+  if (member.role == consensus::Role::kVoter || !may_vote(member.description)) return false;
+  const auto described = decode_description(member.description);
+  return described && described->disk_pending && is_durable(members);
+}
+
 }  // namespace
 
 NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
@@ -151,6 +159,7 @@ NodeStatus Reporter::figures(Instant now) const {
   const consensus::Server* self = members.find(node_.id());
   const bool votes = self != nullptr && self->role == consensus::Role::kVoter;
   const bool awaits_vote = self != nullptr && !has_its_role_ && promotion_is_near(*self);
+  const bool awaits_disk = self != nullptr && !has_its_role_ && needs_disk_to_vote(members, *self);
   if (node_.leads()) {
     status.role = NodeRole::kLeader;
   } else if (votes) {
@@ -181,6 +190,8 @@ NodeStatus Reporter::figures(Instant now) const {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().told_commit() - node_.applied()) +
                          " entries of the log";
+  } else if (awaits_disk && !node_.replica().installing()) {
+    status.waiting_for = "its first snapshot to be saved";
   } else if (self == nullptr || awaits_vote) {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "promotion: the leader lets this node in"
@@ -373,7 +384,9 @@ void Reporter::look_at_members(Instant now) {
   memory_pressure_.update(now, {data_bytes(node_.slot().current()), memory_.limit().bytes},
                           memory_.policy() != WhenFull::kRefuse, own_.refused_for_memory());
   const consensus::Server* self = node_.replica().latest().find(node_.id());
-  has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
+  has_its_role_ =
+      self != nullptr && (has_its_role_ || !(promotion_is_near(*self) ||
+                                             needs_disk_to_vote(node_.replica().latest(), *self)));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (membership_.admission().has_crashed(server.id)) {
