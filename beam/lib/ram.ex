@@ -239,7 +239,7 @@ defmodule Ram do
 
   ## The cluster
 
-  @doc "Waits until this node serves reads and writes."
+  @doc "Waits until this node serves reads and writes. See `:ram.await/1`."
   @spec await(timeout()) :: :ok | {:error, :timeout}
   defdelegate await(timeout), to: :ram
 

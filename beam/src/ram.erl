@@ -162,10 +162,11 @@ subcluster_nodes() ->
     end.
 
 %% @doc Waits until this node serves reads and writes. Fails at once if the application is not
-%% running or the node was taken out.
+%% running or the node was taken out. A new node of a durable cluster also waits until it has saved
+%% its first snapshot, because until then it cannot take the vote of a node that stops.
 -spec await(timeout()) -> ok | {error, timeout}.
 await(Timeout) ->
-    case ram_cluster:await(ram_deadline:in(ram_options:timeout(Timeout))) of
+    case ram_cluster:await_ready(ram_deadline:in(ram_options:timeout(Timeout))) of
         ok -> ok;
         _ -> {error, timeout}
     end.

@@ -8,7 +8,7 @@
 
 -export([create_table/0, start_link/0]).
 -export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0, other_clusters/0]).
--export([is_overdue/0, when_full/0]).
+-export([await_ready/1, is_overdue/0, when_full/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {
@@ -63,6 +63,23 @@ note_overdue() ->
         true -> timeout
     catch
         error:badarg -> out
+    end.
+
+%% @doc Like {@link await/1}, but also waits for a new node's disk. Reads and writes do not need it.
+-spec await_ready(ram_deadline:t()) -> ok | timeout | out.
+await_ready(Deadline) ->
+    Result = await(Deadline),
+    case {Result, ram_node:status()} of
+        {ok, #{waiting_for := <<"its disk to ", _/binary>>}} -> retry_await_ready(Deadline);
+        {ok, #{state := ok}} -> ok;
+        {ok, _} -> retry_await_ready(Deadline);
+        {Failure, _} -> Failure
+    end.
+
+retry_await_ready(Deadline) ->
+    case ram_deadline:left(Deadline) of
+        0 -> timeout;
+        Left -> timer:sleep(min(Left, ?WAITERS_TICK_MS)), await_ready(Deadline)
     end.
 
 %% @doc Whether a call has waited in vain for the node to serve, and it still does not.

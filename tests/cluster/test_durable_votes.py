@@ -67,6 +67,7 @@ class DurableVotes(unittest.TestCase):
         switch.touch()
         self.assertEqual(green[2].start().wait_ok().status()["disk"], "ok")
         switch.unlink()
+        green[2].ask("SAVE")  # outlasts the last delayed sync
         for node in blue:
             node.process.terminate()
         self.assertEqual([node.process.wait(nodes.PATIENCE) for node in blue], [0, 0, 0])

@@ -57,11 +57,18 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
 }
 
 // A standby with a pending disk cannot take a stopping voter's vote. It does not report `ok` yet,
-// because a deploy stops the old voters as soon as the new nodes do.
+// because a deploy stops the old voters as soon as the new nodes are ready.
 bool needs_disk_to_vote(const consensus::Configuration& members, const consensus::Server& member) {
   if (member.role == consensus::Role::kVoter || !may_vote(member.description)) return false;
   const auto described = decode_description(member.description);
   return described && described->disk_pending && is_durable(members);
+}
+
+// ram:await/1 recognises these texts by their prefix.
+const char* describe_pending_disk(const LocalNode& node) {
+  if (node.has_disk()) return "its disk to be registered by the leader";
+  const bool is_full = node.persistence() != nullptr && node.persistence()->is_full();
+  return is_full ? "its disk to have room for a snapshot" : "its disk to save the first snapshot";
 }
 
 }  // namespace
@@ -184,14 +191,14 @@ NodeStatus Reporter::figures(Instant now) const {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "a leader that lets this node in: " + why_no_quorum(now)
                              : membership_.joining().refusal();
+  } else if (awaits_disk && !node_.replica().installing()) {
+    status.waiting_for = describe_pending_disk(node_);
   } else if (awaits_vote && !node_.replica().installing() &&
              node_.leader_watch().told_commit() >
                  LogIndex(node_.applied().value + kRecordsInFlightMax)) {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().told_commit() - node_.applied()) +
                          " entries of the log";
-  } else if (awaits_disk && !node_.replica().installing()) {
-    status.waiting_for = "its first snapshot to be saved";
   } else if (self == nullptr || awaits_vote) {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "promotion: the leader lets this node in"
