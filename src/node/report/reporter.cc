@@ -9,6 +9,7 @@
 #include "node/memory/growth.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
+#include "node/persistence/persistence.h"
 #include "node/report/text.h"
 #include "ram/version.h"
 
