@@ -161,8 +161,6 @@ class EveryWrite(unittest.TestCase):
                 values[b"{functions}"] = node.ask("FUNCTION", "DUMP")
             depth = {"~": shape.scans, "*": shape.copies, "!": shape.copies}.get(case[0],
                                                                                  shape.depth)
-            if is_too_large:  # each refusal reads the key up to the limit
-                depth = shape.scans
             commands = [[re.split(rb"({\w+})", word.encode()) for word in command]
                         for command in commands_of(case)]
             for i in range(1, depth + 1):
@@ -240,6 +238,19 @@ class Short(EveryWrite):
             self.assertEqual(errors_of(raw, block), {})
             nodes.wait_until(lambda: b"ram_unread_bytes:0\r" in node.ask("INFO", "all"),
                              "no reply counts as unread")
+
+    def test_the_limit_of_a_pop_counts_only_the_popped_elements(self):
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1)
+        elements = [b"%03d" % i * (33_333 if i < 340 else 1) for i in range(680)]
+        for add, first, last in ((("RPUSH", "l"), "LPOP", "RPOP"),
+                                 (("ZADD", "z", 0), "ZPOPMIN", "ZPOPMAX")):
+            with self.subTest(first), node.connect() as client, Raw(node.client_port) as raw:
+                client.call_all([(*add, each) for each in elements])
+                key, step = add[1], len(add) - 1
+                self.assertRegex(raw.ask(first, key, 336)[:100], STATED_LIMIT)
+                self.assertRegex(raw.ask(last, key, 676)[:100], STATED_LIMIT)
+                self.assertEqual(client.call(last, key, 340)[::step], elements[:339:-1])
+                self.assertTrue(client.call(first, key, 335)[::step] == elements[:335])
 
     def test_full_memory(self):
         self.push_and_pop_at_the_memory_limit(pairs=50)

@@ -9,6 +9,7 @@
 #include "value/arguments.h"
 #include "value/collections/editor.h"
 #include "value/collections/guarded_pop.h"
+#include "value/collections/pop_size.h"
 #include "value/collections/view_walk.h"
 #include "value/key_work.h"
 #include "value/operation_table.h"
@@ -49,6 +50,9 @@ Outcome pop(Editor& list, const Operation& operation, AnswerWriter& answers) {
   if (has(operation, kListPopAnswersOne)) {
     answers.value(list.view().at(end).value);
   } else {
+    if (count > 1 && is_pop_too_large(list.view(), count, at_tail, &Element::value)) {
+      return Outcome::kTooLarge;
+    }
     AnswerList popped;
     if (has(operation, kListPopOfMany)) popped.value(operation.key);
     uint64_t left = count;

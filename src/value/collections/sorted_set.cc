@@ -11,6 +11,7 @@
 #include "value/collections/bulk_add.h"
 #include "value/collections/editor.h"
 #include "value/collections/guarded_pop.h"
+#include "value/collections/pop_size.h"
 #include "value/collections/views.h"
 #include "value/key_work.h"
 #include "value/operation_table.h"
@@ -98,6 +99,9 @@ Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answe
     set.work().hand().put(std::string_view());
   }
   const bool highest = has(operation, kScorePopsHighest);
+  if (count > 1 && is_pop_too_large(set.view(), count, highest, &Element::key)) {
+    return Outcome::kTooLarge;
+  }
   uint64_t left = count;
   const auto answer = [&](const Element& member) {
     popped.value(member.key);
