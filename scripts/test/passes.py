@@ -16,7 +16,8 @@ RECORD = "tests/passes.txt"
 HEADING = "# The commit at which each step of `./test long` last passed. ./test writes this file.\n"
 
 # The inputs of a step, as git's pathspecs.
-BUILD = ["CMakeLists.txt", "CMakePresets.json", "cmake", "scripts/install_packages"]
+BUILD = ["CMakeLists.txt", "CMakePresets.json", "cmake", ":!cmake/tsan_suppressions.txt",
+         "scripts/install_packages"]
 PLATFORM = [*BUILD, "tests/platforms", "src/base/platform*", "src/base/watchdog*",
             "src/base/large_pages*", "src/base/long_hash*", "src/base/prefetch.h",
             "src/store/slabs*", "src/disk/posix_*", "src/cli/serve/allocator*"]
