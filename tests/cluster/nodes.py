@@ -34,7 +34,7 @@ def sanitizer():
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.startswith("RAM_") or name == "RAM_IO_THREADS"}
 if sanitizer():
-    # tidy: timing: sanitized code is 5 to 15 times slower. No other place adds slack for that.
+    # tidy: timing: sanitized code is 5 to 15 times slower. No other file adds slack for that.
     ENVIRONMENT |= {"RAM_FAILOVER_AFTER": "2s", "RAM_REQUEST_TIMEOUT": "30s"}
 
 # Lets any test run on durable nodes: each node without a data directory gets one.
@@ -273,7 +273,8 @@ class Node:
         return self.log_path.read_text(errors="replace")
 
     def connect(self):
-        client = resp.Client(self.client_port, host=self.place.client_host)
+        slack = {"timeout": PATIENCE} if sanitizer() else {}
+        client = resp.Client(self.client_port, host=self.place.client_host, **slack)
         if self.password:
             try:
                 client.call("AUTH", self.password)
