@@ -7,6 +7,7 @@
 #include <string>
 #include <variant>
 
+#include "base/sanitizer.h"
 #include "base/users_table.h"
 #include "consensus/entry_log.h"
 #include "sim/checkers/model.h"
@@ -59,6 +60,8 @@ void lose_later_pieces(Script& s) {
 
 // The follower has the value "old", misses the value "new", and gets only the start of a snapshot.
 bool drops_its_data(Script& s, Place& follower) {
+  // A store's first slabs fill the room. ASan builds have no slabs, so they need more data.
+  if (kAddressSanitizer && !write_keys(s, 60, 3'000)) return false;
   if (!s.written(s.leader(), "key", "old") ||
       !s.pass_until([&] { return Script::value(follower, "key") == "old"; })) {
     return false;
