@@ -10,6 +10,7 @@
 
 #include "api/batch_access.h"
 #include "api/hashed_lookups.h"
+#include "api/moment_access.h"
 #include "api/moment_inside.h"
 #include "api/server_port.h"
 #include "base/random.h"
@@ -249,10 +250,6 @@ uint64_t Moment::last_change(std::string_view table) const {
 uint64_t Moment::revision() const {
   return Inside::of(*this).reading->revision().value;
 }
-
-struct MomentAccess {
-  static const Moment::Inside& inside(const Moment& moment) { return Moment::Inside::of(moment); }
-};
 
 [[gnu::flatten]] bool peek_hashed(const Moment& moment, std::string_view table,
                                   const HashedKeys& hashed, std::span<View> views) {

@@ -11,6 +11,7 @@
 
 #include "api/attempt_inside.h"
 #include "api/hashed_lookups.h"
+#include "api/moment_access.h"
 #include "api/moment_inside.h"
 #include "api/node_inside.h"
 #include "api/server_port.h"
