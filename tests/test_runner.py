@@ -136,7 +136,7 @@ class Passes(unittest.TestCase):
 
     def test_each_input_exists(self):
         for pattern in {each for inputs in passes.INPUTS.values() for each in inputs}:
-            self.assertTrue(list(ROOT.glob(pattern)), pattern)
+            self.assertTrue(list(ROOT.glob(pattern.removeprefix(":!"))), pattern)
 
 
 if __name__ == "__main__":
