@@ -99,9 +99,11 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
 
 // A new node that waits for its vote reports itself as joining for as long as a voter is down. With
 // a read lease it is current and serves, so this reports its state as ok, and does not count
-// joining as down.
-void count_lease_as_joined(NodeStatus& node) {
-  if (node.state != NodeState::kJoining || !node.lease) return;
+// joining as down. With leases off, a member that waits for its disk serves through the leader.
+void count_serving_as_joined(NodeStatus& node) {
+  const bool serves = node.lease || (node.lease_reason == NoLease::kOff &&
+                                     node.waiting_for.starts_with("its disk to "));
+  if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,
                 [](const HealthReason& reason) { return reason.code == HealthCode::kJoining; });
@@ -112,7 +114,7 @@ void count_lease_as_joined(NodeStatus& node) {
 }
 
 Term make_status(ErlNifEnv* env, NodeStatus node, const std::string& address) {
-  count_lease_as_joined(node);
+  count_serving_as_joined(node);
   const auto number = [env](uint64_t value) { return enif_make_uint64(env, value); };
   return make_map(
       env, {{"state", make_underscored_atom(env, state_name(node.state))},

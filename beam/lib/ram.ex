@@ -43,6 +43,7 @@ defmodule Ram do
   @doc """
   A child that holds up its supervisor until this node serves, for at most `:await` milliseconds
   (default 60,000). Put it after what connects the nodes, and before the processes that use ram.
+  Like `await/1`, it waits for a new node's disk, but a slow or full disk does not fail the start.
 
       children = [{Cluster.Supervisor, [topologies]}, {Ram, await: 30_000}, MyApp.Worker]
   """
@@ -55,9 +56,10 @@ defmodule Ram do
   @doc false
   @spec start_link(timeout()) :: :ignore | {:error, {:timeout, String.t()}}
   def start_link(timeout) do
-    case await(timeout) do
-      :ok -> :ignore
-      {:error, :timeout} -> {:error, {:timeout, "ram waits for " <> status().waiting_for}}
+    case await(timeout) == :ok or status() do
+      true -> :ignore
+      %{state: :ok} -> :ignore
+      %{waiting_for: what} -> {:error, {:timeout, "ram waits for " <> what}}
     end
   end
 

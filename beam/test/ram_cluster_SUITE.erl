@@ -20,7 +20,7 @@ all() ->
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
      a_restarted_vm_holds_nothing_of_its_last_run, a_singleton_leaves_a_durable_node_that_stops,
-     await_waits_for_the_first_snapshot,
+     await_waits_for_the_first_snapshot, a_node_serves_before_its_first_snapshot,
      a_node_stays_out_after_an_io_error, a_data_dir_follows_the_node_name,
      restart_server_does_not_wait_for_nodes_that_are_not_running,
      no_bootstrap_keeps_an_empty_directory_waiting, an_only_member_adopts_the_options_that_are_set,
@@ -153,17 +153,38 @@ data_dirs_survive_a_kill_of_all_nodes(Config) ->
     await_members([A, B]),
     ?assertEqual([], filelib:wildcard("{log,snapshot}-*", data_dir(c, Config))).
 
-%% Saving 30 MB takes longer than getting a read lease.
-await_waits_for_the_first_snapshot(Config) ->
-    [Old, New] = [start(Name, #{data_dir => data_dir(Name, Config)}) || Name <- [blue, green]],
+%% Returns a VM that is about to join. Saving 30 MB takes it longer than getting a read lease.
+start_beside_durable_node(Names, Settings, Config) ->
+    [Old, New] = [start(Name, Settings#{data_dir => data_dir(Name, Config)}) || Name <- Names],
     call(Old, fun() ->
         ok = ram:start_cluster([node()]),
         [ok = ram:put(Key, binary:copy(<<Key>>, 500000)) || Key <- lists:seq(1, 60)]
     end),
     eventually(fun() -> map_get(durable, status(Old)) end),
     connect([Old, New]),
+    New.
+
+await_waits_for_the_first_snapshot(Config) ->
+    New = start_beside_durable_node([blue, green], #{}, Config),
     ?assertMatch(#{disk := ok},
                  call(New, fun() -> ok = ram:start(), ok = ram:await(60000), ram:status() end)).
+
+a_node_serves_before_its_first_snapshot(Config) ->
+    New = start_beside_durable_node([saved, saving], #{leases => false}, Config),
+    call(New, fun() ->
+        ok = ram:start(),
+        ?assertEqual(ok, state_once_admitted()),
+        ?assertEqual(ignore, 'Elixir.Ram':start_link(0)),
+        ?assertMatch(<<60, _/binary>>, ram:get(60))
+    end).
+
+%% Polls without a pause, because the wait for the disk is short.
+state_once_admitted() ->
+    case ram:status() of
+        #{waiting_for := <<"its disk to ", _/binary>>, state := State} -> State;
+        #{state := ok} -> ok;
+        _ -> state_once_admitted()
+    end.
 
 a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
     Vm = ram_test_vm:start_undistributed(#{data_dir => list_to_binary(data_dir(alone, Config)),

@@ -243,6 +243,22 @@ class FullDisk(Disks):
         self.assert_complete(cluster)
         self.assert_resumes(cluster)
 
+    def test_a_new_node_is_not_ready_until_its_disk_has_room_for_a_snapshot(self):
+        old, = self.cluster(1, mounts.Tmpfs)
+        self.outgrow_log(old)
+        new = self.nodes.add("n2", *nodes.free_ports(2), [old.peer])
+        disk = mounts.Tmpfs(self.directory(new).parent)
+        self.addCleanup(disk.unmount)
+        (disk.path / "ballast").write_bytes(72 * MEGABYTE)  # leaves room for the log only
+        new.told("--data-dir", self.directory(new)).start()
+        nodes.wait_until(
+            lambda: new.status().get("waiting_for") == "its disk to have room for a snapshot",
+            "n2 says that it lacks room")
+        self.assertFalse(new.is_ok())
+        disk.free()
+        new.wait_ok()
+        wait_info(new, "ram_disk", "ok")
+
     def test_transactions_and_scripts_are_refused_and_a_load_waits_for_room(self):
         node, = self.cluster(1, mounts.Tmpfs)
         self.outgrow_log(node)
