@@ -66,6 +66,25 @@ TEST(Recovery, TheBetterSurvivorGoesOnAndTheOtherJoinsIt) {
   expect_well(worse_survivor, Script::swarm(5));
 }
 
+TEST(Recovery, OnlyOneOfTwoSimultaneousRequestsStartsACluster) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    s.pass(1s);
+    for (const size_t dead : {2U, 3U, 4U}) s.at(dead).crash();
+    s.pass(4s);
+    const auto first = s.recover(s.at(0), /*others_are_dead=*/true);
+    const auto second = s.recover(s.at(1), /*others_are_dead=*/true);
+    if (!s.pass_until([&] { return first->has_value() && second->has_value(); })) return false;
+    const auto serves = [](const Place& place) {
+      return place.lives() && state(place) == NodeState::kOk;
+    };
+    if (!s.pass_until([&] { return serves(s.at(0)) && serves(s.at(1)); })) return false;
+    s.expect(s.at(0).core().cluster() == s.at(1).core().cluster(), "two clusters serve");
+    return true;
+  };
+  expect_well(play, Script::swarm(5));
+}
+
 bool recovers_alone(Script& s, Place& survivor) {
   for (const Place* place : s.but(survivor)) s.at(place->number()).crash();
   s.pass(4s);
