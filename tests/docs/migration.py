@@ -6,6 +6,7 @@ import os
 import random
 import shutil
 import threading
+import time
 
 import marks
 import nodes
@@ -42,7 +43,7 @@ def in_batches(client, commands):
 
 
 def contents(server):
-    """A hash of each key's value and expiry."""
+    """For each key, a hash of its value, and its expiry."""
     def reads(key):
         command, *arguments = READS.get(key.partition(b":")[0], ("GET",))
         return (command, key, *arguments), ("PEXPIRETIME", key)
@@ -58,7 +59,7 @@ def contents(server):
                 value = sorted(zip(value[::2], value[1::2]))
             elif key.startswith(b"set:"):
                 value.sort()
-            found[key] = hash(repr((value, expiry)))
+            found[key] = hash(repr(value)), expiry
     return found
 
 
@@ -68,6 +69,7 @@ class Source:
         self._server = Server("10.0.0.9:6379")
         self._acknowledged = []
         self._writer = None
+        self._started = time.monotonic()
 
     def _fill(self, numbers):
         with self._server.connect() as client:
@@ -229,7 +231,16 @@ class Source:
         self._scene.deployment.call("SET", "after", "1")
 
     @step
-    def same_data(self):
+    def dumped_back(self):
+        """As `same_data`. But an election or a stall pauses cluster time, and a dump then has later
+        expiry times (docs/formats/dump.md)."""
+        logs = "".join(output for _, output in self._scene.terminal.outputs())
+        was_paused = ("this node did not run for" in logs or
+                      logs.count("this node leads, term") > len(self._scene.deployment.clusters()))
+        self.same_data(1000 * (time.monotonic() - self._started) if was_paused else 0)
+
+    @step
+    def same_data(self, pause_ms=0):
         """ram has the keys of the source, and besides them only its seeds."""
         expected, found = contents(self._server), {}
         for cluster in self._scene.deployment.clusters():
@@ -238,6 +249,9 @@ class Source:
             del found[seed.encode()]
         if len(expected) < 0.9 * KEYS:
             raise AssertionError(f"the source has only {len(expected)} keys")
+        for key, (value, expiry) in found.items():
+            if key in expected and 0 < expiry < expected[key][1] <= expiry + pause_ms:
+                found[key] = value, expected[key][1]
         if found != expected:
             different = sorted({key for key, _ in found.items() ^ expected.items()})
             raise AssertionError(f"{len(different)} keys differ, such as {different[:5]}")
