@@ -43,7 +43,7 @@ defmodule Ram do
   @doc """
   A child that holds up its supervisor until this node serves, for at most `:await` milliseconds
   (default 60,000). Put it after what connects the nodes, and before the processes that use ram.
-  Like `await/1`, it waits for a new node's disk, but a slow or full disk does not fail the start.
+  Like `await/1`, it waits for a new node's disk, but if that times out, it only logs a warning.
 
       children = [{Cluster.Supervisor, [topologies]}, {Ram, await: 30_000}, MyApp.Worker]
   """
@@ -57,9 +57,18 @@ defmodule Ram do
   @spec start_link(timeout()) :: :ignore | {:error, {:timeout, String.t()}}
   def start_link(timeout) do
     case await(timeout) == :ok or status() do
-      true -> :ignore
-      %{state: :ok} -> :ignore
-      %{waiting_for: what} -> {:error, {:timeout, "ram waits for " <> what}}
+      true ->
+        :ignore
+
+      %{state: :ok, waiting_for: "its disk to " <> _ = what} ->
+        :ram_log.log(:warning, "this node serves, but cannot vote yet: it waits for " <> what)
+        :ignore
+
+      %{state: :ok} ->
+        :ignore
+
+      %{waiting_for: what} ->
+        {:error, {:timeout, "ram waits for " <> what}}
     end
   end
 

@@ -65,7 +65,7 @@ note_overdue() ->
         error:badarg -> out
     end.
 
-%% @doc Like {@link await/1}, but also waits for a new node's disk, which reads and writes do not.
+%% @doc Like {@link await/1}, but also waits for a new node's disk. Reads and writes do not wait.
 -spec await_ready(ram_deadline:t()) -> ok | timeout | out.
 await_ready(Deadline) ->
     Result = await(Deadline),

@@ -172,9 +172,10 @@ await_waits_for_the_first_snapshot(Config) ->
 a_node_serves_before_its_first_snapshot(Config) ->
     New = start_beside_durable_node([saved, saving], #{leases => false}, Config),
     call(New, fun() ->
+        HasElixir = code:ensure_loaded('Elixir.Ram') =/= {error, nofile},
         ok = ram:start(),
         ?assertEqual(ok, state_once_admitted()),
-        ?assertEqual(ignore, 'Elixir.Ram':start_link(0)),
+        HasElixir andalso ?assertEqual(ignore, 'Elixir.Ram':start_link(0)),
         ?assertMatch(<<60, _/binary>>, ram:get(60))
     end).
 
