@@ -81,8 +81,6 @@ class Mistakes(unittest.TestCase):
         wait_limit(cluster, limit)
         self.assertEqual([ask(node, "DBSIZE") for node in cluster], [KEYS] * len(cluster))
 
-
-class MemoryOptions(Mistakes):
     def raised_by_config_set(self, program=nodes.BINARY):
         cluster = self.cluster(3, "--max-memory", "2MiB", common=LRU, program=program)
         for node in cluster:
@@ -90,6 +88,14 @@ class MemoryOptions(Mistakes):
         fill(cluster[0])
         return cluster
 
+    def check_refused(self, node, dead):
+        code, text, error = nodes.run("leave", address_of(node))
+        self.assertEqual((code, text), (1, ""))
+        self.assertIn(f"would lose its quorum, because voter {dead.name} is unreachable", error)
+        self.assertEqual(ask(node, "SET", "key", "value"), b"OK")
+
+
+class MemoryOptions(Mistakes):
     def test_an_unchanged_option_never_undoes_config_set(self):
         cluster = self.raised_by_config_set()
         cluster[2].kill()
@@ -158,23 +164,9 @@ class MemoryOptions(Mistakes):
         ask(cluster[1], "CONFIG", "SET", "maxmemory-policy", "noeviction")
         wait_note(cluster, "options-differ", present=False)
 
-    def test_an_upgrade_does_not_undo_config_set(self):
-        cluster = self.raised_by_config_set(released.binary())
-        leader = nodes.leader_of(cluster)
-        for node in sorted(cluster, key=lambda node: node is leader):
-            node.become(nodes.BINARY)
-            restart(node, "--max-memory", "2MiB")
-            self.check_nothing_is_evicted(cluster, 16 * MIB)
-
 
 class Leave(Mistakes):
     DURABLE = False
-
-    def check_refused(self, node, dead):
-        code, text, error = nodes.run("leave", address_of(node))
-        self.assertEqual((code, text), (1, ""))
-        self.assertIn(f"would lose its quorum, because voter {dead.name} is unreachable", error)
-        self.assertEqual(ask(node, "SET", "key", "value"), b"OK")
 
     def check_leaves(self, node, stays):
         code, _, error = nodes.run("leave", address_of(node))
@@ -201,6 +193,33 @@ class Leave(Mistakes):
         dead.kill()
         self.check_leaves(leaver, stays)
 
+
+class Stop(Mistakes):
+    def test_a_standby_that_has_restarted_and_dies_costs_no_quorum(self):
+        cluster = self.cluster(4, "--max-voters", "3")
+        roles = {member["name"]: member["role"] for member in cluster[0].members()}
+        (standby,) = (node for node in cluster if roles[node.name] == "standby")
+        restart(standby, "--max-voters", "3").wait_ok()
+        leader = nodes.leader_of(cluster)
+        voter = next(node for node in cluster if node not in (leader, standby))
+        watchdogs.kill_without_notice(standby)
+        self.assertEqual(voter.kill(signal.SIGTERM), 0)
+        self.assertEqual(ask(leader, "SET", "key", "value"), b"OK")
+
+
+class WithReleaseMemoryOptions(Mistakes):
+    def test_an_upgrade_does_not_undo_config_set(self):
+        cluster = self.raised_by_config_set(released.binary())
+        leader = nodes.leader_of(cluster)
+        for node in sorted(cluster, key=lambda node: node is leader):
+            node.become(nodes.BINARY)
+            restart(node, "--max-memory", "2MiB")
+            self.check_nothing_is_evicted(cluster, 16 * MIB)
+
+
+class WithReleaseLeave(Mistakes):
+    DURABLE = False
+
     def test_an_old_node_is_not_told_to_leave_nor_believed_to_have_raised_the_level(self):
         new, old, dead = cluster = self.cluster(3, program=released.binary())
         new.become(nodes.BINARY)
@@ -215,19 +234,6 @@ class Leave(Mistakes):
                          "n3 is missed")
         self.check_refused(old, dead)
         self.check_refused(new, dead)
-
-
-class Stop(Mistakes):
-    def test_a_standby_that_has_restarted_and_dies_costs_no_quorum(self):
-        cluster = self.cluster(4, "--max-voters", "3")
-        roles = {member["name"]: member["role"] for member in cluster[0].members()}
-        (standby,) = (node for node in cluster if roles[node.name] == "standby")
-        restart(standby, "--max-voters", "3").wait_ok()
-        leader = nodes.leader_of(cluster)
-        voter = next(node for node in cluster if node not in (leader, standby))
-        watchdogs.kill_without_notice(standby)
-        self.assertEqual(voter.kill(signal.SIGTERM), 0)
-        self.assertEqual(ask(leader, "SET", "key", "value"), b"OK")
 
 
 if __name__ == "__main__":

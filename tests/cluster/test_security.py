@@ -62,7 +62,30 @@ def wait_for_votes(cluster):
                      "all have their votes")
 
 
-class Peers(clients.Checks, unittest.TestCase):
+class Case(clients.Checks, unittest.TestCase):
+    def migrate(self, program, steps):
+        """`steps`: for each the flags of a node. The cluster begins without any."""
+        with nodes.Nodes() as all_nodes:
+            authority = Authority(all_nodes.directory)
+            cluster = all_nodes.cluster(3, program=program)
+            load = clients.Load(cluster, seed=random.randrange(1 << 30))
+            load.start()
+            for flags_of in steps:
+                for node in cluster:
+                    load.wait_for_more()
+                    self.assertEqual(node.kill(signal.SIGTERM), 0, node.log()[-2000:])
+                    node.become(nodes.BINARY)
+                    node.told(*flags_of(node, authority)).start().wait_ok()
+                    wait_for_votes(cluster)
+            load.wait_for_more()
+            load.stop()
+            self.check_copies_equal(cluster)
+            self.check_nothing_lost(cluster, load)
+            self.check_history(load, all_nodes.directory)
+            print(load.summary(), file=sys.stderr)
+
+
+class Peers(Case):
     def add_cluster(self, all_nodes, size, flags_of):
         ports = nodes.free_ports(2 * size)
         join = [f"127.0.0.1:{port}" for port in ports[size:]]
@@ -121,27 +144,15 @@ class Peers(clients.Checks, unittest.TestCase):
             self.check_copies_equal(cluster)
             self.check_nothing_lost(cluster, load)
 
-    def migrate(self, program, steps):
-        """`steps`: for each the flags of a node. The cluster begins without any."""
-        with nodes.Nodes() as all_nodes:
-            authority = Authority(all_nodes.directory)
-            cluster = all_nodes.cluster(3, program=program)
-            load = clients.Load(cluster, seed=random.randrange(1 << 30))
-            load.start()
-            for flags_of in steps:
-                for node in cluster:
-                    load.wait_for_more()
-                    self.assertEqual(node.kill(signal.SIGTERM), 0, node.log()[-2000:])
-                    node.become(nodes.BINARY)
-                    node.told(*flags_of(node, authority)).start().wait_ok()
-                    wait_for_votes(cluster)
-            load.wait_for_more()
-            load.stop()
-            self.check_copies_equal(cluster)
-            self.check_nothing_lost(cluster, load)
-            self.check_history(load, all_nodes.directory)
-            print(load.summary(), file=sys.stderr)
+    def test_a_running_cluster_is_given_certificates_node_by_node(self):
+        def flags_of(node, authority):
+            return (*authority.issue(node.name), "--tls-ca", authority.path)
+        self.migrate(nodes.BINARY, [
+            flags_of,
+            lambda node, authority: (*flags_of(node, authority), "--cluster-tls", "required")])
 
+
+class WithRelease(Case):
     def first_program(self):
         """The restart that adds the secret also upgrades from a released version."""
         try:
@@ -155,13 +166,6 @@ class Peers(clients.Checks, unittest.TestCase):
         self.migrate(self.first_program(), [
             lambda node, authority: (*flags_of(node, authority), "--cluster-secret-optional"),
             flags_of])
-
-    def test_a_running_cluster_is_given_certificates_node_by_node(self):
-        def flags_of(node, authority):
-            return (*authority.issue(node.name), "--tls-ca", authority.path)
-        self.migrate(nodes.BINARY, [
-            flags_of,
-            lambda node, authority: (*flags_of(node, authority), "--cluster-tls", "required")])
 
 
 class Clients(unittest.TestCase):
