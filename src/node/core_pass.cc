@@ -41,6 +41,28 @@ void NodeCore::turn(Instant now) {
   give_back();
 }
 
+bool NodeCore::can_send_only(Instant now) const {
+  if (now >= next_deadline() || !refusal(now).ok()) return false;
+  const consensus::Replica& current = node_.replica();
+  if (!persistence_ && node_.leads() && current.latest().voters() == 1) return false;
+  const bool is_changing = node_.leader_watch().is_news(current) || current.installing() ||
+                           membership_.is_handing_over() || membership_.departure().begun();
+  return !is_changing && own_.waiting() == 0 && !own_reservations_.pauses_writes();
+}
+
+// The steps of turn() that a new write needs, in the same order. The others have had no input since
+// the last turn(), and none of their deadlines has passed.
+void NodeCore::send_only(Instant now) {
+  node_.begin_pass();
+  send_own_records(now);
+  flush_log(now);
+  turn_leases(now);  // messages carry leases, which must be as of `now`
+  node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
+  send_messages(now);
+  // Writes that still wait may have asked for a read barrier, which only turn() sends.
+  node_.wake_if(own_.waiting() > 0 || (node_.leads() && node_.applied() < node_.stable()));
+}
+
 // 1. Takes the results of the disk threads.
 //
 // It comes first, because a finished sync lets Raft acknowledge or commit entries in this pass,
@@ -117,9 +139,7 @@ void NodeCore::propose_phase(Instant now) {
   turn_own_reservations(now);
   turn_grants(now);
 
-  // One flush and one sync serve all entries of this pass.
-  node_.replica().flush(now);
-  if (persistence_) persistence_->start_jobs(now);
+  flush_log(now);  // one flush and one sync serve all entries of this pass
   // After the appends of this pass, because a transfer needs a successor with the whole log.
   membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
   if (node_.options().count_downtime && is_telling_downtime()) tell_time();
@@ -133,9 +153,7 @@ void NodeCore::propose_phase(Instant now) {
 void NodeCore::apply_phase(Instant now) {
   RAM_CHECK(node_.machine().applied() == node_.applied());
   const LogIndex applied_before = node_.applied();
-  node_.leases().follow(now, node_.replica());
-  crashes_.turn();
-  node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
+  turn_leases(now);
   availability_.watch_wait(now);
 
   if (node_.applied() < node_.stable()) send_before_applying(now);
@@ -187,6 +205,17 @@ void NodeCore::answer_phase(Instant now) {
   node_.wake_if(snapshots_.give_out_states());
   compact(now);
   if (persistence_) persistence_->save_snapshots(now);
+}
+
+void NodeCore::flush_log(Instant now) {
+  node_.replica().flush(now);
+  if (persistence_) persistence_->start_jobs(now);
+}
+
+void NodeCore::turn_leases(Instant now) {
+  node_.leases().follow(now, node_.replica());
+  crashes_.turn();
+  node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 
 // What was let go of is freed in small pieces, so that nothing waits for it.

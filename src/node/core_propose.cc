@@ -34,33 +34,6 @@ NodeId dead_incarnation(const LocalNode& node) {
 
 }  // namespace
 
-bool NodeCore::can_send_only(Instant now) const {
-  if (now >= next_deadline() || !refusal(now).ok()) return false;
-  const consensus::Replica& current = node_.replica();
-  if (!persistence_ && node_.leads() && current.latest().voters() == 1) return false;
-  const bool is_changing = node_.leader_watch().is_news(current) || current.installing() ||
-                           membership_.is_handing_over() || membership_.departure().begun();
-  return !is_changing && own_.waiting() == 0 && !own_reservations_.pauses_writes();
-}
-
-// The steps of turn() that a new write needs, in the same order. The others have had no input since
-// the last turn(), and none of their deadlines has passed.
-void NodeCore::send_only(Instant now) {
-  consensus::Replica& current = node_.replica();
-  node_.begin_pass();
-  send_own_records(now);
-  current.flush(now);
-  if (persistence_) persistence_->start_jobs(now);
-  // Messages carry leases, which must be as of `now`.
-  Leases& leases = node_.leases();
-  leases.follow(now, current);
-  node_.set_stable(leases.turn(now, current, node_.stable()));
-  node_.wake_if(own_.note_log(node_.applied(), current.last()));
-  send_messages(now);
-  // Writes that still wait may have asked for a read barrier, which only turn() sends.
-  node_.wake_if(own_.waiting() > 0 || (node_.leads() && node_.applied() < node_.stable()));
-}
-
 void NodeCore::turn_ephemeral(Instant now) {
   const char* const why_lost = !node_.clock_trusted()             ? "this node's clock misbehaves"
                                : membership_.departure().closed() ? "this node leaves"

@@ -142,7 +142,7 @@ class NodeCore final : consensus::Transport,
   // Ends a pass whose only inputs were submit() calls. It proposes and sends those writes, with
   // any evictions and pops that are due, and applies nothing. If more is to be done,
   // next_deadline() asks for a turn() at once.
-  // Requires: can_send_only() held before those calls.
+  // Requires: before those calls, no input awaited a turn(), and can_send_only() held.
   void send_only(Instant now);
   // Whether the node serves, nothing is due, and a new write would have to wait for a peer or disk.
   bool can_send_only(Instant now) const;
@@ -214,6 +214,8 @@ class NodeCore final : consensus::Transport,
   void propose_phase(Instant now);
   void apply_phase(Instant now);
   void answer_phase(Instant now);
+  void flush_log(Instant now);
+  void turn_leases(Instant now);  // advances the stable index, too
   void compact(Instant now);
   // The log after it is needed for snapshot transfers.
   LogIndex claimed_log(Instant now);
