@@ -101,8 +101,7 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
 // a read lease it is current and serves, so this reports its state as ok, and does not count
 // joining as down. With leases off, a member that waits for its disk serves through the leader.
 void count_serving_as_joined(NodeStatus& node) {
-  const bool serves = node.lease || (node.lease_reason == NoLease::kOff &&
-                                     node.waiting_for.starts_with("its disk to "));
+  const bool serves = node.lease || (node.lease_reason == NoLease::kOff && node.waits_for_disk);
   if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,
@@ -131,6 +130,7 @@ Term make_status(ErlNifEnv* env, NodeStatus node, const std::string& address) {
             {"cluster", make_binary(env, node.cluster)},
             {"leader", make_binary(env, node.leader)},
             {"waiting_for", make_binary(env, node.waiting_for)},
+            {"waits_for_disk", make_boolean(env, node.waits_for_disk)},
             {"version", make_binary(env, node.version)},
             {"level", number(node.level)},
             {"lease", make_boolean(env, node.lease)},

@@ -315,6 +315,9 @@ struct NodeStatus {
   uint64_t memory_history_bytes = 0;
   // Elections that this node has seen as a voter, apart from leadership transfers.
   uint64_t unplanned_elections = 0;
+  // This new member of a durable cluster cannot vote until its data directory has a first snapshot
+  // and the leader has registered that. Its state is kJoining, although it may already serve.
+  bool waits_for_disk = false;
 };
 
 // Adds a reason to `status`, and lowers its health to match. For a server around a node, which has

@@ -79,7 +79,7 @@ TEST(StoppingVoters, TheyWaitForANewNodeWhoseDiskIsPending) {
   ASSERT_EQ(listed().back().disk, node::DiskStatus::State::kPending);
   const auto status = [&] { return s.at(5).core().status(s.at(5).clock().now()); };
   EXPECT_EQ(status().state, NodeState::kJoining);
-  EXPECT_TRUE(status().waiting_for.starts_with("its disk to ")) << status().waiting_for;
+  EXPECT_TRUE(status().waits_for_disk) << status().waiting_for;
   // The leader stops last, so that its hand-over succeeds at once.
   for (const size_t i : {1U, 2U, 3U}) EXPECT_LT(stop(s, {(leader.number() + i) % 3}), 1500ms);
   ASSERT_TRUE(s.written(s.at(5), "key", "value")) << "the quorum is lost";

@@ -65,7 +65,6 @@ bool needs_disk_to_vote(const consensus::Configuration& members, const consensus
   return described && described->disk_pending && is_durable(members);
 }
 
-// ram:await/1 recognises these texts by their prefix.
 const char* describe_pending_disk(const LocalNode& node) {
   if (node.has_disk()) return "its disk to be registered by the leader";
   const bool is_full = node.persistence() != nullptr && node.persistence()->is_full();
@@ -193,6 +192,7 @@ NodeStatus Reporter::figures(Instant now) const {
                              ? "a leader that lets this node in: " + why_no_quorum(now)
                              : membership_.joining().refusal();
   } else if (awaits_disk && !node_.replica().installing()) {
+    status.waits_for_disk = true;
     status.waiting_for = describe_pending_disk(node_);
   } else if (awaits_vote && !node_.replica().installing() &&
              node_.leader_watch().told_commit() >
