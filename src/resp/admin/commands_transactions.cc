@@ -25,7 +25,7 @@ void multi(ControlCall& call, Reply& reply) {
   if (client.in_multi()) return reply.error("ERR MULTI calls can not be nested");
   transaction_of(client).is_open = true;
   client.transaction->table = client.table;
-  reply.ok();
+  call.connection().output().acknowledge(reply, "OK");
 }
 
 void discard(ControlCall& call, Reply& reply) {

@@ -451,6 +451,19 @@ TEST_F(Transactions, OtherRepliesDoNotWaitForExec) {
   EXPECT_EQ(client.replies(), "*1\r\n+OK\r\n");
 }
 
+TEST_F(Transactions, AnotherCommandsOkIsNotTakenForThatOfMulti) {
+  const auto replies_before_exec = [this](const std::string& first) {
+    TestClient& client = connect();
+    client.type(first + "CLIENT REPLY SKIP\r\nMULTI\r\nSET a 1\r\nEXEC\r\n");
+    front_->turn();
+    const std::string early = client.replies();
+    settle();
+    return early;
+  };
+  EXPECT_EQ(replies_before_exec(""), "");
+  EXPECT_EQ(replies_before_exec("SELECT 0\r\n"), "+OK\r\n+QUEUED\r\n");
+}
+
 // ---- WATCH ----
 
 TEST_F(Transactions, AConflictThatTheNodeHasAppliedCostsNoCommit) {

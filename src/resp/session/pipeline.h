@@ -93,7 +93,9 @@ class Pipeline {
   }
   // Whether the output is only the OK and QUEUED replies of a block whose EXEC is running. The
   // client cannot act on them, so they can share a packet with the reply to EXEC.
-  bool output_awaits_exec() const { return execution_ != nullptr && has_only_acknowledgements(); }
+  bool output_awaits_exec() const {
+    return execution_ != nullptr && output_.has_only_acknowledgements();
+  }
   // As in Subscriber.
   uint64_t under_way() const;
   bool has_answered(uint64_t number) const { return number <= done_; }
@@ -213,8 +215,6 @@ class Pipeline {
   bool answer_refused_block();
   // Replies OK to a MULTI, and QUEUED to the other `requests`.
   void acknowledge_block(size_t requests);
-  // Requires: execution_ is set.
-  bool has_only_acknowledgements() const;
 
   // pipeline_groups.cc
   bool may_follow(const Command& command, Words words, uint64_t position);

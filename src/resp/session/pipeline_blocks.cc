@@ -158,22 +158,11 @@ bool Pipeline::answer_refused_block() {
 
 void Pipeline::acknowledge_block(size_t requests) {
   for (size_t i = 0; i < requests; ++i) {
-    reply([i](Reply& to) {
-      to.simple(i == 0 ? "OK" : "QUEUED");
+    reply([this, i](Reply& to) {
+      output_.acknowledge(to, i == 0 ? "OK" : "QUEUED");
       return true;
     });
   }
-}
-
-bool Pipeline::has_only_acknowledgements() const {
-  constexpr std::string_view kOk = "+OK\r\n";
-  constexpr std::string_view kQueued = "+QUEUED\r\n";
-  std::string_view rest = output_.tail();
-  // In the first two cases, an OK is the reply to an earlier command.
-  if (execution_->is_alone() || client_.replies_off || rest.size() != output_.size()) return false;
-  if (rest.starts_with(kOk)) rest.remove_prefix(kOk.size());
-  while (rest.starts_with(kQueued)) rest.remove_prefix(kQueued.size());
-  return rest.empty();
 }
 
 }  // namespace ram::resp

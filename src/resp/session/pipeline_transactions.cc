@@ -32,8 +32,8 @@ bool Pipeline::defer(const Command& command, Words words) {
     ++unacknowledged_;
     return true;
   }
-  return reply([](Reply& to) {
-    to.simple("QUEUED");
+  return reply([this](Reply& to) {
+    output_.acknowledge(to, "QUEUED");
     return true;
   });
 }

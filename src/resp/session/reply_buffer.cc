@@ -1,5 +1,7 @@
 #include "resp/session/reply_buffer.h"
 
+#include <algorithm>
+
 namespace ram::resp {
 
 [[gnu::noinline]] void ReplyBuffer::bulk(const SharedBytes& string) {
@@ -11,6 +13,7 @@ namespace ram::resp {
 
 [[gnu::noinline]] void ReplyBuffer::truncate(size_t bytes) {
   tail_.resize(bytes);
+  acknowledgement_bytes_ = std::min(acknowledgement_bytes_, bytes);
   while (!strings_.empty() && strings_.back().piece == pieces_.size() &&
          strings_.back().offset > bytes) {
     pieces_bytes_ -= strings_.back().bytes.size();

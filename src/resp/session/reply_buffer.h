@@ -8,10 +8,12 @@
 
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
+#include "resp/protocol/reply.h"
 #include "resp/protocol/shared_output.h"
 #include "resp/registry/calls.h"
 #include "resp/session/wire.h"
@@ -27,6 +29,14 @@ class ReplyBuffer final : public SharedOutput {
   void bulk(const SharedBytes& string) override;
   void truncate(size_t bytes) override;
 
+  // Writes the OK of a MULTI, or a QUEUED. Requires: `to` appends to tail().
+  void acknowledge(Reply& to, std::string_view word) {
+    const bool had_no_other_reply = has_only_acknowledgements();
+    to.simple(word);
+    if (had_no_other_reply) acknowledgement_bytes_ = size();
+  }
+  bool has_only_acknowledgements() const { return acknowledgement_bytes_ == size(); }
+
   // Takes the pieces of a reply that was written over several turns.
   void append_pieces(Progress& progress) {
     pieces_bytes_ += tail_.size() + progress.bytes;
@@ -36,6 +46,7 @@ class ReplyBuffer final : public SharedOutput {
   }
 
   void send(Wire& wire) {
+    acknowledgement_bytes_ = 0;
     if (pieces_bytes_ > 0) send_pieces(wire);
     if (!tail_.empty()) wire.send(tail_);
   }
@@ -60,6 +71,7 @@ class ReplyBuffer final : public SharedOutput {
   std::vector<SharedString> strings_;  // in order
   size_t pieces_bytes_ = 0;            // of those two
   std::string tail_;
+  size_t acknowledgement_bytes_ = 0;  // at the start of the output, from acknowledge()
 };
 
 }  // namespace ram::resp
