@@ -23,7 +23,7 @@ class EventLog {
   static constexpr size_t kEvents = 100;
 
   // Returns a log that records the node's current state and all later events. It is shared with the
-  // node, because a listener cannot be removed.
+  // node, which keeps a listener of on_event() for as long as it exists.
   static std::shared_ptr<EventLog> of(Node& node);
 
   void add(WallMs at, const Event& event);

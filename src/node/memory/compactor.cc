@@ -25,7 +25,8 @@ constexpr int64_t kIntervalsPerStepMax = 3;
 }  // namespace compactor
 }  // namespace
 
-// All accesses to the status are relaxed: each field is an independent statistic.
+// The statistics in the status are independent, so they are relaxed. Only `is_requested` orders
+// another field: see start().
 void Compactor::beat(Instant now) {
   store::Store& store = node_.slot().current();
   store::Compaction& compaction = store.compaction();

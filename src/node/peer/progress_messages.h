@@ -29,7 +29,7 @@ struct ProgressAnswer {
     kNothing,   // the member cannot see the bytes arrive, as behind a relay
     kLog,       // on the current log connection from the leader
     kSnapshot,  // on all bulk connections
-    kPadding,   // padding follows, in answer to kWritesWait; the other fields are unused
+    kPadding,   // answers kWritesWait; `bytes` of padding follow, and only `term` is checked
   };
   Term term;
   Instant echo{};
