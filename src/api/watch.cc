@@ -69,9 +69,9 @@ Result<Watch> Table::watch_prefix(std::string_view prefix, Callback<Result<Chang
 Result<Listening> Node::listen(std::function<void(const Event&)> listener) {
   if (Status here = inside_->is_here(); !here.ok()) return here;
   if (!listener) return no_listener();
-  auto ear = inside_->runtime->listen(std::move(listener));
-  if (!ear.ok()) return ear.status();
-  return Listening(*std::move(ear));
+  auto listening = inside_->runtime->listen(std::move(listener));
+  if (!listening.ok()) return listening.status();
+  return Listening(*std::move(listening));
 }
 
 Status Node::on_event(std::function<void(const Event&)> listener) {

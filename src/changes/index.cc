@@ -7,41 +7,41 @@
 namespace ram::changes {
 namespace {
 
-template <class Ears>
-void call_each(const Ears& ears, FunctionRef<void(Ear& ear)> call) {
-  for (const auto& ear : ears) call(*ear);
+template <class Watchers>
+void call_each(const Watchers& watchers, FunctionRef<void(Watcher& watcher)> call) {
+  for (const auto& watcher : watchers) call(*watcher);
 }
 
 template <class Names>
-void call_all(const Names& names, FunctionRef<void(Ear& ear)> call) {
-  for (const auto& [name, ears] : names) call_each(ears, call);
+void call_all(const Names& names, FunctionRef<void(Watcher& watcher)> call) {
+  for (const auto& [name, watchers] : names) call_each(watchers, call);
 }
 
 template <class Names>
 void merge_names(Names& into, Names from) {
   into.merge(from);  // entries that are in both stay in `from`
-  for (auto& [name, ears] : from) {
+  for (auto& [name, watchers] : from) {
     auto& ours = into.find(name)->second;
-    ours.splice(ours.end(), ears);
+    ours.splice(ours.end(), watchers);
   }
 }
 
 }  // namespace
 
-void Index::add(const Topic& topic, std::shared_ptr<Ear> ear) {
-  Ears* ears = &of_all_;
+void Index::add(const Topic& topic, std::shared_ptr<Watcher> watcher) {
+  Watchers* watchers = &of_all_;
   if (topic.table) {
     Table& table = tables_[*topic.table];
-    ears = &(topic.is_prefix ? table.prefixes : table.keys)[topic.key];
+    watchers = &(topic.is_prefix ? table.prefixes : table.keys)[topic.key];
   }
-  const Ear* const address = ear.get();
-  entries_.emplace(address, ears->insert(ears->end(), std::move(ear)));
+  const Watcher* const address = watcher.get();
+  entries_.emplace(address, watchers->insert(watchers->end(), std::move(watcher)));
 }
 
-void Index::remove(const Topic& topic, const Ear& ear) {
-  const auto entry = entries_.extract(&ear);
+void Index::remove(const Topic& topic, const Watcher& watcher) {
+  const auto entry = entries_.extract(&watcher);
   if (entry.empty()) return;
-  const std::shared_ptr<Ear> kept = *entry.mapped();  // `topic` may be a part of it
+  const std::shared_ptr<Watcher> kept = *entry.mapped();  // `topic` may be a part of it
   if (!topic.table) {
     of_all_.erase(entry.mapped());
     return;
@@ -64,7 +64,7 @@ void Index::merge(Index other) {
   }
 }
 
-void Index::for_each(FunctionRef<void(Ear& ear)> call) const {
+void Index::for_each(FunctionRef<void(Watcher& watcher)> call) const {
   call_each(of_all_, call);
   for (const auto& [name, table] : tables_) {
     call_all(table.keys, call);
@@ -72,7 +72,7 @@ void Index::for_each(FunctionRef<void(Ear& ear)> call) const {
   }
 }
 
-void Index::for_each(const Change& change, FunctionRef<void(Ear& ear)> call) const {
+void Index::for_each(const Change& change, FunctionRef<void(Watcher& watcher)> call) const {
   call_each(of_all_, call);
   const auto table = tables_.find(change.table);
   if (table == tables_.end()) return;
@@ -83,7 +83,8 @@ void Index::for_each(const Change& change, FunctionRef<void(Ear& ear)> call) con
     return;
   }
   if (const auto found = keys.find(change.key); found != keys.end()) call_each(found->second, call);
-  for_each_prefix(prefixes, change.key, [&](const Ears& ears) { call_each(ears, call); });
+  for_each_prefix(prefixes, change.key,
+                  [&](const Watchers& watchers) { call_each(watchers, call); });
 }
 
 }  // namespace ram::changes

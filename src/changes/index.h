@@ -33,7 +33,7 @@ struct Topic {
 };
 
 // One watcher; see watches.cc.
-struct Ear;
+struct Watcher;
 
 class Index {
  public:
@@ -41,29 +41,29 @@ class Index {
   Index(Index&&) = default;
   Index& operator=(Index&&) = default;
 
-  void add(const Topic& topic, std::shared_ptr<Ear> ear);
-  void remove(const Topic& topic, const Ear& ear);
+  void add(const Topic& topic, std::shared_ptr<Watcher> watcher);
+  void remove(const Topic& topic, const Watcher& watcher);
   // Adds the watches of `other`.
   void merge(Index other);
 
   bool is_empty() const { return entries_.empty(); }
-  void for_each(FunctionRef<void(Ear& ear)> call) const;
+  void for_each(FunctionRef<void(Watcher& watcher)> call) const;
   // Calls `call` for each watch that matches `change`. Clearing a table matches all watches of that
   // table.
-  void for_each(const Change& change, FunctionRef<void(Ear& ear)> call) const;
+  void for_each(const Change& change, FunctionRef<void(Watcher& watcher)> call) const;
 
  private:
-  using Ears = std::list<std::shared_ptr<Ear>>;
-  using Names = std::map<std::string, Ears, std::less<>>;
+  using Watchers = std::list<std::shared_ptr<Watcher>>;
+  using Names = std::map<std::string, Watchers, std::less<>>;
   struct Table {
     Names keys;
     Names prefixes;
   };
 
   std::map<std::string, Table, std::less<>> tables_;
-  Ears of_all_;
+  Watchers of_all_;
   // So that a removal does not search the thousands that may watch one key.
-  std::unordered_map<const Ear*, Ears::iterator> entries_;
+  std::unordered_map<const Watcher*, Watchers::iterator> entries_;
 };
 
 }  // namespace ram::changes

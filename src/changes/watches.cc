@@ -46,7 +46,7 @@ class WholeChange {
 }  // namespace
 
 // One watcher. It is in the index, or queued for it, until its watch is cancelled or ends.
-struct Ear {
+struct Watcher {
   void hear(const Result<Change>& heard) {
     const std::lock_guard lock(calling);
     if (ended) return;
@@ -107,7 +107,7 @@ struct Ear {
 
 namespace ram {
 
-struct Watch::Inside : changes::Ear {};
+struct Watch::Inside : changes::Watcher {};
 
 Watch::Watch() = default;
 Watch::Watch(std::shared_ptr<Inside> inside) : inside_(std::move(inside)) {}
@@ -185,11 +185,11 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
     return Status::invalid("a key has at most " + std::to_string(kKeyBytesMax) +
                            " bytes, and a table's name " + std::to_string(kTableNameBytesMax));
   }
-  auto ear = std::make_shared<Watch::Inside>();
-  ear->watches = weak_from_this();
-  ear->topic = std::move(topic);
-  ear->listener = std::move(listener);
-  const size_t bytes = bytes_of(ear->topic);
+  auto watcher = std::make_shared<Watch::Inside>();
+  watcher->watches = weak_from_this();
+  watcher->topic = std::move(topic);
+  watcher->listener = std::move(listener);
+  const size_t bytes = bytes_of(watcher->topic);
   {
     const std::lock_guard lock(mutex_);
     if (bytes_ + bytes > listener_bytes_max(memory_limit_)) return too_many_listeners("watches");
@@ -200,13 +200,13 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
       listed_.fetch_sub(1);
       return start.status();
     }
-    ear->start = *start;
-    ear->last = start->after;
+    watcher->start = *start;
+    watcher->last = start->after;
     bytes_ += bytes;
-    begun_.push_back(ear);
+    begun_.push_back(watcher);
   }
   ring();
-  return Watch(std::move(ear));
+  return Watch(std::move(watcher));
 }
 
 void Watches::defer_values(Watch& watch) {
@@ -214,22 +214,23 @@ void Watches::defer_values(Watch& watch) {
 }
 
 // Requires: the lock.
-void Watches::unlist(Ear& ear) {
-  ear.is_listed = false;
-  bytes_ -= bytes_of(ear.topic);
+void Watches::unlist(Watcher& watcher) {
+  watcher.is_listed = false;
+  bytes_ -= bytes_of(watcher.topic);
   listed_.fetch_sub(1);
 }
 
-void Watches::remove(const std::shared_ptr<Ear>& ear) {
+void Watches::remove(const std::shared_ptr<Watcher>& watcher) {
   const std::lock_guard lock(mutex_);
-  if (!ear->is_listed) return;
-  unlist(*ear);
-  gone_.push_back(ear);
+  if (!watcher->is_listed) return;
+  unlist(*watcher);
+  gone_.push_back(watcher);
 }
 
-Place Watches::place_of(const Ear& ear) const {
+Place Watches::place_of(const Watcher& watcher) const {
   const std::lock_guard lock(mutex_);
-  return ear.is_in_index && !ear.is_stuck ? later(ear.reached(), reached_) : ear.reached();
+  return watcher.is_in_index && !watcher.is_stuck ? later(watcher.reached(), reached_)
+                                                  : watcher.reached();
 }
 
 // ---- delivery ----
@@ -257,7 +258,7 @@ void Watches::deliver_until_stopped() {
 }
 
 bool Watches::tell() {
-  Ears begun, gone;
+  Watchers begun, gone;
   {
     const std::lock_guard lock(mutex_);
     begun.swap(begun_);
@@ -273,23 +274,23 @@ bool Watches::tell() {
   // Listeners may start further watches.
   bool is_more = !begun.empty();
   if (is_more) catch_up(begun);
-  for (const auto& ear : gone) index_.remove(ear->topic, *ear);
+  for (const auto& watcher : gone) index_.remove(watcher->topic, *watcher);
   if (!index_.is_empty()) is_more |= go_on(index_, next_, UINT64_MAX);
   return is_more;
 }
 
 // New watches catch up together. So when many clients move here from another node, the changes that
 // they missed are read only once.
-void Watches::catch_up(const Ears& begun) {
+void Watches::catch_up(const Watchers& begun) {
   Index index;
   uint64_t next = next_;
-  for (const auto& ear : begun) {
-    next = std::min(next, ear->start.block);
-    index.add(ear->topic, ear);
+  for (const auto& watcher : begun) {
+    next = std::min(next, watcher->start.block);
+    index.add(watcher->topic, watcher);
   }
   while (next < next_) go_on(index, next, next_);
   const std::lock_guard lock(mutex_);
-  index.for_each([](Ear& ear) { ear.is_in_index = true; });
+  index.for_each([](Watcher& watcher) { watcher.is_in_index = true; });
   index_.merge(std::move(index));
 }
 
@@ -301,8 +302,8 @@ bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
   for (const Block& block : piece.blocks) {
     block.for_each({}, [&](const Change& change) {
       WholeChange whole(change);
-      index.for_each(change, [&](Ear& ear) {
-        if (is_before(ear.start.after, change.place)) ear.deliver(change, whole);
+      index.for_each(change, [&](Watcher& watcher) {
+        if (is_before(watcher.start.after, change.place)) watcher.deliver(change, whole);
       });
       return true;
     });
@@ -316,18 +317,18 @@ bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
 }
 
 void Watches::end_those_before(uint64_t block, const Status& why, Index& index) {
-  std::vector<Ear*> late;
-  index.for_each([&](Ear& ear) {
-    if (ear.start.block < block) late.push_back(&ear);
+  std::vector<Watcher*> late;
+  index.for_each([&](Watcher& watcher) {
+    if (watcher.start.block < block) late.push_back(&watcher);
   });
-  for (Ear* const ear : late) {
+  for (Watcher* const watcher : late) {
     {
       const std::lock_guard lock(mutex_);
-      if (std::exchange(ear->is_in_index, false)) ear->reach(reached_);
-      if (ear->is_listed) unlist(*ear);
+      if (std::exchange(watcher->is_in_index, false)) watcher->reach(reached_);
+      if (watcher->is_listed) unlist(*watcher);
     }
-    ear->hear(why);
-    index.remove(ear->topic, *ear);
+    watcher->hear(why);
+    index.remove(watcher->topic, *watcher);
   }
 }
 

@@ -58,12 +58,12 @@ class Watches : public std::enable_shared_from_this<Watches> {
 
  private:
   friend class ram::Watch;
-  using Ears = std::vector<std::shared_ptr<Ear>>;
+  using Watchers = std::vector<std::shared_ptr<Watcher>>;
 
-  void remove(const std::shared_ptr<Ear>& ear);
-  Place place_of(const Ear& ear) const;
-  void unlist(Ear& ear);
-  void catch_up(const Ears& begun);
+  void remove(const std::shared_ptr<Watcher>& watcher);
+  Place place_of(const Watcher& watcher) const;
+  void unlist(Watcher& watcher);
+  void catch_up(const Watchers& begun);
   bool go_on(Index& index, uint64_t& next, uint64_t until);
   void end_those_before(uint64_t block, const Status& why, Index& index);
 
@@ -75,8 +75,8 @@ class Watches : public std::enable_shared_from_this<Watches> {
 
   mutable std::mutex mutex_;
   size_t bytes_ = 0;  // approximate memory of all listed watches
-  Ears begun_;
-  Ears gone_;
+  Watchers begun_;
+  Watchers gone_;
   Place reached_;  // the watches in index_ have received all changes up to here
 
   // Only the delivering thread uses these.

@@ -104,27 +104,28 @@ Result<Subscription> Subscriptions::subscribe(TopicView topic, Listener listener
     return too_long("a channel pattern", kPatternBytesMax);
   }
   if (topic.name.size() > kKeyBytesMax) return too_long("a channel's name", kKeyBytesMax);
-  auto ear = std::make_shared<Subscription::Inside>(weak_from_this(), topic, std::move(listener));
+  auto subscriber =
+      std::make_shared<Subscription::Inside>(weak_from_this(), topic, std::move(listener));
   const std::lock_guard lock(mutex_);
   if (!closed_.ok()) return closed_;
   if (!has_room_for(topic.name)) return too_many_listeners("subscriptions");
   name_bytes_ += topic.name.size();
-  Listed& listed = topics_[ear->topic];
-  ear->place = listed.insert(listed.end(), ear);
-  ear->is_listed = true;
-  counts_.add(topic, ear->count);
+  Listed& listed = topics_[subscriber->topic];
+  subscriber->place = listed.insert(listed.end(), subscriber);
+  subscriber->is_listed = true;
+  counts_.add(topic, subscriber->count);
   listeners_.fetch_add(1, std::memory_order_release);
-  return Subscription(std::move(ear));
+  return Subscription(std::move(subscriber));
 }
 
-void Subscriptions::remove(Subscription::Inside& ear) {
+void Subscriptions::remove(Subscription::Inside& subscriber) {
   const std::lock_guard lock(mutex_);
-  if (!std::exchange(ear.is_listed, false)) return;
-  const auto found = topics_.find(ear.topic);
-  found->second.erase(ear.place);
+  if (!std::exchange(subscriber.is_listed, false)) return;
+  const auto found = topics_.find(subscriber.topic);
+  found->second.erase(subscriber.place);
   if (found->second.empty()) topics_.erase(found);
-  name_bytes_ -= ear.topic.name.size();
-  counts_.add(view_of(ear.topic), uint64_t{0} - ear.count);
+  name_bytes_ -= subscriber.topic.name.size();
+  counts_.add(view_of(subscriber.topic), uint64_t{0} - subscriber.count);
   listeners_.fetch_sub(1, std::memory_order_release);
 }
 
@@ -139,8 +140,8 @@ bool Subscriptions::has_room_for(std::string_view name) const {
 void Subscriptions::tell(TopicView channel, std::string_view text) {
   {
     const std::lock_guard lock(mutex_);
-    const auto call = [this](const Listed& ears) {
-      called_.insert(called_.end(), ears.begin(), ears.end());
+    const auto call = [this](const Listed& subscribers) {
+      called_.insert(called_.end(), subscribers.begin(), subscribers.end());
     };
     if (const auto found = topics_.find(channel); found != topics_.end()) call(found->second);
     if (channel.kind == ChannelKind::kPlain) {
@@ -150,7 +151,7 @@ void Subscriptions::tell(TopicView channel, std::string_view text) {
     }
   }
   const Result<Message> message = Message{.channel = channel.name, .text = text};
-  for (const auto& ear : called_) ear->hear(message);
+  for (const auto& subscriber : called_) subscriber->hear(message);
   called_.clear();
 }
 
@@ -160,33 +161,34 @@ void Subscriptions::open() {
 }
 
 void Subscriptions::end_all(const Status& why) {
-  Ears all;
+  Subscribers all;
   {
     const std::lock_guard lock(mutex_);
-    for (auto& [topic, ears] : topics_) std::ranges::move(ears, std::back_inserter(all));
+    for (auto& [topic, subscribers] : topics_)
+      std::ranges::move(subscribers, std::back_inserter(all));
     topics_.clear();
-    for (const auto& ear : all) {
-      ear->is_listed = false;
-      counts_.add(view_of(ear->topic), uint64_t{0} - ear->count);
+    for (const auto& subscriber : all) {
+      subscriber->is_listed = false;
+      counts_.add(view_of(subscriber->topic), uint64_t{0} - subscriber->count);
     }
     name_bytes_ = 0;
     listeners_.store(0, std::memory_order_release);
   }
-  for (const auto& ear : all) ear->hear(why);
+  for (const auto& subscriber : all) subscriber->hear(why);
 }
 
 void Subscriptions::end_outside(SlotRange kept, const Status& why) {
-  Ears ended;
+  Subscribers ended;
   {
     const std::lock_guard lock(mutex_);
-    for (const auto& [topic, ears] : topics_) {
+    for (const auto& [topic, subscribers] : topics_) {
       if (topic.kind != ChannelKind::kSharded || kept.has_key(topic.name)) continue;
-      ended.insert(ended.end(), ears.begin(), ears.end());
+      ended.insert(ended.end(), subscribers.begin(), subscribers.end());
     }
   }
-  for (const auto& ear : ended) {
-    remove(*ear);
-    ear->hear(why);
+  for (const auto& subscriber : ended) {
+    remove(*subscriber);
+    subscriber->hear(why);
   }
 }
 

@@ -83,10 +83,10 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
 
  private:
   friend class ram::Subscription;
-  using Ears = std::vector<std::shared_ptr<Subscription::Inside>>;
+  using Subscribers = std::vector<std::shared_ptr<Subscription::Inside>>;
   using Listed = std::list<std::shared_ptr<Subscription::Inside>>;
 
-  void remove(Subscription::Inside& ear);
+  void remove(Subscription::Inside& subscriber);
   void when_counted(std::function<void()> done);
   bool has_room_for(std::string_view name) const;
 
@@ -102,7 +102,7 @@ class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
   Status closed_ = Status::joining("this node is not part of a cluster yet");
   SubscriberCount counts_;
 
-  Ears called_;  // node's thread only; a member so that its memory is reused
+  Subscribers called_;  // node's thread only; a member so that its memory is reused
 };
 
 }  // namespace ram::channels

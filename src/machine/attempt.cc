@@ -23,7 +23,7 @@ using value::Condition;
 using value::ConditionKind;
 using value::Operation;
 using value::Outcome;
-using value::Tells;
+using value::Reveals;
 
 // No real revision reaches this value, even with the jumps that recoveries make.
 constexpr Revision kNoRevision{uint64_t{1} << 63};
@@ -112,7 +112,7 @@ Attempt::Table& Attempt::table_of(std::string_view name) {
 
 Attempt::Table& Attempt::look_at(std::string_view name) {
   Table& table = table_of(name);
-  if (!std::exchange(table.looked, true)) table.changed = last_change(*reading_, name);
+  if (!std::exchange(table.is_read, true)) table.changed = last_change(*reading_, name);
   return table;
 }
 
@@ -157,7 +157,7 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
   Table& table = table_of(name);
   Item& item = item_of(table, name, key);
   refresh(table, item);
-  item.looked |= item.depends_on_base;
+  item.is_read |= item.depends_on_base;
   return item.cell;
 }
 
@@ -255,7 +255,7 @@ void Attempt::run_ahead(HeadroomBuffer transaction, bool is_visible, value::Repl
   run_kept(ahead_.back(), reply);
   if (reply.outcome != Outcome::kApplied) ahead_.pop_back();
   for (const Saved& saved : saved_) {
-    if (saved.item != nullptr) saved.item->looked = saved.item->depends_on_base = false;
+    if (saved.item != nullptr) saved.item->is_read = saved.item->depends_on_base = false;
   }
   edits_.resize(edits);
   deadlines_.resize(deadlines);
@@ -368,14 +368,14 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
                     .at = item.at,
                     .asked = item.asked});
   refresh(table, item);
-  if (row.tells == Tells::kMuch) item.looked |= item.depends_on_base;
+  if (row.reveals == Reveals::kPreviousValue) item.is_read |= item.depends_on_base;
   item.cell.settle();
   // A blind write may have an effect at the commit, even if it changes nothing here.
-  bool is_edit = row.tells != Tells::kMuch;
+  bool is_edit = row.reveals != Reveals::kPreviousValue;
   const Outcome outcome = value::is_of_family(operation.kind)
                               ? operate_on(item, operation, answers, edit, is_edit)
                               : row.run(item.cell, operation, answers, work_);
-  if (row.tells == Tells::kNothing) item.depends_on_base = false;
+  if (row.reveals == Reveals::kNothing) item.depends_on_base = false;
   item.at = operations_;
   item.is_written |= item.cell.is_touched();
   if (operation.kind == value::OperationKind::kTimeLeft) note_ttl_read(item);
@@ -475,7 +475,7 @@ bool Attempt::withdraw_portion() {
 void Attempt::drop_unserved_guards() {
   std::erase_if(histories_, [this](const Condition& guard) { return !is_served(served_, guard); });
   for (auto& [name, table] : tables_) {
-    for (auto& [key, item] : table.items) item.looked &= is_served(served_, name, key);
+    for (auto& [key, item] : table.items) item.is_read &= is_served(served_, name, key);
   }
 }
 
@@ -510,12 +510,12 @@ bool Attempt::guard_unchanged_tables(Revision revision) {
   for (auto& [name, table] : tables_) {
     size_t guards = 0;
     for (const auto& [key, item] : table.items) {
-      if (item.looked && ++guards == kManyGuards) break;
+      if (item.is_read && ++guards == kManyGuards) break;
     }
-    if (table.looked || guards < kManyGuards) continue;
+    if (table.is_read || guards < kManyGuards) continue;
     const Revision changed = last_change(*reading_, name);
     if (changed > revision) continue;
-    table.looked = has_replaced = true;
+    table.is_read = has_replaced = true;
     table.changed = changed;
   }
   return has_replaced;
@@ -529,7 +529,7 @@ void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
           .revision = self_revision_});
   }
   for (const auto& [name, table] : tables_) {
-    if (table.looked) {
+    if (table.is_read) {
       each({.kind = ConditionKind::kTableUnchanged, .table = name, .revision = table.changed});
       continue;
     }
@@ -543,7 +543,7 @@ void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
     }
     for (const auto& [key, item] : table.items) {
       // Most often the rows of the last range are edited. They need no second guard.
-      if (!item.looked || (!table.ranges.empty() && table.ranges.back().covers(key))) continue;
+      if (!item.is_read || (!table.ranges.empty() && table.ranges.back().covers(key))) continue;
       const ConditionKind kind = item.base ? ConditionKind::kRevisionIs : ConditionKind::kAbsent;
       each({.kind = kind, .table = name, .key = key, .revision = item.base});
     }
@@ -555,7 +555,7 @@ void Attempt::for_each_overdue(
     ElapsedMs time, FunctionRef<void(std::string_view table, std::string_view key)> each) const {
   for (const auto& [name, table] : tables_) {
     for (const auto& [key, item] : table.items) {
-      if (item.looked && item.base_end && item.base_end->at < time) each(name, key);
+      if (item.is_read && item.base_end && item.base_end->at < time) each(name, key);
     }
   }
 }
@@ -564,7 +564,7 @@ void Attempt::for_each_overdue_hash(
     ElapsedMs time, FunctionRef<void(std::string_view table, std::string_view key)> each) const {
   for (const auto& [name, table] : tables_) {
     for (const auto& [key, item] : table.items) {
-      if (item.looked && item.base_field_deadline.value_or(time) < time) each(name, key);
+      if (item.is_read && item.base_field_deadline.value_or(time) < time) each(name, key);
     }
   }
 }

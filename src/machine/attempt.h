@@ -187,7 +187,7 @@ class Attempt {
     Revision base;  // the key's last revision in the snapshot; none if the key was absent
     std::optional<End> base_end;
     std::optional<ElapsedMs> base_field_deadline;
-    bool looked = false;          // the caller has seen something of the stored value
+    bool is_read = false;         // the caller has seen something of the stored value
     bool depends_on_base = true;  // the cell still depends on the stored value
     bool is_written = false;
     uint64_t at = 0;  // the number of the last operation on the key; a later clear overrides it
@@ -209,8 +209,8 @@ class Attempt {
     std::vector<RangeGuard> ranges;
     uint64_t cleared_at = 0;  // 0 if the table was not cleared
     bool is_system = false;   // a system table, which survives clearing all tables
-    bool looked = false;      // the caller has read the whole table
-    Revision changed;         // the table's last change, if `looked`
+    bool is_read = false;     // the caller has read the whole table
+    Revision changed;         // the table's last change, if `is_read`
   };
   // The state of an item before an operation, for undo.
   struct Saved {
@@ -233,7 +233,7 @@ class Attempt {
   Table& add_table(std::string_view name);
   Table& look_at(std::string_view name);
   Item& item_of(Table& table, std::string_view name, std::string_view key);
-  // Requires: the key was looked at.
+  // Requires: the key was read.
   const Item& known_item(std::string_view name, std::string_view key) const;
   store::Key hashed(std::string_view key) const { return {key, store::hash_of(key, hash_seed_)}; }
   std::optional<KeyOrder> order_of(std::string_view name);

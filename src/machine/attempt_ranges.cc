@@ -96,7 +96,7 @@ bool Attempt::range(std::string_view name, const KeyBounds& bounds, Direction di
 
 void Attempt::guard_range(std::string_view name, const KeyOrder& order, KeyBounds bounds) {
   Table& table = table_of(name);
-  if (table.looked) return;
+  if (table.is_read) return;
   if (bounds.upper && *bounds.upper <= bounds.lower) {
     if (!table.ranges.empty()) return;  // any guard says that the table is ordered
     bounds = kNoKeys;

@@ -55,10 +55,10 @@ enum class Effect : uint8_t {
 };
 
 // How much an operation reveals to its caller about the key's previous value.
-enum class Tells : uint8_t {
-  kMuch,         // its answer, or whether it fails, depends on the previous value
-  kNothing,      // it reveals nothing, and keeps nothing of that value
-  kBlindUpdate,  // it reveals nothing, but keeps some of that value
+enum class Reveals : uint8_t {
+  kPreviousValue,  // its answer, or whether it fails, depends on the previous value
+  kNothing,        // it reveals nothing, and keeps nothing of that value
+  kBlindUpdate,    // it reveals nothing, but keeps some of that value
 };
 
 // What the operand kArguments of an operation must look like.
@@ -83,7 +83,7 @@ struct OperationRow {
   Outcome (*run)(Cell& cell, const Operation& operation, AnswerWriter& answers,
                  Work& work) = nullptr;
   Forecast forecast;
-  Tells tells = Tells::kMuch;
+  Reveals reveals = Reveals::kPreviousValue;
   std::string_view event = {};  // the Redis keyspace event: class letter, space, name
   ArgumentRules arguments = {};
 };
@@ -97,7 +97,7 @@ constexpr OperationRow family_operation(Level since, OperationKind kind, std::st
                                         Effect effect, Forecast forecast,
                                         decltype(OperationRow::run) run, std::string_view event,
                                         std::string_view answer, ArgumentRules arguments = {},
-                                        Tells tells = Tells::kMuch) {
+                                        Reveals reveals = Reveals::kPreviousValue) {
   return {.kind = kind,
           .name = name,
           .operands = {Operand::kKey, Operand::kArguments},
@@ -106,7 +106,7 @@ constexpr OperationRow family_operation(Level since, OperationKind kind, std::st
           .answer = answer,
           .run = run,
           .forecast = forecast,
-          .tells = tells,
+          .reveals = reveals,
           .event = event,
           .arguments = arguments};
 }
@@ -134,7 +134,7 @@ namespace rows {
 using enum Operand;
 using enum Names;
 using enum Effect;
-using enum Tells;
+using enum Reveals;
 using enum About;
 using Does = OperationKind;
 using If = ConditionKind;
@@ -150,19 +150,19 @@ inline constexpr OperationRow kOperations[] = {
      "nothing", string::put, kPlainPut, kNothing, "$ set"},
     {Does::kExchange, "exchange", {kKey, kValue}, kOneKey, kGrows, k0,
      "value before, or nothing", string::exchange,
-     {string::read_work, {Resize::kReplaces}, may_do_anything}, kMuch, "$ set"},
+     {string::read_work, {Resize::kReplaces}, may_do_anything}, kPreviousValue, "$ set"},
     {Does::kErase, "erase", {kKey}, kOneKey, kChanges, k0,
      "number: 1 if there was one, else 0", key::erase,
-     {fixed_work, {Resize::kErases}, only_removes}, kMuch, "g del"},
+     {fixed_work, {Resize::kErases}, only_removes}, kPreviousValue, "g del"},
     {Does::kTake, "take", {kKey}, kOneKey, kChanges, k0,
      "value before, or nothing", string::take,
-     {string::read_work, {Resize::kErases}, only_removes}, kMuch, "g del"},
+     {string::read_work, {Resize::kErases}, only_removes}, kPreviousValue, "g del"},
     {Does::kAppend, "append", {kKey, kValue}, kOneKey, kGrows, k0,
      "number: new length", string::append,
-     {string::append_work, kAddsArguments, may_do_anything}, kMuch, "$ append"},
+     {string::append_work, kAddsArguments, may_do_anything}, kPreviousValue, "$ append"},
     {Does::kAdd, "add", {kKey, kDelta}, kOneKey, kGrows, k0,
      "number: the sum", string::add,
-     {fixed_work, {Resize::kCounts}, may_do_anything}, kMuch, "$ incrby"},
+     {fixed_work, {Resize::kCounts}, may_do_anything}, kPreviousValue, "$ incrby"},
     {Does::kGet, "get", {kKey}, kOneKey, kReads, k0,
      "value, or nothing", string::get, {string::read_work, kNoGrowth, leaves_elements}},
     {Does::kClear, "clear", {}, kTable, kChanges, k0,
@@ -175,12 +175,12 @@ inline constexpr OperationRow kOperations[] = {
      "nothing", string::put_keeping, kPlainPut, kBlindUpdate, "$ set"},
     {Does::kSetEnd, "set end", {kKey, kUntil, kRule}, kOneKey, kChanges, k1,
      "number: 1 if it did, else 0", key::set_end,
-     {key::set_end_work, kNoGrowth, key::set_end_effect}, kMuch, "g expire"},
+     {key::set_end_work, kNoGrowth, key::set_end_effect}, kPreviousValue, "g expire"},
     {Does::kDropEnd, "drop end", {kKey}, kOneKey, kChanges, k1,
      "number: 1 if there was one, else 0", key::drop_end,
-     {key::drop_end_work, kNoGrowth, leaves_elements}, kMuch, "g persist"},
+     {key::drop_end_work, kNoGrowth, leaves_elements}, kPreviousValue, "g persist"},
     {Does::kExpire, "expire", {kKey}, kOneKey, kChanges, k1,
-     "number: 1 if it was due, else 0", key::expire, kPlainRemoval, kMuch, "x expired"},
+     "number: 1 if it was due, else 0", key::expire, kPlainRemoval, kPreviousValue, "x expired"},
     {Does::kTimeLeft, "time left", {kKey}, kOneKey, kReads, k1,
      "number: milliseconds; -1: no end, -2: no key", key::time_left, kPlainRead},
     {Does::kEndTime, "end time", {kKey}, kOneKey, kReads, k1,
@@ -196,7 +196,7 @@ inline constexpr OperationRow kOperations[] = {
     {Does::kPublishSharded, "publish sharded", {kKey, kValue}, kChannel, kReads, k1,
      "nothing", nullptr, kPlainRead, kNothing},
     {Does::kRemove, "remove", {kKey, kRevision, kWhy}, kOneKey, kChanges, k1,
-     "number: 1 if it did, else 0", key::remove, kPlainRemoval, kMuch, "g del"},
+     "number: 1 if it did, else 0", key::remove, kPlainRemoval, kPreviousValue, "g del"},
     {Does::kOwn, "own", {kKey, kOwner}, kOneKey, kGrows, k1,
      "number: 1 if there is one, else 0", key::own,
      {key::own_work, {Resize::kOwns}, may_do_anything}},

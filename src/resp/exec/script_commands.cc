@@ -128,14 +128,14 @@ inline bool ScriptCommands::end_portion() {
 }
 
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
-  AttemptRun commands(job.context, *attempt_, *job.said, job.replies,
+  AttemptRun commands(job.context, *attempt_, *job.transaction, job.replies,
                       job.context.asks_for_looks ? &job.replies.looked : nullptr);
   UpdateCall& call = commands.call();
   host_.begin(call, job, /*may_scan_tables=*/!has_slice(job), shares_revision());
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
   if (job.context.needs_own_revision && shares_revision()) return End::kSlow;
-  if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
-  if (!job.is_row && !job.said->commands.empty()) begin_portion(job);
+  if (shares_revision() && std::ranges::any_of(job.transaction->commands, tells)) return End::kSlow;
+  if (!job.is_row && !job.transaction->commands.empty()) begin_portion(job);
   End end = End::kDone;
   const auto run_wrapped = [&](const Command& script, Words words) {
     std::string reply;
@@ -146,7 +146,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   call.run_script = &wrapped;
   call.results = &tries_->results;
   call.shares_worker = has_slice(job);
-  call.is_last = tries_->pool == ScriptPool::kSlow && job.said->commands.size() == 1;
+  call.is_last = tries_->pool == ScriptPool::kSlow && job.transaction->commands.size() == 1;
   just_now_ = began_;
   const auto may_run = [&](const Deferred& next) {
     command_began_ = take_time();

@@ -25,11 +25,11 @@ constexpr size_t kGroupCommandBytesMax = size_t{1} << 20;
 // Whether the job's watched keys are unchanged. If so, the attempt commits only if they stay
 // unchanged.
 bool guard_watched_keys(const ScriptJob& job, Attempt& attempt) {
-  if (job.said->watches.empty()) return true;
+  if (job.transaction->watches.empty()) return true;
   // The job will be refused when it runs, without touching the attempt.
-  if (job.context.is_shard && !serves_slots(attempt, job.said->slots())) return true;
+  if (job.context.is_shard && !serves_slots(attempt, job.transaction->slots())) return true;
   Batch conditions;
-  job.said->guard(conditions);
+  job.transaction->guard(conditions);
   const Result<BatchResult> held = attempt.apply(std::move(conditions));
   return held.ok() && held->outcome == ram::Outcome::kApplied;
 }
@@ -43,7 +43,7 @@ size_t prefetch_declared_keys(std::span<const ScriptJob> jobs, const Moment& mom
   std::string_view table;
   size_t covered = 0;
   for (; covered < jobs.size() && count < kEnoughKeys; ++covered) {
-    for (const Deferred& one : jobs[covered].said->commands) {
+    for (const Deferred& one : jobs[covered].transaction->commands) {
       if (count == keys.size()) break;
       if (count == 0) table = one.table();
       if (!runs_script(one.command()) || one.table() != table) continue;

@@ -48,7 +48,7 @@ class ScriptGroup {
 
 // Whether the job is several pipelined commands, which may still succeed one by one.
 inline bool has_several(const ScriptJob& job) {
-  return job.is_row && job.said->commands.size() > 1;
+  return job.is_row && job.transaction->commands.size() > 1;
 }
 
 }  // namespace ram::resp

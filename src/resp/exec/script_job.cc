@@ -57,21 +57,21 @@ void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& p
   row.done_is_brief = false;
   const auto whole = std::make_shared<ScriptJob>(row);
   const auto part = [whole](size_t begin, size_t end) {
-    auto said = std::make_shared<Transaction>();
+    auto transaction = std::make_shared<Transaction>();
     for (size_t i = begin; i < end; ++i) {
-      const Deferred& one = whole->said->commands[i];
-      said->table = one.table();
-      RAM_CHECK(said->add(one.command(), one.words()));
+      const Deferred& one = whole->transaction->commands[i];
+      transaction->table = one.table();
+      RAM_CHECK(transaction->add(one.command(), one.words()));
     }
-    return said;
+    return transaction;
   };
-  row.said = part(0, count);
+  row.transaction = part(0, count);
   row.done = [whole, part, count, &clock, pass_on](ScriptJob::Replies first) {
     ScriptJob rest = *whole;
-    const size_t total = whole->said->commands.size();
+    const size_t total = whole->transaction->commands.size();
     append_replies(whole->replies, std::move(first), count, whole->context.version);
-    rest.said = part(count, total);
-    whole->said.reset();  // otherwise each further split would keep another copy
+    rest.transaction = part(count, total);
+    whole->transaction.reset();  // otherwise each further split would keep another copy
     rest.writes = rest.had_conflict = false;
     rest.restart_timeout(clock.now());
     // The earlier replies are held until the last one is there.

@@ -77,7 +77,7 @@ struct ScriptJob {
     if (progress > asked) deadline = progress + (deadline - std::exchange(asked, progress));
   }
 
-  std::shared_ptr<const Transaction> said;
+  std::shared_ptr<const Transaction> transaction;
   // Whether the commands were merely pipelined together, so that each has its own reply or error.
   bool is_row = false;
   JobContext context;

@@ -28,12 +28,12 @@ class ScriptQueue {
   }
 
   void push(ScriptJob&& job) {
-    bytes_ += job.said->bytes;
+    bytes_ += job.transaction->bytes;
     jobs_.push_back(std::move(job));
   }
   // Puts `jobs` at the front of the queue.
   void put_back(std::vector<ScriptJob> jobs) {
-    for (const ScriptJob& job : jobs) bytes_ += job.said->bytes;
+    for (const ScriptJob& job : jobs) bytes_ += job.transaction->bytes;
     jobs_.insert(first(), std::make_move_iterator(jobs.begin()),
                  std::make_move_iterator(jobs.end()));
   }
@@ -49,7 +49,7 @@ class ScriptQueue {
       return taken;
     }
     for (ScriptJob& job : std::span(first(), count)) {
-      bytes_ -= job.said->bytes;
+      bytes_ -= job.transaction->bytes;
       taken.push_back(std::move(job));
     }
     taken_ += count;

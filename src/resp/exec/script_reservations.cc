@@ -29,7 +29,7 @@ bool has_conflicted(std::span<const ScriptJob> jobs) {
 
 bool names_key_changed_after(const ScriptJob& job, const Moment& moment, uint64_t revision) {
   std::vector<std::string_view> storage;
-  return std::ranges::any_of(job.said->commands, [&](const Deferred& one) {
+  return std::ranges::any_of(job.transaction->commands, [&](const Deferred& one) {
     const Command& command = one.command();
     const Words keys = runs_script(command) ? keys_of_script(command, one.words())
                                             : keys_of(command, one.words(), storage);
@@ -43,7 +43,7 @@ bool names_key_changed_after(const ScriptJob& job, const Moment& moment, uint64_
 // commit, but little more, so that the node notices a script that has reached its time limit.
 Duration slow_request_timeout(const ScriptJob& job, Duration run_time, Duration patience) {
   const Duration limit = job.context.script_timeout;
-  const bool may_reach_limit = has_scripts(*job.said) && run_time > limit / 10;
+  const bool may_reach_limit = has_scripts(*job.transaction) && run_time > limit / 10;
   return std::max(limit + limit / 4, may_reach_limit ? Duration::zero() : patience);
 }
 

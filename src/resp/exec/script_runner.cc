@@ -36,10 +36,10 @@ constexpr size_t kGroupJobsMax = 512;
 constexpr Duration kStaysContended = std::chrono::seconds(1);
 
 // The hash of the first key. A script that declares no keys is known by its name or its source.
-std::optional<size_t> contention_hash(const Transaction& said) {
+std::optional<size_t> contention_hash(const Transaction& transaction) {
   constexpr size_t kSourceBytesHashed = 256;
   const std::hash<std::string_view> hash;
-  for (const Deferred& one : said.commands) {
+  for (const Deferred& one : transaction.commands) {
     const Command& command = one.command();
     std::vector<std::string_view> storage;
     const Words keys = runs_script(command) ? keys_of_script(command, one.words())
@@ -90,8 +90,8 @@ class WorkerArena {
 
 }  // namespace
 
-bool has_scripts(const Transaction& said) {
-  return std::ranges::any_of(said.commands, [](const Deferred& one) {
+bool has_scripts(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.commands, [](const Deferred& one) {
     if (!one.command().has(kWrapsScripts)) return is_script(one.command());
     const Command* const inner = wrapped_command(one.command(), one.words());
     return inner != nullptr && runs_script(*inner);
@@ -143,16 +143,16 @@ ScriptRunner::~ScriptRunner() {
 void ScriptRunner::run(ScriptJob job) {
   job.blocked_keys = blocked_keys_.get();
   job.last_waiter = blocked_keys_->last_waiter();
-  JobTraits traits{.has_scripts = has_scripts(*job.said)};
-  traits.only_reads = std::ranges::all_of(
-      job.said->commands, [this](const Deferred& said) { return only_reads(said); });
+  JobTraits traits{.has_scripts = has_scripts(*job.transaction)};
+  traits.only_reads = std::ranges::all_of(job.transaction->commands,
+                                          [this](const Deferred& one) { return only_reads(one); });
   {
     const std::lock_guard lock(mutex_);
     traits.names_contended_key = !traits.only_reads && is_contended(job);
     const PoolId to = choose_pool(traits, PoolReason::kIsNew).value();
     size_t bytes = 0;
     for (const Pool& pool : set_of(to)) bytes += pool.jobs.bytes();
-    if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
+    if (bytes == 0 || bytes + job.transaction->bytes <= waiting_bytes_max_) {
       pool_at(to).jobs.push(std::move(job));
       is_given_ = true;
       return;
@@ -198,7 +198,7 @@ bool ScriptRunner::kill() {
 }
 
 Instant* ScriptRunner::contended_until(const ScriptJob& job) {
-  const std::optional<size_t> hash = contention_hash(*job.said);
+  const std::optional<size_t> hash = contention_hash(*job.transaction);
   return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
 }
 
@@ -216,18 +216,18 @@ void ScriptRunner::note_contended(const ScriptJob& job, Instant now) {
 }
 
 // This is a guess from earlier runs. A job that writes after all moves to another pool.
-bool ScriptRunner::only_reads(const Deferred& said) {
-  const Command& command = said.command();
+bool ScriptRunner::only_reads(const Deferred& one) {
+  const Command& command = one.command();
   if (command.has(kReadonly)) return true;
   const auto* const scripted = std::get_if<Scripted>(&command.handler);
   if (scripted == nullptr) return !command.is_data_command();
-  if (*scripted == Scripted::kSource) return sources_.only_reads(said.words()[1]);
-  if (*scripted == Scripted::kFunction) return sources_.function_only_reads(said.words()[1]);
-  return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
+  if (*scripted == Scripted::kSource) return sources_.only_reads(one.words()[1]);
+  if (*scripted == Scripted::kFunction) return sources_.function_only_reads(one.words()[1]);
+  return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(one.words()[1]));
 }
 
 void ScriptRunner::pass_on(ScriptJob job, PoolReason why) {
-  JobTraits traits{.has_scripts = has_scripts(*job.said)};
+  JobTraits traits{.has_scripts = has_scripts(*job.transaction)};
   std::unique_lock lock(mutex_);
   traits.names_contended_key = is_contended(job);
   const std::optional<PoolId> to = choose_pool(traits, why);
@@ -363,7 +363,7 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
 }
 
 void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
-  const size_t count = row->said->commands.size();
+  const size_t count = row->transaction->commands.size();
   std::vector<std::string>& replies = row->replies.each;
   // The replies are held until the last command has finished, so their total size is limited.
   size_t bytes = 0;
@@ -374,13 +374,13 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
                std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
   }
   if (replies.size() == count) return row->answer();
-  const Deferred& next = row->said->commands[replies.size()];
-  auto said = std::make_shared<Transaction>();
-  said->table = next.table();
-  RAM_CHECK(said->add(next.command(), next.words()));
+  const Deferred& next = row->transaction->commands[replies.size()];
+  auto transaction = std::make_shared<Transaction>();
+  transaction->table = next.table();
+  RAM_CHECK(transaction->add(next.command(), next.words()));
   // Each command gets the full timeout, counted from now.
   const Instant now = clock_.now();
-  run({.said = std::move(said),
+  run({.transaction = std::move(transaction),
        .context = row->context,
        .asked = now,
        .deadline = now + (row->deadline - row->asked),

@@ -42,7 +42,7 @@
 namespace ram::resp {
 
 // Whether one of its commands is a script, or runs one.
-bool has_scripts(const Transaction& said);
+bool has_scripts(const Transaction& transaction);
 
 class ScriptRunner {
  public:
@@ -89,7 +89,7 @@ class ScriptRunner {
   Instant* contended_until(const ScriptJob& job);
   bool is_contended(const ScriptJob& job);
   void note_contended(const ScriptJob& job, Instant now);
-  bool only_reads(const Deferred& said);
+  bool only_reads(const Deferred& one);
   void pass_on(ScriptJob job, PoolReason why);
   ScriptWorker::TakeReaders readers_of(Pool& pool);
   // Both require that mutex_ is held. If the pool cannot get any thread, its jobs move to

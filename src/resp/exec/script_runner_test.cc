@@ -45,15 +45,15 @@ class ScriptRunning : public testing::Test {
   }
   std::future<std::string> run_all(const std::vector<std::vector<std::string_view>>& commands,
                                    bool is_row = false) {
-    auto said = std::make_shared<Transaction>();
-    said->table = "0";
-    for (const Words words : commands) EXPECT_TRUE(said->add(*find_command(words), words));
+    auto transaction = std::make_shared<Transaction>();
+    transaction->table = "0";
+    for (const Words words : commands) EXPECT_TRUE(transaction->add(*find_command(words), words));
     auto promise = std::make_shared<std::promise<std::string>>();
     std::future<std::string> reply = promise->get_future();
     const Instant now = clock_.now();
     JobContext context{{.node = node_.get(), .clock = &clock_}};
     context.user = users_.find(access::kDefaultUser);
-    runner_->run({.said = std::move(said),
+    runner_->run({.transaction = std::move(transaction),
                   .is_row = is_row,
                   .context = std::move(context),
                   .asked = now,
@@ -119,10 +119,10 @@ TEST(ScriptQueue, KeepsTheOrderAndTheSizeHoweverJobsAreTaken) {
   for (size_t most = 1; most <= kJobs + 1; ++most) {
     ScriptQueue queue;
     for (size_t i = 0; i < kJobs; ++i) {
-      auto said = std::make_shared<Transaction>();
-      said->bytes = 1;
+      auto transaction = std::make_shared<Transaction>();
+      transaction->bytes = 1;
       ScriptJob job{};
-      job.said = std::move(said);
+      job.transaction = std::move(transaction);
       job.context.client = i;
       queue.push(std::move(job));
     }
@@ -153,7 +153,7 @@ TEST(ScriptQueue, CountsTheJobsThatArrivedSinceATime) {
   const auto at = [](int time) { return Instant(Duration(time)); };
   ScriptQueue queue;
   for (const int time : {1, 2, 3, 4})
-    queue.push({.said = std::make_shared<Transaction>(), .asked = at(time)});
+    queue.push({.transaction = std::make_shared<Transaction>(), .asked = at(time)});
   EXPECT_EQ(queue.count_asked_since(at(3)), 2U);
   queue.take(1);
   EXPECT_EQ(queue.count_asked_since(at(0)), 3U);

@@ -42,9 +42,9 @@ void refuse_job(ScriptJob& job, std::string why) {
 // The keys that the job's script declares. Returns nullopt if the job is not a single script, or if
 // numkeys is invalid or too large.
 std::optional<Words> named_keys(const ScriptJob& job) {
-  const Deferred& said = job.said->commands[0];
-  if (job.said->commands.size() != 1 || !runs_script(said.command())) return std::nullopt;
-  const Words words = said.words();
+  const Deferred& one = job.transaction->commands[0];
+  if (job.transaction->commands.size() != 1 || !runs_script(one.command())) return std::nullopt;
+  const Words words = one.words();
   const auto count = parse_i64(words[2]);
   const auto most = static_cast<int64_t>(std::min(words.size() - 3, kNamedKeysMax));
   if (!count || *count < 0 || *count > most) return std::nullopt;
@@ -68,7 +68,7 @@ Batch batch_of(const Attempt& attempt, const ScriptWorker::Jobs& jobs) {
 
 size_t count_commands(const ScriptWorker::Jobs& jobs) {
   size_t count = 0;
-  for (const ScriptJob& job : jobs) count += job.said->commands.size();
+  for (const ScriptJob& job : jobs) count += job.transaction->commands.size();
   return count;
 }
 
@@ -461,8 +461,8 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   const auto rest = std::stable_partition(jobs.begin(), jobs.end(), [this](const ScriptJob& job) {
     const std::optional<Words> keys = named_keys(job);
     const ReadOptions options{.reads = job.context.reads, .timeout = std::nullopt};
-    return keys && node_.may_read(job.said->commands[0].table(), *keys, options) &&
-           has_current_code(node_, job.said->commands[0], options);
+    return keys && node_.may_read(job.transaction->commands[0].table(), *keys, options) &&
+           has_current_code(node_, job.transaction->commands[0], options);
   });
   Jobs named(std::make_move_iterator(jobs.begin()), std::make_move_iterator(rest));
   jobs.erase(jobs.begin(), rest);
@@ -493,7 +493,7 @@ bool ScriptWorker::fence(Jobs& jobs, const ScriptTries& tries) {
 void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
   std::vector<std::string> names;
   for (const ScriptJob& job : jobs) {
-    for (const Deferred& command : job.said->commands) {
+    for (const Deferred& command : job.transaction->commands) {
       const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
       if (scripted == nullptr) continue;
       if (*scripted == Scripted::kName && (names.empty() || names.back() != command.words()[1])) {

@@ -64,14 +64,14 @@ class ScriptWorking : public testing::Test {
   // The same for several commands, whose replies are concatenated.
   void add_exec(const std::vector<std::vector<std::string>>& commands,
                 std::chrono::milliseconds patience = kPatience, std::string_view watched = {}) {
-    auto said = std::make_shared<Transaction>();
-    said->table = "0";
+    auto transaction = std::make_shared<Transaction>();
+    transaction->table = "0";
     if (!watched.empty()) {
-      ASSERT_TRUE(said->watch(node_->moment(), "0", watched));
+      ASSERT_TRUE(transaction->watch(node_->moment(), "0", watched));
     }
     for (const std::vector<std::string>& words : commands) {
       const std::vector<std::string_view> views(words.begin(), words.end());
-      ASSERT_TRUE(said->add(*find_command(Words(views)), views));
+      ASSERT_TRUE(transaction->add(*find_command(Words(views)), views));
     }
     const size_t number = replies_.size();
     replies_.emplace_back("none");
@@ -79,7 +79,7 @@ class ScriptWorking : public testing::Test {
     JobContext context{{.node = node_.get(), .clock = &clock_}};
     context.user = users_.find(access::kDefaultUser);
     context.script_timeout = patience.count() > 0 ? patience : kPatience;
-    jobs_.push_back({.said = std::move(said),
+    jobs_.push_back({.transaction = std::move(transaction),
                      .context = std::move(context),
                      .asked = now,
                      .deadline = now + patience,

@@ -186,7 +186,7 @@ bool Execution::is_sure_to_conflict(const Transaction& transaction) {
 void submit_job(Front& front, const Connection& connection, const RequestContext& context,
                 JobRequest request) {
   const Instant now = front.clock().now();
-  ScriptJob job{.said = std::move(request.transaction),
+  ScriptJob job{.transaction = std::move(request.transaction),
                 .is_row = request.is_row,
                 .context = {context},
                 .owner = std::move(request.owner),
@@ -202,9 +202,9 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
   job.context.loop = front.loop_link();
   job.context.client = connection.client().id;
   job.done = [completions = front.calls().completions().get(), &front, call = request.call,
-              id = job.context.client, count = job.said->commands.size(),
-              routed = context.is_shard ? job.said : nullptr, is_tracked = request.is_tracked,
-              into = request.replies](ScriptJob::Replies done) {
+              id = job.context.client, count = job.transaction->commands.size(),
+              routed = context.is_shard ? job.transaction : nullptr,
+              is_tracked = request.is_tracked, into = request.replies](ScriptJob::Replies done) {
     // This runs on the front's thread, and only if the caller still waits.
     auto answer = [&front, id, count, routed, is_tracked, into,
                    replies = std::move(done)](Reply& reply) mutable {

@@ -102,7 +102,7 @@ constexpr OperationRow kRows[] = {
                      "nothing"),
     family_operation(kLevelTwo, kPlace, "place", Effect::kChanges,
                      {hand_work, {Resize::kPlaces}, may_do_anything}, place, "g rename_to",
-                     "nothing", {}, Tells::kNothing),
+                     "nothing", {}, Reveals::kNothing),
     fill_row<Kind::kHash>("fill hash"),
     fill_row<Kind::kSet>("fill set"),
     fill_row<Kind::kSortedSet>("fill sorted set"),

@@ -63,7 +63,7 @@ constexpr OperationRow kRows[] = {
     family_operation(
         kLevelThree, kStoreBits, "store bits", Effect::kGrows,
         {store_work, {.resize = Resize::kComputes, .size = stored_size}, may_do_anything}, store,
-        "$ set", "nothing", {.is_valid = has_delta_up_to<kValueBytesMax>}, Tells::kNothing),
+        "$ set", "nothing", {.is_valid = has_delta_up_to<kValueBytesMax>}, Reveals::kNothing),
 };
 
 }  // namespace bit_family

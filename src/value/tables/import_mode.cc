@@ -13,10 +13,10 @@ Outcome mark_as_import(Cell&, const Operation&, AnswerWriter& answers, Work& wor
   return Outcome::kApplied;
 }
 
-// With Tells::kBlindUpdate, an attempt logs the operation although it changes nothing.
+// With Reveals::kBlindUpdate, an attempt logs the operation although it changes nothing.
 constexpr OperationRow kImportRows[] = {
     family_operation(kLevelThree, kImport, "import", Effect::kReads, kPlainRead, mark_as_import, {},
-                     "nothing", {}, Tells::kBlindUpdate),
+                     "nothing", {}, Reveals::kBlindUpdate),
 };
 
 }  // namespace

@@ -17,7 +17,7 @@ constexpr OperationRow table_operation(OperationKind kind, std::string_view name
           .since = kLevelTwo,
           .answer = "nothing",
           .forecast = forecast,
-          .tells = Tells::kNothing};
+          .reveals = Reveals::kNothing};
 }
 
 constexpr OperationRow kTableRows[] = {
