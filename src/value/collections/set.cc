@@ -1,8 +1,11 @@
 #include "value/collections/set.h"
 
 #include <algorithm>
+#include <bit>
 #include <span>
+#include <vector>
 
+#include "base/limits.h"
 #include "base/random.h"
 #include "value/arguments.h"
 #include "value/collections/bulk_add.h"
@@ -40,16 +43,46 @@ Outcome erase(Editor& set, const Operation& operation, AnswerWriter& answers) {
 }
 
 // Ranks are the same on all nodes, so the seed picks the same members everywhere. How it does so is
-// part of the record format.
+// part of the record format. Returns a rank among the members that `done` earlier draws have left.
+uint64_t drawn_rank(const Operation& pop, uint64_t size, uint64_t done) {
+  return mix64(static_cast<uint64_t>(pop.second) + done) % (size - done);
+}
+
+// As is_pop_too_large(), for random members. It returns false without looking where that would cost
+// more than it saves: if the pop will probably fit, or `drawn` would be as large as the copy.
+[[gnu::noinline]] bool is_draw_too_large(const View& set, const Operation& pop, uint64_t count) {
+  const uint64_t size = set.size();
+  if (set.bytes() / size * count < kTransactionBytesMax / 4 * 3) return false;
+  if (size > kTransactionBytesMax / 8) return false;
+  // A Fenwick tree: drawn[first + step] counts the draws among the `step` ranks from `first` on.
+  std::vector<uint32_t> drawn(std::bit_ceil(size));
+  uint64_t bytes = 0;
+  for (uint64_t done = 0; done < count && bytes <= kTransactionBytesMax; ++done) {
+    uint64_t rank = drawn_rank(pop, size, done);
+    uint64_t first = 0;
+    for (uint64_t step = drawn.size() / 2; step > 0; step /= 2) {
+      if (const uint64_t left = step - drawn[first + step]; rank < left) {
+        ++drawn[first + step];
+      } else {
+        rank -= left;
+        first += step;
+      }
+    }
+    bytes += set.at(first).key.size();
+  }
+  return bytes > kTransactionBytesMax;
+}
+
 Outcome pop(Editor& set, const Operation& operation, AnswerWriter& answers) {
   const uint64_t size = set.size();
   const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), size);
   if (!set.work().examine(count) || !set.work().spend_parts(count * kParts)) {
     return Outcome::kTooLarge;
   }
+  if (count > 1 && is_draw_too_large(set.view(), operation, count)) return Outcome::kTooLarge;
   AnswerList popped;
   for (uint64_t done = 0; done < count; ++done) {
-    const uint64_t rank = mix64(static_cast<uint64_t>(operation.second) + done) % (size - done);
+    const uint64_t rank = drawn_rank(operation, size, done);
     with_element(set.view(), rank, [&](const Element& member) { popped.value(member.key); });
     if (popped.is_too_large()) return Outcome::kTooLarge;
     set.erase_range(rank, 1);

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/random.h"
 #include "value/arguments.h"
 #include "value/collections/set.h"
@@ -268,6 +269,36 @@ TEST(SetOperations, TheSeedAloneDecidesWhatATreePops) {
   std::ranges::reverse(members);
   EXPECT_EQ(popped(1), first);
   EXPECT_NE(popped(2), first);
+}
+
+// The draws of 36 among these 48 members lie on both sides of the limit.
+TEST(SetOperations, AnOversizedPopIsRefusedBeforeItTakesAMember) {
+  constexpr uint64_t kCount = 36;
+  std::set<bool> fitted;
+  for (uint64_t seed = 0; seed < 1'000; seed += 100) {
+    OneKey key;
+    for (size_t i = 0; i < 48; ++i) add_members(key, {std::string(i * 40'000, 'm')});
+    std::vector<size_t> sizes;
+    for (uint64_t rank = 0; rank < 48; ++rank) {
+      sizes.push_back(Views::of(key.cell).at(rank).key.size());
+    }
+    size_t bytes = 0;
+    for (uint64_t done = 0; done < kCount; ++done) {
+      const auto drawn = sizes.begin() + static_cast<ptrdiff_t>(mix64(seed + done) % sizes.size());
+      bytes += *drawn;
+      sizes.erase(drawn);
+    }
+    const bool fits = bytes <= kTransactionBytesMax;
+    fitted.insert(fits);
+
+    std::string answer;
+    AnswerWriter answers(answer);
+    const Operation pop{.kind = kSetPop, .delta = kCount, .second = static_cast<int64_t>(seed)};
+    EXPECT_EQ(key.work.run(key.cell, pop, answers), fits ? Outcome::kApplied : Outcome::kTooLarge);
+    // Nothing here undoes a failed operation.
+    EXPECT_EQ(Views::of(key.cell).size(), fits ? sizes.size() : 48U) << seed;
+  }
+  EXPECT_EQ(fitted.size(), 2U);
 }
 
 }  // namespace set_tests
