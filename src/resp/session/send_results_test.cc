@@ -1,6 +1,7 @@
 // Front::send_results(): what the node's thread may do for a sleeping I/O thread.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,13 @@
 namespace ram::resp {
 namespace {
 
+// Visits the front. Returns whether a turn of the I/O thread is still needed afterwards.
+bool visit_leaves_work(Front& front, std::atomic<size_t>& wakes) {
+  wakes = 0;
+  front.send_results();
+  return wakes > 0;
+}
+
 class SendResultsTest : public ListenersTest {
  protected:
   // Runs the requests until they wait for the node.
@@ -18,12 +26,9 @@ class SendResultsTest : public ListenersTest {
     client.type(lines + "\r\n");
     front_->turn();
   }
-  // Lets the node answer. Returns whether a turn of the I/O thread is still needed afterwards.
   bool needs_turn() {
     fake_node().run_all();
-    wakes_ = 0;
-    front_->send_results();
-    return wakes_ > 0;
+    return visit_leaves_work(*front_, wakes_);
   }
   void expect_left_to_a_turn(const std::string& lines, const std::string& replies) {
     start(one, lines);
@@ -175,12 +180,9 @@ class SendResultsOnShardTest : public FrontTest {
     self_.range = {0, kHalf};
     fake_node().cluster().set_shard(self_, {row("right", kHalf)});
   }
-  // Lets the node answer one write. Returns whether a turn is still needed after the visit.
   bool next_write_needs_turn() {
     EXPECT_EQ(fake_node().run_writes(1), 1U);
-    wakes_ = 0;
-    front_->send_results();
-    return wakes_ > 0;
+    return visit_leaves_work(*front_, wakes_);
   }
 
   ShardSelf self_;
