@@ -18,6 +18,7 @@ PAGE = marks.ROOT / "docs/operating/migrate-from-redis.md"
 KEYS = int(os.environ.get("RAM_MIGRATION_KEYS", "2000"))
 FUTURE = 4_000_000_000_000  # in ms since 1970
 BATCH = 2000
+PAUSE_MIN_MS = 1000  # a dump ignores a shorter pause of cluster time, so its clock may lag as much
 MASTERS = [Server(f"10.0.0.9:{port}") for port in (7000, 7001, 7002)]
 # How to read a key, by the word before its colon. Any other key is a string.
 READS = {b"hash": ("HGETALL",), b"list": ("LRANGE", 0, -1), b"set": ("SMEMBERS",),
@@ -69,7 +70,6 @@ class Source:
         self._server = Server("10.0.0.9:6379")
         self._acknowledged = []
         self._writer = None
-        self._started = time.monotonic()
 
     def _fill(self, numbers):
         with self._server.connect() as client:
@@ -234,13 +234,15 @@ class Source:
     def dumped_back(self):
         """As `same_data`. But an election or a stall pauses cluster time, and a dump then has later
         expiry times (docs/formats/dump.md)."""
-        logs = "".join(output for _, output in self._scene.terminal.outputs())
-        was_paused = ("this node did not run for" in logs or
-                      logs.count("this node leads, term") > len(self._scene.deployment.clusters()))
-        self.same_data(1000 * (time.monotonic() - self._started) if was_paused else 0)
+        self.same_data(is_from_dump=True)
+
+    def _is_extended_by_a_pause(self, key, requested, dumped):
+        """PTTL counts in cluster time, so it shows when the key will really expire."""
+        left = self._scene.deployment.call("PTTL", key)
+        return requested + PAUSE_MIN_MS < dumped <= 1000 * time.time() + left + PAUSE_MIN_MS
 
     @step
-    def same_data(self, pause_ms=0):
+    def same_data(self, is_from_dump=False):
         """ram has the keys of the source, and besides them only its seeds."""
         expected, found = contents(self._server), {}
         for cluster in self._scene.deployment.clusters():
@@ -250,8 +252,10 @@ class Source:
         if len(expected) < 0.9 * KEYS:
             raise AssertionError(f"the source has only {len(expected)} keys")
         for key, (value, expiry) in found.items():
-            if key in expected and 0 < expiry < expected[key][1] <= expiry + pause_ms:
-                found[key] = value, expected[key][1]
+            _, dumped = expected.get(key, (value, expiry))
+            if (is_from_dump and 0 < expiry < dumped
+                    and self._is_extended_by_a_pause(key, expiry, dumped)):
+                found[key] = value, dumped
         if found != expected:
             different = sorted({key for key, _ in found.items() ^ expected.items()})
             raise AssertionError(f"{len(different)} keys differ, such as {different[:5]}")
