@@ -266,7 +266,7 @@ TEST(Cluster, WhoStopsLeavesAndIsNotMissed) {
   Result<std::unique_ptr<Node>> fourth = Node::start(options);
   ASSERT_TRUE(fourth.ok());
   ASSERT_TRUE((*fourth)->wait_until_ok(kPatience).ok());
-  EXPECT_EQ(cluster[0].status()->members, 4);
+  EXPECT_TRUE(eventually([&] { return cluster[0].status()->members == 4; }));
   // As the leader, which has most to hand over.
   Status moved = cluster[0].transfer("n4");
   EXPECT_TRUE(moved.ok()) << moved.message();

@@ -79,6 +79,23 @@ def _end_with_parent():
     ctypes.CDLL(None).prctl(pr_set_pdeathsig, signal.SIGKILL)
 
 
+def _wait_until_log_is_written(pid):
+    """Until the process has written the log lines that it has queued. Its log thread is runnable
+    from when a line is queued until the queue is empty."""
+    def name_and_state(thread):
+        try:
+            name, _, rest = (thread / "stat").read_bytes().partition(b"(")[2].rpartition(b") ")
+        except (FileNotFoundError, ProcessLookupError):  # the thread has ended
+            return b"", b"X"
+        return name, rest[:1]
+
+    threads = list(pathlib.Path(f"/proc/{pid}/task").iterdir())
+    named = [thread for thread in threads if name_and_state(thread)[0] == b"ram-log"]
+    # A thread names itself when it first runs. Until then, the log thread may be any of them.
+    for thread in named or threads:
+        wait_until(lambda: name_and_state(thread)[1] not in (b"R", b"D"), "the log is written")
+
+
 def run(*arguments, timeout=30):
     """A `ram` command that ends by itself: its exit code, standard output and standard error."""
     done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=timeout,
@@ -201,6 +218,7 @@ class Node:
         if join:
             self._command += ["--join", ",".join(join)]
         self._told_always = len(self._command)
+        self._log_size_at_start = 0
         self.process = None
 
     def become(self, program):
@@ -231,6 +249,7 @@ class Node:
             _end_with_parent()
             self.place.enter()
         with open(self.log_path, "ab") as log:
+            self._log_size_at_start = log.tell()
             self.process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log if error is None else error,
                                             preexec_fn=prepare, env=ENVIRONMENT)
@@ -270,7 +289,24 @@ class Node:
                 if value.removeprefix("-").isdigit()}
 
     def log(self):
+        """The output of all its runs, once the lines that it has queued are written. A line can
+        also be queued after the reply that goes with it, so expect one with wait_logged()."""
+        if self.runs():
+            _wait_until_log_is_written(self.process.pid)
         return self.log_path.read_text(errors="replace")
+
+    def wait_logged(self, pattern):
+        """Waits until its output since the last start matches `pattern`; returns the match."""
+        def find():
+            output = self.log_path.read_bytes()[self._log_size_at_start:]
+            return re.search(pattern, output.decode(errors="replace"))
+        return wait_until(find, f"{self.name} logs {pattern}")
+
+    def wait_listening(self):
+        """Waits for the banner of `ram serve`, after which all its ports listen. A node logs before
+        its client port listens, and answers there before its HTTP port does."""
+        self.wait_logged("serves clients on")
+        return self
 
     def connect(self):
         slack = {"timeout": PATIENCE} if sanitizer() else {}

@@ -41,10 +41,6 @@ def wait_info(node, field, value):
     nodes.wait_until(lambda: disk_info(node, field) == value, f"{node.name} has {field}:{value}")
 
 
-def wait_logged(node, pattern):
-    return nodes.wait_until(lambda: re.search(pattern, node.log()), f"{node.name} logs {pattern}")
-
-
 def wait_durable(cluster):
     def votes(node):
         return node.is_ok() and [m["role"] for m in node.members()] == ["voter"] * len(cluster)
@@ -224,7 +220,7 @@ class FullDisk(Disks):
         self.assertRegex(refusal, r"^MISCONF .*disk.* n\d")
         for node in (node for node in cluster if node.name in refusal):
             wait_info(node, "ram_disk", "full")
-            wait_logged(node, "is full; free some space")
+            node.wait_logged("is full; free some space")
 
         # An election needs no room. A restart leaves too little for the next snapshot.
         leader = nodes.leader_of(cluster)
@@ -333,7 +329,7 @@ class NoDescriptors(Disks):
         self.limit(count)
         for _ in range(count):
             self.enterContext(socket.create_connection(("127.0.0.1", self.node.client_port)))
-        wait_logged(self.node, "raise the limit")
+        self.node.wait_logged("raise the limit")
         for number in range(2, 12):
             self.assertEqual(self.client.call("INCR", "key"), number)
             self.client.call("SAVE")
@@ -387,7 +383,7 @@ class Damage(Disks):
         raise AssertionError(f"{text} is not in {pattern}")
 
     def recover_as_advised(self, node):
-        command = wait_logged(node, "run `ram (recover [^`]+)`")[1].split()
+        command = node.wait_logged("run `ram (recover [^`]+)`")[1].split()
         nodes.wait_until(lambda: nodes.run(*command)[0] == 0 or node.is_ok(), f"{command} succeeds")
 
     def test_one_directory_of_three_is_repaired_in_a_restart_of_all(self):
@@ -425,7 +421,8 @@ class Damage(Disks):
         last = self.write(node)
         node.kill()
         path = self.flip(node, "log-*", last)
-        wait_logged(node.start(), re.escape(f"{path} at offset") + ".*The last readable write")
+        node.start().wait_listening()
+        node.wait_logged(re.escape(f"{path} at offset") + ".*The last readable write")
         with self.assertRaises(resp.NotApplied):
             node.ask("GET", "key0")
         self.recover_as_advised(node)
@@ -445,7 +442,8 @@ class Damage(Disks):
         path = self.flip(node, "snapshot-*", b"<value")
         content = path.read_bytes()
         advice = re.escape(str(path)) + ".*wrong checksum.*EMPTY, run `ram ([^`]+)`"
-        code, text, error = nodes.run(*wait_logged(node.start(), advice)[1].split())
+        node.start().wait_listening()
+        code, text, error = nodes.run(*node.wait_logged(advice)[1].split())
         self.assertEqual(code, 0, error)
         self.assertIn("`ram load`", text)
         self.assertEqual(path.with_suffix(".damaged").read_bytes(), content)

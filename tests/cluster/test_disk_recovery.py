@@ -1,6 +1,5 @@
 """`ram recover` and `--found-from` on nodes with a data directory."""
 
-import re
 import unittest
 
 import nodes
@@ -45,10 +44,6 @@ def wait_no_quorum(node):
     nodes.wait_until(lambda: node.status().get("state") == "no-quorum", "no quorum")
 
 
-def wait_logged(node, pattern):
-    return nodes.wait_until(lambda: re.search(pattern, node.log()), f"{pattern} is logged")
-
-
 def recover(node, *flags):
     code, text, error = nodes.run("recover", f"127.0.0.1:{node.client_port}", *flags)
     return code, text + error
@@ -65,7 +60,7 @@ class Recover(DiskTest):
         wait_no_quorum(node.start())
         with self.assertRaises(resp.NotApplied):
             node.ask("GET", "key")
-        command = wait_logged(node, path.name + r".*last readable write is of 2.*`ram (.*)`")[1]
+        command = node.wait_logged(path.name + r".*last readable write is of 2.*`ram (.*)`")[1]
         self.assertIn("later writes are lost", recover(node)[1])
         self.assertEqual(nodes.run(*command.split())[0], 0)
         self.assertTrue(self.files(node, path.name + "*.damaged"))
@@ -114,7 +109,7 @@ class Recover(DiskTest):
         third.kill()
         wait_no_quorum(survivor.start())
         self.assertEqual(recover(survivor, "--others-are-dead")[0], 0)
-        wait_logged(ahead.start(), "are kept as")
+        ahead.start().wait_logged("are kept as")
         self.assertFalse(self.files(survivor, "*.damaged"))
         survivor.kill()
         ahead.kill()
@@ -130,8 +125,8 @@ class Recover(DiskTest):
         for node in ours, theirs:
             ask(node.start().wait_ok(), "SET", "key", node.name)
         ours.kill()
-        ours.told("--join", theirs.peer).start()
-        wait_logged(ours, f"--join leads elsewhere: .*{theirs.status()['cluster']}")
+        ours.told("--join", theirs.peer).start().wait_listening()
+        ours.wait_logged(f"--join leads elsewhere: .*{theirs.status()['cluster']}")
         self.assertEqual(ours.status()["state"], "joining")
         ours.kill()
         self.assertEqual(ask(ours.told().start().wait_ok(), "GET", "key"), b"n1")

@@ -13,7 +13,7 @@ import unittest
 import mounts
 import nodes
 import resp
-from test_bad_disks import MEGABYTE, Disks, ask, disk_info, wait_info, wait_logged
+from test_bad_disks import MEGABYTE, Disks, ask, disk_info, wait_info
 
 
 def volume(mebibytes):
@@ -53,7 +53,7 @@ class Upkeep(Disks):
     def wait_repaired(self, node):
         nodes.wait_until(lambda: int(disk_info(node, "ram_disk_damaged_files") or 0),
                          f"{node.name} finds the damage")
-        wait_logged(node, "missing or damaged .* saves everything again")
+        node.wait_logged("missing or damaged .* saves everything again")
         wait_info(node, "ram_disk", "ok")
         nodes.wait_until(lambda: "files-damaged" in health_codes(node), "it has a health code")
 
@@ -78,7 +78,7 @@ class SmallVolume(Upkeep):
 
     def test_the_log_of_one_key_does_not_fill_it(self):
         node, = self.cluster(1, volume(64))
-        wait_logged(node, r"the disk has only 6\d MiB")
+        node.wait_logged(r"the disk has only 6\d MiB")
         for _ in range(100):
             nodes.wait_until(lambda: not refusal(node, "SET", "one", MEGABYTE), "a write succeeds")
 
@@ -86,8 +86,8 @@ class SmallVolume(Upkeep):
         node, = self.cluster(1, volume(96))
         self.assertNotIn("disk-low", health_codes(node))
         keys = self.fill(node)
-        wait_logged(node, r"(?s)may not hold the next snapshot.*is full; free some space or delete "
-                          r"keys. This node needs \d+ MiB")
+        node.wait_logged(r"(?s)may not hold the next snapshot.*is full; free some space or delete "
+                         r"keys. This node needs \d+ MiB")
         self.assertNotIn("ulimit", node.log())
         self.assertIn("disk-low", health_codes(node))
         nodes.wait_until(lambda: disk_info(node, "ram_disk_free_bytes") ==
@@ -222,7 +222,7 @@ class Permissions(Upkeep):
         node = self.add()
         self.directory(node).mkdir(parents=True)
         self.directory(node).chmod(0o777)
-        advice = wait_logged(node.start(), "written by everyone.*; (chmod .*) it")[1]
+        advice = node.start().wait_logged("written by everyone.*; (chmod .*) it")[1]
         node.wait_ok().kill()
         subprocess.run([*advice.split(), self.directory(node)], check=True)
         self.assertEqual(node.start().wait_ok().log().count("written by everyone"), 1)
@@ -243,7 +243,7 @@ class Permissions(Upkeep):
             def enter(self):
                 resource.setrlimit(resource.RLIMIT_FSIZE, (1 << 20, resource.RLIM_INFINITY))
         node = self.add(SmallFiles()).start()
-        advised = int(wait_logged(node, re.escape("(ulimit -f) to ") + r"(\d+) MiB")[1]) << 20
+        advised = int(node.wait_logged(re.escape("(ulimit -f) to ") + r"(\d+) MiB")[1]) << 20
         resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (advised, resource.RLIM_INFINITY))
         self.write(node)
 

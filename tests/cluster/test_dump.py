@@ -541,7 +541,8 @@ class Dump(unittest.TestCase):
                 return os.open(self.file, os.O_WRONLY | os.O_NONBLOCK)
             return None
         with open(nodes.wait_until(open_pipe, "somebody loads"), "wb", buffering=0) as pipe:
-            killed = next(node for node in after if "the dump of 2026" in node.log())
+            killed = nodes.wait_until(
+                lambda: [node for node in after if "the dump of 2026" in node.log()], "it logs")[0]
             aside.rename(self.file)
             os.set_blocking(pipe.fileno(), True)
             with contextlib.suppress(BrokenPipeError):  # it was taken for dead before its time
@@ -566,6 +567,7 @@ class Dump(unittest.TestCase):
         nodes.wait_until(lambda: re.search("no dump: f[12], f[12]; start each of them",
                                            first.log()), "it names both")
         for node in others:
+            node.wait_listening()
             # It may wait for a leader first, if that was who left last.
             nodes.wait_until(lambda node=node: "--bootstrap-from" in node.status()["waiting_for"],
                              "its status says so")

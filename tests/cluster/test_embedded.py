@@ -61,6 +61,7 @@ class Embedded(unittest.TestCase):
         with self.subTest("scripts"):
             self.assertEqual(follower.ask("EVAL", "return redis.call('GET', 'a')", 0), b"from C++")
 
+        cluster[0].wait_logged("probes at")
         browser = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         for path, text in {"/": b"<html", "/metrics": b"\nram_", "/ready": b""}.items():
             with self.subTest(path), browser.open(f"http://127.0.0.1:{pages[0]}{path}") as answer:

@@ -184,7 +184,7 @@ class Histograms(Upkeep):
         node = self.nodes.add("n1", *nodes.free_ports(2))
         http, = nodes.free_ports(1)
         node.told("--data-dir", self.directory(node), "--http-listen", f"127.0.0.1:{http}").start()
-        self.outgrow_log(node)
+        self.outgrow_log(node.wait_listening())
         self.outgrow_log(node)
         with urllib.request.urlopen(f"http://127.0.0.1:{http}/metrics") as page:
             text = page.read().decode()

@@ -172,7 +172,7 @@ class Measured(unittest.TestCase):
             began = time.monotonic()
             follower.ask("SET", "large", LARGE)
             self.below(1.5, "write, s", time.monotonic() - began)
-            self.assertIn("receives no large packets", leader.log())
+            leader.wait_logged("receives no large packets")
 
     def test_a_long_transaction(self):
         with cluster() as (_, leader, follower, _):
@@ -278,7 +278,7 @@ class Measured(unittest.TestCase):
                 source.ask("SET", source.name, os.urandom(4 << 20))
                 self.assertEqual(far.ask("STRLEN", source.name), 4 << 20)
                 self.below(3, "written and read, s", time.monotonic() - began)
-                self.assertIn("bad record mac", target.log())
+                target.wait_logged("bad record mac")
 
     def test_a_planned_stop_beside_a_dead_member(self):
         with cluster() as (group, leader, follower, _):

@@ -175,7 +175,7 @@ class Clusters(WithDirectories):
         stop(first)
         start(first)
         self.assertIn("no-join", codes(first))
-        advised = re.search(r"start it with --join (\S+)", first.log())[1]
+        advised = first.wait_logged(r"start it with --join (\S+)")[1]
 
         first.kill()
         shutil.rmtree(self.directory(first))
@@ -191,14 +191,13 @@ class Clusters(WithDirectories):
     def test_missing_volumes_are_logged_or_refused(self):
         cluster = self.three()
         for node in cluster:
-            self.assertIn(f"{self.directory(node)} did not exist", node.log())
+            node.wait_logged(re.escape(f"{self.directory(node)} did not exist"))
         stop(*cluster)
         for node in cluster:
             self.directory(node).rename(self.directory(node).with_suffix(".volume"))
             node.told(*join(cluster), "--no-bootstrap").start()
         for node in cluster:
-            nodes.wait_until(lambda: re.search("waiting: .*--no-bootstrap", node.log()),
-                             "it says what it waits for")
+            node.wait_listening().wait_logged("waiting: .*--no-bootstrap")
             self.assertEqual(node.status()["state"], "joining")
         stop(*cluster)
         for node in cluster:
@@ -236,7 +235,7 @@ class Clusters(WithDirectories):
         third.pause()
         stop(first, second)
         start(first, second)
-        self.assertRegex(first.log() + second.log(), gave_up)
+        nodes.wait_until(lambda: re.search(gave_up, first.log() + second.log()), "one gives up")
 
 
 class Names(WithDirectories):

@@ -29,6 +29,7 @@ class Holders(unittest.TestCase):
             node.start()
         for node in self.cluster:
             node.wait_ok()
+        self.node.wait_listening()
 
     def metric(self, name):
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))

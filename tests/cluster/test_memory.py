@@ -33,8 +33,7 @@ class Memory(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             small = nodes.Limited(resource.RLIMIT_AS, 900 * MIB)
             cluster = all_nodes.cluster(3, place=small)
-            self.assertRegex(cluster[0].log(),
-                             r"the memory limit is 225\.0 MiB instead of [^\n]*\(ulimit -v\)")
+            cluster[0].wait_logged(r"the memory limit is 225\.0 MiB instead of [^\n]*\(ulimit -v\)")
             with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
                 for first in range(0, 200_000, 100):
                     write(cluster[first % 3], first, 100, 10_000)

@@ -102,7 +102,7 @@ class MemoryOptions(Mistakes):
         cluster[2].start()
         wait_note(cluster, "limit-too-low")
         self.check_nothing_is_evicted(cluster, 16 * MIB)
-        self.assertRegex(cluster[2].log(), "(?i)warn.*--max-memory of n3, 2 MiB, was below")
+        cluster[2].wait_logged("(?i)warn.*--max-memory of n3, 2 MiB, was below")
         for _ in range(2):
             for node in cluster:
                 node.kill()
@@ -154,7 +154,7 @@ class MemoryOptions(Mistakes):
         restart(cluster[2], *LRU)
         wait_note(cluster, "options-differ")
         for node in cluster:
-            self.assertRegex(node.log(), "(?i)warn.*differ in --when-full.*allkeys-lru at n3")
+            node.wait_logged("(?i)warn.*differ in --when-full.*allkeys-lru at n3")
         restart(cluster[2])
         wait_note(cluster, "options-differ", present=False)
         restart(cluster[0], *LRU)

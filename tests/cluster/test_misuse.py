@@ -168,7 +168,7 @@ class Addresses(OneLine):
                 node.kill()
                 node.start().wait_ok()
                 self.assertNotIn("another node advertises", node.log())
-            self.assertEqual(len(asked.members()), 4)
+            nodes.wait_until(lambda: len(asked.members()) == 4, "there are four members")
 
     def test_a_join_list_that_names_nobody_is_waited_for_aloud(self):
         nobody = f"127.0.0.1:{nodes.free_ports(1)[0]}"
@@ -194,8 +194,8 @@ class Life(OneLine):
     def test_a_node_says_who_it_is_shows_its_status_and_ends_at_once(self):
         with nodes.Nodes() as all_nodes:
             node, = all_nodes.cluster(1, ("--max-memory", "512MiB"))
-            self.assertIn(f"node n1 (process {node.process.pid})", node.log())
-            self.assertIn(f"127.0.0.1:{node.client_port}", node.log())
+            banner = node.wait_logged(rf"node n1 \(process {node.process.pid}\).*")[0]
+            self.assertIn(f"127.0.0.1:{node.client_port}", banner)
             self.assertEqual(node.ask("SET", "color", "green"), b"OK")
             code, text, _ = nodes.run("status", f"127.0.0.1:{node.client_port}")
             self.assertEqual(code, DONE)
@@ -327,7 +327,7 @@ class Status(OneLine):
             self.assertIn("as leases are off", text)
             cluster = all_nodes.cluster(3)
             stopped = nodes.without_election(cluster, scenario)
-            self.assertIn("this node did not run for", stopped.log())
+            stopped.wait_logged("this node did not run for")
             self.assertNotIn("misbehaves", stopped.log())
             for node in cluster:
                 if node is not stopped:
@@ -487,8 +487,8 @@ class Crowd(OneLine):
                     "status", f"127.0.0.1:{leader.client_port}")[1], "an operator gets in")
             takes = int(early.call("CONFIG", "GET", "maxclients")[1])
             for node in (leader, other):
-                self.assertIn(f"it accepts only {takes} clients", node.log())
-                self.assertIn(f"clients_max={takes} refused=1\n", node.log())
+                node.wait_logged(f"it accepts only {takes} clients")
+                node.wait_logged(f"clients_max={takes} refused=1\n")
                 lines = re.findall("refused clients", node.log())
                 self.assertLess(len(lines), len(told) / 2)
 
@@ -531,15 +531,10 @@ class Peers(OneLine):
                 pass
             return answer
 
-    def wait_logged(self, node, *words):
-        def logged():
-            return any(all(word in line for word in words) for line in node.log().splitlines())
-        nodes.wait_until(logged, f"{node.name} logs {words}")
-
     @disturbs_nobody
     def test_nonsense_is_closed_and_logged_once_or_so(self):
         self.send_to_peer_port(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")
-        self.wait_logged(self.cluster[0], "warn")
+        self.cluster[0].wait_logged("warn")
         self.send_to_peer_port(b"RAMP" + b"\xff" * 1000)
         self.send_to_peer_port(b"RAMP\x03\0\0\0" + b"\xff" * 1000)
         self.send_to_peer_port(b"RAMP\x03\0\0\0" + struct.pack("<IBBHI", 2**31, 1, 1, 0, 0))
@@ -548,14 +543,14 @@ class Peers(OneLine):
     def test_an_unknown_wire_version_is_named(self):
         answer = self.send_to_peer_port(b"RAMP\x63\0\0\0")
         self.assertEqual(answer[:4], b"RAMP")  # so that the other can name ours
-        self.wait_logged(self.cluster[0], "wire version 99")
+        self.cluster[0].wait_logged("wire version 99")
 
     @disturbs_nobody
     def test_a_redis_client_at_the_peer_port_is_told_so(self):
         with resp.Client(self.cluster[0].peer_port) as client:
             with self.assertRaisesRegex(resp.CommandError, "--listen"):
                 client.call("PING")
-        self.wait_logged(self.cluster[0], "*1", "where a node begins with")
+        self.cluster[0].wait_logged(r"\*1.*where a node begins with")
 
     @disturbs_nobody
     def test_a_name_in_use_is_refused(self):
@@ -573,7 +568,7 @@ class Peers(OneLine):
         wrong = f"127.0.0.1:{self.cluster[0].client_port}"
         with nodes.Nodes() as others:
             lost = others.add("n4", client, peer, [wrong]).start()
-            self.wait_logged(lost, wrong, "Redis protocol", "--cluster-listen")
+            lost.wait_logged(f"{re.escape(wrong)}.*Redis protocol.*--cluster-listen")
             status = nodes.wait_until(lost.status, "it answers")
             self.assertEqual(status["state"], "joining")
 
@@ -585,8 +580,9 @@ class Peers(OneLine):
             a = others.add("a", ports[0], ports[2], [first, second]).start()
             b = others.add("b", ports[1], ports[3], [first, second, third]).start()
             for node in (a, b):
-                self.wait_logged(node, first + "," + second, third)
-                self.assertEqual(node.status()["state"], "joining")
+                node.wait_logged(rf"(?m)^(?=.*{re.escape(third)}).*{re.escape(first)},"
+                                 + re.escape(second))
+                self.assertEqual(node.wait_listening().status()["state"], "joining")
 
 
 if __name__ == "__main__":

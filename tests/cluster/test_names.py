@@ -5,6 +5,7 @@ answers."""
 import ctypes
 import os
 import pathlib
+import re
 import signal
 import socket
 import sys
@@ -87,7 +88,8 @@ class Names(unittest.TestCase):
         self.assertEqual(len({node.status()["cluster"] for node in members}), 1)
         names = sorted(node.name for node in members)
         for node in members:
-            self.assertEqual(sorted(member["name"] for member in node.members()), names)
+            nodes.wait_until(lambda: sorted(member["name"] for member in node.members()) == names,
+                             f"{node.name} has the members {names}")
 
     def test_as_many_as_expected_found_one_cluster_and_come_back_to_it(self):
         with self.nodes:
@@ -160,8 +162,8 @@ class Names(unittest.TestCase):
             node = self.nodes.add("n1", self.client_port, self.peer_port, [],
                                   ("--insecure",), nodes.At(NAME, NAME)).start().wait_ok()
             for flag in ("--cluster-listen", "--listen"):
-                self.assertIn(f"{flag}: on this machine {NAME} is 127.0.1.1, which no other "
-                              "machine can reach", node.log())
+                node.wait_logged(re.escape(f"{flag}: on this machine {NAME} is 127.0.1.1, which no "
+                                           "other machine can reach"))
 
     def test_who_ends_does_not_wait_for_a_name_server(self):
         with self.nodes, socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:

@@ -196,6 +196,7 @@ class Commands(WithDisks):
         super().setUp()
         self.page = f"127.0.0.1:{nodes.free_ports(1)[0]}"
         self.node, = start(self.add("n1", flags=("--http-listen", self.page)))
+        self.node.wait_listening()
 
     def wait_saved(self):
         nodes.wait_until(lambda: info(self.node)["rdb_bgsave_in_progress"] == "0", "it is saved")

@@ -81,7 +81,7 @@ class Recovery(unittest.TestCase):
     def assert_whole(self, cluster, written):
         self.assertEqual(len({node.status()["cluster"] for node in cluster}), 1)
         for node in cluster:
-            self.assertEqual(len(node.members()), len(cluster))
+            nodes.wait_until(lambda: len(node.members()) == len(cluster), f"{node.name} knows all")
             self.assertEqual(node.ask("MGET", *written), list(written.values()), node.name)
         digests = nodes.wait_equal_digests(cluster)
         self.assertEqual(len({digest["digest"] for digest in digests}), 1, digests)

@@ -74,9 +74,9 @@ class Run(unittest.TestCase):
 
     def test_the_nodes_stop_without_complaints_after_one_was_killed(self):
         run, output = self.start("--verbose")
-        self.assertRegex(output, r"(?m)^n1 \| ")
-        os.kill(int(re.search(r"kill -9 (\d+)", output)[1]), signal.SIGKILL)
         log = self.tree / "log"
+        nodes.wait_until(lambda: re.search(r"(?m)^n1 \| ", log.read_text()), "n1's log is shown")
+        os.kill(int(re.search(r"kill -9 (\d+)", output)[1]), signal.SIGKILL)
         nodes.wait_until(lambda: "to start it again" in log.read_text(), "./run has noticed")
         run.terminate()
         self.assertEqual(run.wait(nodes.PATIENCE), 0)

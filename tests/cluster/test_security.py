@@ -115,7 +115,7 @@ class Peers(Case):
                              other.log(), "who has another secret is told so")
             for stranger, why in ((plain, "this node requires peers to authenticate"),
                                   (other, "it rejected this node's cluster secret")):
-                nodes.wait_until(lambda n=stranger, w=why: w in n.status()["waiting_for"],
+                nodes.wait_until(lambda n=stranger, w=why: w in n.status().get("waiting_for", ""),
                                  "its status says so, too")
             self.assertEqual(len(alone.members()), 1)
             for stranger in (plain, other):

@@ -24,7 +24,7 @@ class Settings(unittest.TestCase):
                              ("256MiB", "expire-first", "7m"))
             self.assertEqual(node.status()["memory_bytes_max"], 256 << 20)
             self.assertEqual(options["maxmemory-policy"], "volatile-ttl")
-            self.assertIn("RAM_OF_OTHERS", node.log())
+            node.wait_logged("RAM_OF_OTHERS")
 
     def test_what_is_wrong_is_told_with_where_it_stands(self):
         with nodes.Nodes() as all_nodes:
@@ -63,7 +63,7 @@ class Settings(unittest.TestCase):
             with node.connect() as first, node.connect() as second:
                 nodes.wait_until(lambda: b"connected_clients:2\r" in first.call("INFO", "clients"),
                                  "nobody else is connected")
-                self.assertEqual(node.log().count("\n"), 1, "the banner alone")
+                self.assertEqual(node.wait_listening().log().count("\n"), 1, "the banner alone")
                 first.call("CONFIG", "SET", "log-level", "info", "maxclients", "2")
                 with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
                     for _ in range(100):  # some are reserved for this machine

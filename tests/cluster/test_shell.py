@@ -49,7 +49,6 @@ class Variables(Case):
         self.plain = f"127.0.0.1:{self.node.client_port}"
 
     def test_the_tools_use_them_and_a_server_ignores_them(self):
-        self.assertNotIn("RAM_", self.node.log())
         self.assertEqual(self.node.ask("CONFIG", "GET", "tls-ca"), [b"tls-ca", b""])
         for line in ("status --check", "load dump.ram", "dump -o copy.ram", "raise",
                      "bench get --requests 5 --records 5 --connections 1"):
@@ -58,6 +57,8 @@ class Variables(Case):
         self.assertIn("n9", self.ram("evict n9", FAILED))
         self.assertIn("not sharded", self.ram("shard status", FAILED))
         self.assertIn("shard a serves", self.ram("shard init a"))
+        # Not earlier: a node warns of unknown variables after it has begun to answer.
+        self.assertNotIn("RAM_", self.node.log())
         self.node.kill()
         self.ram("dump --data-dir data -o copy.ram")
         self.assertIn(self.address, self.ram("watch a", FAILED))

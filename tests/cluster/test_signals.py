@@ -54,10 +54,6 @@ def may_be_first():
     return done.returncode == 0
 
 
-def wait_for_line(node, line):
-    nodes.wait_until(lambda: line in node.log(), f"{node.name} logs {line!r}")
-
-
 class Signals(unittest.TestCase):
     def add(self, all_nodes, flags=(), place=nodes.Loopback(), kind=nodes.Node):
         """A node that founds a cluster alone."""
@@ -98,7 +94,7 @@ class Signals(unittest.TestCase):
             last = self.cluster_without_majority(all_nodes)
             with last.connect() as client:
                 client.send("RAM.LEAVE")
-                wait_for_line(last, "stopping command=RAM.LEAVE")
+                last.wait_logged("stopping command=RAM.LEAVE")
                 last.process.send_signal(signal.SIGTERM)
                 # By itself, after its time-out.
                 self.assertEqual(last.process.wait(timeout=nodes.PATIENCE), 1)
@@ -116,7 +112,7 @@ class Signals(unittest.TestCase):
             terminal = Terminal()
             node = self.add(all_nodes, place=terminal)
             node.process.send_signal(signal.SIGHUP)
-            wait_for_line(node, "ignored signal=SIGHUP")
+            node.wait_logged("ignored signal=SIGHUP")
             self.assertTrue(node.is_ok())
             terminal.close()
             self.assertEqual(node.process.wait(timeout=nodes.PATIENCE), 0)
@@ -125,7 +121,7 @@ class Signals(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             node = self.add(all_nodes, place=Session())
             node.process.send_signal(signal.SIGHUP)
-            wait_for_line(node, "signal=SIGHUP")
+            node.wait_logged("signal=SIGHUP")
             self.assertTrue(node.is_ok())
             self.assertEqual(node.kill(signal.SIGTERM), 0)
 
@@ -134,7 +130,7 @@ class Signals(unittest.TestCase):
             terminal = Terminal(hang_up=signal.SIG_IGN)
             node = self.add(all_nodes, place=terminal)
             terminal.close()
-            wait_for_line(node, "signal=SIGHUP")
+            node.wait_logged("signal=SIGHUP")
             self.assertTrue(node.is_ok())
             self.assertEqual(node.kill(signal.SIGTERM), 0)
 

@@ -116,7 +116,7 @@ class Tls(unittest.TestCase):
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
             self.assertFalse(self.ping(None, version))
             self.assertTrue(self.ping("alice", version))
-        self.assertIn("it presented no certificate", node.log())
+        node.wait_logged("it presented no certificate")
 
         node.ask("SET", "a", "1")
         plain = f"127.0.0.1:{node.client_port}"
@@ -151,7 +151,7 @@ class Tls(unittest.TestCase):
             "-gencrl", "-gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 20200102000000Z"))
         nodes.wait_until(lambda: not self.ping("alice"), "alice is refused")
         self.assertTrue(self.ping("bob"))
-        self.assertIn("certificate revoked", node.log())
+        node.wait_logged("certificate revoked")
 
         self.shell(commands_of_manual("-gencrl").replace("alice", "n1"))
         self.assertIn("certificate revoked",

@@ -3,7 +3,6 @@
 import base64
 import http.client
 import pathlib
-import re
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
@@ -15,9 +14,7 @@ FLAGS = ("--http-listen", "127.0.0.1:0")
 
 def port_of(node, host=r"127\.0\.0\.1"):
     """Where its page is: it says so in its log."""
-    return int(nodes.wait_until(
-        lambda: re.findall(rf"probes at http://{host}:(\d+)", node.log()),
-        f"{node.name} serves a page")[-1])
+    return int(node.wait_logged(rf"probes at http://{host}:(\d+)")[1])
 
 
 def get(port, path, method="GET", host=None, login=None, address="127.0.0.1"):

@@ -36,7 +36,6 @@ class RestartedUsers(unittest.TestCase):
                     nodes.wait_until(lambda: succeeds(client, words), f"{words[0]} succeeds")
             for each in cluster:
                 each.kill()
-            node.log_path.unlink()
             port = port_of(node.start())
 
             def shows_data():

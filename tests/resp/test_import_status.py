@@ -78,7 +78,7 @@ class Visibility(unittest.TestCase):
                              [f"{state}, from {source}"] if state else [])
             self.assertEqual(re.findall(r"^import .*refuse writes: ([^;\n]*)", text, re.M),
                              [names] if count else [])
-            url = re.findall(r"probes at (http://[\d.:]+)", node.log())[-1] + "/metrics"
+            url = node.wait_logged(r"probes at (http://[\d.:]+)")[1] + "/metrics"
             nodes.wait_until(lambda: samples <= self.lines_of(url), samples)
 
     def lines_of(self, url):
@@ -94,7 +94,7 @@ class Visibility(unittest.TestCase):
             self.store(f"{state},10.0.0.9:6379,id,7")
             self.expect(state, "10.0.0.9:6379", 2, "3, 20", f"10.0.0.9:6379 is {state}")
             self.assertNotIn("RAM.IMPORT END", self.status(node))
-        self.assertIn("these tables refuse writes: 3, 20", node.log())
+        node.wait_logged("these tables refuse writes: 3, 20")
         self.ask("RAM.IMPORT", "END")
         self.store("done,10.0.0.9:6379,id,7")
         self.expect("done", "10.0.0.9:6379", 0, "", "import mode has ended")

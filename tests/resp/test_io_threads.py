@@ -452,6 +452,7 @@ class Statistics(Threaded):
         self.assertTrue(found["cmdstat_get"].startswith("calls=30,"))
         self.assertEqual(sum(entry[3][0].lower() == b"get"
                              for entry in c.call("SLOWLOG", "GET", -1)), 30)
+        self.node.wait_listening()
         metrics = page("/metrics")
         for line in ("ram_io_threads 3", "ram_clients 3", "ram_keyspace_misses_total 30",
                      "ram_writes_refused_total 3",
