@@ -60,7 +60,7 @@ defmodule Ram do
       true ->
         :ignore
 
-      %{state: :ok, waiting_for: "its disk to " <> _ = what} ->
+      %{state: :ok, waits_for_disk: true, waiting_for: what} ->
         :ram_log.log(:warning, "this node serves, but cannot vote yet: it waits for " <> what)
         :ignore
 

@@ -70,8 +70,7 @@ note_overdue() ->
 await_ready(Deadline) ->
     Result = await(Deadline),
     case {Result, ram_node:status()} of
-        {ok, #{waiting_for := <<"its disk to ", _/binary>>}} -> retry_await_ready(Deadline);
-        {ok, #{state := ok}} -> ok;
+        {ok, #{state := ok, waits_for_disk := false}} -> ok;
         {ok, _} -> retry_await_ready(Deadline);
         {Failure, _} -> Failure
     end.

@@ -20,7 +20,8 @@ all() ->
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
      a_restarted_vm_holds_nothing_of_its_last_run, a_singleton_leaves_a_durable_node_that_stops,
-     await_waits_for_the_first_snapshot, a_node_serves_before_its_first_snapshot,
+     a_new_node_serves_and_await_waits_for_its_slow_disk,
+     a_new_node_without_leases_serves_before_its_first_snapshot,
      a_node_stays_out_after_an_io_error, a_data_dir_follows_the_node_name,
      restart_server_does_not_wait_for_nodes_that_are_not_running,
      no_bootstrap_keeps_an_empty_directory_waiting, an_only_member_adopts_the_options_that_are_set,
@@ -153,39 +154,45 @@ data_dirs_survive_a_kill_of_all_nodes(Config) ->
     await_members([A, B]),
     ?assertEqual([], filelib:wildcard("{log,snapshot}-*", data_dir(c, Config))).
 
-%% Returns a VM that is about to join. Saving 30 MB takes it longer than getting a read lease.
-start_beside_durable_node(Names, Settings, Config) ->
-    [Old, New] = [start(Name, Settings#{data_dir => data_dir(Name, Config)}) || Name <- Names],
-    call(Old, fun() ->
-        ok = ram:start_cluster([node()]),
-        [ok = ram:put(Key, binary:copy(<<Key>>, 500000)) || Key <- lists:seq(1, 60)]
-    end),
+a_new_node_serves_and_await_waits_for_its_slow_disk(Config) ->
+    join_with_a_slow_disk([blue, green], #{}, Config).
+
+a_new_node_without_leases_serves_before_its_first_snapshot(Config) ->
+    join_with_a_slow_disk([saved, saving], #{leases => false}, Config).
+
+%% The new node's syncs hang while `Switch' resolves. It is a link to the node's first snapshot, so
+%% they hang from the creation of that file until the link is deleted.
+join_with_a_slow_disk([OldName, NewName], Settings, Config) ->
+    Directory = data_dir(NewName, Config),
+    Switch = Directory ++ ".hangs",
+    ok = file:make_symlink(filename:join(Directory, "snapshot-1"), Switch),
+    Old = start(OldName, Settings#{data_dir => data_dir(OldName, Config)}),
+    New = ram_test_vm:start(NewName, Settings#{data_dir => Directory},
+                            [{"LD_PRELOAD", broken_sync(Config)}, {"HANG_SYNCS_IF", Switch}]),
+    call(Old, fun() -> ok = ram:start_cluster([node()]), ok = ram:put(key, value) end),
     eventually(fun() -> map_get(durable, status(Old)) end),
     connect([Old, New]),
-    New.
+    collect_warnings(New),
+    ok = call(New, fun ram:start/0),
+    eventually(fun() -> filelib:is_file(Switch) end),
+    eventually(fun() -> #{state := ok, waits_for_disk := true} = status(New) end),
+    ?assertEqual(value, call(New, ram, get, [key])),
+    ?assertEqual({error, timeout}, call(New, ram, await, [200])),
+    code:which('Elixir.Ram') =:= non_existing orelse begin
+        ?assertEqual(ignore, call(New, 'Elixir.Ram', start_link, [0])),
+        ?assertMatch([_], matching("serves, but cannot vote yet", warnings(New)))
+    end,
+    ok = file:delete(Switch),
+    await(New),
+    ?assertMatch(#{disk := ok, waits_for_disk := false}, status(New)).
 
-await_waits_for_the_first_snapshot(Config) ->
-    New = start_beside_durable_node([blue, green], #{}, Config),
-    ?assertMatch(#{disk := ok},
-                 call(New, fun() -> ok = ram:start(), ok = ram:await(60000), ram:status() end)).
-
-a_node_serves_before_its_first_snapshot(Config) ->
-    New = start_beside_durable_node([saved, saving], #{leases => false}, Config),
-    call(New, fun() ->
-        HasElixir = code:ensure_loaded('Elixir.Ram') =/= {error, nofile},
-        ok = ram:start(),
-        ?assertEqual(ok, state_once_admitted()),
-        HasElixir andalso ?assertEqual(ignore, 'Elixir.Ram':start_link(0)),
-        ?assertMatch(<<60, _/binary>>, ram:get(60))
-    end).
-
-%% Polls without a pause, because the wait for the disk is short.
-state_once_admitted() ->
-    case ram:status() of
-        #{waiting_for := <<"its disk to ", _/binary>>, state := State} -> State;
-        #{state := ok} -> ok;
-        _ -> state_once_admitted()
-    end.
+%% Compiles the library for LD_PRELOAD that the tests of the server use too.
+broken_sync(Config) ->
+    Source = filename:join(os:getenv("RAM_SOURCE_DIR"), "tests/cluster/broken_sync.cc"),
+    Library = filename:join(proplists:get_value(priv_dir, Config), "broken_sync.so"),
+    filelib:is_file(Library) orelse
+        ?assertEqual("", os:cmd("c++ -shared -fPIC -o '" ++ Library ++ "' '" ++ Source ++ "'")),
+    Library.
 
 a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
     Vm = ram_test_vm:start_undistributed(#{data_dir => list_to_binary(data_dir(alone, Config)),
@@ -433,16 +440,19 @@ only_an_unannounced_stop_is_warned_of(Config) ->
     check_warnings(fun(_) -> #{} end),
     check_warnings(fun(Name) -> #{data_dir => data_dir(lists:concat([warned, Name]), Config)} end).
 
-check_warnings(Settings) ->
+collect_warnings(Vm) ->
     Collect = fun(#{meta := #{application := ram}, msg := {_, [Text]}}, _) ->
                       Line = unicode:characters_to_binary(Text),
                       persistent_term:put(warnings, [Line | persistent_term:get(warnings, [])]),
                       stop;
                  (_, _) -> ignore
               end,
+    ok = call(Vm, logger, add_primary_filter, [test, {Collect, []}]).
+
+check_warnings(Settings) ->
     Vms = ram_test:parallel([fun() -> start(Name, (Settings(Name))#{expect => 3}) end
                              || Name <- [a, b, c]]),
-    on_all(Vms, fun() -> ok = logger:add_primary_filter(test, {Collect, []}) end),
+    lists:foreach(fun collect_warnings/1, Vms),
     connect(Vms),
     on_all(Vms, fun ram:start/0),
     await_members(Vms),

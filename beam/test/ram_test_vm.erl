@@ -2,15 +2,18 @@
 %% no Erlang cluster, and they halt with it.
 -module(ram_test_vm).
 
--export([start/2, start_all/2, start_undistributed/1, stop/1, signal/2, kill/1]).
+-export([start/2, start/3, start_all/2, start_undistributed/1, stop/1, signal/2, kill/1]).
 -export([name/1, os_pid/1, call/2, call/4, on_all/2, connect/1, await_members/1, leader_first/1]).
 
 -define(CALL_TIMEOUT_MS, 90000).
 
 %% `Settings' are ram's. The application is loaded, and not started.
 start(Name, Settings) ->
+    start(Name, Settings, []).
+
+start(Name, Settings, Environment) ->
     Unique = list_to_atom(lists:concat([Name, "_", os:getpid()])),
-    boot(#{name => Unique, host => "127.0.0.1", longnames => true}, Settings).
+    boot(#{name => Unique, host => "127.0.0.1", longnames => true, env => Environment}, Settings).
 
 start_all(Names, Settings) ->
     ram_test:parallel([fun() -> start(Name, Settings) end || Name <- Names]).
