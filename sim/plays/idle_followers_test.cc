@@ -103,6 +103,27 @@ TEST(IdleFollowers, AStreamCarriesTheIndexUntilAReadWaits) {
   expect_well(reader_meets_a_stream);
 }
 
+bool waiting_read_ends_idleness(Script& s) {
+  if (!s.found()) return false;
+  s.pass(node::Outbox::kIdleAfter + 1s);
+  Place& leader = s.leader();
+  Place& follower = s.other(0, {&leader});
+  if (!s.written(leader, "key", "first") || !s.written(leader, "key", "read")) return false;
+  if (follower.core().applied() == leader.core().applied()) return false;
+  follower.deliver([index = leader.core().applied()](node::NodeCore& core, Instant now) {
+    core.wait_applied(now, index, kNever, [](const Status&) {});
+  });
+  follower.note_use();
+  s.pass(2 * node::Outbox::kDemandLifetime);
+  s.expect(count_announced(s, leader, follower) == kCountedWrites,
+           "a stream delays a follower whose first reader has waited");
+  return true;
+}
+
+TEST(IdleFollowers, AReadThatEndsIdlenessCountsAsAWait) {
+  expect_well(waiting_read_ends_idleness, with_idle_followers());
+}
+
 bool idle_followers_lose_their_leader(Script& s) {
   if (!s.found()) return false;
   s.pass(1s);

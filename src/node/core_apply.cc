@@ -45,14 +45,15 @@ bool NodeCore::is_idle() const {
 void NodeCore::report_use(Instant now) {
   const LogIndex last = node_.replica().last();
   const bool lacks_index = node_.stable() < last;
-  if (is_idle()) {
-    const bool waits = lacks_index && reads_.waits_for_entries();
-    return outbox_.report_idle(node_.context(now), waits ? last : LogIndex());
-  }
+  const bool waits = lacks_index && reads_.waits_for_entries();
+  if (is_idle()) return outbox_.report_idle(node_.context(now), waits ? last : LogIndex());
+  // The leader does not count the demand that ends idleness as a wait, so a waiting read adds one.
+  // That matters only if one client keeps this node in use for longer than a demand lasts.
+  const bool stays_in_use = node_.options().limits.idle_after > Outbox::kDemandLifetime;
+  if (waits && stays_in_use) outbox_.demand_stable(node_.context(now));
   outbox_.report_in_use(node_.context(now));
-  // Whether a client of this node could notice a delay of the next entry.
-  const bool has_waiting_clients = reads_.waits_for_entries() || !listeners_.is_empty();
-  if (lacks_index && has_waiting_clients) outbox_.demand_stable(node_.context(now));
+  // A listener, too, could notice a delay of the next entry.
+  if (waits || (lacks_index && !listeners_.is_empty())) outbox_.demand_stable(node_.context(now));
 }
 
 void NodeCore::send_messages(Instant now) {
