@@ -22,7 +22,7 @@ MUTATE = TABLE.parent / "mutants" / "mutate.py"
 MUTATED_SIM = str(TABLE.parent.parent / "build/mutants/build/release/ram-sim")
 SEEDS_MAX = {"common": 300, "rare": 5000}
 CONTROL_MODES = ("--seconds 10", "--seconds 10 --single-tries", "--seconds 10 --disks",
-                 "--shards", "--shards --disks")
+                 "--shards", "--shards --disks", "--seconds 10 --visits")
 CONTROL_SEEDS = range(1, 5)
 
 

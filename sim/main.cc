@@ -18,12 +18,13 @@ namespace {
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
-               [--single-tries] [--operator] [--small-rooms] [--no-trace | --frames]
+               [--single-tries] [--operator] [--small-rooms] [--visits]
+               [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
-               [--small-rooms] [--stop-at-first]
+               [--small-rooms] [--visits] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -42,6 +43,8 @@ constexpr const char* kHelp =
                   --disks, and then does only what the health codes advise
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
                   receive a snapshot; not with --operator
+  --visits        sends most writes at a resting node without a full pass, as the
+                  I/O threads of ram serve do; many runs fail if none has a visit
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -127,6 +130,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.small_rooms = true;
       continue;
     }
+    if (flag == "--visits") {
+      options.visits = true;
+      continue;
+    }
     if (flag == "--twice") {
       arguments.job.twice = true;
       continue;
@@ -197,12 +204,17 @@ int run_jobs(const std::vector<Job>& jobs, const std::vector<std::string>& lines
              const Arguments& arguments) {
   std::map<std::string, std::string> line_of;
   for (size_t i = 0; i < jobs.size(); ++i) line_of[replay_line(jobs[i].options)] = lines[i];
-  const RunnerResult total =
+  RunnerResult total =
       run_all(jobs, arguments.runner, [&](const Job& job, const RunResult& result) {
         if (result.failure.empty()) return true;
         std::cout << line_of[replay_line(job.options)] << "\n  " << result.failure << std::endl;
         return !arguments.stop_at_first;
       });
+  if (arguments.job.options.visits && total.runs > 0 && total.failed == 0 &&
+      total.counters.visits == 0) {
+    std::cout << lines.front() << "\n  no node was visited, in this run or any other\n";
+    total.failed = total.runs;
+  }
   std::cout << describe(total.counters);
   if (total.runs < jobs.size()) {
     std::cout << jobs.size() - total.runs << " were not begun\n";

@@ -1,7 +1,9 @@
 #include "sim/place.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
+#include <variant>
 
 #include "base/hex.h"
 #include "node/peer/member_description.h"
@@ -53,6 +55,7 @@ Place::Place(World& world, SimNetwork& network, const Swarm& swarm, Setup setup,
       dying_(std::move(dying)),
       random_(world.stream("place", setup_.number)),
       resolver_(world.stream("resolver", setup_.number)),
+      visitor_(world.stream("visitor", setup_.number)),
       // Machines that have been up for a second, or for years.
       clock_(world, Instant(Duration(static_cast<int64_t>(
                         1 + random_.below(uint64_t{1} << random_.between(30, 57)))))),
@@ -361,12 +364,83 @@ void Place::deliver(Input input) {
     input(core(), clock_.now());
     return;
   }
+  execute_on_loop([this, input = std::move(input)] { take(input); });
+}
+
+void Place::deliver_writes(Input input) {
+  if (!swarm_.visits || inside_) return deliver(std::move(input));
   execute_on_loop([this, input = std::move(input)] {
-    inside_ = true;
-    input(core(), clock_.now());
-    inside_ = false;
-    after_input();
+    // An audit needs a core with nothing left to do, so it begins with two passes.
+    bool is_audited = may_visit() && visitor_.one_in(4);
+    if (is_audited) turn();
+    is_audited = is_audited && may_visit() && !turn_has_effects();
+    if (may_visit() && !visitor_.one_in(8)) {
+      visit(input, is_audited);
+    } else {
+      take(input);
+    }
   });
+}
+
+bool Place::may_visit() const {
+  return !turn_waits_ && core().can_send_only(clock_.now());
+}
+
+bool Place::turn_has_effects() {
+  const auto progress = [this] {
+    const node::LocalNode& node = core().node();
+    return std::tuple(world_.events_scheduled(), node.replica().last(), node.stable(),
+                      node.applied());
+  };
+  bool sends = false;
+  bool sends_pace = false;
+  network_.set_observer([&](const SharedBytes& bytes) {
+    const std::optional<node::Frame> frame = node::decode_frame(bytes);
+    sends = true;
+    sends_pace |= frame && std::holds_alternative<node::Pace>(frame->message);
+  });
+  const auto before = progress();
+  inside_ = true;
+  core().turn(clock_.now());
+  inside_ = false;
+  network_.set_observer(nullptr);
+  // Backpressure reacts to a leader's own write one pass later, after turn() as after a visit.
+  const bool has_effects = !sends_pace && (sends || progress() != before);
+  after_turn();
+  return has_effects;
+}
+
+void Place::visit(const Input& input, bool is_audited) {
+  ++visits_;
+  const Instant now = clock_.now();
+  const node::LocalNode& node = core().node();
+  const auto expect = [this](bool condition, const char* otherwise) {
+    if (!condition) world_.fail("a visit at " + name() + " " + otherwise);
+  };
+  expect(!node.leader_watch().is_news(node.replica()), "precedes the pass for a new leader");
+  const bool was_woken = node.is_woken();
+  const LogIndex applied = node.applied();
+  inside_ = true;
+  input(core(), now);
+  core().send_only(now);
+  inside_ = false;
+  expect(node.applied() == applied, "applies an entry");
+  expect(node.is_woken() || !was_woken, "cancels a pass that was due");
+  // A leader's lease steps reset this time.
+  expect(!node.leads() || node.leases().quiet(now) == Duration(0), "uses outdated leases");
+  turned_(*this);
+  if (is_audited && now < core().next_deadline()) {
+    expect(!turn_has_effects(), "leaves work undone, and asks for no pass");
+  } else {
+    arm();
+  }
+}
+
+void Place::take(const Input& input) {
+  inside_ = true;
+  input(core(), clock_.now());
+  inside_ = false;
+  after_input();
 }
 
 void Place::after_input() {
@@ -394,6 +468,10 @@ void Place::turn() {
   inside_ = true;
   core().turn(clock_.now());
   inside_ = false;
+  after_turn();
+}
+
+void Place::after_turn() {
   if (has_disk_ && !core().failure().ok()) return exit();
   turned_(*this);
   if (has_disk_) note_saved_id();
@@ -428,7 +506,8 @@ void Place::arm() {
   const uint64_t timer = ++timer_;
   if (deadline == kNever) return;
   // What is due already is another pass at once; a timer is as late as timers are.
-  const bool due = deadline <= clock_.now();
+  // With visits, that pass is sometimes late too, so that a write can come before it.
+  const bool due = deadline <= clock_.now() && !(swarm_.visits && visitor_.one_in(4));
   const WorldTime at =
       clock_.when(deadline) +
       (due ? std::chrono::microseconds(1) : Duration(1) + random_delay(random_, swarm_.timer_late));

@@ -96,6 +96,8 @@ class Place {
   uint64_t life() const { return life_; }
   // Counts the processes. Each has one incarnation or more.
   uint64_t processes() const { return processes_; }
+  // Counts the calls of send_only(), in all of them.
+  uint64_t visits() const { return visits_; }
   // What the process understands that was started last.
   Level level() const { return level_; }
   size_t number() const { return setup_.number; }
@@ -128,7 +130,10 @@ class Place {
   // dies before. Within a callback of the core: at once, and only submit() and fence() may be
   // called.
   void deliver(Input input);
-  // The same for a step of another thread of it.
+  // The same for an input that only calls submit(), outside a reservation. With Swarm::visits, it
+  // usually ends in send_only() if the core allows that, as in Runtime::send_as_visitor().
+  void deliver_writes(Input input);
+  // As deliver(), for a step of another thread of the process.
   void run(std::function<void()> step);
   // As ram::mark_in_use().
   void note_use();
@@ -164,8 +169,14 @@ class Place {
   bool stalled() const { return world_.now() < stalled_until_; }
   void end_pause();
   void end_stall();
+  void take(const Input& input);
   void after_input();
+  bool may_visit() const;
+  // Runs a pass. Returns whether it has sent, scheduled, logged or applied anything.
+  bool turn_has_effects();
+  void visit(const Input& input, bool is_audited);
   void turn();
+  void after_turn();
   void arm();
   void resolve(WorldTime born);
   void end_owners();
@@ -178,6 +189,7 @@ class Place {
   const Listener dying_;
   Random random_;
   Random resolver_;
+  Random visitor_;
   SimClock clock_;
   std::unique_ptr<Lines> lines_;
   SimDisk disk_;
@@ -192,6 +204,7 @@ class Place {
   node::Former former_;            // the same
   uint64_t life_ = 0;
   uint64_t processes_ = 0;
+  uint64_t visits_ = 0;
   Level next_level_, level_;
   int pauses_left_ = 0;  // of a CPU quota
   WorldTime paused_until_{};

@@ -24,6 +24,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.shards) line += " --shards";
   if (options.has_operator) line += " --operator";
   if (options.small_rooms) line += " --small-rooms";
+  if (options.visits) line += " --visits";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -68,6 +69,7 @@ std::string describe(const RunCounters& c) {
     if (c.guarded[i] != 0) text << " F" << i << " " << c.guarded[i];
   }
   text << "\n";
+  if (c.visits != 0) text << "visits " << c.visits << "\n";
   if (c.collection_writes != 0) {
     text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
          << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served

@@ -48,6 +48,7 @@ Swarm swarm_for(World& world, const RunOptions& options) {
   }
   if (options.disks) draw_disks(world, swarm);
   if (options.small_rooms) draw_rooms(world, swarm);
+  swarm.visits = options.visits;
   return swarm;
 }
 
@@ -294,7 +295,7 @@ class Run {
       count_safeguards(*place);
       counters.moved_blocks += place->slot().compaction_status().moved_blocks;
     }
-    count_basics(world_, network_, history_, faults_, counters);
+    count_basics(world_, stage_, history_, faults_, counters);
     const Agreement::Counters& agreed = agreement_.counters();
     counters.elections = agreed.elections;
     counters.entries = agreed.entries;
@@ -350,12 +351,13 @@ class Run {
 
 }  // namespace
 
-void count_basics(const World& world, const SimNetwork& network, const History& history,
-                  const Faults& faults, RunCounters& counters) {
+void count_basics(const World& world, Stage& stage, const History& history, const Faults& faults,
+                  RunCounters& counters) {
   counters.runs = 1;
   counters.virtual_ms = whole_ms(world.now().time_since_epoch());
   counters.events = world.events();
-  const SimNetwork::Counters& net = network.counters();
+  for (const auto& place : stage.places()) counters.visits += place->visits();
+  const SimNetwork::Counters& net = stage.network().counters();
   counters.frames = net.frames;
   counters.bytes = net.bytes;
   counters.lost = net.lost;

@@ -12,7 +12,7 @@
 namespace ram::sim {
 
 class Faults;
-class SimNetwork;
+class Stage;
 class World;
 struct History;
 
@@ -29,6 +29,7 @@ struct RunOptions {
   bool shards = false;        // one cluster splits into three; `nodes` is the size of each
   bool has_operator = false;  // who makes mistakes, and then follows ram's advice
   bool small_rooms = false;   // most nodes must drop their data to receive a snapshot
+  bool visits = false;        // a write at a resting node ends in NodeCore::send_only()
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -37,7 +38,7 @@ struct RunCounters {
   uint64_t frames = 0, bytes = 0, lost = 0, repeated = 0, replayed = 0, cut_off = 0, broken = 0;
   uint64_t reads = 0, reads_done = 0, leased = 0, waited = 0;
   uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
-  uint64_t conditions_failed = 0, groups = 0, groups_split = 0;
+  uint64_t conditions_failed = 0, groups = 0, groups_split = 0, visits = 0;
   uint64_t elections = 0, entries = 0, compactions = 0, moved_blocks = 0;
   uint64_t states_joined = 0, states_installed = 0, drops = 0, bulk_frames = 0;
   uint64_t crashes = 0, leader_crashes = 0, founding_crashes = 0, reliefs = 0;
@@ -61,8 +62,8 @@ struct RunCounters {
 };
 
 // Sets the counters that every kind of run has.
-void count_basics(const World& world, const SimNetwork& network, const History& history,
-                  const Faults& faults, RunCounters& counters);
+void count_basics(const World& world, Stage& stage, const History& history, const Faults& faults,
+                  RunCounters& counters);
 
 struct RunResult {
   std::string failure;  // empty: all is well

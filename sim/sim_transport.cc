@@ -118,6 +118,7 @@ bool SimNetwork::admit(size_t from, size_t to, Lane lane, NodeId source, const S
   if (world_.trace().has_frames()) {
     world_.line(from + 1, " > ", to + 1, " ", describe_frame(frame));
   }
+  if (observer_) observer_(frame);
   if (tap_ && !tap_(from, source, to, frame)) return false;
   ++counters_.frames;
   counters_.bytes += frame.size();

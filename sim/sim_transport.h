@@ -69,6 +69,9 @@ class SimNetwork {
   // Sees each frame before it is sent; false: it is lost.
   using Tap = std::function<bool(size_t from, NodeId source, size_t to, const SharedBytes& frame)>;
   void set_tap(Tap tap) { tap_ = std::move(tap); }
+  // Sees each frame too, but cannot drop it. Null: none.
+  using Observer = std::function<void(const SharedBytes& frame)>;
+  void set_observer(Observer observer) { observer_ = std::move(observer); }
   void set_weather(const NetworkWeather& weather) { weather_ = weather; }
   const NetworkWeather& weather() const { return weather_; }
   void cut(size_t from, size_t to) { pair(from, to).cut = true; }
@@ -151,6 +154,7 @@ class SimNetwork {
   const LinkUp link_up_;
   const Lives lives_;
   Tap tap_;
+  Observer observer_;
   bool refuses_ = false;
   NetworkWeather weather_;
   std::vector<Pair> pairs_;

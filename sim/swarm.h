@@ -101,6 +101,7 @@ struct Swarm {
   std::vector<MemoryShares> rooms;
   Duration pass_max{};    // how long inputs gather for one pass; 0: each input is a pass
   Duration timer_late{};  // how late timers are, at most
+  bool visits = false;    // writes may be sent by a visitor (Place::deliver_writes)
 
   std::set<size_t> disks;  // the places with a data directory, once they run this version
   DiskSwarm disk;

@@ -50,6 +50,7 @@ class World {
   const std::string& failure() const { return failure_; }
 
   uint64_t events() const { return events_; }
+  uint64_t events_scheduled() const { return events_put_; }
 
  private:
   struct Item {

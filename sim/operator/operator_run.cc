@@ -40,6 +40,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
     swarm.disks.insert(place);
   }
   swarm.disk.moves = false;
+  swarm.visits = options.visits;
   return {std::move(swarm), std::move(plan)};
 }
 
@@ -71,7 +72,7 @@ class OperatorRun {
     RunResult result;
     make_mistakes(result.counters);
     finish(result.counters);
-    count_basics(world_, stage_.network(), history_, faults_, result.counters);
+    count_basics(world_, stage_, history_, faults_, result.counters);
     disk_faults_.count(result.counters);
     result.counters.advice_steps = advice_.steps();
     result.failure = world_.failure();

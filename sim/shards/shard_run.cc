@@ -73,6 +73,7 @@ Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
   for (size_t place = 0; options.disks && place < swarm.places(); ++place)
     swarm.disks.insert(place);
   swarm.disk.moves = false;
+  swarm.visits = options.visits;
   swarm.disk.fault_every *= 3;
   return swarm;
 }
@@ -252,7 +253,7 @@ class ShardRun {
   }
 
   void count(RunCounters& counters) {
-    count_basics(world_, stage_.network(), history_, faults_, counters);
+    count_basics(world_, stage_, history_, faults_, counters);
     counters.split_faults = strikes_.count();
     counters.final_outages = has_lost_power_ ? 1 : 0;
     deployment_.count(counters);

@@ -111,7 +111,8 @@ void Calls::write(Place& place, Write write, std::optional<Duration> timeout, Do
   const uint64_t number = numbers_;
   open_call(number, place, std::move(operation), std::move(done));
   ++history_.counters.writes;
-  place.deliver([this, number, span, bytes, in](node::NodeCore& core, Instant now) {
+  const auto deliver = in.id ? &Place::deliver : &Place::deliver_writes;
+  (place.*deliver)([this, number, span, bytes, in](node::NodeCore& core, Instant now) {
     calls_.at(number).deadline = now + span;
     core.submit(
         now, bytes, now + span,
@@ -178,7 +179,7 @@ void Calls::write_group(Place& place, std::vector<Write> writes, const Done& don
   // Often so short that it ends between two records of the group.
   const Duration span =
       random_.one_in(3) ? random_up_to(random_, 8 * swarm_.calm.delay_max) : draw_timeout();
-  place.deliver([this, group, span](node::NodeCore& core, Instant now) {
+  place.deliver_writes([this, group, span](node::NodeCore& core, Instant now) {
     group->deadline = now + span;
     const bool is_patient = group->count % 3 == 0;  // its deadline moves with the node's progress
     if (is_patient) group->queueing.patience = span;

@@ -98,8 +98,8 @@ class Deadlines final : public Workload {
   }
 
   void submit(const Key& key, std::string transaction, Applied applied) {
-    key.place->deliver([this, key, transaction = std::move(transaction),
-                        applied = std::move(applied)](node::NodeCore& core, Instant now) {
+    key.place->deliver_writes([this, key, transaction = std::move(transaction),
+                               applied = std::move(applied)](node::NodeCore& core, Instant now) {
       core.submit(
           now, transaction, now + scene_.swarm.request_timeout,
           [key, applied](const Status& status, const value::Reply* reply) {

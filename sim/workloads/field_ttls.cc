@@ -106,7 +106,7 @@ class FieldTtls final : public Workload {
       if (answer.value) value::AnswerReader::of_list(answer).next(answer);
       applied(answer.number);
     };
-    field.place->deliver([this, bytes, done](node::NodeCore& core, Instant now) {
+    field.place->deliver_writes([this, bytes, done](node::NodeCore& core, Instant now) {
       core.submit(now, value::encode_transaction(0, {}, 1, bytes, kLevelThree),
                   now + scene_.swarm.request_timeout, done);
     });

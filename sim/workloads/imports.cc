@@ -144,10 +144,10 @@ class Imports final : public Workload {
     for (const Condition& condition : conditions) value::encode(guards, condition);
     std::string operations;
     for (const Operation& edit : edits) value::encode(operations, edit);
-    place.deliver([this, done = std::move(check),
-                   transaction = value::encode_transaction(conditions.size(), guards, edits.size(),
-                                                           operations, kLevelThree)](
-                      node::NodeCore& core, Instant now) {
+    place.deliver_writes([this, done = std::move(check),
+                          transaction = value::encode_transaction(
+                              conditions.size(), guards, edits.size(), operations, kLevelThree)](
+                             node::NodeCore& core, Instant now) {
       core.submit(now, transaction, now + scene_.swarm.patience(),
                   [done](const Status& status, const value::Reply* reply) {
                     if (status.ok() && done) done(*reply);

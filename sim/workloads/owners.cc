@@ -131,8 +131,8 @@ class Locks final : public Workload {
     note_write(key);
     std::string edits;
     value::encode(edits, {.kind = value::OperationKind::kErase, .table = kTable, .key = key});
-    place.deliver([this, transaction = value::encode_transaction(0, {}, 1, edits)](
-                      node::NodeCore& core, Instant now) {
+    place.deliver_writes([this, transaction = value::encode_transaction(0, {}, 1, edits)](
+                             node::NodeCore& core, Instant now) {
       core.submit(now, transaction, now + scene_.swarm.request_timeout,
                   [](const Status&, const value::Reply*) {});
     });
@@ -158,9 +158,9 @@ class Locks final : public Workload {
                                               .table = kTable,
                                               .key = lock->key,
                                               .owner = owners::Owners::number_of(lock->owner)});
-    place.deliver([this, lock = std::weak_ptr(lock),
-                   transaction = value::encode_transaction(1, conditions, 2, edits, level)](
-                      node::NodeCore& core, Instant now) {
+    place.deliver_writes([this, lock = std::weak_ptr(lock),
+                          transaction = value::encode_transaction(1, conditions, 2, edits, level)](
+                             node::NodeCore& core, Instant now) {
       core.submit(now, transaction, now + scene_.swarm.request_timeout,
                   [this, lock](const Status& status, const value::Reply* reply) {
                     const bool is_taken = status.ok() && reply->outcome == value::Outcome::kApplied;

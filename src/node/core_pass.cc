@@ -42,12 +42,9 @@ void NodeCore::turn(Instant now) {
 }
 
 bool NodeCore::can_send_only(Instant now) const {
-  if (now >= next_deadline() || !refusal(now).ok()) return false;
-  const consensus::Replica& current = node_.replica();
-  if (!persistence_ && node_.leads() && current.latest().voters() == 1) return false;
-  const bool is_changing = node_.leader_watch().is_news(current) || current.installing() ||
-                           membership_.is_handing_over() || membership_.departure().begun();
-  return !is_changing && own_.waiting() == 0 && !own_reservations_.pauses_writes();
+  if (now >= next_deadline() || !refusal(now).ok() || membership_.departure().begun()) return false;
+  if (!persistence_ && node_.leads() && node_.replica().latest().voters() == 1) return false;
+  return own_.waiting() == 0 && !own_reservations_.pauses_writes();
 }
 
 // The steps of turn() that a new write needs, in the same order. The others have had no input since

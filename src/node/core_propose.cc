@@ -2,9 +2,7 @@
 // leader it appends the records of all members.
 
 #include <algorithm>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "base/check.h"
