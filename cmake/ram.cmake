@@ -171,11 +171,12 @@ endfunction()
 #
 #   ram_bench(NAME bench_reads SOURCES reads_bench.cc [DEPENDS api] [THIRD_PARTY x])
 #
-# A Google Benchmark program (main linked), with RAM_BENCH and where the library is found.
+# A Google Benchmark program (main linked), where the library is found. A build with tests has the
+# target, but only RAM_BENCH adds it to `all`.
 function(ram_bench)
   cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME" "SOURCES;DEPENDS;THIRD_PARTY")
   ram_no_leftovers(ram_bench "${arg_UNPARSED_ARGUMENTS}")
-  if(NOT RAM_BENCH)
+  if(NOT RAM_BENCH AND NOT RAM_TESTS)
     return()
   endif()
   find_package(benchmark QUIET)
@@ -186,6 +187,9 @@ function(ram_bench)
   ram_target_basics(${arg_NAME})
   ram_link(${arg_NAME} PRIVATE "${arg_DEPENDS}" "${arg_THIRD_PARTY}")
   target_link_libraries(${arg_NAME} PRIVATE benchmark::benchmark benchmark::benchmark_main)
+  if(NOT RAM_BENCH)
+    set_target_properties(${arg_NAME} PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
 endfunction()
 
 # ---- ram_header_check ----
