@@ -34,6 +34,8 @@ function(ram_lay_out target)
     # BOLT needs the relocations to move functions.
     target_link_options(${target} PRIVATE LINKER:--emit-relocs)
     set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS "${script}")
+    # Ninja shows the script's progress only in this pool.
+    set_property(TARGET ${target} PROPERTY JOB_POOL_LINK console)
     ram_link_for_layout(${target} libuv libuv_a.a libuv.a)
     if(RAM_JEMALLOC)
       ram_link_for_layout(${target} jemalloc libjemalloc_pic.a)

@@ -202,17 +202,24 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
     return [folder / "profile" for folder in folders]
 
 
+def report(step: int, what: str) -> None:
+    print(f"layout: step {step} of 3, {what}", file=sys.stderr, flush=True)
+
+
 def rewrite(bolt: Path, binary: Path, work: Path, deadline: Deadline) -> Path:
     instrumented, profile, rewritten = work / "instrumented", work / "profile", work / "rewritten"
+    report(1, "instrumenting the server")
     # A node ends with _Exit, which writes no profile. With a sleep time, a child process does.
     run(deadline, bolt, binary, "-o", instrumented, "--instrument",
         "--instrumentation-file=profile", f"--instrumentation-binpath={instrumented}",
         "--instrumentation-sleep-time=3600", "--instrumentation-no-counters-clear")
+    report(2, "profiling three nodes")
     while not (profiles := train(instrumented, deadline)):
         deadline.left()
     if not all(each.stat().st_size for each in profiles):
         raise GaveUp("a node has written no profile")
     profile.write_bytes(run(deadline, bolt.with_name("merge-fdata"), *profiles))
+    report(3, "packing the hot code")
     # Never --use-gnu-stack, which makes the stack executable.
     run(deadline, bolt, binary, "-o", rewritten, f"--data={profile}", "--reorder-blocks=ext-tsp",
         "--reorder-functions=cdsort", "--split-functions", "--split-all-cold", "--no-huge-pages")
