@@ -113,7 +113,7 @@ class Beam(Case):
         self.script("bin/apt-get", APT)
         self.script("bin/apt", APT)
         self.script("bin/sudo", 'exec "$@"')
-        self.script("bin/dpkg-query", 'grep -qxF -- "$4" "$HOME/installed" && echo installed')
+        self.script("bin/dpkg-query", 'sed "s/$/ installed/" "$HOME/installed"')
         self.script("program", 'echo "${0##*/} $*" >>"$HOME/calls"; [ "${0##*/}" != cmake ]')
         for tool in ("bash cat cp cut dirname find flock grep mkdir mktemp rm sed sha256sum sort "
                      "tail tee uname xargs").split():
