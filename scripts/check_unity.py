@@ -3,6 +3,7 @@
 
     scripts/check_unity.py [TARGET]...   all targets of the preset `plain`, or those named
     scripts/check_unity.py --no-tests    all but the test programs
+    scripts/check_unity.py --changed     only those with a source that differs from the last release
     scripts/check_unity.py --self-test   a planted finding of each kind
 
 In a unity build a source sees the anonymous namespaces of the sources before it. A name in there
@@ -21,6 +22,7 @@ import sys
 import tempfile
 
 import clean_marks
+import releases
 from compile_commands import PLAIN, PROCESSORS, ROOT, Target, read_targets
 
 REMEDY = "rename it, or give its file a namespace of its own"
@@ -129,6 +131,7 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("targets", nargs="*")
     parser.add_argument("--no-tests", action="store_true")
+    parser.add_argument("--changed", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
     if args.self_test:
@@ -140,12 +143,18 @@ def main() -> int:
                if len(each.sources) > 1 and (not args.targets or each.name in args.targets)]
     if args.no_tests:
         targets = [each for each in targets if "_test" not in each.name]
+    if not targets:
+        print("no such target has several sources")
+        return 1
+    if args.changed:
+        unchanged = releases.unchanged_files(ROOT)
+        targets = [each for each in targets if not unchanged.issuperset(each.sources)]
     targets.sort(key=lambda each: len(each.sources), reverse=True)
     with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
         results = pool.map(lambda each: check_once(each, ROOT, clean_marks.FOLDER), targets)
         findings = [line for lines in results for line in lines]
     print(*findings, f"{len(targets)} targets, {len(findings)} findings", sep="\n")
-    return 1 if findings or not targets else 0
+    return 1 if findings else 0
 
 
 if __name__ == "__main__":

@@ -14,6 +14,9 @@ import subprocess
 import clean_marks
 from compile_commands import Target
 
+# Version 14 spends half of its time in the standard headers.
+PROGRAM = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy"
+
 # Each batch is one job, and is checked again as a whole when one of its files changes.
 BATCH_FILES = 32
 
@@ -81,13 +84,13 @@ def check(batch: Batch, headers: list[str], root: str, scratch: str, clean: str)
     files = b"".join(set(re.findall(rb'\n# \d+ ("[^"]+")', seen.stdout)))
     included = [each for each in headers if f'{each}"'.encode() in files]
     config = os.path.join(root, ".clang-tidy")
-    command = ["clang-tidy", "--quiet", f"--config-file={config}",
+    command = [PROGRAM, "--quiet", f"--config-file={config}",
                f"--header-filter=(^|/)({'|'.join(map(re.escape, included)) or '/'})$",
                unit, "--", *batch.target.flags, *FLAGS]
-    if shutil.which("clang-tidy") is None:
+    if shutil.which(PROGRAM) is None:
         return "clang-tidy is not installed; scripts/install_packages test\n"
     with open(config, "rb") as settings:
-        mark = clean_marks.Mark(clean, root, "clang-tidy",
+        mark = clean_marks.Mark(clean, root, PROGRAM,
                                 repr(command).encode() + settings.read() + seen.stdout)
     if seen.returncode == 0 and mark.is_set():
         return ""

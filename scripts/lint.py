@@ -2,6 +2,8 @@
 """Runs clang-tidy, flake8 and mypy over the files that are new: a line per finding.
 
     scripts/lint.py                all new files that git knows or would add
+    scripts/lint.py --changed      the same, but clang-tidy only where a file differs from the last
+                                   release
     scripts/lint.py PATH...        these files, new or not
     scripts/lint.py --list         only says which files are new
     scripts/lint.py --self-test    what counts as new, and a planted finding of each kind
@@ -26,6 +28,7 @@ from typing import Callable, Iterable
 
 import clang_tidy
 import clean_marks
+import releases
 from compile_commands import PLAIN, PROCESSORS, ROOT, read_targets
 
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
@@ -259,6 +262,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("paths", nargs="*")
+    parser.add_argument("--changed", action="store_true")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
@@ -278,6 +282,9 @@ def main() -> int:
             return 1
         tree = read_files(names.decode().split("\0"))
         new = new_files(tree, read_base())
+    if args.changed:
+        unchanged = releases.unchanged_files(ROOT)
+        new = [path for path in new if not (path.endswith(CXX) and path in unchanged)]
     if args.list:
         print("\n".join(new))
         return 0

@@ -13,10 +13,9 @@ import tempfile
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 
 import user_cache  # noqa: E402
+from releases import COMMITS  # noqa: E402
 
-COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4", "0.4.0": "9bf50448",
-           "0.5.0": "1430283e"}
-# `./test` builds this one. Only `./test long` may use the others.
+# `./test checks` builds this one. Only `./test long` may use the others.
 LAST = "0.5.0"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
