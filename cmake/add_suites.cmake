@@ -7,7 +7,8 @@ string(REGEX MATCHALL "\n[A-Za-z0-9_/]+[.]" suites "\n${listing}")
 if(NOT result EQUAL 0 OR NOT suites)
   # Not built, or broken: a test that fails.
   add_test(${name}.not_built ${emulator} "${program}" --gtest_list_tests)
-  set_tests_properties(${name}.not_built PROPERTIES LABELS quick FAIL_REGULAR_EXPRESSION ".*")
+  set_tests_properties(${name}.not_built PROPERTIES LABELS quick FAIL_REGULAR_EXPRESSION ".*"
+                       REQUIRED_FILES "${program}")
   return()
 endif()
 
@@ -16,5 +17,5 @@ foreach(suite IN LISTS suites)
   add_test(${name}.${suite} ${emulator} "${program}" --gtest_brief=1 "--gtest_filter=${suite}.*")
   set_tests_properties(${name}.${suite} PROPERTIES
                        LABELS quick TIMEOUT ${timeout} ENVIRONMENT "${environment}"
-                       WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}/..")
+                       REQUIRED_FILES "${program}" WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}/..")
 endforeach()

@@ -43,6 +43,7 @@ function(ram_unity target)
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY}
                         UNITY_BUILD_BATCH_SIZE ${size})
+  ram_compile_edited_sources_alone(${target})
 endfunction()
 
 ram_precompiled_header(ram_precompiled)

@@ -11,11 +11,18 @@ if(RAM_TESTS)
   set(ram_test_link_options $<$<BOOL:${RAM_HAS_LLD}>:-fuse-ld=lld>)
   # Everything that `ctest -LE process` runs.
   add_custom_target(unit_tests)
+  add_custom_target(fuzz_replays)
+  add_dependencies(unit_tests fuzz_replays)
 
-  # Test code is not optimised, so that it compiles sooner. The code under test is.
+  # Test code gets the level that compiles soonest; with GCC, that is -Og and not -O0. xxhash
+  # insists on inlining what -Og does not inline.
   add_library(ram_test_flags INTERFACE)
-  target_compile_options(ram_test_flags INTERFACE -O0 $<$<CONFIG:Release>:-g0>)
-  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR=".")
+  target_compile_options(ram_test_flags INTERFACE
+                         $<IF:$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>,-Og,-O0>
+                         $<$<CONFIG:Release>:-g0>
+                         # A false alarm in the standard library at -Og.
+                         $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR="." XXH_NO_INLINE_HINTS=1)
   target_link_libraries(ram_test_flags INTERFACE GTest::gtest GTest::gmock)
   ram_precompiled_header(ram_precompiled_tests LINK ram_test_flags
                          HEADERS <gmock/gmock.h> <gtest/gtest.h>)
@@ -39,6 +46,7 @@ function(ram_test_timeout out seconds)
   set(${out} ${seconds} PARENT_SCOPE)
 endfunction()
 
+# The further arguments are the programs that the test runs. `./test --only NAME` builds just those.
 function(ram_test_properties name labels timeout)
   if(NOT labels)
     set(labels quick)
@@ -46,6 +54,9 @@ function(ram_test_properties name labels timeout)
   ram_test_timeout(timeout "${timeout}")
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout})
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT ${ram_sanitizer_environment})
+  foreach(target IN LISTS ARGN)
+    set_property(TEST ${name} APPEND PROPERTY REQUIRED_FILES $<TARGET_FILE:${target}>)
+  endforeach()
 endfunction()
 
 # These layers start no threads. A test of theirs that does includes <thread> or <future>;
@@ -128,13 +139,17 @@ endfunction()
 # ---- ram_script_test ----
 #
 #   ram_script_test(NAME resp_transcripts COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py
-#                   [LABELS process] [TIMEOUT seconds])
+#                   [LABELS process] [TIMEOUT seconds] [NEEDS target...])
 #
 # Any command as a ctest entry; `python3` is Debian's own, which has Debian's modules. RAM_BINARY,
 # RAM_BUILD_DIR and RAM_SOURCE_DIR are in its environment. A test that cannot run here prints
 # `SKIPPED: why`, or `SKIPPED IN PART: why` and goes on.
+#
+# NEEDS names the programs that it runs. Without NEEDS, a test with the label `process` needs `ram`.
+# The label `cost` is for a test that measures the build: it always gets the usual unity batches and
+# the code layout.
 function(ram_script_test)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME;TIMEOUT" "COMMAND;LABELS")
+  cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME;TIMEOUT" "COMMAND;LABELS;NEEDS")
   ram_no_leftovers(ram_script_test "${arg_UNPARSED_ARGUMENTS}")
   if(NOT RAM_TESTS)
     return()
@@ -142,9 +157,12 @@ function(ram_script_test)
   if(NOT arg_LABELS)
     set(arg_LABELS process)
   endif()
+  if("process" IN_LIST arg_LABELS AND NOT "NEEDS" IN_LIST ARGN)
+    set(arg_NEEDS ram)
+  endif()
   list(TRANSFORM arg_COMMAND REPLACE "^python3$" "${RAM_PYTHON}")
   add_test(NAME ${arg_NAME} COMMAND ${arg_COMMAND})
-  ram_test_properties(${arg_NAME} "${arg_LABELS}" "${arg_TIMEOUT}")
+  ram_test_properties(${arg_NAME} "${arg_LABELS}" "${arg_TIMEOUT}" ${arg_NEEDS})
   set_property(TEST ${arg_NAME} APPEND PROPERTY ENVIRONMENT
     "RAM_BINARY=${PROJECT_BINARY_DIR}/ram" "RAM_BUILD_DIR=${PROJECT_BINARY_DIR}"
     "RAM_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
@@ -181,11 +199,11 @@ function(ram_fuzz)
     target_link_options(${arg_NAME} PRIVATE -fsanitize=fuzzer)
   else()
     add_executable(${arg_NAME} ${arg_SOURCES} $<TARGET_OBJECTS:ram_fuzz_driver>)
-    add_dependencies(unit_tests ${arg_NAME})
+    add_dependencies(fuzz_replays ${arg_NAME})
     target_link_options(${arg_NAME} PRIVATE ${ram_test_link_options})
     add_test(NAME ${arg_NAME}
              COMMAND ${arg_NAME} --runs ${arg_RUNS} --bytes-max ${arg_BYTES_MAX} ${corpus})
-    ram_test_properties(${arg_NAME} "${arg_LABELS}" "${arg_TIMEOUT}")
+    ram_test_properties(${arg_NAME} "${arg_LABELS}" "${arg_TIMEOUT}" ${arg_NAME})
   endif()
   ram_target_basics(${arg_NAME})
   ram_link(${arg_NAME} PRIVATE "${arg_DEPENDS}" "${arg_THIRD_PARTY}")

@@ -13,6 +13,6 @@ if(RAM_TESTS)
   # These end by themselves.
   foreach(example IN ITEMS feature_flags keep seats)
     add_test(NAME example_${example} COMMAND example_${example})
-    ram_test_properties(example_${example} quick 30)
+    ram_test_properties(example_${example} quick 30 example_${example})
   endforeach()
 endif()

@@ -10,5 +10,6 @@ ram_script_test(NAME test_mutants COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}
                 LABELS quick)
 ram_script_test(NAME test_layout COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_layout.py
                 LABELS quick)
-ram_script_test(NAME test_build_advice
+ram_script_test(NAME test_only COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_only.py NEEDS)
+ram_script_test(NAME test_build_advice NEEDS
                 COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_build_advice.py)

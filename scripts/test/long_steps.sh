@@ -1,11 +1,15 @@
 # Sourced by ./test: the steps of `./test long`. Each can run alone.
 
-# Name, budget in minutes on two fast cores after .ci/run, and purpose. The steps from `models` on
+# Name, budget in minutes on two fast cores after .ci/run, and purpose. The steps from `model` on
 # have few inputs (passes.py), so most releases skip them.
 long_table='
+lint-all     20  clang-tidy over all new files, changed or not
+bugs         10  a copy of src/ with injected bugs, which seeds and tests must catch (sim/mutants)
+asan-units   15  the unit tests under the address and undefined-behaviour sanitizers
+tsan         20  thread sanitizer: unit tests that have threads, and protocol tests
 many-seeds   20  the simulator: 110 s of seeds in each of its modes
 rare-bugs    10  the injected bugs that need many seeds
-sanitizers   20  the seeds and tests that CI does not run under ASan and TSan
+sanitizers   20  more seeds, and the slow tests, under ASan and TSan
 variants     10  each protocol suite with the disks and I/O threads that ./test leaves out
 protocol     40  generated commands, client libraries, job queues, a migration of a million keys
 clusters     50  real clusters under faults, and upgrades from the older releases
@@ -15,6 +19,7 @@ plain        25  every source and header compiled alone; names in the unity buil
 debian13      8  GCC 14, in a Debian 13 root
 macos         4  the library and the NIF compile for macOS
 clang         4  the server, built with clang
+model         2  the models of read leases and shard splits: small bounds, and injected bugs
 models       10  the model of shard splits, with larger bounds
 packages     20  Debian packages from source, the image, C++, Mix and rebar3 projects, newest OTP
 newest-gcc   10  the newest GCC, CMake and libraries
@@ -24,6 +29,70 @@ page-sizes    2  pages of 16 and 64 KiB
 old-kernel    2  Linux before 5.11
 portable      8  the fallbacks of other systems'
 mapfile -t long_steps < <(awk 'NF { print $1 }' <<<"$long_table")
+
+step_lint_all() {
+  run_linters
+  end checks
+}
+
+# Builds ram-sim and targets $@ with the injected bugs. Counts only a failure.
+build_mutants() {
+  local build=(sim/mutants/mutate.py build --jobs "$jobs" "$@")
+  logged "${build[@]}" && return
+  count_failure "${build[*]}" < <(tail -n 40 "$out")
+  return 1
+}
+
+step_bugs() {
+  # shellcheck disable=SC2046
+  if build_preset release ram-sim && build_mutants $(sim/mutants/check_rows.py --programs); then
+    run_counted sim/injected_bugs.py --compare build/release/ram-sim --jobs "$jobs"
+    run_counted sim/injected_bugs.py common --jobs "$jobs"
+    run_counted sim/mutants/check_rows.py --jobs "$jobs"
+  fi
+  end checks
+}
+
+# Suites that take minutes when sanitized: mostly simulated clusters and disks. The step asan-units
+# leaves them to the step sanitizers.
+# Add no parentheses: ctest ignores a pattern with more than nine groups.
+slow_under_asan='^(sim[.].*|store.Store(Steps|Tables|Trees|Model)|consensus.ReplicaSim|'
+slow_under_asan+='disk.Crashes|machine.(MachineModel|MachineShortPaths|Level(Two|Three|Four|Five))|'
+slow_under_asan+='node.(NodeCore.+|Core(Health|Joiners|Survivors|TwoClusters|Upkeep)|Founding.*|'
+slow_under_asan+='Identity.*|Owned.*|Endings.*|Memory|Eviction|Rescue|Receiver.+|Relaying.*)|'
+slow_under_asan+='node.(MemoryAdmission|Room|CoreReservations|Either/Identity.*|Levels)|'
+slow_under_asan+='tree.Shapes/TreeModel|machine.MachineTables|node.OutboxOfALeader|'
+slow_under_asan+='resp.(SharedCommits|TrackingModelTest)|options.OptionText|'
+slow_under_asan+='public_api.(LockFailures|ContendedTransact))$'
+
+step_asan_units() {
+  # StoreCeiling is about slabs, which a store under ASan does not use.
+  build_preset asan unit_tests &&
+    run_ctest asan -LE 'long|process' -E "$slow_under_asan|^store.StoreCeiling$" -j "$jobs"
+  end
+}
+
+# These miss the node's deadlines under the thread sanitizer.
+tests_of_large_data='^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets|round_trip|'
+tests_of_large_data+='compact_forms|rdb_export)_'
+# These check replies, on the same threads as the other tests. The step sanitizers runs them.
+tests_of_replies='^resp_(transcripts|differential|newer_commands|migration|deadlines|roles|'
+tests_of_replies+='differential_newer|field_ttls|command_cases|geo|stream_deletions|'
+tests_of_replies+='sentinel|shard_features|functions|events|'
+tests_of_replies+='field_expiry|redis_cluster|redis_cluster_failover|clients)_3_threads$'
+tests_of_replies+='|^http_monitoring_3_threads$'
+
+# No seeds: a simulated cluster is one thread.
+step_tsan() {
+  local one_thread='^(store.Store(Steps|Model|Tables|Ends|Ceiling)?|disk.Crashes|'
+  one_thread+='net.(Address|FrameReader)|changes.HistoryMemory|machine.MachineModel|'
+  one_thread+='resp.(Parser|RdbPayload|TrackingModelTest))$'
+  if build_preset tsan unit_tests ram; then
+    run_ctest tsan -LE 'long|process' -E "$one_thread" -j "$jobs"
+    run_ctest tsan -L io-threads -j "$jobs" -E "$tests_of_large_data|$tests_of_replies"
+  fi
+  end
+}
 
 step_many_seeds() {
   local seeds
@@ -39,6 +108,11 @@ step_rare_bugs() {
   end 'injected bugs caught'
 }
 
+step_model() {
+  build_preset release ram_libraft && run_counted timeout 1200 model/run quick
+  end runs
+}
+
 step_models() {
   run_counted model/run splits long
   end runs
@@ -47,18 +121,18 @@ step_models() {
 step_sanitizers() {
   local nodes
   if build_preset asan unit_tests sim_test ram-sim; then
-    run_ctest build/asan -R "$slow_under_asan" -j "$jobs"
+    run_ctest asan -R "$slow_under_asan" -j "$jobs"
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 1000 --nodes "$nodes" --seconds 10 --budget 90
     done
     run_seeds build/asan --from 20001 --count 500 --seconds 10 --collections --budget 90
   fi
-  build_preset tsan ram && run_ctest build/tsan -L io-threads -R "$tests_of_replies" -j "$jobs"
+  build_preset tsan ram && run_ctest tsan -L io-threads -R "$tests_of_replies" -j "$jobs"
   end
 }
 
 step_variants() {
-  build_preset release && run_ctest build/release -L variants -j $((3 * jobs))
+  build_preset release && run_ctest release -L variants -j $((3 * jobs))
   end
 }
 
@@ -67,14 +141,14 @@ step_protocol() {
   run_command scripts/install_packages --also ruby-sidekiq --also python3-celery --also celery \
     --also python3-rq
   if build_preset release all ram_nif ram_step_timer; then
-    run_ctest build/release -L long -LE variants -E '^cluster_' -j "$jobs"
+    run_ctest release -L long -LE variants -E '^cluster_' -j "$jobs"
     grep '^longest step' build/release/Testing/Temporary/LastTest.log || true
   fi
   end
 }
 
 step_clusters() {
-  build_preset release && run_ctest build/release -L long -R '^cluster_' -j "$jobs"
+  build_preset release && run_ctest release -L long -R '^cluster_' -j "$jobs"
   end
 }
 

@@ -22,6 +22,7 @@ PLATFORM = [*BUILD, "tests/platforms", "src/base/platform*", "src/base/watchdog*
             "src/base/large_pages*", "src/base/long_hash*", "src/base/prefetch.h",
             "src/store/slabs*", "src/disk/posix_*", "src/cli/serve/allocator*"]
 INPUTS = {
+    "model": ["model", "cmake/libraft.cmake", "cmake/sources.cmake"],
     "models": ["model"],
     "packages": [*BUILD, "packaging", "tests/package", "include", "beam/build", "beam/package",
                  "mix.exs", "rebar.config", "scripts/lay_out.py", "Dockerfile", ".dockerignore",

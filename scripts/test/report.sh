@@ -63,6 +63,20 @@ end() {
   echo "$((tests_passed + seeds_passed)) $failures" >"$logs/$step.counts"
 }
 
+# Notes that a test took $1 seconds. The other arguments name it.
+note_time() {
+  echo "$1 $step: ${*:2}" >>"$logs/$step.times"
+}
+
+# After a run of many tests, prints those that took longest.
+print_slowest_tests() {
+  local times
+  mapfile -t times < <(cat "$logs"/*.times 2>/dev/null | sort -rn)
+  ((${#times[@]} > 20)) || return 0
+  printf '\nThe 20 slowest tests:\n'
+  printf '%s\n' "${times[@]:0:20}" | awk '{ $1 = sprintf("%5d s ", $1); print }'
+}
+
 # Prints how far step $1 has got, by its log: the command that it runs, and that command's count.
 progress_of() {
   awk '/^== / { command = substr($0, 4, 56); count = "" }
@@ -73,7 +87,8 @@ progress_of() {
        END { print count command }' "$logs/$1.log" 2>/dev/null || true
 }
 
-# Runs a command, whose output goes to the log while it runs, and then to the file `out`.
+# Runs a command, whose output goes to the log while it runs, and then to the file `out`. Sets
+# `took` to its seconds.
 logged() {
   local start=$SECONDS code=0 size
   out=$logs/$step.out
@@ -81,7 +96,8 @@ logged() {
   size=$(stat -c %s "$log")
   "$@" </dev/null >>"$log" 2>&1 || code=$?
   tail -c "+$((size + 1))" "$log" >"$out"
-  echo "-- exit code $code, $((SECONDS - start)) s" >>"$log"
+  took=$((SECONDS - start))
+  echo "-- exit code $code, $took s" >>"$log"
   return $code
 }
 
@@ -96,6 +112,7 @@ note_skips() {
 run_command() {
   local code=0
   logged "$@" || code=$?
+  note_time "$took" "$@"
   note_skips output "$1" "$out"
   if ((code)); then
     count_failure "$*" < <(tail -n 40 "$out")
@@ -108,6 +125,7 @@ run_command() {
 run_counted() {
   local code=0
   logged "$@" || code=$?
+  note_time "$took" "$@"
   note_skips output "$1" "$out"
   if [[ $(tail -n 1 "$out") =~ ^([1-9][0-9]*)\ passed,\ [0-9]+\ failed$ ]]; then
     tests_passed=$((tests_passed + BASH_REMATCH[1]))
@@ -119,11 +137,10 @@ run_counted() {
 
 # Configures preset $1, once in each run of ./test.
 configure_preset() {
-  local keep=()
   [[ ! -f $logs/$1.configured ]] || return 0
-  # ./run builds without -Werror, and adding it would compile the whole server again.
-  ! grep -qsx 'RAM_WERROR:BOOL=OFF' "build/$1/CMakeCache.txt" || keep=(-DRAM_WERROR=OFF)
-  logged cmake --preset "$1" "${keep[@]}" && : >"$logs/$1.configured"
+  # A step tests the build that users get (cmake/edited_sources.cmake).
+  [[ ! -s build/$1/edited_sources.txt ]] || : >"build/$1/edited_sources.txt"
+  logged cmake --preset "$1" && : >"$logs/$1.configured"
 }
 
 # Builds targets $2..., or all, of preset $1. Counts only a failure.
@@ -143,10 +160,11 @@ if [[ $(cat /proc/sys/vm/mmap_rnd_bits 2>/dev/null || echo 0) -gt 28 ]] &&
   aslr=(setarch "$(uname -m)" -R)
 fi
 
-# Runs ctest in build directory $1, with the other arguments.
+# Runs the tests of preset $1, with ctest's other arguments. $ctest_folder may name another list.
 run_ctest() {
-  local directory=$1 junit=$PWD/$logs/$step.xml code=0 name before=$tests_failed
-  local failures=$directory/Testing/Temporary/LastTestsFailed.log
+  local directory=${ctest_folder:-build/$1} junit=$PWD/$logs/$step.xml code=0 name seconds
+  local failures=$directory/Testing/Temporary/LastTestsFailed.log before=$tests_failed option=''
+  [[ $1 == release ]] || option=" --preset $1"
   shift
   rm -f "$junit" "$failures"
   # With all of the output, so that no skip is cut off.
@@ -155,7 +173,7 @@ run_ctest() {
   if [[ -f $failures ]]; then
     while IFS=: read -r _ name; do
       # The end of what it printed, where tests say what failed.
-      count_failure "ctest --test-dir $directory --output-on-failure -R '^$name\$'" < <(
+      count_failure "./test --only $name$option" < <(
         awk -v name="$name" '
           / Start +[0-9]+: / || /^ *[0-9]+\/[0-9]+ Test +#/ {
             show = index($0, ": " name " ") && /\*\*\*/
@@ -170,6 +188,9 @@ run_ctest() {
   fi
   [[ -f $junit ]] || return 0
   tests_passed=$((tests_passed + $(grep -c '<testcase [^>]*status="run"' "$junit" || true)))
+  while read -r seconds name; do
+    note_time "$seconds" "$name"
+  done < <(sed -n 's/.*<testcase name="\([^"]*\)".* time="\([0-9]*\).*/\2 \1/p' "$junit")
   note_skips junit "$junit"
 }
 
@@ -178,6 +199,7 @@ run_seeds() {
   local program=$1/ram-sim line before=${#again[@]}
   shift
   logged "${aslr[@]}" "$program" "$@" --jobs "$jobs" || true
+  note_time "$took" ram-sim "$@"
   if [[ $(tail -n 1 "$out") =~ ^([0-9]+)\ runs,\ ([0-9]+)\ failed$ ]]; then
     seeds_passed=$((seeds_passed + BASH_REMATCH[1] - BASH_REMATCH[2]))
     seeds_failed=$((seeds_failed + BASH_REMATCH[2]))

@@ -20,6 +20,14 @@ ram_use_jemalloc(ram)
 ram_lay_out(ram)
 # It costs no compilation, and a build of `ram` and the library can then be installed.
 add_dependencies(ram ram_server_library)
+# The server without the code layout, which takes a minute. `./test --only TEST` runs this one.
+if(RAM_TESTS)
+  ram_binary(NAME ram_linked SOURCES main.cc DEPENDS cli)
+  ram_use_jemalloc(ram_linked)
+  target_link_options(ram_linked PRIVATE ${ram_test_link_options})
+  set_target_properties(ram_linked PROPERTIES EXCLUDE_FROM_ALL ON OUTPUT_NAME ram
+                        RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/linked")
+endif()
 ram_test(NAME cli
   SOURCES ${ram_folder_tests} ../tls/testing/test_certificates.cc
   DEPENDS cli THIRD_PARTY openssl)

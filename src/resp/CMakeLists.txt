@@ -34,6 +34,6 @@ if(RAM_TESTS)
   ram_target_basics(ram-resp-docs)
   target_link_libraries(ram-resp-docs PRIVATE ram_resp ram_resp_fake)
   add_dependencies(unit_tests ram-resp-docs)
-  ram_script_test(NAME resp_docs_are_fresh LABELS quick
+  ram_script_test(NAME resp_docs_are_fresh LABELS quick NEEDS ram-resp-docs
     COMMAND ram-resp-docs --check ${PROJECT_SOURCE_DIR}/docs/reference)
 endif()

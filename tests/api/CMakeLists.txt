@@ -12,6 +12,7 @@ ram_test(NAME public_api
 
 # One entry each: they mostly wait, so they run side by side.
 foreach(example IN ITEMS lock leader registry seats rollout)
-  ram_script_test(NAME example_processes_${example} TIMEOUT 300
+  string(REPLACE rollout feature_flags program ${example})
+  ram_script_test(NAME example_processes_${example} TIMEOUT 300 NEEDS example_${program}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_examples.py -k ${example})
 endforeach()

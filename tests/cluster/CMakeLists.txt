@@ -2,9 +2,9 @@
 if(NOT TARGET ram_sim OR NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
-add_executable(check_history check_history.cc)
+add_executable(check_history check_history.cc ${PROJECT_SOURCE_DIR}/sim/checkers/linearizable.cc)
 ram_target_basics(check_history)
-ram_link(check_history PRIVATE sim "")
+ram_link(check_history PRIVATE base "")
 add_executable(packet_switch packet_switch.cc)
 ram_target_basics(packet_switch)
 add_executable(hand_off hand_off.cc)
@@ -16,11 +16,12 @@ ram_precompile(embedded_server ram_precompiled)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # ram_cluster_test(PART [LABELS ...] [TIMEOUT seconds] [ENVIRONMENT name=value ...] [FILE part]
-#                  [CASES class ...])
+#                  [CASES class ...] [NEEDS target ...])
 #
-# test_PART.py, or test_FILE.py, as the test cluster_PART. With CASES, only those classes run.
+# test_PART.py, or test_FILE.py, as the test cluster_PART. With CASES, only those classes run. NEEDS
+# names the programs that it runs beside `ram` and the three small ones below.
 function(ram_cluster_test part)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE;TIMEOUT" "LABELS;ENVIRONMENT;CASES")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE;TIMEOUT" "LABELS;ENVIRONMENT;CASES;NEEDS")
   if(NOT arg_FILE)
     set(arg_FILE ${part})
   endif()
@@ -29,7 +30,8 @@ function(ram_cluster_test part)
   endif()
   ram_script_test(NAME cluster_${part}
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${arg_FILE}.py ${arg_CASES}
-    LABELS process ${arg_LABELS} TIMEOUT ${arg_TIMEOUT})
+    LABELS process ${arg_LABELS} TIMEOUT ${arg_TIMEOUT}
+    NEEDS ram check_history packet_switch hand_off ${arg_NEEDS})
   set_property(TEST cluster_${part} APPEND PROPERTY ENVIRONMENT
     "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>"
     "RAM_PACKET_SWITCH=$<TARGET_FILE:packet_switch>"
@@ -47,14 +49,16 @@ ram_cluster_test(host_flags)
 ram_cluster_test(shell)
 ram_cluster_test(configuring)
 add_library(broken_sync MODULE broken_sync.cc)
-ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
-ram_cluster_test(durable_votes ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
+ram_cluster_test(bad_disks NEEDS broken_sync ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
+ram_cluster_test(durable_votes NEEDS broken_sync
+  ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 add_library(stepped_clock MODULE stepped_clock.cc)
-ram_cluster_test(clocks ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>)
+ram_cluster_test(clocks NEEDS stepped_clock
+  ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>)
 ram_cluster_test(faults_3_threads FILE faults
-  ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
+  LABELS more ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
 foreach(part IN ITEMS blocking crowd owned tls)
-  ram_cluster_test(${part}_3_threads FILE ${part} ENVIRONMENT RAM_IO_THREADS=3)
+  ram_cluster_test(${part}_3_threads FILE ${part} LABELS more ENVIRONMENT RAM_IO_THREADS=3)
 endforeach()
 ram_cluster_test(half_alive CASES Always)
 ram_cluster_test(eviction)
@@ -73,7 +77,8 @@ ram_cluster_test(disk_recovery)
 ram_cluster_test(identity)
 ram_cluster_test(dump_directory)
 ram_cluster_test(disk_upkeep)
-ram_cluster_test(full_disks ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>)
+ram_cluster_test(full_disks NEEDS stepped_clock
+  ENVIRONMENT RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>)
 ram_cluster_test(idle_disk CASES Stamps)
 ram_cluster_test(idle_followers)
 ram_cluster_test(idle_polls)
@@ -90,26 +95,31 @@ ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot)
 set_tests_properties(cluster_light_snapshot PROPERTIES RUN_SERIAL ON)
 ram_cluster_test(light_catch_up)
 ram_cluster_test(light_info)
-ram_cluster_test(endurance)
-ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
-ram_cluster_test(security)
+ram_cluster_test(endurance LABELS more)
+ram_cluster_test(embedded NEEDS embedded_server example_leader
+  ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
+ram_cluster_test(security CASES Peers Clients)
+ram_cluster_test(mistakes CASES MemoryOptions Leave Stop)
 ram_cluster_test(released)
-# These run the last released version. `./test` builds that first, with released.py.
-ram_cluster_test(mistakes)
+# These run an earlier release, which the step `more` builds first.
+ram_cluster_test(security_0_5 FILE security CASES WithRelease LABELS more)
+ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
+                 LABELS more)
 foreach(case IN ITEMS MemoryOnly Durable DeadOldNode Sharded SmallRoom)
-  ram_script_test(NAME cluster_upgrade_0_5_${case} TIMEOUT 1800
+  ram_script_test(NAME cluster_upgrade_0_5_${case} TIMEOUT 1800 LABELS process more
+    NEEDS ram check_history
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade_0_5.py ${case})
   set_property(TEST cluster_upgrade_0_5_${case} APPEND PROPERTY ENVIRONMENT
     "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>")
 endforeach()
-ram_script_test(NAME cluster_upgrade_0_5_Backups TIMEOUT 1800
+ram_script_test(NAME cluster_upgrade_0_5_Backups TIMEOUT 1800 LABELS process more
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_restore.py LastRelease)
 # These build an older version.
 foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_backups)
   ram_cluster_test(${part} LABELS long TIMEOUT 3300)
 endforeach()
 ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
-ram_cluster_test(security_0_1 FILE security LABELS long TIMEOUT 3300
+ram_cluster_test(security_0_1 FILE security CASES WithRelease LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
 
 # ram_long_cluster_test(PART MINUTES ...), for `./test long`; the logs have figures.

@@ -1,5 +1,6 @@
 if(RAM_TESTS AND CMAKE_BUILD_TYPE MATCHES "^Rel" AND NOT RAM_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
-  ram_script_test(NAME call_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_calls.py)
+  ram_script_test(NAME call_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_calls.py
+                  LABELS process cost)
   set_tests_properties(call_costs PROPERTIES RUN_SERIAL ON)  # busy cores change the counts
 endif()
 
@@ -23,9 +24,10 @@ ram_target_basics(ram-scaling-costs)
 add_dependencies(unit_tests ram-scaling-costs)
 ram_link(ram-scaling-costs PRIVATE "resp;resp_fake" GTest::gtest_main)
 ram_script_test(NAME scaling_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_scaling.py
-                LABELS quick TIMEOUT 120)
+                LABELS quick cost TIMEOUT 120 NEEDS ram-scaling-costs)
 ram_script_test(NAME costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_costs.py
-                LABELS quick TIMEOUT 120)
+                LABELS quick cost TIMEOUT 120
+                NEEDS ram-costs ram-connection-costs ram-collection-costs)
 add_executable(ram-collection-costs collection_costs.cc collection_reply_costs.cc)
 ram_target_basics(ram-collection-costs)
 add_dependencies(unit_tests ram-collection-costs)
@@ -38,5 +40,5 @@ add_dependencies(unit_tests ram-estimate-costs)
 ram_link(ram-estimate-costs PRIVATE "machine" "")
 if(CMAKE_BUILD_TYPE MATCHES "^Rel")
   ram_script_test(NAME estimate_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_estimates.py
-                  LABELS quick TIMEOUT 120)
+                  LABELS quick cost TIMEOUT 120 NEEDS ram-estimate-costs)
 endif()

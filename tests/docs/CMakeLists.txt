@@ -15,7 +15,7 @@ ram_script_test(NAME docs_error_codes
 ram_script_test(NAME docs_cpp_guide
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_guide.py
           ${CMAKE_CXX_COMPILER}
-  LABELS process TIMEOUT 300)
+  LABELS process TIMEOUT 300 NEEDS)
 ram_script_test(NAME docs_marks
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Marks Commands
   LABELS quick TIMEOUT 60)
@@ -46,16 +46,23 @@ if(TARGET ram)
   set(test_manual python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py)
   foreach(mode IN ITEMS memory durable sharded)
     ram_script_test(NAME docs_manual_${mode}
-      COMMAND ${test_manual} --jobs 2 --source none --mode ${mode} LABELS process TIMEOUT 600)
+      COMMAND ${test_manual} --jobs 2 --source none --mode ${mode} LABELS process TIMEOUT 600
+      NEEDS ram example_leader)
   endforeach()
   foreach(source IN ITEMS redis7 redis8 valkey9)
     ram_script_test(NAME docs_migration_${source}
       COMMAND ${test_manual} --jobs 2 --source ${source} LABELS process TIMEOUT 600)
   endforeach()
+  set_property(TEST docs_manual_durable docs_migration_redis8 docs_migration_valkey9
+               APPEND PROPERTY LABELS more)
 
-  # Needs the package celery, Erlang, and the target ram_nif.
+  # Needs the package celery, and Erlang. `./test long --only protocol` installs the first.
+  find_program(RAM_ERL erl)
+  if(RAM_ERL)
+    set(nif ram_nif)
+  endif()
   ram_script_test(NAME docs_manual_long
-    COMMAND ${test_manual} --long LABELS process long TIMEOUT 900)
+    COMMAND ${test_manual} --long LABELS process long TIMEOUT 900 NEEDS ram example_leader ${nif})
   ram_script_test(NAME docs_migration_long
     COMMAND ${test_manual} --step migrated LABELS process long TIMEOUT 3300)
   set_property(TEST docs_migration_long APPEND PROPERTY ENVIRONMENT RAM_MIGRATION_KEYS=1000000)

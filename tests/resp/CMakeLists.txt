@@ -18,7 +18,8 @@ function(ram_resp_entry name file)
     LABELS process ${arg_LABELS} TIMEOUT ${arg_TIMEOUT})
 endfunction()
 
-# ram_resp_test(PART [FILE part] [CASES ...] [ENVIRONMENT NAME=value ...] [NO_TSAN])
+# ram_resp_test(PART [FILE part] [CASES ...] [ENVIRONMENT NAME=value ...] [LABELS ...]
+#               [NO_TSAN])
 #
 # test_PART.py, or test_FILE.py, in four variants: on memory-only and on durable nodes, with one I/O
 # thread and with three. The suites take turns in the order of these calls: one variant of each runs
@@ -31,7 +32,7 @@ set(variant_threads 1 3 1 3)
 set(variant_durable 0 0 1 1)
 set(turn 0)
 function(ram_resp_test part)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "NO_TSAN" "FILE" "CASES;ENVIRONMENT")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "NO_TSAN" "FILE" "CASES;ENVIRONMENT;LABELS")
   ram_no_leftovers(ram_resp_test "${arg_UNPARSED_ARGUMENTS}")
   if(NOT arg_FILE)
     set(arg_FILE ${part})
@@ -40,7 +41,7 @@ function(ram_resp_test part)
     list(GET variant_suffixes ${variant} suffix)
     list(GET variant_threads ${variant} threads)
     list(GET variant_durable ${variant} durable)
-    set(labels "")
+    set(labels ${arg_LABELS})
     if(NOT variant EQUAL turn)
       list(APPEND labels long variants)
     endif()
@@ -59,13 +60,13 @@ ram_resp_test(every_write CASES Short NO_TSAN)
 ram_resp_test(differential CASES Differential)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(generated CASES Generated)
-ram_resp_test(generated_newer FILE generated ENVIRONMENT RAM_SEEDS=2
+ram_resp_test(generated_newer FILE generated LABELS more ENVIRONMENT RAM_SEEDS=2
   CASES Redis8.test_all_families Redis8.test_streams Redis8.test_field_ttls Redis8.test_sorted_sets
         Redis8.test_geo Redis8.test_increx Valkey9.test_all_families Valkey9.test_streams
         Valkey9.test_field_ttls Valkey9.test_geo)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(shard_features CASES Split Memory)
-ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9)
+ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9 LABELS more)
 ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
 ram_resp_test(field_ttls CASES Alone Redis8 Valkey9)
 foreach(part IN ITEMS access
@@ -116,6 +117,8 @@ add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
 target_link_libraries(ram_step_timer PRIVATE ${CMAKE_DL_LIBS})
 ram_resp_entry(every_write_long every_write CASES Long LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer>)
+set_property(TEST resp_every_write_long APPEND PROPERTY REQUIRED_FILES
+             $<TARGET_FILE:ram_step_timer>)
 ram_resp_entry(generated_long generated CASES Generated LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_SEEDS=250)
 ram_resp_entry(generated_newer_long generated CASES Redis8 Valkey9 LABELS long TIMEOUT 3300
