@@ -70,6 +70,9 @@ std::string Durability::check_cluster(const Place& place, Seen& seen) {
 
 std::string Durability::check_size(const Place& place, Seen& seen) {
   const SimDisk& disk = place.disk();
+  // A disk that has moved keeps its name, and the log that its former place allowed.
+  uint64_t& log_bytes = log_bytes_allowed_[place.name()];
+  log_bytes = std::max<uint64_t>(log_bytes, swarm_.limits[place.number()].snapshot_log_bytes);
   if (disk.operations() < seen.operations + 8) return {};
   seen.operations = disk.operations();
   uint64_t bytes = 0;
@@ -80,9 +83,8 @@ std::string Durability::check_size(const Place& place, Seen& seen) {
     if (name.starts_with("snapshot-")) snapshot_bytes_max_ = std::max(snapshot_bytes_max_, size);
   }
   // With the sizes of production, the last two terms are the manual's 200 MiB.
-  const uint64_t bound = 5 * snapshot_bytes_max_ +
-                         2 * swarm_.limits[place.number()].snapshot_log_bytes +
-                         9 * swarm_.disk.sizes.segment_bytes / 2;
+  const uint64_t bound =
+      5 * snapshot_bytes_max_ + 2 * log_bytes + 9 * swarm_.disk.sizes.segment_bytes / 2;
   if (bytes <= bound) return {};
   std::string text =
       " has " + std::to_string(bytes) + " bytes on disk, more than " + std::to_string(bound) + ":";

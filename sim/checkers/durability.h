@@ -51,6 +51,7 @@ class Durability {
   std::map<size_t, Seen> seen_;  // by place
   std::map<ClusterId, Cluster> clusters_;
   uint64_t snapshot_bytes_max_ = 0;
+  std::map<std::string, uint64_t> log_bytes_allowed_;  // by node name
   uint64_t resumes_ = 0;
 };
 
