@@ -34,11 +34,12 @@ if(RAM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                          --param=ggc-min-heapsize=524288)
 endif()
 
-# An edit rebuilds its whole batch, so batches stay small. A sanitized build is usually made from
-# scratch, and larger batches instantiate the same templates less often.
+# Larger batches instantiate the same templates less often. That saves a third of the time without
+# optimisation, so test programs ask for LARGE ones, and sanitized builds get them. At -O2 it saves
+# little, and small batches keep all cores busy.
 function(ram_unity target)
   set(size 16)
-  if(RAM_SANITIZE)
+  if(RAM_SANITIZE OR "LARGE" IN_LIST ARGN)
     set(size 48)
   endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY}

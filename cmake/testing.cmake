@@ -14,15 +14,10 @@ if(RAM_TESTS)
   add_custom_target(fuzz_replays)
   add_dependencies(unit_tests fuzz_replays)
 
-  # Test code gets the level that compiles soonest; with GCC, that is -Og and not -O0. xxhash
-  # insists on inlining what -Og does not inline.
+  # Test code is not optimised, so that it compiles sooner. The code under test is.
   add_library(ram_test_flags INTERFACE)
-  target_compile_options(ram_test_flags INTERFACE
-                         $<IF:$<AND:$<CONFIG:Release>,$<CXX_COMPILER_ID:GNU>>,-Og,-O0>
-                         $<$<CONFIG:Release>:-g0>
-                         # A false alarm in the standard library at -Og.
-                         $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
-  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR="." XXH_NO_INLINE_HINTS=1)
+  target_compile_options(ram_test_flags INTERFACE -O0 $<$<CONFIG:Release>:-g0>)
+  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR=".")
   target_link_libraries(ram_test_flags INTERFACE GTest::gtest GTest::gmock)
   ram_precompiled_header(ram_precompiled_tests LINK ram_test_flags
                          HEADERS <gmock/gmock.h> <gtest/gtest.h>)
@@ -114,7 +109,7 @@ function(ram_test)
   # The linker keeps the first copy of an inline function, so the optimised objects come first.
   add_executable(${target} ${optimised} ${arg_SOURCES})
   ram_target_basics(${target} PRECOMPILED ram_precompiled_tests)
-  ram_unity(${target})
+  ram_unity(${target} LARGE)
   ram_link(${target} PRIVATE "${arg_DEPENDS}" "${arg_THIRD_PARTY}")
   target_link_libraries(${target} PRIVATE ram_test_flags GTest::gtest_main)
   target_link_options(${target} PRIVATE ${ram_test_link_options})

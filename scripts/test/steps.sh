@@ -42,6 +42,10 @@ seed_modes=(
   '45 --from 90001 --seconds 15 --operator'
   '40 --from 100001 --seconds 10 --small-rooms'
   '20 --from 110001 --seconds 10 --small-rooms --disks'
+  '60 --from 120001 --seconds 10 --visits'
+  '40 --from 130001 --seconds 10 --visits --disks'
+  '15 --from 140001 --seconds 10 --visits --collections'
+  '30 --from 150001 --visits --shards'
   '60 --from 1 --shards'
   '15 --from 20001 --shards --disks'
 )

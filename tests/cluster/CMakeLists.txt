@@ -95,7 +95,7 @@ ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot)
 set_tests_properties(cluster_light_snapshot PROPERTIES RUN_SERIAL ON)
 ram_cluster_test(light_catch_up)
 ram_cluster_test(light_info)
-ram_cluster_test(endurance LABELS more)
+ram_cluster_test(endurance LABELS long)
 ram_cluster_test(embedded NEEDS embedded_server example_leader
   ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 ram_cluster_test(security CASES Peers Clients)

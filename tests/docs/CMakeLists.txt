@@ -53,8 +53,9 @@ if(TARGET ram)
     ram_script_test(NAME docs_migration_${source}
       COMMAND ${test_manual} --jobs 2 --source ${source} LABELS process TIMEOUT 600)
   endforeach()
-  set_property(TEST docs_manual_durable docs_migration_redis8 docs_migration_valkey9
-               APPEND PROPERTY LABELS more)
+  set_property(TEST docs_client_examples docs_manual_durable docs_manual_sharded
+                    docs_migration_redis7 APPEND PROPERTY LABELS more)
+  set_property(TEST docs_migration_redis8 docs_migration_valkey9 APPEND PROPERTY LABELS long)
 
   # Needs the package celery, and Erlang. `./test long --only protocol` installs the first.
   find_program(RAM_ERL erl)

@@ -11,5 +11,7 @@ endforeach()
 foreach(part IN ITEMS web monitoring)
   ram_script_test(NAME http_${part}_3_threads
     COMMAND env RAM_IO_THREADS=3 python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
-    LABELS process more io-threads TIMEOUT 300)
+    LABELS process io-threads TIMEOUT 300)
 endforeach()
+set_property(TEST http_web_3_threads APPEND PROPERTY LABELS more)
+set_property(TEST http_monitoring_3_threads APPEND PROPERTY LABELS long variants)

@@ -8,7 +8,7 @@ set(test_queues -B ${CMAKE_CURRENT_SOURCE_DIR}/test_queues.py)
 ram_script_test(NAME queues
   COMMAND env RAM_DURABLE=1 RAM_JOBS=3000 python3 ${test_queues} bullmq
           Queues.test_workers_on_every_node Queues.test_the_check_notices_a_lost_job
-  LABELS process TIMEOUT 600)
+  LABELS process more TIMEOUT 600)
 foreach(library IN ITEMS bullmq sidekiq celery rq)
   ram_script_test(NAME queues_${library} COMMAND python3 ${test_queues} ${library}
     LABELS process long TIMEOUT 1500)

@@ -55,7 +55,7 @@ function(ram_resp_test part)
   set(turn ${turn} PARENT_SCOPE)
 endfunction()
 
-ram_resp_test(large_results CASES Results NO_TSAN)
+ram_resp_test(large_results CASES Results LABELS more NO_TSAN)
 ram_resp_test(every_write CASES Short NO_TSAN)
 ram_resp_test(differential CASES Differential)
 ram_resp_test(redis_cluster CASES Protocol Members)
