@@ -43,6 +43,8 @@ void NodeCore::turn(Instant now) {
 
 bool NodeCore::can_send_only(Instant now) const {
   if (now >= next_deadline() || !refusal(now).ok() || membership_.departure().begun()) return false;
+  // The lease steps rely on the membership phase having followed the last election.
+  if (node_.leader_watch().is_news(node_.replica())) return false;
   if (!persistence_ && node_.leads() && node_.replica().latest().voters() == 1) return false;
   return own_.waiting() == 0 && !own_reservations_.pauses_writes();
 }
