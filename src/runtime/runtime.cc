@@ -544,13 +544,13 @@ NodeStatus Runtime::status(Instant now) const {
 
 void Runtime::tell_listeners(Instant now) {
   if (listeners_.empty() || now < next_look_) return;
-  listeners_taken_ -= std::erase_if(
-      listeners_, [](const Listener& listener) { return listener.listening->has_ended(); });
+  listeners_taken_ -=
+      std::erase_if(listeners_, [](const Listener& listener) { return listener.ear->has_ended(); });
   next_look_ = now + Timeouts(options_.failover_after).heartbeat;
   const NodeStatus status = core_->status(now);
   const std::vector<Member> members = core_->reporter().members(now);
   for (Listener& listener : listeners_) {
-    for (const Event& event : listener.watch.look(status, members)) listener.listening->hear(event);
+    for (const Event& event : listener.watch.look(status, members)) listener.ear->hear(event);
   }
 }
 
@@ -861,13 +861,13 @@ Result<std::shared_ptr<Listening::Inside>> Runtime::listen(
                                      std::to_string(kListenersMax) +
                                      "; let one listener forward to the others");
   if (listeners_taken_.fetch_add(1) < kListenersMax) {
-    auto listening = std::make_shared<Listening::Inside>(std::move(listener));
-    Call call = input(ignore, [this, listening](Instant now, auto) {
-      listeners_.push_back({listening, {}});
+    auto ear = std::make_shared<Listening::Inside>(std::move(listener));
+    Call call = input(ignore, [this, ear](Instant now, auto) {
+      listeners_.push_back({ear, {}});
       next_look_ = now;
     });
     status = status_of(mailbox_.push(call, 0));
-    if (status.ok()) return listening;
+    if (status.ok()) return ear;
   }
   listeners_taken_.fetch_sub(1);
   return status;

@@ -196,7 +196,7 @@ class Runtime {
     FenceDone done;
   };
   struct Listener {
-    std::shared_ptr<Listening::Inside> listening;
+    std::shared_ptr<Listening::Inside> ear;
     EventWatch watch;
   };
   // Writes have their own kinds, which spares them the allocation of a closure.
