@@ -48,9 +48,7 @@ void NodeCore::report_use(Instant now) {
   const bool waits = lacks_index && reads_.waits_for_entries();
   if (is_idle()) return outbox_.report_idle(node_.context(now), waits ? last : LogIndex());
   // The leader does not count the demand that ends idleness as a wait, so a waiting read adds one.
-  // That matters only if one client keeps this node in use for longer than a demand lasts.
-  const bool stays_in_use = node_.options().limits.idle_after > Outbox::kDemandLifetime;
-  if (waits && stays_in_use) outbox_.demand_stable(node_.context(now));
+  if (waits) outbox_.demand_stable(node_.context(now));
   outbox_.report_in_use(node_.context(now));
   // A listener, too, could notice a delay of the next entry.
   if (waits || (lacks_index && !listeners_.is_empty())) outbox_.demand_stable(node_.context(now));
