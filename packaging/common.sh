@@ -35,6 +35,9 @@ check_build() {
     fail "$build has no built server; build it there, or name no build directory"
   grep -qxF "CMAKE_PROJECT_VERSION:STATIC=$version" "$build/CMakeCache.txt" ||
     fail "$build is not a build of version $version; build it again"
+  [[ ! -s $build/edited_sources.txt ]] ||
+    fail "./test --only has left $build with edits that its server may lack;" \
+      'run ./run build'
 }
 
 # Sets $scratch to a directory that is removed at exit.

@@ -98,6 +98,17 @@ class Release(Case):
     def test_without_a_layout(self):
         self.check_release(*self.advice(r"or set (\S+)", self.refusal))
 
+    def test_after_a_single_test_has_compiled_edited_sources(self):
+        shutil.copy(ROOT / "run", self.home)
+        self.script("scripts/install_packages", "")
+        self.script("bin/cmake", "")
+        (self.home / "build").mkdir(exist_ok=True)
+        (self.home / "build/release").symlink_to(self.home / "built")
+        (self.home / "built/edited_sources.txt").write_text("main.c\n")
+        [command] = self.advice("may lack; run (.*)", self.shell("packaging/release built", code=1))
+        self.shell(f"PATH=$HOME/bin:$PATH {command}")
+        self.check_release("RAM_LAYOUT=OFF")
+
     def test_when_the_release_compiles_ram_itself(self):
         self.script("packaging/deb", "mkdir -p build/deb/ram-1.2.3/build/debian\n"
                                      "cp built/ram build/deb/ram-1.2.3/build/debian")
