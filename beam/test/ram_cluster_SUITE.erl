@@ -484,7 +484,9 @@ restart_quietly(Place, Vms, Tries) ->
         {New, _} -> ?assertEqual([], New)
     end.
 
+%% `ram_log' logs them, so first let it handle what it has received.
 warnings(Vm) ->
+    _ = call(Vm, sys, get_state, [ram_log]),
     call(Vm, persistent_term, get, [warnings, []]).
 
 matching(Pattern, Lines) ->
