@@ -40,6 +40,11 @@ python(votes process Votes)
 python(votes_again process Again)
 python(costs cost Votes)
 
+foreach(example IN ITEMS lock seats)
+  add_test(NAME ${{example}} COMMAND env ${{PROJECT_SOURCE_DIR}}/test_examples.py -k ${{example}})
+  set_tests_properties(${{example}} PROPERTIES REQUIRED_FILES ${{PROJECT_BINARY_DIR}}/${{example}})
+endforeach()
+
 add_test(NAME beam_build COMMAND true)
 set_tests_properties(beam_build PROPERTIES FIXTURES_SETUP beam
                      REQUIRED_FILES ${{PROJECT_BINARY_DIR}}/ram_nif.so)
@@ -61,6 +66,12 @@ class Again(Votes):
     def test_twice(self):
         self.fail("on purpose")
 unittest.main()
+""",
+    "test_examples.py": """\
+class Examples(unittest.TestCase):
+    pass
+for name in ("lock", "seats"):
+    setattr(Examples, "test_" + name, print)
 """,
     "beam/test/ets_SUITE.erl": "all() ->\n    [rows_stay].\nrows_stay(_) ->\nhelper(Config) ->\n",
 }
@@ -144,7 +155,8 @@ class Names(Project):
 
     def test_only_the_needed_programs_are_built(self):
         for name, targets in [("Shrinks", ["store/store_test"]), ("votes", ["linked/ram"]),
-                              ("costs", ["ram"]), ("rows_stay", ["ram_nif.so"])]:
+                              ("costs", ["ram"]), ("rows_stay", ["ram_nif.so"]),
+                              ("Examples", ["lock", "seats"]), ("Examples.test_seats", ["seats"])]:
             self.assertEqual(self.prepare(name), targets, name)
 
     def test_just_the_named_test_runs_and_decides(self):

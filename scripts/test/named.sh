@@ -15,14 +15,15 @@ check_names() {
 }
 
 step_named() {
-  local ctest_folder=$logs/named
+  local ctest_folder=$logs/named selection
+  selection="$(printf -- '--only %q ' "${named[@]}")--preset $preset"
   : >"$logs/$preset.configured"
   # shellcheck disable=SC2086
   if [[ -z $named_targets ]] || build_preset "$preset" $named_targets; then
     if logged scripts/test/only.py write "build/$preset" "$ctest_folder" "${named[@]}"; then
       run_ctest "$preset" -j "$jobs" --verbose
     else
-      count_failure "./test$(printf ' --only %q' "${named[@]}") --preset $preset" <"$out"
+      count_failure "./test $selection" <"$out"
     fi
   fi
   end

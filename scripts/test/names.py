@@ -17,6 +17,8 @@ Parts = tuple[str, ...]
 GTEST = re.compile(r"^(?:TYPED_)?TEST(?:_[FP])?\(\s*(\w+),\s*(\w+)\)", re.M)
 COMMON_TEST = re.compile(r"^(?!init_per_|end_per_)(\w+)\(_?(?:Config)?\) ->", re.M)
 PYTHON_SELECTOR = re.compile(r"[A-Z]\w*(\.\w+)?")
+# Stands for the tests that a Python file adds while it runs. unittest refuses a name that it lacks.
+ANY_CASE = "*"
 
 
 class BadName(Exception):
@@ -89,8 +91,11 @@ def python_methods(path: pathlib.Path, name: str) -> set[str]:
 
 def python_cases(path: pathlib.Path) -> list[Parts]:
     classes = {name: python_methods(path, name) for name in python_classes(path)}
-    return [(name, method) for name, methods in classes.items() if "TestCase" in methods
-            for method in sorted(methods - {"TestCase"})]
+    cases: list[Parts] = [(name, method) for name, methods in classes.items()
+                          if "TestCase" in methods for method in sorted(methods - {"TestCase"})]
+    if "setattr(" in path.read_text("utf-8"):
+        cases += [(name, ANY_CASE) for name, methods in classes.items() if "TestCase" in methods]
+    return cases
 
 
 def find_sources(entries: list[Entry], root: pathlib.Path, build: pathlib.Path) -> list[Source]:
@@ -136,6 +141,8 @@ def matches(parts: Parts, source: Source, root: pathlib.Path) -> Iterator[Parts]
     elif parts[0] not in source.path.read_text("utf-8"):
         return
     for case in source.cases():
+        if case[-1] == ANY_CASE and len(parts) == 2:
+            case = (case[0], parts[1])
         for end in range(len(parts), len(case) + 1):
             if case[end - len(parts):end] == parts:
                 yield case[:end]
@@ -180,8 +187,11 @@ def script_runs(source: Source, selected: Parts, first_part: str) -> list[Entry]
         return not chosen or any(each in ".".join(selected) for each in chosen)
 
     entry = next(filter(runs_it, entries), entries[0])
-    return [Entry(".".join([entry.name, *selected]),
-                  [*split_command(entry)[0], ".".join(selected)], entry.properties)]
+    # If several entries share a class, it needs the programs of them all.
+    needed = {file for each in ([entry] if runs_it(entry) else source.entries)
+              for file in each.properties.get("REQUIRED_FILES", [])}
+    return [Entry(".".join([entry.name, *selected]), [*split_command(entry)[0], ".".join(selected)],
+                  entry.properties | {"REQUIRED_FILES": sorted(needed)})]
 
 
 def resolve(name: str, entries: list[Entry], root: pathlib.Path,

@@ -39,7 +39,7 @@ end() {
   local unlisted
   if $no_skips && ((${#skipped[@]})) &&
     ! unlisted=$(printf '%s\n' "${skipped[@]}" | scripts/test/skips.py unlisted); then
-    count_failure "./test --no-skips --only $step" <<<"$unlisted"
+    count_failure "./test --no-skips ${selection:---only $step}" <<<"$unlisted"
   fi
   local said='' mark='ok:' failures=$((tests_failed + seeds_failed))
   local tests=$((tests_passed + tests_failed)) all_seeds=$((seeds_passed + seeds_failed))

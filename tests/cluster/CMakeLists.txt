@@ -102,9 +102,9 @@ ram_cluster_test(security CASES Peers Clients)
 ram_cluster_test(mistakes CASES MemoryOptions Leave Stop)
 ram_cluster_test(released)
 # These run an earlier release, which the step `more` builds first.
-ram_cluster_test(security_0_5 FILE security CASES WithRelease LABELS more)
+ram_cluster_test(security_0_5 FILE security CASES WithRelease LABELS more TIMEOUT 1800)
 ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
-                 LABELS more)
+                 LABELS more TIMEOUT 1800)
 foreach(case IN ITEMS MemoryOnly Durable DeadOldNode Sharded SmallRoom)
   ram_script_test(NAME cluster_upgrade_0_5_${case} TIMEOUT 1800 LABELS process more
     NEEDS ram check_history
