@@ -7,7 +7,7 @@ lint-all     20  clang-tidy over all new files, changed or not
 bugs         10  a copy of src/ with injected bugs, which seeds and tests must catch (sim/mutants)
 asan-units   15  the unit tests under the address and undefined-behaviour sanitizers
 tsan         20  thread sanitizer: unit tests that have threads, and protocol tests
-many-seeds   20  the simulator: 110 s of seeds in each of its modes
+many-seeds   35  the simulator: 110 s of seeds in each of its modes
 rare-bugs    10  the injected bugs that need many seeds
 sanitizers   20  more seeds, and the slow tests, under ASan and TSan
 variants     10  each protocol suite with the disks and I/O threads that ./test leaves out

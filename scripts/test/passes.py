@@ -22,8 +22,8 @@ PLATFORM = [*BUILD, "tests/platforms", "src/base/platform*", "src/base/watchdog*
             "src/base/large_pages*", "src/base/long_hash*", "src/base/prefetch.h",
             "src/store/slabs*", "src/disk/posix_*", "src/cli/serve/allocator*"]
 INPUTS = {
-    "model": ["model", "cmake/libraft.cmake", "cmake/sources.cmake"],
-    "models": ["model"],
+    "model": ["model", ":!model/README.md", "cmake/libraft.cmake", "cmake/sources.cmake"],
+    "models": ["model", ":!model/README.md"],
     "packages": [*BUILD, "packaging", "tests/package", "include", "beam/build", "beam/package",
                  "mix.exs", "rebar.config", "scripts/lay_out.py", "Dockerfile", ".dockerignore",
                  "compose.yaml", "beam/CMakeLists.txt", "beam/package.exs", "beam/test/new_project",

@@ -70,7 +70,7 @@ std::string Durability::check_cluster(const Place& place, Seen& seen) {
 
 std::string Durability::check_size(const Place& place, Seen& seen) {
   const SimDisk& disk = place.disk();
-  // A disk that has moved keeps its name, and the log that its former place allowed.
+  // A disk that has moved keeps its name, and for the rest of the run the larger bound on its log.
   uint64_t& log_bytes = log_bytes_allowed_[place.name()];
   log_bytes = std::max<uint64_t>(log_bytes, swarm_.limits[place.number()].snapshot_log_bytes);
   if (disk.operations() < seen.operations + 8) return {};
