@@ -502,6 +502,9 @@ constexpr Metric kMetrics[] = {
      .of_node = disk_field<&DiskInfo::damaged_files>},
     {.name = "disk_syncs", .section = Section::kPersistence, .measure = Measure::kCount,
      .help = "Syncs of the log.", .of_node = disk_field<&DiskInfo::syncs>},
+    {.name = "waits_for_disk", .section = Section::kPersistence,
+     .help = "1: this new member cannot vote until its first snapshot is saved and registered.",
+     .of_node = field<&NodeStatus::waits_for_disk>},
 
     // ---- clients ----
     {.section = Section::kClients, .redis = "connected_clients",
