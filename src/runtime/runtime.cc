@@ -775,7 +775,7 @@ void Runtime::wait_for_copies(size_t wanted, Instant deadline,
 
 void Runtime::wait_for_syncs(SyncedNodes wanted, Instant deadline,
                              Callback<Result<SyncedNodes>> done) {
-  push(input(std::move(done), [this, wanted, deadline](Instant, auto then) {
+  push(input(std::move(done), [this, wanted, deadline](Instant, const auto& then) {
     core_->wait_for_syncs(wanted.local, wanted.others, deadline, [then](bool local, size_t others) {
       then(SyncedNodes{local, others});
     });

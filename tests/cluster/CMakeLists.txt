@@ -89,7 +89,7 @@ ram_cluster_test(host_limits)
 ram_cluster_test(light_rest CASES Short)
 ram_cluster_test(light_peak CASES Large.test_unread_replies Cache.test_changing_sizes
                  Cache.test_dump)
-ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot)
+ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot LABELS more)
 # Writers do not wait for a receiver that is silent for an election timeout, and a small log is soon
 # overrun. So a receiver that other tests starve would start again and again.
 set_tests_properties(cluster_light_snapshot PROPERTIES RUN_SERIAL ON)

@@ -107,6 +107,9 @@ ram_resp_entry(follow_successors follow_failover CASES Replicas)
 ram_resp_entry(follow_advice follow_failover CASES LeftBehind Advice)
 ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
+# These mostly wait. They start first, while the simulator's seeds use the cores.
+set_tests_properties(resp_follow_resuming resp_follow_source resp_follow_states resp_follow_replicas
+                     resp_follow_sentinel resp_follow_successors PROPERTIES COST 100)
 ram_resp_entry(follow_cluster_long follow_cluster
   CASES Failovers RefusalsWithDefaults BesideValkeyWithDefaults LABELS long)
 foreach(part IN ITEMS load_files way_back import_status counters limits transactions)

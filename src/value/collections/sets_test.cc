@@ -279,6 +279,7 @@ TEST(SetOperations, AnOversizedPopIsRefusedBeforeItTakesAMember) {
     OneKey key;
     for (size_t i = 0; i < 48; ++i) add_members(key, {std::string(i * 40'000, 'm')});
     std::vector<size_t> sizes;
+    sizes.reserve(48);
     for (uint64_t rank = 0; rank < 48; ++rank) {
       sizes.push_back(Views::of(key.cell).at(rank).key.size());
     }
