@@ -175,7 +175,7 @@ run_ctest() {
       # The end of what it printed, where tests say what failed.
       count_failure "./test --only $name$option" < <(
         awk -v name="$name" '
-          / Start +[0-9]+: / || /^ *[0-9]+\/[0-9]+ Test +#/ {
+          /^test [0-9]+$/ || / Start +[0-9]+: / || /^ *[0-9]+\/[0-9]+ Test +#/ {
             show = index($0, ": " name " ") && /\*\*\*/
           }
           /^[0-9]+% tests passed/ { show = 0 }
