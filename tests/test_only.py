@@ -126,15 +126,17 @@ class Names(Project):
         all_suites = ["store.Index", "store.Shapes/Model", "store.Table"]
         for spellings, expected in [
                 (["store", "store_test"], all_suites),
-                (["store/more/index_test.cc", "index_test"], ["store.Index", "store.Table"]),
-                (["Table", "store.Table"], ["store.Table"]),
+                (["store/more/index_test.cc", "index_test", "../../store/more/index_test.cc:1"],
+                 ["store.Index", "store.Table"]),
+                (["Table", "store.Table", "Table.*"], ["store.Table"]),
                 (["Shrinks", "Table.Shrinks", "store.Table.Shrinks"], ["store.Table.Shrinks"]),
                 (["Model.Agrees", "Shapes/Model.Agrees/0"], ["store.Shapes/Model.Agrees"]),
                 (["test_votes", "./test_votes.py", f"{self.root}/test_votes.py"],
                  ["costs", "votes", "votes_again"]),
                 (["Votes", "test_votes.py::Votes"], ["votes.Votes"]),
                 (["test_twice", "__main__.Again.test_twice"], ["votes_again.Again.test_twice"]),
-                (["Again.test_counted"], ["votes_again.Again.test_counted"]),
+                (["Again.test_counted", "test_counted (__main__.Again.test_counted)"],
+                 ["votes_again.Again.test_counted"]),
                 (["votes_long.Votes"], ["votes_long.Votes"]),
                 (["ets_SUITE", "beam/test/ets_SUITE.erl"], ["beam_build", "beam_ets_SUITE"]),
                 (["rows_stay", "ets_SUITE:rows_stay"], ["beam_build", "beam_ets_SUITE.rows_stay"])]:
@@ -143,8 +145,14 @@ class Names(Project):
             self.assertIn(expected[-1], [run.name for run in self.select(expected[-1])])
 
     def test_an_unknown_name_is_refused(self):
-        for name in ("Nothing", "Table.Nothing", "helper", "votes.Nothing", ".", "Vote"):
+        for name in ("Nothing", "Table.Nothing", "helper", "votes.Nothing", "*", "Vote"):
             self.assertRaisesRegex(names.BadName, "no step, suite or test", self.select, name)
+
+    def test_a_refusal_names_the_cause(self):
+        self.write("test_new.py", "")
+        for name, cause in [("SHRINKS", "did you mean Shrinks"), ("Table.Grow", "mean Grows"),
+                            ("store/more", "is a folder"), ("test_new.py", "CMakeLists.txt")]:
+            self.assertRaisesRegex(names.BadName, cause, self.select, name)
 
     def test_an_ambiguous_name_lists_names_that_work(self):
         for name in ("Grows", "test_counted"):

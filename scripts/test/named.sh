@@ -26,5 +26,5 @@ step_named() {
       count_failure "./test $selection" <"$out"
     fi
   fi
-  end
+  end 'suites or tests'
 }

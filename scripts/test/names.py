@@ -7,6 +7,7 @@ because a test program that is not built cannot list its tests.
 
 import ast
 import dataclasses
+import difflib
 import functools
 import pathlib
 import re
@@ -120,13 +121,14 @@ def find_sources(entries: list[Entry], root: pathlib.Path, build: pathlib.Path) 
 
 def split(name: str, root: pathlib.Path) -> Parts:
     """Also takes the spellings that the test frameworks print, and paths."""
-    file, *rest = re.split(r"\.(?:cc|py|erl)\b", name.strip(), maxsplit=1)
+    name = re.sub(r"^\w+ \((.*)\)$", r"\1", name.strip())  # unittest: test_x (Class.test_x)
+    file, *rest = re.split(r"\.(?:cc|py|erl)\b(?::\d+)?", name, maxsplit=1)
     parts = [part for part in re.split(r"[.:\s]+", rest[0] if rest else file)
-             if part not in ("", "__main__")]
+             if part not in ("", "*", "__main__")]
     # GoogleTest writes Instance/Suite.Case/3.
     parts = [re.sub(r"/\d+$|^[A-Z]\w*/(?=[A-Z])", "", part) for part in parts]
     if rest:
-        parts.insert(0, file.removeprefix(f"{root}/").removeprefix("./"))
+        parts.insert(0, re.sub(r"^(\.\.?/)+", "", file.removeprefix(f"{root}/")))
     return tuple(parts)
 
 
@@ -194,6 +196,21 @@ def script_runs(source: Source, selected: Parts, first_part: str) -> list[Entry]
                   entry.properties | {"REQUIRED_FILES": sorted(needed)})]
 
 
+def explain_unknown(name: str, parts: Parts, sources: list[Source], root: pathlib.Path) -> str:
+    if (root / name).is_dir():
+        return f"{name} is a folder; name a file, a suite or a test in it"
+    if (root / name).is_file():
+        return f"no test runs {name}; add it to the CMakeLists.txt of its folder"
+    known = {alias for source in sources for alias in source.aliases(root) if "/" not in alias}
+    known.update(part for source in sources for case in source.cases() for part in case)
+    said = f"no step, suite or test is called {name}"
+    if unknown := [part for part in parts if part not in known]:
+        by_lower_case = {each.lower(): each for each in known}
+        if similar := difflib.get_close_matches(unknown[0].lower(), by_lower_case):
+            return f"{said}; did you mean {' or '.join(by_lower_case[each] for each in similar)}?"
+    return f"{said}; ./test --help lists the steps, and has examples"
+
+
 def resolve(name: str, entries: list[Entry], root: pathlib.Path,
             build: pathlib.Path) -> list[Entry]:
     """The entries that run just the tests that `name` means. Raises BadName."""
@@ -201,11 +218,14 @@ def resolve(name: str, entries: list[Entry], root: pathlib.Path,
         return exact
     parts = split(name, root)
     found: dict[str, list[Entry]] = {}
-    for source in find_sources(entries, root, build) if parts else []:
+    sources = find_sources(entries, root, build)
+    for source in sources if parts else []:
         for selected in set(matches(parts, source, root)):
             if source.path.suffix == ".cc":
                 # A suite, and a program, can have several sources.
-                is_file = not selected and parts[0] not in (source.title, source.title + "_test")
+                is_file = not selected and name not in (source.title, source.title + "_test")
+                if is_file and "/" not in parts[0] and parts[0] != source.path.stem:
+                    continue
                 title = str(source.path.relative_to(root)) if is_file else source.title
                 runs = gtest_runs(source, selected)
             else:
@@ -214,7 +234,7 @@ def resolve(name: str, entries: list[Entry], root: pathlib.Path,
             found.setdefault((":" if "/" in title else ".").join([title, ".".join(selected)])
                              .rstrip(":."), []).extend(runs)
     if not found:
-        raise BadName(f"no step, suite or test is called {name}; ./test --help has examples")
+        raise BadName(explain_unknown(name, parts, sources, root))
     if len(found) > 1:
         raise BadName(f"{name} has several meanings; choose one:\n  " + "\n  ".join(sorted(found)))
     return list({run.name: run for run in found.popitem()[1]}.values())

@@ -93,8 +93,9 @@ def as_cmake(run: Entry) -> str:
 def write(runs: list[Entry], folder: pathlib.Path) -> None:
     for run in runs:
         if run.name.endswith(".not_built"):
-            raise names.BadName(f"{run.name.split('.')[0]}_test does not start, or lacks that test "
-                                "in this preset; try --preset asan")
+            raise names.BadName(f"{run.name.split('.')[0]}_test lacks that test, or does not "
+                                "start. Add a new file to the CMakeLists.txt of its folder, which "
+                                "also says if only some presets build a file")
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "CTestTestfile.cmake").write_text("".join(map(as_cmake, runs)), "utf-8")
 

@@ -46,7 +46,7 @@ end() {
   ((tests == 0)) || said="$tests_passed of $tests ${1:-tests}"
   ((all_seeds == 0)) || said+="${said:+, }$seeds_passed of $all_seeds seeds"
   ((${#skipped[@]} == 0)) || said+="${said:+, }${#skipped[@]} skipped"
-  ((failures == 0)) || mark='FAILED:'
+  ((failures == 0)) || mark="FAILED: $failures failed; passed:"
   read_cpu_time
   printf '%-9s %s %s, %d s, CPU %d s\n' "$step" "$mark" "$said" $((SECONDS - step_start)) "$cpu"
   awk -v step="$step" '$1 == step { print "          budget " 60 * $2 " s" }' <<<"${long_table:-}"
@@ -160,6 +160,11 @@ if [[ $(cat /proc/sys/vm/mmap_rnd_bits 2>/dev/null || echo 0) -gt 28 ]] &&
   aslr=(setarch "$(uname -m)" -R)
 fi
 
+# Prints `RAM_SEED=N ` if the Erlang test $1 has failed with that seed (ram_test_report.erl).
+seed_of_failure() {
+  grep -oP -m 1 "again: \KRAM_SEED=\d+ (?=./test --only \Q${1#beam_}\E)" "$out" || true
+}
+
 # Runs the tests of preset $1, with ctest's other arguments. $ctest_folder may name another list.
 run_ctest() {
   local directory=${ctest_folder:-build/$1} junit=$PWD/$logs/$step.xml code=0 name seconds
@@ -173,7 +178,7 @@ run_ctest() {
   if [[ -f $failures ]]; then
     while IFS=: read -r _ name; do
       # The end of what it printed, where tests say what failed.
-      count_failure "./test --only $name$option" < <(
+      count_failure "$(seed_of_failure "$name")./test --only $name$option" < <(
         awk -v name="$name" '
           /^test [0-9]+$/ || / Start +[0-9]+: / || /^ *[0-9]+\/[0-9]+ Test +#/ {
             show = index($0, ": " name " ") && /\*\*\*/
