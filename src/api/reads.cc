@@ -44,6 +44,62 @@ Status removal_is_refused() {
                                          "space on the nodes that `ram status` names"));
 }
 
+bool holds_string(const store::Entry& entry) {
+  return !entry.is_tree() && value::kind_of(entry.type()) == Kind::kString;
+}
+
+// Null if a read needs more than a check of the lease.
+const node::Runtime* runtime_for_optimistic_read(const Node& node) {
+  const auto& inside = TableAccess::inside(node);
+  if (inside.reads != Reads::kLocal || inside.home.is_elsewhere()) return nullptr;
+  return inside.runtime->slot().is_expiry_near() ? nullptr : &*inside.runtime;
+}
+
+// The steps of try_leased_read(). It looks its keys up first, and then checks the lease.
+class OptimisticRead {
+ public:
+  struct Row {
+    uint64_t hash;
+    const store::Entry* entry;  // null if the key is absent
+  };
+
+  explicit OptimisticRead(const node::Runtime& runtime)
+      : runtime_(runtime), reading_(runtime.slot()) {}
+
+  bool must_count_uses() const { return reading_.store().usage().is_on(); }
+
+  [[gnu::always_inline]] Row find(std::string_view table, std::string_view key) const {
+    const store::Key hashed = reading_.store().key(key);
+    runtime_.gate().prefetch(hashed.hash);
+    const store::Table* const at = reading_.table(table);
+    return {hashed.hash, at == nullptr ? nullptr : reading_.find(*at, hashed)};
+  }
+
+  template <class... Rows>
+  bool is_linearizable(const Rows&... rows) const {
+    LocalRead read(runtime_.gate());
+    if (!read.holds(runtime_.now())) return false;
+    (read.touches(rows.hash), ...);
+    if (!read.ready()) return false;
+    // The read must see what is published now (read_gate.h, step 4), so that must be what it saw.
+    return reading_.is_current(runtime_.slot()) &&
+           reading_.store().revision() == reading_.revision();
+  }
+
+  bool deliver(const Row& row, FunctionRef<void(std::string_view value)> use) const {
+    if (row.entry != nullptr) {
+      if (!holds_string(*row.entry)) return false;
+      use(row.entry->value());
+    }
+    runtime_.gate().count_local();
+    return true;
+  }
+
+ private:
+  const node::Runtime& runtime_;
+  const store::Reading reading_;
+};
+
 }  // namespace
 
 std::optional<Node::Inside::Passage> Node::Inside::chosen(Reads asked) const {
@@ -341,31 +397,26 @@ bool Node::may_read_all(ReadOptions options) const {
 
 bool try_leased_read(const Node& node, std::string_view table, std::string_view key,
                      FunctionRef<void(std::string_view value)> use) {
-  const auto& inside = TableAccess::inside(node);
-  if (inside.reads != Reads::kLocal || inside.home.is_elsewhere()) return false;
-  const node::Runtime& runtime = *inside.runtime;
-  if (runtime.slot().is_expiry_near()) return false;
-  const store::Reading reading(runtime.slot());
-  const store::Store& store = reading.store();
-  if (store.usage().is_on()) return false;
-  const store::Key hashed = store.key(key);
-  runtime.gate().prefetch(hashed.hash);
-  const store::Table* const at = reading.table(table);
-  const store::Entry* const entry = at == nullptr ? nullptr : reading.find(*at, hashed);
+  const node::Runtime* const runtime = runtime_for_optimistic_read(node);
+  if (runtime == nullptr) return false;
+  const OptimisticRead read(*runtime);
+  if (read.must_count_uses()) return false;
+  const OptimisticRead::Row row = read.find(table, key);
+  return read.is_linearizable(row) && read.deliver(row, use);
+}
 
-  LocalRead read(runtime.gate());
-  if (!read.holds(runtime.now())) return false;
-  read.touches(hashed.hash);
-  if (!read.ready()) return false;
-  // The read must see what is published now (read_gate.h, step 4), so that must be what it saw.
-  if (!reading.is_current(runtime.slot()) || store.revision() != reading.revision()) return false;
-
-  if (entry != nullptr) {
-    if (entry->is_tree() || value::kind_of(entry->type()) != Kind::kString) return false;
-    use(entry->value());
-  }
-  runtime.gate().count_local();
-  return true;
+bool try_leased_read(const Node& node, const DependentKey& key, DeriveKey derive,
+                     FunctionRef<void(std::string_view value)> use) {
+  const node::Runtime* const runtime = runtime_for_optimistic_read(node);
+  if (runtime == nullptr) return false;
+  const OptimisticRead read(*runtime);
+  if (read.must_count_uses()) return false;
+  const OptimisticRead::Row first = read.find(key.first_table, key.first_key);
+  if (first.entry == nullptr || !holds_string(*first.entry)) return false;
+  const std::optional<std::string_view> derived = derive(first.entry->value());
+  if (!derived) return false;
+  const OptimisticRead::Row row = read.find(key.table, *derived);
+  return read.is_linearizable(first, row) && read.deliver(row, use);
 }
 
 uint64_t readable_keys(const Node& node, std::string_view table,

@@ -50,6 +50,20 @@ RAM_EXPORT std::optional<Found> find_user_row(const Moment& moment, std::string_
 RAM_EXPORT bool try_leased_read(const Node& node, std::string_view table, std::string_view key,
                                 FunctionRef<void(std::string_view value)> use);
 
+// A key in `table` that depends on the string at another key, such as the table's definition.
+struct DependentKey {
+  std::string_view first_table;
+  std::string_view first_key;
+  std::string_view table;
+};
+// Gets the first key's value, which may still be stale. Returns the key, or nullopt to give up.
+using DeriveKey = FunctionRef<std::optional<std::string_view>(std::string_view first_value)>;
+
+// As above. Both keys are read at one revision, and one check of the lease covers both. Also
+// returns false if the first key is absent.
+RAM_EXPORT bool try_leased_read(const Node& node, const DependentKey& key, DeriveKey derive,
+                                FunctionRef<void(std::string_view value)> use);
+
 struct LeasedLookups {
   const Moment& moment;  // taken after the check
   uint64_t readable;     // as from readable_keys(); any other key needs a read barrier
