@@ -9,10 +9,41 @@
 #include "resp/exec/capture.h"
 #include "resp/exec/import_transaction.h"
 #include "resp/exec/script_commands.h"
+#include "resp/exec/script_host.h"
 #include "resp/exec/script_runner.h"
 #include "resp/exec/turn_timer.h"
+#include "resp/registry/key_words.h"
 
 namespace ram::resp {
+namespace {
+
+// Whether a snapshot taken now is current for all that `transaction` reads or watches. Writes of
+// other keys may be in flight.
+bool may_read_named_keys(const Node& node, const Transaction& transaction, ReadOptions options) {
+  size_t count = transaction.watches.size();
+  bool has_asked = false;  // each question also checks the lease
+  const auto may_read = [&](std::string_view table, Words keys) {
+    has_asked = true;
+    return count <= kNamedKeysMax && node.may_read(table, keys, options);
+  };
+  std::vector<std::string_view> storage;
+  for (const Deferred& one : transaction.commands) {
+    const Command& command = one.command();
+    if (command.has(kNamesTable)) return false;
+    if (!command.is_data_command()) continue;
+    if (!reads_only_named_keys(command, one.words())) return false;
+    const Words keys = keys_of(command, one.words(), storage);
+    count += keys.size();
+    if (!may_read(one.table(), keys)) return false;
+  }
+  for (const auto& [name, watch] : transaction.watches) {
+    const std::string_view key = name.second;
+    if (!may_read(name.first, Words(&key, 1))) return false;
+  }
+  return has_asked;
+}
+
+}  // namespace
 
 Executor::Executor(ExecutorPort& port, const RequestContext& context, Options options,
                    std::shared_ptr<Transaction> transaction)
@@ -247,8 +278,9 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
 // ---- optimistic ----
 
 void Executor::start_optimistic(bool writes) {
-  policy_.set_fresh(
-      context_.node->may_read_all({.reads = context_.reads, .timeout = std::nullopt}));
+  const ReadOptions options{.reads = context_.reads, .timeout = std::nullopt};
+  policy_.set_fresh(context_.node->may_read_all(options) ||
+                    (!writes && may_read_named_keys(*context_.node, *transaction_, options)));
   // A transaction that writes needs no read barrier: its commit fails if its snapshot was stale.
   stage_ = policy_.is_fresh() || writes ? Stage::kAttempt : Stage::kFence;
   if (stage_ == Stage::kFence) port_.fence();

@@ -170,8 +170,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
 }
 
 bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {
-  if (!command.keys.any() || keys_.size() > kNamedKeysMax) return false;
-  bool all = !command.needs(words).reads_all_keys;
+  if (keys_.size() > kNamedKeysMax || !reads_only_named_keys(command, words)) return false;
+  bool all = true;
   for_each_key(command, words, [this, &all](std::string_view key) {
     all = all && std::ranges::find(keys_, key) != keys_.end();
   });

@@ -23,7 +23,7 @@ namespace ram::resp {
 std::string script_is_too_large();
 
 // If a script declares more keys than this, its reads are not matched against them, and count as
-// reads of undeclared keys.
+// reads of undeclared keys. A MULTI that reads more keys waits for all writes in flight, too.
 inline constexpr size_t kNamedKeysMax = 16;
 
 class ScriptHost final : public script::Host {

@@ -220,6 +220,32 @@ TEST_F(Transactions, WhatOnlyReadsIsOfOneMomentAndSendsNoWrite) {
   EXPECT_GT(fake_node().fences, 0u);
 }
 
+TEST_F(Transactions, AMultiOfReadsWaitsOnlyForWritesOfItsKeys) {
+  ask("MSET a 1 b 2");
+  fake_node().lease = true;
+  const auto barriers = [this](const std::string& pending, const std::string& commands) {
+    fake_node().unapplied_keys = {pending};
+    const size_t before = fake_node().fences;
+    run(commands);
+    fake_node().unapplied_keys.clear();
+    return fake_node().fences - before;
+  };
+  EXPECT_EQ(barriers("other", "GET a\r\nPING\r\nMGET a b\r\n"), 0U);
+  EXPECT_EQ(barriers("b", "GET a\r\nMGET a b\r\n"), 1U) << "it missed a write of its key";
+  for (const char* const unnamed : {"DBSIZE", "SCAN 0", "SORT_RO l BY w*", "SELECT 0"}) {
+    EXPECT_EQ(barriers("other", std::string("GET a\r\n") + unnamed + "\r\n"), 1U)
+        << unnamed << " missed a write of a key that it does not name";
+  }
+  EXPECT_EQ(barriers("other", "MGET a b c d e f g h i j k l m n o p\r\n"), 0U);
+  EXPECT_EQ(barriers("other", "MGET a b c d e f g h i j k l m n o p\r\nGET q\r\n"), 1U);
+  ask("WATCH b");
+  EXPECT_EQ(barriers("other", "GET a\r\n"), 0U);
+  ask("WATCH b");
+  EXPECT_EQ(barriers("b", "GET a\r\n"), 1U) << "it missed a write of a watched key";
+  fake_node().lease = false;
+  EXPECT_EQ(barriers("other", "GET a\r\n"), 1U) << "it read without a lease";
+}
+
 // The scan reads a snapshot. If another client writes before the commit, it runs again on a new
 // one.
 TEST_F(Transactions, WhatLooksAtAWholeTableRunsAgainWhenThatChanges) {

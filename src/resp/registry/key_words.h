@@ -61,6 +61,13 @@ inline Words keys_of(const Command& command, Words words, std::vector<std::strin
   return storage;
 }
 
+// Whether the request names keys, and reads no others.
+inline bool reads_only_named_keys(const Command& command, Words words) {
+  if (!command.keys.any()) return false;
+  const AccessNeeds needs = command.needs(words);
+  return !needs.reads_all_keys && !needs.keys_are_prefixes && !needs.key_prefix;
+}
+
 // The keys that a script declares. Requires: runs_script(command).
 inline Words keys_of_script(const Command& command, Words words) {
   const KeySpec::Positions at = command.keys.begin()->find(words);
