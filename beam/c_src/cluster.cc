@@ -99,9 +99,11 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
 
 // A new node that waits for its vote reports itself as joining for as long as a voter is down. With
 // a read lease it is current and serves, so this reports its state as ok, and does not count
-// joining as down. With leases off, a member that waits for its disk serves through the leader.
+// joining as down. A member that takes no lease and waits for its disk serves through the leader.
 void count_serving_as_joined(NodeStatus& node) {
-  const bool serves = node.lease || (node.lease_reason == NoLease::kOff && node.waits_for_disk);
+  const bool takes_no_lease =
+      node.lease_reason == NoLease::kOff || node.lease_reason == NoLease::kNotAsked;
+  const bool serves = node.lease || (takes_no_lease && node.waits_for_disk);
   if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,
@@ -185,6 +187,8 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("hold_level", options.hold_level);
   map.read("leases", options.leases, {"false", "true"});
   map.read("non_voting", options.non_voting, {"false", "true"});
+  map.read("no_read_lease", options.no_read_lease, {"false", "true"});
+  map.read("avoid_leading", options.avoid_leading, {"false", "true"});
   map.read("reads", options.reads, {"local", "leader", "quorum"});
   map.read("when_full", options.when_full,
            {"refuse", "expire_first", "evict_oldest", "allkeys_lru", "allkeys_lfu", "volatile_lru",

@@ -31,6 +31,8 @@ settings() ->
       leave_timeout => milliseconds,
       evict_after => milliseconds,
       non_voting => {one_of, [true, false]},
+      no_read_lease => {one_of, [true, false]},
+      avoid_leading => {one_of, [true, false]},
       max_voters => {integer, 1, 15},
       max_memory => bytes,
       watch_history => bytes,

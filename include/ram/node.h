@@ -68,8 +68,10 @@ enum class NoLease : uint8_t {
   kNoMajority,  // it leads, and no majority has answered it of late
   kNotGranted,  // it is for the leader to grant one, which knows why it does not
   // What a leader knows of another:
-  kSilent,    // it has not been heard of late
-  kNotAsked,  // it wants none: it is installing, or its clock misbehaved
+  kSilent,  // it has not been heard of late
+  // It wants none: it is installing, its clock misbehaved, or it has NodeOptions::no_read_lease. In
+  // that last case, the node gives this reason for itself too.
+  kNotAsked,
   kLeaderHasNone,
   kLags,         // it takes too long for what is written
   kReadmission,  // it lagged, and has to wait (Member::readmit_ms)
@@ -358,6 +360,7 @@ struct Member {
   uint64_t disk_bytes = 0;
   uint64_t disk_free_bytes = 0;
   std::string copy_for;  // the shard that it will found by a split; empty: an ordinary member
+  bool avoids_leading = false;  // NodeOptions::avoid_leading, of a node that may vote
 };
 
 struct Digest {

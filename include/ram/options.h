@@ -197,6 +197,12 @@ struct NodeOptions {
   // failover_after, owner_timeout, voters_max, leases and clock_drift.
   bool adopt_options = false;
   GivenOptions given;
+
+  // For a distant node (docs/operating/plan.md). As a follower it takes no read lease, so writes do
+  // not wait for it. Its linearizable reads ask the leader, and it may lack the newest writes.
+  bool no_read_lease = false;
+  // This node votes, but leads only while no other voter can.
+  bool avoid_leading = false;
 };
 
 class Owner;

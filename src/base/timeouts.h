@@ -139,6 +139,8 @@ struct Timeouts {
   Duration handover_hurry = failover_after / 4;
   Duration handover = failover_after / 2;
   Duration handover_retry = failover_after;
+  // A transfer that may be undone at once is not repeated for this long.
+  Duration handover_memory = std::chrono::minutes(10);
   // Between a new node's questions to the addresses that it joins.
   Duration bootstrap_interval = failover_after / 5;
   // Between log lines that say what a joining node waits for.

@@ -48,11 +48,17 @@ bool ElectionTurn::take(Instant now) {
 
 // The leader and non-voters rank last.
 int64_t ElectionTurn::rank_of(NodeId voter) const {
+  enum class Group : uint8_t { kWilling, kAvoiding, kMarked };
+  const auto group_of = [this](const Server& server) {
+    if (std::ranges::find(marked_, server.id) != marked_.end()) return Group::kMarked;
+    const bool avoids = avoids_leading_ != nullptr && avoids_leading_(server.description);
+    return avoids ? Group::kAvoiding : Group::kWilling;
+  };
   int64_t rank = 0;
-  for (const bool is_marked : {false, true}) {
+  for (const Group group : {Group::kWilling, Group::kAvoiding, Group::kMarked}) {
     for (const Server& server : members_.servers) {
       if (server.role != Role::kVoter || server.id == leader_) continue;
-      if ((std::ranges::find(marked_, server.id) != marked_.end()) != is_marked) continue;
+      if (group_of(server) != group) continue;
       if (server.id == voter) return rank;
       ++rank;
     }

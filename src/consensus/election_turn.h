@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,6 +20,9 @@ namespace ram::consensus {
 
 class ElectionTurn {
  public:
+  // Whether the member with this description prefers not to lead.
+  using AvoidsLeading = bool (*)(std::string_view description);
+
   // `members` is the latest configuration, and outlives this object.
   ElectionTurn(NodeId self, const Configuration& members) : self_(self), members_(members) {}
 
@@ -30,6 +34,8 @@ class ElectionTurn {
   bool is_enabled() const { return is_enabled_; }
   // These members are probably down, and rank after all others.
   void set_marked(std::vector<NodeId> marked) { marked_ = std::move(marked); }
+  // Such members rank after the others, but before the marked ones. Null: there are none.
+  void set_avoids_leading(AvoidsLeading test) { avoids_leading_ = test; }
 
   // ---- events ----
 
@@ -82,6 +88,7 @@ class ElectionTurn {
   FailoverPace pace_{};
   bool is_enabled_ = false;
   std::vector<NodeId> marked_;
+  AvoidsLeading avoids_leading_ = nullptr;
 
   State state_ = State::kOver;
   NodeId leader_;

@@ -165,11 +165,13 @@ EngineTime Replica::engine_deadline() const {
          candidate_wait_.stretch(engine_.deadline() - start, whole_ms(options_.election_timeout));
 }
 
-void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked) {
+void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked,
+                              ElectionTurn::AvoidsLeading avoids_leading) {
   engine_.set_heartbeat(whole_ms(pace.heartbeat));
   flow_limits_.beat_every = pace.heartbeat_gap_min;
   turn_.enable(pace);
   turn_.set_marked(std::move(marked));
+  turn_.set_avoids_leading(avoids_leading);
 }
 
 void Replica::presume_leader_dead(Instant now) {

@@ -89,7 +89,8 @@ class Replica {
   Instant next_deadline() const;
   // From now on, heartbeats and elections follow `pace` (election_turn.h). The `marked` members are
   // the last to stand. May be called at any time, also from a port.
-  void rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked);
+  void rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked,
+                       ElectionTurn::AvoidsLeading avoids_leading = nullptr);
   // The leader of this term is known to be dead: its silence counts as long enough for an election.
   // A further message from it undoes that. It has no effect before rank_candidates().
   void presume_leader_dead(Instant now);

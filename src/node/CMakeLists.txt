@@ -13,6 +13,7 @@ ram_layer(NAME node
           membership/shared_options.cc
           membership/failover.cc membership/fixed_options.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
+          membership/succession.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/meetings.cc membership/membership_identity.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc

@@ -121,6 +121,8 @@ struct CoreOptions {
   bool rename = false;
   size_t keep_voters = 3;
   bool adopt_options = false;
+  bool no_read_lease = false;
+  bool avoid_leading = false;
   GivenOptions given = {};
   // Called with the parameters that this node runs with, whenever it enters a cluster. May be null.
   std::function<void(const machine::Parameters&)> on_enter = nullptr;

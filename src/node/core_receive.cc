@@ -247,6 +247,9 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
                              incarnation_of(*voter) == heading.sender());
     }
   }
+  if (std::holds_alternative<consensus::TimeoutNow>(message.message)) {
+    membership_.succession().on_asked_to_lead(now, from.id);
+  }
   node_.replica().receive(now, from.id, std::move(message.message));
   node_.leases().follow(now, node_.replica());
   // Who has all of it in its log is as good as current.

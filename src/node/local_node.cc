@@ -69,7 +69,7 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
   leases_.reset();                       // closes the read gate
   leases_ = std::make_unique<Leases>(id_, times, gate, trusted);
   if (!is_described_) leases_->resume(clock_.now());
-  if (is_copy()) leases_->release(clock_.now());  // so no write waits for it
+  if (is_copy() || options_.no_read_lease) leases_->release(clock_.now());  // no write waits for it
 }
 
 bool LocalNode::is_copy() const {

@@ -120,6 +120,7 @@ class LocalNode {
   const LeaderWatch& leader_watch() const { return leader_watch_; }
   Freshness& freshness() { return freshness_; }
   RoundTrips& round_trips() { return round_trips_; }
+  const RoundTrips& round_trips() const { return round_trips_; }
   Persistence* persistence() const { return persistence_; }  // null: memory-only
   // The other members that have reported a full disk, and when each report expires.
   std::map<NodeId, Instant>& full_until() { return full_until_; }

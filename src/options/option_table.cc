@@ -197,6 +197,14 @@ constexpr OptionRow kRows[] = {
      "bootstrap. Without --max-memory, the node adopts the\n"
      "cluster's limit",
      ""},
+    {"no-read-lease", kCluster, &NodeOptions::no_read_lease, "",
+     "For a distant node: writes do not wait for it. In return,\n"
+     "its reads ask the leader, and it may lack the newest writes",
+     ""},
+    {"avoid-leading", kCluster, &NodeOptions::avoid_leading, "",
+     "For a distant node: vote, but lead only while no other\n"
+     "voter can",
+     ""},
     {"max-voters", kCluster, &NodeOptions::voters_max, "N",
      "Further members are standbys, with all data and no vote.\n"
      "Fixed at bootstrap",

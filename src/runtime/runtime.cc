@@ -398,6 +398,8 @@ void Runtime::make_core() {
   core.memory_bytes_max = memory_limit;
   core.when_full = options_.when_full;
   core.non_voting = options_.non_voting;
+  core.no_read_lease = options_.no_read_lease;
+  core.avoid_leading = options_.avoid_leading;
   if (data_) core.disk = &data_->directory();
   core.count_downtime = options_.count_downtime;
   core.no_bootstrap = options_.no_bootstrap;

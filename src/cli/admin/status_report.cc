@@ -419,6 +419,7 @@ std::string StatusReport::how_reads_are_answered() const {
   if (reason == "off") return "through the leader, which asks a quorum, as leases are off";
   if (status_.text("reads") == "quorum") return "through the leader, which asks a quorum";
   if (status_.text("reads") == "leader") return "through the leader";
+  if (reason == "not-asked") return "through the leader, because of --no-read-lease";
   return status_.number("lease") != 0
              ? "from memory, under a lease for " + duration_of(status_.number("lease_ms"))
              : "through the leader, without a lease" + in_brackets(reason);

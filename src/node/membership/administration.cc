@@ -114,6 +114,10 @@ std::string Administration::undertake(Instant now, const AdminRequest& request) 
   if (request.kind == AdminKind::kLeave) {
     return membership_.decide_leave(now, request.target, is_reachable_);
   }
+  if (request.target && request.target != node_.id()) {
+    std::string why = membership_.succession().why_not_by_request(now, request.target);
+    if (!why.empty()) return why;
+  }
   return membership_.transfer_to(now, request.target);
 }
 

@@ -466,6 +466,9 @@ std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& repl
     if (keeps_up(server.id, replica)) current.push_back(server.id);
   }
   std::stable_partition(current.begin(), current.end(), [&](NodeId id) {
+    return !avoids_leading(replica.latest().find(id)->description);
+  });
+  std::stable_partition(current.begin(), current.end(), [&](NodeId id) {
     return has_disk(replica.latest().find(id)->description);
   });
   return current;

@@ -71,8 +71,8 @@ void Failover::update() {
   leases.grant_short_leases(is_short || (raise_ && raise_shortens_));
   if (is_short) leases.on_short_pace(now);
   if (node_.machine().level() >= kLevelThree) {
-    node_.replica().rank_candidates(node_.pace(),
-                                    members_among(marks_.all(), node_.replica().latest()));
+    node_.replica().rank_candidates(
+        node_.pace(), members_among(marks_.all(), node_.replica().latest()), avoids_leading);
   }
   node_.wake();
 }
@@ -107,7 +107,7 @@ void Failover::beat(Instant now) {
   if (!leads || !times.on) return;
   Duration limit = times.shortened().round_trip_max();
   if (node_.machine().parameters().keeps_long_pace) limit = std::max(limit, times.round_trip_max());
-  node_.round_trips().report_slowest(node_.context(now), limit);
+  node_.round_trips().report_slowest(node_.context(now), node_.leases().leader(), limit);
 }
 
 }  // namespace ram::node

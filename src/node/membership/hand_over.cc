@@ -7,20 +7,24 @@
 #include "base/limits.h"
 
 namespace ram::node {
+namespace {
 
-using consensus::Server;
+// A successor needs a round trip to acknowledge the last entry.
+Duration handover_patience(HandOver::Successors successors, const Timeouts& timeouts) {
+  Duration round_trip{};
+  for (const Successor& next : successors) round_trip = std::max(round_trip, next.round_trip);
+  return timeouts.handover + std::min(round_trip, timeouts.handover);
+}
 
-bool HandOver::begin(const Context& context, NodeId to, MayLead may_lead) {
+}  // namespace
+
+bool HandOver::begin(const Context& context, NodeId to, Successors successors) {
   const consensus::Replica& replica = context.replica;
   if (under_way_ || context.now < next_) return false;
   if (!replica.barrier_committed() || replica.changing()) return false;
-  const auto& servers = replica.latest().servers;
-  if (std::none_of(servers.begin(), servers.end(), [&](const Server& server) {
-        return (!to || server.id == to) && may_lead(server);
-      })) {
-    return false;
-  }
-  under_way_ = {to, context.now, false};
+  const auto is_wanted = [to](const Successor& next) { return !to || next.id == to; };
+  if (std::ranges::none_of(successors, is_wanted)) return false;
+  under_way_ = {to, context.now, NodeId()};
   return true;
 }
 
@@ -30,20 +34,22 @@ void HandOver::hold(SharedBytes record) {
   if (held_bytes_ <= kHeldBytesMax) held_.push_back(std::move(record));
 }
 
-std::vector<SharedBytes> HandOver::turn(const Context& context, MayLead may_lead) {
+std::vector<SharedBytes> HandOver::turn(const Context& context, Successors successors) {
   const auto& [now, timeouts, replica, peers, log] = context;
   if (!under_way_ || replica.handing_to()) return {};
   // Once Raft has started the transfer, it applies its own timeout.
-  if (!under_way_->begun && now - under_way_->since < timeouts.handover) {
-    const consensus::Configuration members = replica.latest();
-    const bool in_a_hurry = now - under_way_->since >= timeouts.handover_hurry;
-    for (const Server& server : members.servers) {
-      if (under_way_->to && server.id != under_way_->to) continue;
+  const Duration waited = now - under_way_->since;
+  if (!under_way_->target && waited < handover_patience(successors, timeouts)) {
+    const bool in_a_hurry = waited >= timeouts.handover_hurry;
+    for (const Successor& next : successors) {
+      if (under_way_->to && next.id != under_way_->to) continue;
+      // A successor of a worse rank waits until the best have had their chance.
+      if (!under_way_->to && !in_a_hurry && next.rank > successors.front().rank) break;
       // Prefer a voter with a direct link, which Raft's messages reach without a relay.
-      if (!in_a_hurry && !peers.heard_directly(now, server.id)) continue;
-      if (!may_lead(server) || !replica.transfer(now, server.id)) continue;
-      log.info("handing leadership over to the node at " + peers.address_of(server.id));
-      under_way_->begun = true;
+      if (!in_a_hurry && !peers.heard_directly(now, next.id)) continue;
+      if (!replica.transfer(now, next.id)) continue;
+      log.info("handing leadership over to the node at " + peers.address_of(next.id));
+      under_way_->target = next.id;
       break;
     }
     return {};

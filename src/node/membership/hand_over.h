@@ -1,35 +1,46 @@
 // A leadership transfer from this node to another voter.
 //
 // New records are held during the transfer, so that the target's log can catch up with this node's.
-// They are held for at most half an election timeout, so that writes do not wait in vain.
+// They are held for half an election timeout plus a round trip, but never for more than a whole
+// one, so that writes do not wait in vain.
 //
 // One thread.
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "base/function_ref.h"
 #include "base/ids.h"
 #include "node/context.h"
 
 namespace ram::node {
 
+// A voter that can take over from this leader.
+struct Successor {
+  NodeId id;
+  int rank = 0;           // lower is better
+  Duration round_trip{};  // zero if it is not known
+};
+
 class HandOver {
  public:
-  using MayLead = FunctionRef<bool(const consensus::Server& server)>;
+  // The best come first.
+  using Successors = std::span<const Successor>;
 
-  // Starts a transfer to `to`, or if that is none, to the first voter that is ready. Returns false
-  // if a transfer is in progress, if no voter can take over now, or if a transfer has just failed.
-  bool begin(const Context& context, NodeId to, MayLead may_lead);
+  // Starts a transfer to `to`, or if that is none, to the first successor that is ready. Returns
+  // false if a transfer is in progress, if no voter can take over now, or if one has just failed.
+  bool begin(const Context& context, NodeId to, Successors successors);
   bool under_way() const { return under_way_.has_value(); }
+  // The voter that Raft has told to take over; none if it has not yet.
+  NodeId target() const { return under_way_ ? under_way_->target : NodeId(); }
   // Requires: under_way().
   void hold(SharedBytes record);
   // Call it once in each pass. If the transfer has failed, returns the held records, which the
   // caller must submit.
-  std::vector<SharedBytes> turn(const Context& context, MayLead may_lead);
+  std::vector<SharedBytes> turn(const Context& context, Successors successors);
   // Call it when this node has lost leadership. The held records are dropped, and their origins
   // resend them to the next leader.
   void end();
@@ -38,7 +49,7 @@ class HandOver {
   struct UnderWay {
     NodeId to;  // none: the first voter that is ready
     Instant since;
-    bool begun = false;  // Raft has started the transfer
+    NodeId target;
   };
 
   std::optional<UnderWay> under_way_;

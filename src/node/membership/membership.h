@@ -25,6 +25,7 @@
 #include "node/membership/restart.h"
 #include "node/membership/shared_options.h"
 #include "node/membership/silence_marks.h"
+#include "node/membership/succession.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
 #include "node/shards/parent_search.h"
@@ -47,6 +48,7 @@ class Membership {
   const Joining& joining() const { return joining_; }
   const Departure& departure() const { return departure_; }
   const Admission& admission() const { return admission_; }
+  Succession& succession() { return succession_; }
   Restart& restart() { return restart_; }
   const Restart& restart() const { return restart_; }
   const JoinList& join_list() const { return list_; }
@@ -213,7 +215,6 @@ class Membership {
   void evict_marked_members(Instant now);
   void manage(Instant now);
   std::string what_changes(Instant now, const consensus::Configuration& next) const;
-  bool may_lead(Instant now, const consensus::Server& server) const;
   void begin_hand_over(Instant now, NodeId to);
 
   LocalNode& node_;
@@ -238,6 +239,7 @@ class Membership {
   Removal removal_;
   DescriptionChanges descriptions_{node_, list_};
   SharedOptions shared_options_{node_, memory_};
+  Succession succession_{node_, admission_, departure_};
   HandOver hand_over_;
   ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };

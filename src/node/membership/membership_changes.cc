@@ -30,7 +30,10 @@ bool waits_for_room(const LocalNode& node) {
 
 void Membership::on_leader_change(Instant now, bool begins) {
   if (begins) admission_.restart(now);
-  if (!node_.leads()) hand_over_.end();
+  if (!node_.leads()) {
+    if (hand_over_.target()) succession_.on_handed_over(now, hand_over_.target());
+    hand_over_.end();
+  }
   descriptions_.on_leader_change();
   removal_.drop();
 }
@@ -205,19 +208,7 @@ void Membership::evict_marked_members(Instant now) {
 std::string Membership::transfer_to(Instant now, NodeId member) {
   if (member == node_.id()) return {};
   if (member) {
-    const Server* server = node_.replica().latest().find(member);
-    if (server == nullptr) return "the node is no longer a member";
-    const auto description = decode_description(server->description);
-    const std::string name = description ? description->name : "the node";
-    if (!may_vote(server->description)) return name + " is non-voting, and cannot lead";
-    if (server->role != Role::kVoter)
-      return name + " has no vote, and cannot lead; `ram status` lists the voters";
-    if (admission_.silent(now, member)) {
-      return name + " is unreachable: it has not answered for an election timeout";
-    }
-    if (admission_.stalled(now, member)) return name + " receives no log entries";
-    if (admission_.leaving(member)) return name + " is leaving";
-    if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";
+    if (std::string why = succession_.why_not(now, member); !why.empty()) return why;
   } else if (node_.replica().latest().voters() == 1) {
     return "there is no other voter that could lead";
   }
@@ -225,25 +216,13 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
   return {};
 }
 
-bool Membership::may_lead(Instant now, const Server& server) const {
-  // A leader that distrusts its clock needs a successor that trusts its own, or the successor would
-  // have to hand over again. A leader that is leaving accepts any.
-  const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
-                                node_.leases().leader().wants_lease(server.id);
-  return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
-         !admission_.stalled(now, server.id) && !admission_.leaving(server.id) &&
-         may_vote(server.description);
-}
-
 void Membership::begin_hand_over(Instant now, NodeId to) {
-  const auto may = [&](const Server& server) { return may_lead(now, server); };
-  node_.wake_if(hand_over_.begin(node_.context(now), to, may));
+  node_.wake_if(hand_over_.begin(node_.context(now), to, succession_.successors(now)));
 }
 
 void Membership::turn_hand_over(Instant now, Submit submit) {
   if (!hand_over_.under_way()) return;
-  const auto may = [&](const Server& server) { return may_lead(now, server); };
-  for (SharedBytes& record : hand_over_.turn(node_.context(now), may)) {
+  for (SharedBytes& record : hand_over_.turn(node_.context(now), succession_.successors(now))) {
     submit(record);
   }
   node_.wake_if(!hand_over_.under_way());

@@ -83,9 +83,7 @@ void Membership::stop() {
 
 // The others receive at most Leaving::kSoon, so they neither hand over to this node nor remove it.
 void Membership::turn_stopping(Instant now) {
-  const auto could_lead = [&](const Server& server) { return may_lead(now, server); };
-  const bool hands_over =
-      node_.leads() && std::ranges::any_of(node_.replica().latest().servers, could_lead);
+  const bool hands_over = node_.leads() && !succession_.successors(now).empty();
   if (hands_over) {
     begin_hand_over(now, NodeId());
   } else {

@@ -20,6 +20,8 @@ constexpr std::string_view kNonVotingMark = "+non-voting";
 constexpr std::string_view kDiskMark = "+disk";
 constexpr std::string_view kPendingMark = "+pending";
 constexpr std::string_view kOwnLimitMark = "+own.", kNewLimitMark = "+new.";
+constexpr std::string_view kNoLeaseMark = "+r";
+constexpr std::string_view kAvoidsLeadingMark = "+a";
 constexpr char kShardSeparator = '\x1d';
 constexpr std::string_view kCopyMark = "+copy";
 
@@ -48,6 +50,9 @@ bool take_suffix(std::string_view suffix, std::string& text) {
 
 std::string version_text(const MemberDescription& description) {
   std::string text = description.version;
+  if (description.no_read_lease && !description.non_voting) text += kNoLeaseMark;
+  if (description.avoid_leading && !description.non_voting) text += kAvoidsLeadingMark;
+  const size_t limit_mark_at = text.size();
   if (description.disk) text += kDiskMark;
   if (description.disk_pending && !description.disk) text += kPendingMark;
   if (description.non_voting) text += kNonVotingMark;
@@ -61,8 +66,7 @@ std::string version_text(const MemberDescription& description) {
     const std::string mark = std::string(description.is_limit_new ? kNewLimitMark : kOwnLimitMark) +
                              std::to_string(description.unapplied_limit);
     // Without the mark, the member just keeps the higher limit.
-    if (text.size() + mark.size() <= kVersionBytesMax)
-      text.insert(description.version.size(), mark);
+    if (text.size() + mark.size() <= kVersionBytesMax) text.insert(limit_mark_at, mark);
   }
   return text;
 }
@@ -160,6 +164,8 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   description.is_limit_new = unapplied.has_value();
   if (!unapplied) unapplied = take_number<uint64_t>(kOwnLimitMark, description.version);
   description.unapplied_limit = unapplied.value_or(0);
+  description.avoid_leading = take_suffix(kAvoidsLeadingMark, description.version);
+  description.no_read_lease = take_suffix(kNoLeaseMark, description.version);
   description.incarnation = incarnation;
   description.starts = starts;
   description.shard = std::move(shard);
@@ -181,6 +187,16 @@ bool describes_copy(std::string_view description) {
 bool has_disk(std::string_view description) {
   const auto decoded = decode_description(description);
   return decoded && decoded->disk;
+}
+
+bool takes_no_lease(std::string_view description) {
+  const auto decoded = decode_description(description);
+  return decoded && decoded->no_read_lease;
+}
+
+bool avoids_leading(std::string_view description) {
+  const auto decoded = decode_description(description);
+  return decoded && decoded->avoid_leading;
 }
 
 NodeId incarnation_of(const consensus::Server& server) {

@@ -7,7 +7,8 @@
 // level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`. Before
 // that comes `+disk`, if the member's id is on its disk, or `+pending` if it is not there yet.
 // Before those comes `+own.16777216` or `+new.16777216`, if the member's own memory limit does not
-// apply.
+// apply. Directly after the version number come `+r` for --no-read-lease and `+a` for
+// --avoid-leading, on a node that may vote. Earlier releases read them as a part of the version.
 //
 // Values; pure functions.
 #pragma once
@@ -49,6 +50,9 @@ struct MemberDescription {
   // before its restart (memory/memory_limit.h). 0: the option applies.
   size_t unapplied_limit = 0;
   bool is_limit_new = false;  // the operator has changed that option since it last set the limit
+  // Not encoded for a non-voting node, whose text has no room for them.
+  bool no_read_lease = false;
+  bool avoid_leading = false;
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -65,6 +69,8 @@ bool may_vote(std::string_view description);
 bool describes_copy(std::string_view description);
 
 bool has_disk(std::string_view description);
+bool takes_no_lease(std::string_view description);
+bool avoids_leading(std::string_view description);
 
 // The described incarnation of `server`, and its start counter. They allocate nothing.
 NodeId incarnation_of(const consensus::Server& server);

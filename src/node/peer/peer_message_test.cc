@@ -576,6 +576,28 @@ TEST(MemberDescription, ANonVotingNodeSaysSoBeforeItsLevel) {
   EXPECT_FALSE(may_vote(bytes));
 }
 
+// Earlier releases reject more than 64 bytes, and take their suffixes from the end.
+TEST(MemberDescription, TheOptionsOfADistantNodeComeFirstAndFitTheLongestText) {
+  MemberDescription far{"n", "a:1", "", "0.7.0", kLevelFive, false, size_t{1} << 40U};
+  far.disk_pending = far.no_read_lease = far.avoid_leading = true;
+  far.unapplied_limit = size_t{1} << 30U;
+  const std::string bytes = encode_description(far);
+  EXPECT_EQ(bytes.substr(bytes.rfind('\x1f') + 1),
+            "0.7.0+r+a+own.1073741824+pending+level.5.memory.1099511627776");
+  EXPECT_EQ(decode_description(bytes), far);
+  far.memory_bytes_max = SIZE_MAX - 1;
+  far.unapplied_limit = 0;
+  for (const bool no_read_lease : {false, true}) {
+    far.no_read_lease = no_read_lease;
+    far.avoid_leading = !no_read_lease;
+    EXPECT_EQ(decode_description(encode_description(far)), far);
+    EXPECT_EQ(takes_no_lease(encode_description(far)), no_read_lease);
+    EXPECT_EQ(avoids_leading(encode_description(far)), !no_read_lease);
+  }
+  far.non_voting = true;
+  EXPECT_EQ(encode_description(far).find("+r"), std::string::npos);
+}
+
 TEST(MemberDescription, TheTokenHashIsAFifthField) {
   MemberDescription described{"a", "h:1", "", "0.4.0", kLevelThree};
   const std::string without = encode_description(described);

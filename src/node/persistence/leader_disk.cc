@@ -53,8 +53,8 @@ void LeaderDisk::beat(Instant now, Membership& membership, const DiskReports& re
   }
   if (now < next_hand_over_ || membership.is_handing_over()) return;
   const consensus::Replica& replica = node_.replica();
-  for (const consensus::Server& server : replica.latest().servers) {
-    if (server.id == node_.id() || node_.full_until().contains(server.id)) continue;
+  for (const Successor& server : membership.succession().successors(now)) {
+    if (node_.full_until().contains(server.id)) continue;
     // An election takes three syncs, and gains nothing if the successor's disk is no better.
     if (!reports.has_better_disk(server.id)) continue;
     const LogIndex match = replica.match(server.id);

@@ -48,6 +48,7 @@ void Availability::sample(Instant now) {
   watch_backpressure(now, elapsed);
   watch_probe(now, elapsed);
   if (is_starved()) hand_over(now, "is starved of CPU time");
+  if (node_.options().avoid_leading) yield_leadership(now);
   publish(now);
 }
 
@@ -153,7 +154,8 @@ void Availability::query_members(Instant now) {
   const bool may_hand_over = is_starved() || led_.probe.origin;
   for (const auto& [id, member] : led_.members) {
     const bool answers = member.progress.unanswered_for() < node_.timeouts().silence;
-    if (is_silent() || (answers && (member.progress.is_waiting() || may_hand_over))) {
+    const bool may_take_over = may_hand_over || membership_.succession().should_yield_to(now, id);
+    if (is_silent() || (answers && (member.progress.is_waiting() || may_take_over))) {
       node_.peers().post_to(id, ProgressQuery{led_.term, now});
     }
   }

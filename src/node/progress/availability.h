@@ -141,6 +141,10 @@ class Availability {
   bool is_starved() const { return own_delay_sum_ >= node_.timeouts().leader_delay_max; }
   // Transfers leadership to a healthier voter, if there is one. `why` completes "this leader ...".
   void hand_over(Instant now, const char* why);
+  // The same for a leader with --avoid-leading.
+  void yield_leadership(Instant now);
+  // Returns the name of the fit voter that takes over, or an empty string if there is none.
+  std::string try_hand_over(Instant now, FunctionRef<bool(NodeId)> is_wanted);
   void note_wait(Instant now, NodeId blocker);
   void count_wait(Instant now, const Wait& wait);
   void back_off(Instant now, NodeId id, Watched& member);

@@ -29,21 +29,38 @@ void Availability::measure_own_delay(Instant now, Duration gap) {
   own_delay_sum_ = own_delay_.since(now - timeouts.delay_window);
 }
 
-// The successor must be better off, so leadership stays where it is when all nodes are starved.
 void Availability::hand_over(Instant now, const char* why) {
-  if (now < next_hand_over_ || membership_.is_handing_over()) return;
+  const std::string name = try_hand_over(now, [](NodeId) { return true; });
+  if (name.empty()) return;
+  node_.log().warning(std::string("this leader ") + why + ", and hands over to " + name);
+}
+
+void Availability::yield_leadership(Instant now) {
+  const std::string name = try_hand_over(
+      now, [&](NodeId id) { return membership_.succession().should_yield_to(now, id); });
+  if (!name.empty()) node_.log().info("this leader has --avoid-leading, and hands over to " + name);
+}
+
+// The successor must be better off, so leadership stays where it is when all nodes are starved.
+std::string Availability::try_hand_over(Instant now, FunctionRef<bool(NodeId)> is_wanted) {
+  if (now < next_hand_over_ || membership_.is_handing_over()) return {};
   const Timeouts& timeouts = node_.timeouts();
-  for (const auto& [id, member] : led_.members) {
+  for (const Successor& next : membership_.succession().successors(now)) {
+    const auto found = led_.members.find(next.id);
+    if (found == led_.members.end() || !is_wanted(next.id)) continue;
+    const Watched& member = found->second;
     const ProgressAnswer& answer = member.progress.last_answer();
     if (answer.echo < now - timeouts.election_max || answer.is_unfit_to_lead) continue;
     if (now < member.prompt_from || backoffs_.credit(member.name, {}) > Duration()) continue;
-    if (!membership_.transfer_to(now, id).empty() || !membership_.is_handing_over()) continue;
-    node_.log().warning(std::string("this leader ") + why + ", and hands over to " + member.name);
+    if (!membership_.transfer_to(now, next.id).empty() || !membership_.is_handing_over()) continue;
+    // Only a series of transfers is slowed down.
+    if (now - timeouts.lag_backoff_max > next_hand_over_) hand_over_wait_ = {};
     hand_over_wait_ =
         std::max(std::min(2 * hand_over_wait_, timeouts.lag_backoff_max), timeouts.lag_backoff_min);
     next_hand_over_ = now + hand_over_wait_;
-    return;
+    return member.name;
   }
+  return {};
 }
 
 // ---- lease holders ----
@@ -104,7 +121,8 @@ void Availability::watch_leases(Instant now, Duration elapsed) {
     }
     const bool is_absent = member.progress.unanswered_for() >= timeouts.silence;
     const bool grants_leases = node_.leases().times().on && !node_.leases().times().declined;
-    const bool lacks_lease = grants_leases && !leases.leased(now, id) && !is_absent;
+    const bool lacks_lease = grants_leases && !leases.leased(now, id) && !is_absent &&
+                             !takes_no_lease(description_of(id));
     member.unleased_for = lacks_lease ? member.unleased_for + elapsed : Duration();
   }
 }

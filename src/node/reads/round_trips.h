@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -31,15 +32,19 @@ class RoundTrips {
   Duration lowest_of(NodeId member) const;
   // Whether the short lease suits all measured links, with a margin.
   bool allow_short_lease(const lease::Times& times) const;
-  // Tells all members of the slowest link that works, if it has long been slower than `limit`.
-  void report_slowest(const Context& context, Duration limit);
+  // Tells all members of the slowest working link to a member that wants a lease, if it has long
+  // been slower than `limit`.
+  void report_slowest(const Context& context, const lease::LeaderLease& leader, Duration limit);
+  // What to do if writes wait for `member` because it is further away than a majority needs.
+  // Empty: it is not.
+  std::string distance_advice(const consensus::Replica& replica, NodeId member) const;
 
   // ---- at any node ----
 
   void on_report(const Context& context, const SlowLink& link);
   // Returns a message that tells the operator what local reads need, or an empty string if they
   // work.
-  std::string advice(Instant now, const consensus::Configuration& members,
+  std::string advice(Instant now, const consensus::Replica& replica,
                      const lease::Times& times) const;
 
  private:
@@ -54,6 +59,10 @@ class RoundTrips {
 
     bool allows_short_lease(const lease::Times& times) const;
   };
+
+  // The round trip that a majority needs, if that of `member` is clearly longer.
+  std::optional<Duration> majority_round_trip_below(const consensus::Replica& replica,
+                                                    NodeId member) const;
 
   std::map<NodeId, Lowest> lowest_;
   SlowLink reported_;

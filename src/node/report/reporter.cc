@@ -37,6 +37,7 @@ std::optional<Member> describe(NodeId id, const std::string& description) {
   member.version = std::move(decoded->version);
   member.level = static_cast<uint64_t>(decoded->level);
   member.holds_level = decoded->holds;
+  member.avoids_leading = decoded->avoid_leading;
   member.memory_bytes_max = decoded->memory_bytes_max;
   return member;
 }
@@ -223,7 +224,7 @@ NodeStatus Reporter::figures(Instant now) const {
       status.waiting_for = "the leader to register this node's restart";
   } else {
     status.state = NodeState::kOk;
-    status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
+    status.waiting_for = node_.round_trips().advice(now, node_.replica(), node_.leases().times());
     if (members.voters() == 2) {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
@@ -244,7 +245,9 @@ NoLease Reporter::why_no_lease(Instant now) const {
   if (node_.replica().installing()) return NoLease::kInstalling;
   if (node_.replica().latest().find(node_.id()) == nullptr) return NoLease::kJoining;
   if (!node_.leader() || node_.no_quorum(now)) return NoLease::kNoLeader;
-  if (!node_.leads()) return NoLease::kNotGranted;
+  if (!node_.leads()) {
+    return node_.options().no_read_lease ? NoLease::kNotAsked : NoLease::kNotGranted;
+  }
   return node_.replica().barrier_committed() ? NoLease::kNoMajority : NoLease::kNotReady;
 }
 

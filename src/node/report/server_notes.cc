@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +22,8 @@ namespace server_notes {
 // As in the alerts RamFilesDamaged and RamMemoryNearlyFull.
 constexpr Duration kDamageLasts = std::chrono::hours(1);
 constexpr size_t kMemoryLowPercent = 90;
+// A reported figure must not overflow a Duration.
+constexpr uint64_t kDelayMsMax = Duration::max() / std::chrono::milliseconds(1);
 
 // The data that no eviction removes.
 size_t lasting_bytes(const store::Store& store, WhenFull policy) {
@@ -52,6 +56,13 @@ void find_missing_voter(const consensus::Configuration& members, std::vector<Fin
                    "run three nodes that may vote"});
 }
 
+std::string delay_advice(const LocalNode& node, NodeId member, const std::string& leader) {
+  // Only the leader knows the round trips.
+  if (!node.leads()) return "`ram status` at the leader, " + leader + ", says what to do";
+  const std::string distance = node.round_trips().distance_advice(node.replica(), member);
+  return distance.empty() ? "check that node's CPU and network" : distance;
+}
+
 }  // namespace server_notes
 }  // namespace
 
@@ -63,8 +74,12 @@ void Reporter::look_for_server_notes(Instant now) {
                    .leader = node_.leader(),
                    .is_voter = self != nullptr && self->role == consensus::Role::kVoter,
                    .has_crashed = membership_.admission().has_crashed(elections_.last_leader())});
-  write_delays_.look(now, members,
-                     [this](NodeId member) { return node_.leases().leader().delayed_by(member); });
+  write_delays_.look(now, node_.leader(), members, [&](NodeId member) -> std::optional<Duration> {
+    if (node_.leads()) return node_.leases().leader().delayed_by(member);
+    const MemberStatus* const reported = view_.leaders_status_of(now, member);
+    if (reported == nullptr) return std::nullopt;
+    return std::chrono::milliseconds(std::min(reported->delayed_ms, server_notes::kDelayMsMax));
+  });
   if (!node_.has_disk()) return;
   const uint64_t damaged = disk_status_of(node_, now).damaged_files;
   if (damaged > damaged_files_) damage_noted_until_ = now + server_notes::kDamageLasts;
@@ -101,7 +116,8 @@ void Reporter::add_server_notes(Instant now, const NodeStatus& status,
   if (status.state != NodeState::kOk) return;
   const consensus::Configuration& members = node_.replica().latest();
   server_notes::find_missing_voter(members, found);
-  if (const std::string link = node_.round_trips().advice(now, members, node_.leases().times());
+  if (const std::string link =
+          node_.round_trips().advice(now, node_.replica(), node_.leases().times());
       !link.empty()) {
     found.push_back({HealthCode::kSlowNetwork, "the cluster needs " + link, ""});
   }
@@ -118,7 +134,7 @@ void Reporter::add_server_notes(Instant now, const NodeStatus& status,
       found.push_back({HealthCode::kWritesDelayed,
                        "writes have waited for " + described->name + " more than " +
                            std::to_string(WriteDelays::kPercentMax) + " % of the time",
-                       "check that node's CPU and network"});
+                       server_notes::delay_advice(node_, server.id, status.leader)});
     }
   }
 }

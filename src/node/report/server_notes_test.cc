@@ -50,7 +50,7 @@ TEST(WriteDelays, AMinuteWithMoreThanThreeSecondsIsNotedForFive) {
   members.servers.push_back({kFirst, "", consensus::Role::kVoter});
   WriteDelays delays;
   const auto is_slow = [&](int at, int total_seconds) {
-    delays.look(minute(at), members,
+    delays.look(minute(at), kSecond, members,
                 [&](NodeId /*member*/) { return Duration(std::chrono::seconds(total_seconds)); });
     return delays.is_slow(minute(at), kFirst);
   };
@@ -60,6 +60,22 @@ TEST(WriteDelays, AMinuteWithMoreThanThreeSecondsIsNotedForFive) {
   EXPECT_FALSE(delays.is_slow(minute(2), kSecond));
   EXPECT_TRUE(is_slow(6, 107));
   EXPECT_FALSE(is_slow(7, 107));
+}
+
+TEST(WriteDelays, AreNotedWithinTheMinuteAndCountedAgainForEachLeader) {
+  consensus::Configuration members;
+  members.servers.push_back({kFirst, "", consensus::Role::kVoter});
+  WriteDelays delays;
+  const auto is_slow = [&](int second, NodeId leader, int total_seconds) {
+    const Instant now = minute(0) + std::chrono::seconds(second);
+    delays.look(now, leader, members,
+                [&](NodeId /*member*/) { return Duration(std::chrono::seconds(total_seconds)); });
+    return delays.is_slow(now, kFirst);
+  };
+  EXPECT_FALSE(is_slow(0, kFirst, 0));
+  EXPECT_FALSE(is_slow(1, kSecond, 100));
+  EXPECT_FALSE(is_slow(4, kSecond, 103));
+  EXPECT_TRUE(is_slow(5, kSecond, 104));
 }
 
 }  // namespace server_notes_test

@@ -8,12 +8,14 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
 #include "consensus/configuration.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 
@@ -21,21 +23,26 @@ class WriteDelays {
  public:
   static constexpr int kPercentMax = 5;
 
-  // `delayed_by` returns for how long writes have waited for a member so far.
-  void look(Instant now, const consensus::Configuration& members,
-            FunctionRef<Duration(NodeId)> delayed_by) {
-    if (now < next_look_) return;
-    next_look_ = now + kPeriod;
-    std::map<NodeId, Seen> all;
+  // `delayed_by` returns for how long the writes of `leader` have waited for a member so far, if
+  // that is known.
+  void look(Instant now, NodeId leader, const consensus::Configuration& members,
+            FunctionRef<std::optional<Duration>(NodeId)> delayed_by) {
+    const bool has_other_leader = std::exchange(leader_, leader) != leader;
+    std::erase_if(seen_, [&](const auto& entry) { return members.find(entry.first) == nullptr; });
     for (const consensus::Server& server : members.servers) {
-      Seen seen{.delay = delayed_by(server.id)};
-      if (const auto before = seen_.find(server.id); before != seen_.end()) {
-        const bool is_slow = seen.delay - before->second.delay > kPeriod * kPercentMax / 100;
-        seen.slow_until = is_slow ? now + kLasts : before->second.slow_until;
+      Seen& seen = seen_[server.id];
+      // A member that has restarted may have other options, or another machine.
+      if (seen.incarnation != incarnation_of(server)) seen = {incarnation_of(server)};
+      if (has_other_leader) seen.delay.reset();
+      const std::optional<Duration> delay = delayed_by(server.id);
+      if (!delay) continue;
+      if (seen.delay && *delay - *seen.delay > kPeriod * kPercentMax / 100) {
+        seen.slow_until = now + kLasts;
       }
-      all.emplace(server.id, seen);
+      if (seen.delay && now < seen.period_end) continue;
+      seen.delay = delay;
+      seen.period_end = now + kPeriod;
     }
-    seen_ = std::move(all);
   }
 
   bool is_slow(Instant now, NodeId member) const {
@@ -48,12 +55,14 @@ class WriteDelays {
   static constexpr Duration kLasts = std::chrono::minutes(5);
 
   struct Seen {
-    Duration delay{};
+    NodeId incarnation;
+    std::optional<Duration> delay = std::nullopt;  // at the beginning of the period
+    Instant period_end{};
     Instant slow_until = Instant::min();
   };
 
   std::map<NodeId, Seen> seen_;
-  Instant next_look_ = Instant::min();
+  NodeId leader_;
 };
 
 }  // namespace ram::node

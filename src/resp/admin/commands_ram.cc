@@ -230,12 +230,12 @@ const Command kRows[] = {
         "until it restarts. `http` is the address of the member's web page, or empty. "
         "`commands_per_second` and `clients` are its load; -1 if it reports none. The same goes "
         "for `resident_bytes` and `cpu_percent` of its process. `disk_bytes` and `disk_free_bytes` "
-        "are 0 if they are not known. A follower has "
+        "are 0 if they are not known. `avoids_leading` means `--avoid-leading`. A follower has "
         "the other members' state, lag and lease from its leader's last report.",
         "array of maps: name id address client role state leader lag lease version since_ms "
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
         "own_order http commands_per_second clients disk resident_bytes cpu_percent disk_bytes "
-        "disk_free_bytes",
+        "disk_free_bytes avoids_leading",
         members),
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",

@@ -392,7 +392,7 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::age_ms>},
     {.name = "lease_reason", .measure = Measure::kText,
      .help = "Why this node holds no lease: off, clock, joining, installing, no-leader, not-ready, "
-             "no-majority, not-granted.",
+             "no-majority, not-granted, not-asked (--no-read-lease).",
      .of_node = field<&NodeStatus::lease_reason>},
     {.name = "impairments",
      .help = "Problems of members, links or disks. The health reasons name them.",
@@ -649,6 +649,8 @@ constexpr MemberField kMemberFields[] = {
     {"cpu_percent", resource<&ServerStatus::cpu_percent>},
     {"disk_bytes", [](const Member& member) -> Value { return member.disk_bytes; }},
     {"disk_free_bytes", [](const Member& member) -> Value { return member.disk_free_bytes; }},
+    {"avoids_leading",
+     [](const Member& member) -> Value { return uint64_t{member.avoids_leading}; }},
 };
 // clang-format on
 

@@ -1,0 +1,103 @@
+#include "node/membership/succession.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+// That leader had a reason, such as its clock or a slow disk, which this node may not see. If it
+// got the leadership back, the two would swap for ever.
+void Succession::on_asked_to_lead(Instant now, NodeId from) {
+  std::erase_if(predecessors_, [now](const auto& entry) { return entry.second <= now; });
+  if (const consensus::Server* const server = node_.replica().latest().find(from)) {
+    predecessors_[incarnation_of(*server)] = now + node_.timeouts().handover_memory;
+  }
+}
+
+void Succession::on_handed_over(Instant now, NodeId to) {
+  if (needs_proof_of_clock(to)) next_unproven_ = now + node_.timeouts().handover_memory;
+}
+
+// A leader that distrusts its clock needs a successor that trusts its own, or the successor would
+// have to hand over again. A request for a lease proves that. A leader that is leaving accepts any.
+bool Succession::needs_proof_of_clock(NodeId member) const {
+  return !departure_.begun() && !node_.leases().clock_trusted() &&
+         !node_.leases().leader().wants_lease(member);
+}
+
+bool Succession::may_lead(Instant now, const consensus::Server& server) const {
+  if (server.role != consensus::Role::kVoter || server.id == node_.id() ||
+      admission_.stalled(now, server.id) || admission_.leaving(server.id) ||
+      !may_vote(server.description)) {
+    return false;
+  }
+  // A voter with --no-read-lease never gives the proof. It is still the last resort, because a
+  // leader with a bad clock waits for a dead lease holder for ever.
+  return !needs_proof_of_clock(server.id) ||
+         (takes_no_lease(server.description) && now >= next_unproven_);
+}
+
+std::vector<Successor> Succession::successors(Instant now) const {
+  std::vector<Successor> found;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (!may_lead(now, server)) continue;
+    const int rank =
+        (needs_proof_of_clock(server.id) ? 2 : 0) + (avoids_leading(server.description) ? 1 : 0);
+    const Duration round_trip = node_.round_trips().lowest_of(server.id);
+    found.push_back({server.id, rank, round_trip == Duration::max() ? Duration() : round_trip});
+  }
+  std::ranges::stable_sort(found, {}, &Successor::rank);
+  return found;
+}
+
+std::string Succession::why_not(Instant now, NodeId member) const {
+  const consensus::Server* const server = node_.replica().latest().find(member);
+  if (server == nullptr) return "the node is no longer a member";
+  const std::optional<MemberDescription> description = decode_description(server->description);
+  const std::string name = description ? description->name : "the node";
+  if (!may_vote(server->description)) return name + " is non-voting, and cannot lead";
+  if (server->role != consensus::Role::kVoter)
+    return name + " has no vote, and cannot lead; `ram status` lists the voters";
+  if (admission_.silent(now, member)) {
+    return name + " is unreachable: it has not answered for an election timeout";
+  }
+  if (admission_.stalled(now, member)) return name + " receives no log entries";
+  if (admission_.leaving(member)) return name + " is leaving";
+  if (may_lead(now, *server)) return {};
+  if (takes_no_lease(server->description)) {
+    return "the leader's clock misbehaved, and it cannot judge the clock of " + name +
+           ", which has --no-read-lease; restart the leader";
+  }
+  return name + " has a clock that misbehaved, as the leader's did";
+}
+
+std::string Succession::why_not_by_request(Instant now, NodeId member) const {
+  if (std::string why = why_not(now, member); !why.empty()) return why;
+  const consensus::Configuration& members = node_.replica().latest();
+  const std::optional<MemberDescription> described =
+      decode_description(members.find(member)->description);
+  if (!described || !described->avoid_leading) return {};
+  const auto is_willing = [&](const consensus::Server& server) {
+    const bool can = server.id == node_.id() ? !departure_.begun() : may_lead(now, server);
+    return can && !avoids_leading(server.description);
+  };
+  if (std::ranges::none_of(members.servers, is_willing)) return {};
+  return described->name +
+         " has --avoid-leading, and another voter can lead; choose that one, or restart " +
+         described->name + " without the option";
+}
+
+bool Succession::should_yield_to(Instant now, NodeId member) const {
+  if (!node_.options().avoid_leading) return false;
+  const consensus::Server* const server = node_.replica().latest().find(member);
+  if (server == nullptr || !may_lead(now, *server) || avoids_leading(server->description) ||
+      node_.full_until().contains(member) || node_.slow_until().contains(member)) {
+    return false;
+  }
+  const auto predecessor = predecessors_.find(incarnation_of(*server));
+  return predecessor == predecessors_.end() || predecessor->second <= now;
+}
+
+}  // namespace ram::node
