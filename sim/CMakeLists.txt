@@ -6,7 +6,7 @@ ram_layer(NAME sim
           ../src/disk/testing/simulated_file_system.cc
           checkers/agreement.cc checkers/claims.cc checkers/collection_history.cc
           checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
-          checkers/linearizable.cc checkers/model.cc
+          checkers/leaders.cc checkers/linearizable.cc checkers/model.cc
           checkers/revision_order.cc checkers/rooms.cc checkers/serializable.cc checkers/votes.cc
           workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
@@ -33,7 +33,7 @@ ram_test(NAME sim
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
           plays/crash_notices_test.cc
-          plays/outage_steps_test.cc
+          plays/distant_node_test.cc plays/outage_steps_test.cc
           plays/large_writes_test.cc plays/disk_log_test.cc plays/disk_upkeep_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
           plays/catching_up_test.cc plays/deadlines_test.cc plays/failover_test.cc

@@ -19,12 +19,12 @@ constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
-               [--no-trace | --frames]
+               [--distant] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
-               [--small-rooms] [--visits] [--stop-at-first]
+               [--small-rooms] [--visits] [--distant] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -45,6 +45,8 @@ constexpr const char* kHelp =
                   receive a snapshot; not with --operator
   --visits        sends most writes at a resting node without a full pass, as the
                   I/O threads of ram serve do; many runs fail if none has a visit
+  --distant       puts some nodes far away, and gives random nodes --no-read-lease
+                  and --avoid-leading
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -128,6 +130,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
     if (flag == "--small-rooms") {
       options.small_rooms = true;
+      continue;
+    }
+    if (flag == "--distant") {
+      options.distant = true;
       continue;
     }
     if (flag == "--visits") {

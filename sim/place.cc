@@ -130,6 +130,8 @@ void Place::live() {
   // A cluster that 0.1 has bootstrapped has an owner timeout that no flag has set.
   options.given.owner_timeout = std::ranges::count(swarm_.levels, kLevelZero) == 0;
   options.keep_voters = swarm_.keep_voters;
+  options.no_read_lease = level_ == kLevelOfThis && swarm_.no_read_lease.contains(number());
+  options.avoid_leading = level_ == kLevelOfThis && swarm_.avoid_leading.contains(number());
   if (!swarm_.rooms.empty() && level_ >= kLevelFive) {
     options.share_memory = [shares = swarm_.rooms[number()]](size_t) { return shares; };
   }

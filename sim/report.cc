@@ -24,6 +24,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.shards) line += " --shards";
   if (options.has_operator) line += " --operator";
   if (options.small_rooms) line += " --small-rooms";
+  if (options.distant) line += " --distant";
   if (options.visits) line += " --visits";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;

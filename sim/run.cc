@@ -11,6 +11,7 @@
 #include "sim/checkers/claims.h"
 #include "sim/checkers/durability.h"
 #include "sim/checkers/held_records.h"
+#include "sim/checkers/leaders.h"
 #include "sim/checkers/rooms.h"
 #include "sim/checkers/stored_data.h"
 #include "sim/checkers/votes.h"
@@ -48,6 +49,7 @@ Swarm swarm_for(World& world, const RunOptions& options) {
   }
   if (options.disks) draw_disks(world, swarm);
   if (options.small_rooms) draw_rooms(world, swarm);
+  if (options.distant) draw_distance(world, swarm);
   swarm.visits = options.visits;
   return swarm;
 }
@@ -112,6 +114,7 @@ class Run {
     finale_.last_ends();
     finale_.last_looks();
     finale_.last_verdict();
+    expect_willing_leader(world_, stage_.places());
     check_rooms_at_rest();
     RunResult result;
     finale_.check_histories(result.counters);

@@ -29,6 +29,7 @@ struct RunOptions {
   bool shards = false;        // one cluster splits into three; `nodes` is the size of each
   bool has_operator = false;  // who makes mistakes, and then follows ram's advice
   bool small_rooms = false;   // most nodes must drop their data to receive a snapshot
+  bool distant = false;       // some nodes are far away, or have the options for that
   bool visits = false;        // a write at a resting node ends in NodeCore::send_only()
 };
 

@@ -137,7 +137,8 @@ bool Script::found(size_t count) {
     for (size_t i = 0; i < count; ++i) {
       const Place& place = at(i);
       if (place.core().replica() == nullptr) return false;
-      if (swarm_.parameters.leases && !has_lease(place)) return false;
+      const bool takes_lease = swarm_.parameters.leases && !swarm_.no_read_lease.contains(i);
+      if (takes_lease && !has_lease(place)) return false;
       const consensus::Replica& replica = *place.core().replica();
       if (replica.committed().servers.size() != count || replica.changing()) return false;
       if (replica.committed().voters() != std::min<size_t>(count, swarm_.parameters.voters_max)) {

@@ -101,7 +101,7 @@ void SimNetwork::send_back(size_t from, size_t to, NodeId source, const SharedBy
     ++counters_.lost;
     return;
   }
-  WorldTime arrival = world_.now() + delay(frame.size());
+  WorldTime arrival = world_.now() + delay(from, to, frame.size());
   if (ordered_)
     arrival = between.last_answer = std::max(arrival, between.last_answer + Duration(1));
   const uint64_t epoch = pair(to, from).streams[kLogLane].epoch;
@@ -164,7 +164,7 @@ std::optional<uint64_t> SimNetwork::bytes_received(size_t place, NodeId source, 
   return bytes;
 }
 
-Duration SimNetwork::delay(size_t bytes) {
+Duration SimNetwork::delay(size_t from, size_t to, size_t bytes) {
   Duration delay = random_duration(random_, weather_.delay_min, weather_.delay_max);
   if (weather_.late > 0 && random_.chance(weather_.late)) {
     delay += random_duration(random_, milliseconds(5), weather_.late_max);
@@ -172,7 +172,7 @@ Duration SimNetwork::delay(size_t bytes) {
   if (weather_.bytes_per_ms != 0) {
     delay += microseconds(bytes * 1000 / weather_.bytes_per_ms);
   }
-  return delay;
+  return delay + pair(from, to).distance;
 }
 
 void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
@@ -196,7 +196,7 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
   counters_.repeated += copies - 1;
   Stream& stream = pair(from, to).streams[lane];
   for (; copies > 0; --copies) {
-    WorldTime arrival = world_.now() + delay(frame.size());
+    WorldTime arrival = world_.now() + delay(from, to, frame.size());
     if (!random_.chance(weather_.overtaken)) {
       arrival = std::max(arrival, stream.last_arrival + Duration(1));
       // Who is late by accident holds up nobody.
@@ -236,7 +236,7 @@ void SimNetwork::send_ordered(size_t from, size_t to, size_t lane, NodeId source
     return;
   }
   stream.last_arrival =
-      std::max(stream.last_arrival + Duration(1), world_.now() + delay(frame.size()));
+      std::max(stream.last_arrival + Duration(1), world_.now() + delay(from, to, frame.size()));
   const uint64_t epoch = stream.epoch;
   if (!stream.used) {
     stream.used = true;

@@ -81,6 +81,8 @@ class SimNetwork {
   void limit(size_t from, size_t to, uint64_t bytes_per_ms) {
     pair(from, to).bytes_per_ms = bytes_per_ms;
   }
+  // Each frame takes that much longer, whatever the weather.
+  void set_distance(size_t from, size_t to, Duration delay) { pair(from, to).distance = delay; }
   // See node::Network.
   std::optional<uint64_t> bytes_received(size_t place, NodeId source, Lane lane) const;
   void mend(size_t from, size_t to);
@@ -122,6 +124,7 @@ class SimNetwork {
   };
   struct Pair {
     bool cut = false;
+    Duration distance{};
     size_t frame_bytes_max = SIZE_MAX;
     uint64_t bytes_per_ms = 0;   // 0: no limit
     Stream streams[kLaneCount];  // by lane
@@ -133,7 +136,7 @@ class SimNetwork {
   // Traces and counts a frame. False: the tap has dropped it.
   bool admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame);
   void send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame);
-  Duration delay(size_t bytes);
+  Duration delay(size_t from, size_t to, size_t bytes);
   void transmit(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_loose(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void deliver_at(WorldTime time, size_t from, size_t to, size_t lane, NodeId source,

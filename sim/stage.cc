@@ -40,6 +40,12 @@ Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
           },
           [this](size_t place) { return places_[place]->lives(); }) {
   network_.set_refuses(swarm.refuses_connections);
+  for (size_t from = 0; from < swarm.places(); ++from) {
+    for (size_t to = 0; to < swarm.places(); ++to) {
+      if (swarm.far.contains(from) == swarm.far.contains(to)) continue;
+      network_.set_distance(from, to, swarm.distance);
+    }
+  }
   const std::vector<std::string> all = addresses(swarm);
   std::vector<std::string> list(all.begin(),
                                 all.begin() + static_cast<std::ptrdiff_t>(swarm.founders));

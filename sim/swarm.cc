@@ -302,6 +302,17 @@ void draw_rooms(const World& world, Swarm& swarm) {
   for (Level& level : swarm.levels) level = std::max(level, kLevelFour);
 }
 
+void draw_distance(const World& world, Swarm& swarm) {
+  Random random = world.stream("distance");
+  swarm.distance = draw(random, Duration(0), swarm.parameters.failover_after / 16);
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    const bool is_far = random.one_in(3);
+    if (is_far) swarm.far.insert(i);
+    if (random.one_in(4) != is_far) swarm.no_read_lease.insert(i);
+    if (random.one_in(4) != is_far) swarm.avoid_leading.insert(i);
+  }
+}
+
 std::string describe(const Swarm& swarm) {
   const auto ms = [](Duration duration) {
     return std::to_string(static_cast<double>(duration.count() / 1'000) / 1'000) + " ms";
@@ -330,6 +341,12 @@ std::string describe(const Swarm& swarm) {
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "
        << ms(swarm.think_max);
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    std::string traits = swarm.far.contains(i) ? " " + ms(swarm.distance) + " away" : "";
+    if (swarm.no_read_lease.contains(i)) traits += " --no-read-lease";
+    if (swarm.avoid_leading.contains(i)) traits += " --avoid-leading";
+    if (!traits.empty()) text << ", place " << i << traits;
+  }
   if (swarm.calm.replay > 0 && !swarm.ordered) {
     text << ", replays " << swarm.calm.replay << " of kind " << swarm.calm.replay_kind;
   }

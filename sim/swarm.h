@@ -52,6 +52,10 @@ struct Swarm {
   size_t joiners = 0;
   std::set<size_t> non_voting;        // places
   std::set<size_t> declining_leases;  // places
+  std::set<size_t> no_read_lease;     // places
+  std::set<size_t> avoid_leading;     // places
+  std::set<size_t> far;               // places, which are near each other
+  Duration distance{};                // one way, between a far place and any other
   // The join list is one name for all founders (place.h), and their number is told.
   bool named = false;
   size_t doors_twice = 0;  // founders with a second address behind the name
@@ -134,6 +138,9 @@ void draw_disks(const World& world, Swarm& swarm);
 
 // Gives most places a small room of their own, and shortens the log that no member lacks.
 void draw_rooms(const World& world, Swarm& swarm);
+
+// Puts some places far away. Any place may get --no-read-lease and --avoid-leading.
+void draw_distance(const World& world, Swarm& swarm);
 
 std::string describe(const Swarm& swarm);
 

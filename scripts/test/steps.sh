@@ -46,6 +46,9 @@ seed_modes=(
   '40 --from 130001 --seconds 10 --visits --disks'
   '15 --from 140001 --seconds 10 --visits --collections'
   '30 --from 150001 --visits --shards'
+  '40 --from 200001 --seconds 10 --distant'
+  '20 --from 210001 --seconds 10 --distant --disks'
+  '10 --from 220001 --distant --shards'
   '60 --from 1 --shards'
   '15 --from 20001 --shards --disks'
 )

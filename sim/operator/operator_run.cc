@@ -41,6 +41,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
   }
   swarm.disk.moves = false;
   swarm.visits = options.visits;
+  if (options.distant) draw_distance(world, swarm);
   return {std::move(swarm), std::move(plan)};
 }
 

@@ -5,6 +5,7 @@
 
 #include "sim/checkers/claims.h"
 #include "sim/checkers/false_alarms.h"
+#include "sim/checkers/leaders.h"
 #include "sim/disk_faults.h"
 #include "sim/shards/shard_disasters.h"
 #include "sim/shards/shard_rescue.h"
@@ -70,6 +71,7 @@ Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
   }
   if (options.disks) draw_disks(world, swarm);
   if (options.small_rooms) draw_rooms(world, swarm);
+  if (options.distant) draw_distance(world, swarm);
   for (size_t place = 0; options.disks && place < swarm.places(); ++place)
     swarm.disks.insert(place);
   swarm.disk.moves = false;
@@ -131,6 +133,7 @@ class ShardRun {
     end_calls();
     check_final_state();
     expect_no_false_alarm(world_, stage_.places());
+    expect_willing_leader(world_, stage_.places());
     RunResult result;
     clients_.check_histories(result.counters);
     count(result.counters);
