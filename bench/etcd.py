@@ -1,5 +1,6 @@
 """etcd as a system to compare with."""
 
+import os
 import pathlib
 import re
 import struct
@@ -11,7 +12,7 @@ import urllib.request
 from typing import Iterable, Sequence
 
 import debian
-from servers import nodes
+from servers import netns, nodes
 from system import READ, WRITE, Load, Meter, Run, System
 
 
@@ -95,6 +96,49 @@ class Etcd(System):
         self._memory.cleanup()
 
 
+class PlacedEtcd(System):
+    """A member in each of three network namespaces, with its log in memory. The leader is one of
+    the first two."""
+
+    PORT = 2379
+
+    def __init__(self, programs: debian.Programs, directory: pathlib.Path,
+                 places: Sequence[netns.Place]) -> None:
+        super().__init__()
+        self.title = f"etcd {programs.version('etcd')}"
+        self._memory = tempfile.TemporaryDirectory(dir="/dev/shm", prefix="ram-compare-")
+        peers = [f"http://{place.peer_host}:2380" for place in places]
+        urls = [f"http://{place.client_host}:{self.PORT}" for place in places]
+
+        def start(number: int) -> None:
+            self._start("nsenter", f"--net=/proc/{os.getpid()}/fd/{places[number].namespace}",
+                        programs.path("etcd"), "--name", f"e{number}", "--log-level", "error",
+                        "--data-dir", f"{self._memory.name}/e{number}",
+                        "--listen-client-urls", urls[number],
+                        "--advertise-client-urls", urls[number],
+                        "--listen-peer-urls", peers[number],
+                        "--initial-advertise-peer-urls", peers[number], "--initial-cluster",
+                        ",".join(f"e{each}={url}" for each, url in enumerate(peers)),
+                        environment=programs.environment, log=directory / "etcd.log")
+
+        def wait_for_leader(url: str) -> None:
+            nodes.wait_until(lambda: _metric(url, "etcd_server_has_leader"), f"{url} has a leader")
+
+        start(0)
+        start(1)
+        wait_for_leader(urls[0])
+        start(2)
+        wait_for_leader(urls[2])
+        order = sorted(range(3), key=lambda number: -_metric(urls[number], "etcd_server_is_leader"))
+        if order[2] != 2:
+            sys.exit("etcd has elected its far member")
+        self.hosts = [places[number].client_host for number in order]  # the leader's comes first
+
+    def stop(self) -> None:
+        super().stop()
+        self._memory.cleanup()
+
+
 def call_bytes(fields: Iterable[bytes]) -> bytes:
     """A gRPC call whose message has these texts as its fields 1, 2, ..."""
     message = b"".join(bytes([number << 3 | 2, len(text)]) + text  # shorter than 128 bytes
@@ -108,7 +152,8 @@ def _url(port: int) -> str:
 
 def _metric(url: str, name: str) -> float:
     try:
-        with urllib.request.urlopen(f"{url}/metrics", timeout=nodes.PATIENCE) as page:
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with direct.open(f"{url}/metrics", timeout=nodes.PATIENCE) as page:
             found = re.search(rf"^{name} (\S+)$", page.read().decode(), re.M)
             return float(found[1]) if found else 0
     except (urllib.error.URLError, OSError):

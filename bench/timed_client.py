@@ -5,6 +5,7 @@ and does not keep the client from sampling the time in which it is slow."""
 
 import collections
 import dataclasses
+import functools
 import select
 import socket
 import struct
@@ -16,13 +17,14 @@ import etcd
 from servers import nodes
 
 VALUE = b"v" * 100
+LOOPBACK = "127.0.0.1"
 
 
 class Connection:
     """Carries one request at a time."""
 
-    def __init__(self, port: int) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), nodes.PATIENCE)
+    def __init__(self, port: int, host: str = LOOPBACK) -> None:
+        self.socket = socket.create_connection((host, port), nodes.PATIENCE)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._input = b""
 
@@ -71,8 +73,8 @@ class GrpcConnection(Connection):
     DATA, HEADERS, SETTINGS, PING, WINDOW_UPDATE = 0, 1, 4, 6, 8  # frame types
     END_STREAM, ACK, END_HEADERS = 1, 1, 4  # flags
 
-    def __init__(self, port: int) -> None:
-        super().__init__(port)
+    def __init__(self, port: int, host: str = LOOPBACK) -> None:
+        super().__init__(port, host)
         self._stream = -1
         self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + self._frame(self.SETTINGS, 0, 0) +
                             self._frame(self.WINDOW_UPDATE, 0, 0, struct.pack(">I", 1 << 30)))
@@ -116,12 +118,12 @@ class Site:
 
     CONNECTIONS = 24  # more are opened if all are busy
 
-    def __init__(self, protocol: type[Connection], port: int) -> None:
-        self._protocol, self._port = protocol, port
-        self.idle = collections.deque(protocol(port) for _ in range(self.CONNECTIONS))
+    def __init__(self, protocol: type[Connection], port: int, host: str = LOOPBACK) -> None:
+        self._connect = functools.partial(protocol, port, host)
+        self.idle = collections.deque(self._connect() for _ in range(self.CONNECTIONS))
 
     def take(self) -> Connection:
-        return self.idle.popleft() if self.idle else self._protocol(self._port)
+        return self.idle.popleft() if self.idle else self._connect()
 
     def close(self) -> None:
         for connection in self.idle:

@@ -109,7 +109,7 @@ class Measures(unittest.TestCase):
         self.enterContext(unittest.mock.patch.object(servers, "RESULTS", page))
         names = ("compare", "distance", "failover", "persistence requests", "persistence restart",
                  "shards", "data_types memory", "data_types writes", "compaction", "subscriptions",
-                 "caching", "memory", "unhurried")
+                 "caching", "memory", "unhurried", "distance far")
         for name in names:
             servers.Machine().report(f"bench/{name}", "new figures\n", "A method.", False)
         self.assertEqual(page.read_text("utf-8").count(f"new figures\n\n({servers.ram_title()}; "),
