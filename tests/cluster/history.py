@@ -53,6 +53,10 @@ def _answer(value):
     return "nil" if value is None else int(value)
 
 
+def get_line(key, begun, ended, value):
+    return _line(key, "get", begun, ended, answer=_answer(value))
+
+
 class Recorder(threading.Thread):
     """One client of one node, at work until stop(). Operations of all recorders share few keys."""
 
