@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "ram/export.h"
+#include "ram/fallible.h"
 #include "ram/node.h"
 #include "ram/table.h"
 
@@ -71,9 +72,9 @@ class RAM_EXPORT AsyncNode {
   explicit AsyncNode(Node& node) : table_(node.table({})) {}
 
   std::future<Result<BatchResult>> commit(Batch batch, WriteOptions options = {});
-  // `program` runs on the node's thread. If it throws, the result is kInvalid.
-  std::future<Result<uint64_t>> transact(std::function<void(Attempt&)> program,
-                                         WriteOptions options = {});
+  // `program` runs on the node's thread. If it returns an error, that is the result; if it throws,
+  // the result is kInvalid. Nothing is applied in either case.
+  std::future<Result<uint64_t>> transact(Fallible<Attempt&> program, WriteOptions options = {});
   std::future<Status> fence(ReadOptions options = {});
   std::future<Result<uint64_t>> publish(std::string_view channel, std::string_view text,
                                         WriteOptions options = {});

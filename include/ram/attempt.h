@@ -4,9 +4,10 @@
 //
 //   ram::Result<uint64_t> moved = node.transact([](ram::Attempt& attempt) {
 //     const std::optional<ram::Found> seat = attempt.get("seats", "1a");
-//     if (!seat) return;  // nothing was edited: nothing is sent
+//     if (!seat) return ram::Status::invalid("1a is free");  // aborts: nothing is applied
 //     attempt.put("seats", "2b", seat->value);
 //     attempt.erase("seats", "1a");
+//     return ram::Status();
 //   });
 //
 // All reads come from one snapshot and include the attempt's earlier edits. The result of a read is

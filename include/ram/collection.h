@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "ram/export.h"
+#include "ram/fallible.h"
 #include "ram/options.h"
 #include "ram/status.h"
 #include "ram/table.h"
@@ -32,7 +33,8 @@ class RAM_EXPORT Collection {
 
   // Calls `look` once, in this thread, with a linearizable view of the collection. That allows
   // several lookups in one state, and iteration without a copy. Keep it short, like a Moment.
-  Status read(const std::function<void(const View&)>& look, ReadOptions options = {}) const;
+  // If `look` returns an error (a Status or a Result<T>), so does this call.
+  Status read(const Fallible<const View&>& look, ReadOptions options = {}) const;
 
   const Table& table() const { return table_; }
   const std::string& key() const { return key_; }

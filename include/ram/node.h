@@ -27,6 +27,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ram/attempt.h"
@@ -34,6 +35,7 @@
 #include "ram/change.h"
 #include "ram/event.h"
 #include "ram/export.h"
+#include "ram/fallible.h"
 #include "ram/message.h"
 #include "ram/moment.h"
 #include "ram/options.h"
@@ -465,6 +467,10 @@ class RAM_EXPORT Node {
   // other functions, which see nothing of its edits; their own effects last, whatever becomes of
   // this. While it runs, memory that writers give up is kept.
   //
+  // To abort, `program` returns a Status or a Result<T> that is an error. Nothing is applied then,
+  // and the call returns that error unchanged. It does so only when it knows that the run has read
+  // current data; otherwise `program` runs again. Any other result of `program` is ignored.
+  //
   // Blocks; not to be called from a callback. Cost: as commit(), for each attempt.
   // Not applied: kInvalid, it read or edited more than a batch may have; kUnavailable, also if
   // other writes came between until the deadline; kJoining, kOverloaded, kOutOfMemory. Perhaps
@@ -473,6 +479,15 @@ class RAM_EXPORT Node {
                             WriteOptions options = {});
   void transact(std::function<void(Attempt&)> program, WriteOptions options,
                 Callback<Result<uint64_t>> callback);
+  template <detail::ReturnsStatus<Attempt&> Function>
+  Result<uint64_t> transact(Function&& program, WriteOptions options = {}) {
+    return transact_fallible(Fallible<Attempt&>(std::forward<Function>(program)).function, options);
+  }
+  template <detail::ReturnsStatus<Attempt&> Function>
+  void transact(Function&& program, WriteOptions options, Callback<Result<uint64_t>> callback) {
+    transact_fallible(Fallible<Attempt&>(std::forward<Function>(program)).function, options,
+                      std::move(callback));
+  }
   // For who commits what comes of it without transact(). As moment(): perhaps stale.
   Attempt attempt() const;
 
@@ -659,6 +674,9 @@ class RAM_EXPORT Node {
   friend class TableAccess;
   struct Inside;
   explicit Node(std::unique_ptr<Inside> inside);
+  Result<uint64_t> transact_fallible(std::function<Status(Attempt&)> program, WriteOptions options);
+  void transact_fallible(std::function<Status(Attempt&)> program, WriteOptions options,
+                         Callback<Result<uint64_t>> callback);
   std::shared_ptr<Inside> inside_;  // shared with the handles
 };
 

@@ -10,6 +10,7 @@
 #include "ram/collection.h"
 #include "ram/event.h"
 #include "ram/export.h"
+#include "ram/fallible.h"
 #include "ram/hash.h"
 #include "ram/key_range.h"
 #include "ram/list.h"

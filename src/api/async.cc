@@ -133,10 +133,10 @@ std::future<Result<BatchResult>> AsyncNode::commit(Batch batch, WriteOptions opt
   return future;
 }
 
-std::future<Result<uint64_t>> AsyncNode::transact(std::function<void(Attempt&)> program,
+std::future<Result<uint64_t>> AsyncNode::transact(Fallible<Attempt&> program,
                                                   WriteOptions options) {
   std::future<Result<uint64_t>> future;
-  TableAccess::node(table_).transact(std::move(program), options, fulfil(future));
+  TableAccess::node(table_).transact(std::move(program.function), options, fulfil(future));
   return future;
 }
 

@@ -105,13 +105,15 @@ void Collection::size(ReadOptions options, Callback<Result<uint64_t>> callback) 
   read_collection(*this, options, elements_in, std::move(callback));
 }
 
-Status Collection::read(const std::function<void(const View&)>& look, ReadOptions options) const {
-  if (!look) return Status::invalid("the function is empty; pass one");
-  const auto call = [&look](const View& view) {
-    look(view);
+Status Collection::read(const Fallible<const View&>& look, ReadOptions options) const {
+  if (!look.function) return Status::invalid("the function is empty; pass one");
+  Status returned;
+  const auto call = [&](const View& view) {
+    returned = look.function(view);
     return true;
   };
-  return read_collection<bool>(*this, options, call).status();
+  const Result<bool> done = read_collection<bool>(*this, options, call);
+  return done.ok() ? returned : done.status();
 }
 
 }  // namespace ram

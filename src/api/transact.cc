@@ -3,6 +3,9 @@
 // RetryPolicy decides what follows each step. An attempt that changes nothing waits only for the
 // keys that it has read, and then checks them again. If one has changed, the next attempt may read
 // any key, so it waits for all of them.
+//
+// An attempt whose function returns an error loses its edits, and is then one that changes nothing.
+// So the error counts only if what the function has read was current.
 
 #include <chrono>
 #include <exception>
@@ -26,7 +29,7 @@
 namespace ram {
 namespace {
 
-using Program = std::function<void(Attempt&)>;
+using Program = std::function<Status(Attempt&)>;
 
 Status check(const Program& program, const WriteOptions& options) {
   if (!program) return Status::invalid("the transaction function is empty; pass one");
@@ -67,12 +70,13 @@ class Trials {
   void catch_exceptions() {
     program_ = [this, program = std::move(program_)](Attempt& attempt) {
       try {  // tidy: exception: the program's, which must not unwind the node's thread
-        program(attempt);
+        return program(attempt);
       } catch (const std::exception& error) {  // tidy: exception: the same
         thrown_ = thrown_by_program(": " + printable(error.what()));
       } catch (...) {  // tidy: exception: the same
         thrown_ = thrown_by_program("");
       }
+      return Status();
     };
   }
 
@@ -83,14 +87,15 @@ class Trials {
     // Not movable.
     std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
     if (reservation_) {
-      reservation_->run([&] { program_(*attempt); });
+      reservation_->run([&] { returned_ = program_(*attempt); });
     } else {
-      program_(*attempt);
+      returned_ = program_(*attempt);
     }
     if (!thrown_.ok()) {
       reservation_.reset();
       return End(thrown_);
     }
+    if (!returned_.ok()) attempt->undo();
     const Duration took = now() - began;
     std::optional<Batch> preparation = policy_.prepare(*attempt, time_);
     step_ = policy_.on_run({attempt->changes(), preparation.has_value(), took}, budget());
@@ -176,7 +181,7 @@ class Trials {
                                   .conflicts = policy_.conflicts(),
                                   .timeout = policy_.spare_time(budget())};
       case Step::kDone:
-        return End(uint64_t{0});
+        return returned_.ok() ? End(uint64_t{0}) : End(returned_);
       default:
         RAM_CHECK(step == Step::kGiveUp);
         return End(outrun());
@@ -186,6 +191,7 @@ class Trials {
   Node& node_;
   Inside& inside_;
   Program program_;
+  Status returned_;  // by the last run
   Status thrown_;
   const Instant deadline_;
   const Duration patience_;
@@ -252,11 +258,24 @@ Attempt Node::attempt() const {
                  std::chrono::floor<std::chrono::milliseconds>(wall.time_since_epoch()).count());
 }
 
-Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {
+Result<uint64_t> Node::transact(const std::function<void(Attempt&)>& program,
+                                WriteOptions options) {
+  const auto uncopied = [&program](Attempt& attempt) {
+    program(attempt);
+    return Status();
+  };
+  return transact_fallible(program ? Program(uncopied) : Program(), options);
+}
+
+void Node::transact(std::function<void(Attempt&)> program, WriteOptions options,
+                    Callback<Result<uint64_t>> callback) {
+  transact_fallible(Fallible<Attempt&>(std::move(program)).function, options, std::move(callback));
+}
+
+Result<uint64_t> Node::transact_fallible(Program program, WriteOptions options) {
   if (Status refused = inside_->may_block(); !refused.ok()) return refused;
   if (Status wrong = check(program, options); !wrong.ok()) return wrong;
-  const auto uncopied = [&program](Attempt& attempt) { program(attempt); };
-  Trials<Inside> trials(*this, *inside_, uncopied, options);
+  Trials<Inside> trials(*this, *inside_, std::move(program), options);
   for (Trials<Inside>::Next next = trials.run();;) {
     if (auto* const end = std::get_if<Result<uint64_t>>(&next)) return std::move(*end);
     if (const auto* const passage = std::get_if<Inside::Passage>(&next)) {
@@ -273,7 +292,8 @@ Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {
   }
 }
 
-void Node::transact(Program program, WriteOptions options, Callback<Result<uint64_t>> callback) {
+void Node::transact_fallible(Program program, WriteOptions options,
+                             Callback<Result<uint64_t>> callback) {
   if (!inside_->admits(callback)) return;
   if (Status wrong = check(program, options); !wrong.ok()) return callback(std::move(wrong));
   auto trials = std::make_shared<Trials<Inside>>(*this, *inside_, std::move(program), options);

@@ -8,6 +8,7 @@ ram_test(NAME public_api
           messages_test.cc misuse_test.cc node_test.cc owners_test.cc sets_test.cc snapshots_test.cc
           lifetime_test.cc lists_test.cc ordered_tables_test.cc persistence_test.cc process_test.cc
           table_test.cc transact_test.cc watches_test.cc hashes_test.cc test_cluster.cc ${files}
+          fallible_test.cc
   DEPENDS api TIMEOUT 120)
 
 # One entry each: they mostly wait, so they run side by side.
