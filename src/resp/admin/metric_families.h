@@ -46,7 +46,8 @@ inline constexpr MetricFamily kRejections{"ram_command_rejections_total", "count
                                           "Commands that were refused before they ran."};
 inline constexpr MetricFamily kDuration{
     "ram_command_duration_seconds", "histogram", "command",
-    "Latency from reading a command to sending its reply; a write waits for a quorum."};
+    "Latency from reading a command to sending its reply; a write waits for a quorum. Time spent "
+    "blocked, as in BLPOP, is left out."};
 inline constexpr MetricFamily kDisk{
     "ram_disk_state", "gauge", "state",
     "1 for the state of this node's data directory: off, pending, ok or full."};

@@ -37,6 +37,7 @@ class KeyWaitState {
   }
 
   bool finish_without_waiting() { return command_->stop_when_blocked(waiting_); }
+  bool has_waited() { return command_->has_waited(); }
 
   // After the reply, or instead of it.
   void end() {
@@ -100,6 +101,11 @@ void BlockingCommand::forget_waiting() {
   to_stop_ = Waiting(nullptr);
 }
 
+bool BlockingCommand::has_waited() {
+  const std::lock_guard lock(mutex_);
+  return has_waited_;
+}
+
 void BlockingCommand::on_blocked() {
   std::unique_lock lock(mutex_);
   has_waited_ = true;
@@ -128,7 +134,8 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
       .cancel = [state] { state->end(); },
       .interrupt = [state](const Interruption& how) { state->interrupt(how); },
       .request = &state->request(),
-      .finish_without_waiting = [state] { return state->finish_without_waiting(); }}));
+      .finish_without_waiting = [state] { return state->finish_without_waiting(); },
+      .has_waited = [state] { return state->has_waited(); }}));
 }
 
 }  // namespace ram::resp

@@ -30,6 +30,7 @@ class BlockingCommand : public Consumer {
   // forget_waiting(), which it must do.
   bool stop_when_blocked(const Waiting& waiting);
   void forget_waiting();
+  bool has_waited();
 
  private:
   void on_blocked() final;

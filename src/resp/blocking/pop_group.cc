@@ -100,7 +100,8 @@ void pop_together(ControlCall& call, std::shared_ptr<RequestGroup> group,
       .cancel = [state] { state->end(); },
       .interrupt = [state](const Interruption& how) { state->interrupt(how); },
       .request = &state->requests(),
-      .finish_without_waiting = [] { return true; }}));
+      .finish_without_waiting = [] { return true; },
+      .has_waited = [] { return false; }}));
 }
 
 }  // namespace ram::resp

@@ -47,6 +47,8 @@ class BlockedCommand {
     // Set for the same commands. Makes the command finish instead of waiting. Returns false if it
     // has already had to wait.
     std::function<bool()> finish_without_waiting = nullptr;
+    // Whether it had to wait, rather than being served at once. Null: it waits from the start.
+    std::function<bool()> has_waited = nullptr;
   };
 
   // `timeout` is the command's own, or empty if it has none.
@@ -68,6 +70,7 @@ class BlockedCommand {
   bool waits_for_keys() const { return handlers_.request != nullptr; }
   // Requires: waits_for_keys().
   const Transaction& request() const { return *handlers_.request; }
+  bool has_waited() const { return !handlers_.has_waited || handlers_.has_waited(); }
   void interrupt(const Interruption& how) const { handlers_.interrupt(how); }
 
   // When to cancel it, given that the input has ended by `now`; kNever: it ends by itself.

@@ -96,6 +96,10 @@ void Pipeline::drain() {
     const uint64_t errors_before_it = front_.stats().errors_replied;
     if (!answer(queued, taken)) break;
     const bool has_failed = front_.stats().errors_replied != errors_before_it;
+    // A wait that the client asked for is not latency, here or for the requests behind this one.
+    if (blocked_ != nullptr && blocked_->has_waited()) [[unlikely]] {
+      queued.asked = client_.active_at = front_.clock().now();
+    }
     front_.command_stats().answered(*queued.command, queued.asked, has_failed);
     if (has_failed && !front_.shard_router().has_moved(queued.slots)) {
       on_failed(*queued.command, client_);

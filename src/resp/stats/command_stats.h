@@ -2,8 +2,11 @@
 // /metrics.
 //
 // A command's latency runs from when its last byte was read until its reply is handed to the
-// kernel. To keep this cheap, a reply only leaves a note, which consecutive similar replies share.
-// The clock is read once for all replies of a turn of the loop.
+// kernel. If it has blocked, as BLPOP or WAIT may, its latency starts when the wait is over, and so
+// does that of the requests behind it.
+//
+// To keep this cheap, a reply only leaves a note, which consecutive similar replies share. The
+// clock is read once for all replies of a turn of the loop.
 //
 // Loop thread of the front only.
 #pragma once

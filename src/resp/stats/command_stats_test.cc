@@ -89,6 +89,53 @@ TEST_F(CommandStatsOfAFront, TimeTheWholeWayToTheReply) {
             "latency_percentiles_usec_set:p50=3072.000,p99=3072.000,p99.9=3072.000");
 }
 
+class BlockedCommandStats : public CommandStatsOfAFront {
+ protected:
+  // The node answers `commands` after a second.
+  void take_a_second(const std::string& commands) {
+    client_.type(commands + "\r\n");
+    front_->turn();
+    pass(std::chrono::seconds(1));
+    settle();
+  }
+  std::string figures(const std::string& command) {
+    const std::string all = line("commandstats", "cmdstat_" + command);
+    const size_t begin = all.find(':') + 1;
+    return all.substr(begin, all.find(",usec_per_call") - begin);
+  }
+
+  TestClient& other_ = connect();  // line() asks through the first client
+  TestClient& client_ = connect();
+};
+
+TEST_F(BlockedCommandStats, LeaveOutAWaitThatTimesOut) {
+  ask("XGROUP CREATE s g $ MKSTREAM");
+  for (const std::string command :
+       {"blpop q 1", "blmove q r left left 1", "bzpopmin z 1", "blmpop 1 1 q left",
+        "xread block 1000 streams s $", "wait 5 1000"}) {
+    take_a_second(command);
+    EXPECT_EQ(figures(command.substr(0, command.find(' '))), "calls=1,usec=0") << command;
+  }
+}
+
+TEST_F(BlockedCommandStats, LeaveOutAWaitThatIsServedAlsoForTheRequestsBehindIt) {
+  ask(client_, "RAM.CHANGES a BLOCK 0\r\nGET a\r\nINCR b\r\nPING\r\n");
+  pass(std::chrono::seconds(1));
+  ask("SET a 1");
+  for (const char* command : {"ram.changes", "get", "incr", "ping"}) {
+    EXPECT_EQ(figures(command), "calls=1,usec=0") << command;
+  }
+  EXPECT_EQ(ask("SLOWLOG LEN"), ":0\r\n");
+}
+
+TEST_F(BlockedCommandStats, IncludeTheCommitOfAPopThatNeedNotWait) {
+  ask("RPUSH q a b c");
+  take_a_second("BLPOP q 0");
+  EXPECT_EQ(figures("blpop"), "calls=1,usec=1000000");
+  take_a_second("BRPOP q 0\r\nBRPOP q 0");
+  EXPECT_EQ(figures("brpop"), "calls=2,usec=2000000");
+}
+
 TEST_F(CommandStatsOfAFront, AreRememberedSecondBySecond) {
   const auto second = [this](const std::string& commands) {
     if (!commands.empty()) ask(commands);
