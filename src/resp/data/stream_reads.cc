@@ -108,6 +108,8 @@ std::optional<StreamRead> parse_stream_read(Words words, bool has_group, Reply& 
       read.is_no_ack = true;
     } else if (args.option("CLAIM")) {
       args.fail(has_group ? kNoReadGroupClaim.error() : stream_reading::only_for_groups("CLAIM"));
+    } else if (args.option("MAXCOUNT") || args.option("MAXSIZE")) {
+      args.fail(kNoReadTotal.error());
     } else {
       args.fail();
     }

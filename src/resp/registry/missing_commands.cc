@@ -10,7 +10,8 @@ namespace {
 using std::string_view;
 
 // With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1. The
-// commands that Redis 8.10 has added are those of its release notes.
+// commands that Redis 8.10 has added are those of its release notes. Of Valkey 9.2, it has the path
+// hashes.
 constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram: it shows internals of Redis; use RAM.STATUS and INFO)",
      .names = "DEBUG LOLWUT PFDEBUG PFSELFTEST"},
@@ -31,6 +32,8 @@ constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram: there is no array type)",
      .names = "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN "
               "ARMGET ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
+    {.why = "(not supported by ram: there are no path hashes; an ordered table has prefix ranges)",
+     .names = "PH*"},
     {.why = "(not supported by ram: there are no vector sets)",
      .names = "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM "
               "VSETATTR VSIM"},

@@ -24,7 +24,10 @@ inline constexpr MissingOption kNoIdempotentAdd{"XADD IDMP or IDMPAUTO",
                                                 "RAM.ONCE makes an XADD idempotent"};
 inline constexpr MissingOption kNoReadGroupClaim{
     "XREADGROUP CLAIM", "pending entries have no index by idle time; use XAUTOCLAIM"};
+inline constexpr MissingOption kNoReadTotal{"XREAD or XREADGROUP with MAXCOUNT or MAXSIZE",
+                                            "use COUNT, which limits the entries of each stream"};
 
-inline constexpr std::array kMissingOptions = {kNoPolygon, kNoIdempotentAdd, kNoReadGroupClaim};
+inline constexpr std::array kMissingOptions = {kNoPolygon, kNoIdempotentAdd, kNoReadGroupClaim,
+                                               kNoReadTotal};
 
 }  // namespace ram::resp
