@@ -70,6 +70,11 @@ Result<std::vector<RespValue>> ShardWatch::ask() {
     Result<RespClient> node = RespClient::connect(
         address, kWatchTimeout * static_cast<int64_t>(factor), target_.credentials);
     if (!node.ok()) return node.status();
+    // A connection starts in table 0, so its user needs no right to SELECT for that.
+    if (target_.table != "0") {
+      const Result<RespValue> selected = node->call({"SELECT", target_.table});
+      if (!selected.ok()) return selected.status();
+    }
     node_.emplace(std::move(*node));
     refresh_at_ = {};
   }

@@ -18,6 +18,7 @@
 namespace ram::cli {
 
 struct WatchTarget {
+  std::string table = "0";
   std::string key;
   bool is_prefix = false;
   std::string typed;  // the address on the command line

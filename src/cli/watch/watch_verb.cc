@@ -28,6 +28,7 @@ namespace {
 namespace watch_verb {
 
 struct Flags {
+  std::string table = "0";
   std::string key;
   std::string address;
   bool prefix = false;
@@ -152,7 +153,8 @@ int run_watch(const Flags& flags) {
   if (Status valid = check_client_address(flags.address); !valid.ok()) return fail("watch", valid);
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("watch", credentials.status());
-  const WatchTarget target{.key = flags.key,
+  const WatchTarget target{.table = flags.table,
+                           .key = flags.key,
                            .is_prefix = flags.prefix,
                            .typed = flags.address,
                            .credentials = *credentials};
@@ -173,8 +175,11 @@ int run_watch(const Flags& flags) {
 Verb add_watch(CLI::App& ram) {
   CLI::App* app = ram.add_subcommand("watch", "Print the changes of a key or prefix as they come");
   auto flags = std::make_shared<watch_verb::Flags>();  // shared: with the function that reads it
-  app->add_option("key", flags->key, "The key, in table 0")->type_name("KEY")->required();
+  app->add_option("key", flags->key, "The key to watch")->type_name("KEY")->required();
   add_address(*app, flags->address, "Client address (--listen) of any node");
+  app->add_option("--table", flags->table, "The table that has the key")
+      ->type_name("NAME")
+      ->capture_default_str();
   app->add_flag("--prefix", flags->prefix, "Watch all keys that begin with KEY, in every shard");
   app->add_flag("--json", flags->json,
                 "Print each change as a JSON object: position, cause,\n"
@@ -185,9 +190,11 @@ Verb add_watch(CLI::App& ram) {
       "become\n"
       "\\xNN, and backslashes are doubled. If its node fails, the watch continues at another, and "
       "no\n"
-      "change is lost or repeated. Its user needs +ram.changes +ram.members +cluster|nodes.\n\n"
+      "change is lost or repeated. Its user needs +ram.changes +ram.members +cluster|nodes, and\n"
+      "+select for --table.\n\n"
       "Examples:\n"
       "  ram watch color\n"
+      "  ram watch sky --table colors\n"
       "  ram watch config: 10.0.0.1:6379 --prefix --json\n\n"
       "It exits with 1 if changes were missed: no node has its position (--watch-history), or a\n"
       "shard was split.");
