@@ -16,6 +16,29 @@ ram_script_test(NAME docs_cpp_guide
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_guide.py
           ${CMAKE_CXX_COMPILER}
   LABELS process TIMEOUT 300 NEEDS)
+
+# The C++ blocks of the guide, as a header for cpp_guide_test.cc. No block has a backtick.
+set(guide ${PROJECT_SOURCE_DIR}/docs/embedding/cpp.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guide})
+file(READ ${guide} page)
+set(snippets "")
+while(page MATCHES "```cpp\n([^`]*)```(.*)")
+  string(APPEND snippets "${CMAKE_MATCH_1}")
+  set(page "${CMAKE_MATCH_2}")
+endwhile()
+string(REPLACE "int main()" "int first_program()" snippets "${snippets}")
+file(GENERATE OUTPUT cpp_guide_snippets.h CONTENT "${snippets}")
+if(TARGET ram_server)
+  ram_test(NAME cpp_guide SOURCES cpp_guide_test.cc ../api/test_cluster.cc DEPENDS server)
+endif()
+if(TARGET cpp_guide_test)
+  target_include_directories(cpp_guide_test SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+  # That sanitizer needs a free descriptor to check an object, as in ../api/files_test.cc.
+  if(RAM_SANITIZE MATCHES "undefined")
+    target_compile_definitions(cpp_guide_test PRIVATE RAM_NEEDS_DESCRIPTORS)
+  endif()
+endif()
+
 ram_script_test(NAME docs_marks
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual_runner.py Marks Commands
   LABELS quick TIMEOUT 60)

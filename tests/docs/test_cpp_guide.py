@@ -1,4 +1,5 @@
-"""The snippets of docs/embedding/cpp.md compile, as one file, against the public headers.
+"""The snippets of docs/embedding/cpp.md compile, as one file, against the public headers, and
+cpp_guide_test.cc runs each of them.
 
     test_cpp_guide.py [COMPILER]
 """
@@ -23,6 +24,13 @@ class Guide(unittest.TestCase):
              "-I", ROOT / "include", "-x", "c++", "-"],
             input="\n".join(snippets), capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
+
+    def test_each_function_is_run(self):
+        page = (ROOT / "docs/embedding/cpp.md").read_text("utf-8")
+        test = (ROOT / "tests/docs/cpp_guide_test.cc").read_text("utf-8")
+        functions = set(re.findall(r"^(?:ram::\S+|void) (\w+)\(", page, re.M))
+        self.assertGreater(len(functions), 10)
+        self.assertEqual(functions - set(re.findall(r"(\w+)\(", test)), set())
 
 
 if __name__ == "__main__":
