@@ -130,8 +130,9 @@ http::ServerOptions page_of(const ServerOptions& options) {
           .https_only = options.https_only};
 }
 
-// The RESP server reads these files only after the node has joined its cluster.
-Status check_tls(const resp::ServerOptions& front) {
+// The RESP server reads these files only after the node has joined its cluster. The result is
+// a warning about the certificate, or empty.
+Result<std::string> check_tls(const resp::ServerOptions& front) {
   const tls::Files& files = front.tls;
   if (files.requires_client_certificates &&
       (front.tls_listen.empty() || files.authorities.empty())) {
@@ -139,20 +140,25 @@ Status check_tls(const resp::ServerOptions& front) {
         "--tls-auth-clients: client certificates need a TLS port and a CA; add --tls-listen and "
         "--tls-ca");
   }
-  if (files.certificate.empty()) return {};
+  if (files.certificate.empty()) return std::string();
   for (const std::string& path :
        {files.certificate, files.key, files.authorities, files.key_password}) {
     std::error_code missing;
-    if (std::filesystem::is_fifo(path, missing)) return {};  // it can be read only once
+    if (std::filesystem::is_fifo(path, missing)) return std::string();  // it can be read only once
   }
   NoLog log;
   const Result<tls::Credentials> credentials = tls::read_credentials(files, log);
-  return credentials.ok() ? tls::Context::for_clients(*credentials).status() : credentials.status();
+  if (!credentials.ok()) return credentials.status();
+  const Result<tls::Context> context = tls::Context::for_clients(*credentials);
+  if (!context.ok()) return context.status();
+  const auto now = std::chrono::system_clock::now();  // tidy: clock: there is no node yet
+  return tls::ending(context->chain(),
+                     WallMs{now.time_since_epoch() / std::chrono::milliseconds(1)});
 }
 
 Status check_parts(const Plan& plan) {
   if (Status bad = resp::Server::check(plan.front); !bad.ok()) return bad;
-  if (Status bad = check_tls(plan.front); !bad.ok()) return bad;
+  if (Status bad = check_tls(plan.front).status(); !bad.ok()) return bad;
   if (plan.page.https_only && (plan.page.listen.empty() || plan.front.tls.certificate.empty())) {
     return Status::invalid(
         "--https-only: HTTPS needs a port and a certificate; add --http-listen, --tls-cert and "
@@ -194,6 +200,11 @@ Result<Plan> make_plan(ServerOptions options) {
 }
 
 Status check_node(const Plan& plan) {
+  if (const Result<std::string> trouble = check_tls(plan.front);
+      trouble.ok() && !trouble->empty()) {
+    plan.front.log(Severity::kWarning,
+                   "--tls-cert: " + plan.front.tls.certificate + " " + *trouble);
+  }
   return check_node_options(plan.options, plan.shard);
 }
 

@@ -6,5 +6,5 @@ ram_layer(NAME tls
 
 ram_test(NAME tls
   SOURCES credentials_test.cc live_context_test.cc secrets_test.cc session_test.cc
-          testing/test_certificates.cc
+          validity_test.cc testing/test_certificates.cc
   DEPENDS tls THIRD_PARTY openssl)

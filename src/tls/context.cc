@@ -18,7 +18,8 @@ namespace {
 // Pre-shared keys work only with SHA-256, so every cipher suite must use it.
 constexpr const char* kPeerCiphers = "TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256";
 
-Status use_certificate(SSL_CTX* ssl, const Credentials& credentials, Validity& validity) {
+Status use_certificate(SSL_CTX* ssl, const Credentials& credentials,
+                       std::vector<Certificate>& chain) {
   const Files& from = credentials.from;
   const auto unusable = [&from] {
     const char* reason = ERR_reason_error_string(ERR_get_error());
@@ -40,7 +41,7 @@ Status use_certificate(SSL_CTX* ssl, const Credentials& credentials, Validity& v
                               what + "; if the key is in another file, pass it with --tls-key");
   };
   if (!key.ok()) return wrong_key(key.status().message());
-  std::vector<Certificate>& chain = bundle->certificates;
+  chain = std::move(bundle->certificates);
   if (!order_chain(chain, key->get())) {
     return wrong_key("has a key that matches no certificate in " + from.certificate);
   }
@@ -49,17 +50,15 @@ Status use_certificate(SSL_CTX* ssl, const Credentials& credentials, Validity& v
   if (SSL_CTX_use_certificate(ssl, own) != 1 || SSL_CTX_use_PrivateKey(ssl, key->get()) != 1) {
     return unusable();
   }
-  validity = validity_of(own);
   for (size_t i = 1; i < chain.size(); ++i) {
     if (SSL_CTX_add1_chain_cert(ssl, chain[i].get()) != 1) return unusable();
-    const Validity its = validity_of(chain[i].get());
-    if (its.until < validity.until) validity = its;
   }
   return {};
 }
 
-Status trust_authorities(SSL_CTX* ssl, const Credentials& credentials) {
-  const Result<Bundle> bundle = read_bundle(credentials.authorities, credentials.key_password);
+Status trust_authorities(SSL_CTX* ssl, const Credentials& credentials,
+                         std::vector<Certificate>& trusted) {
+  Result<Bundle> bundle = read_bundle(credentials.authorities, credentials.key_password);
   if (!bundle.ok()) {
     return file_trouble("tls-ca", credentials.from.authorities, bundle.status().message());
   }
@@ -73,6 +72,7 @@ Status trust_authorities(SSL_CTX* ssl, const Credentials& credentials) {
   for (const RevocationList& each : bundle->revocation_lists) {
     RAM_CHECK(X509_STORE_add_crl(store, each.get()) == 1);
   }
+  trusted = std::move(bundle->certificates);
   return {};
 }
 
@@ -157,14 +157,16 @@ Result<Context> Context::make(Kind kind, const Credentials& credentials) {
   if (SSL_CTX_get_min_proto_version(ssl.get()) < oldest) {
     SSL_CTX_set_min_proto_version(ssl.get(), oldest);
   }
-  Validity validity;
+  std::vector<Certificate> presented;
+  std::vector<Certificate> trusted;
   if (!credentials.certificate.empty()) {
-    if (Status status = use_certificate(ssl.get(), credentials, validity); !status.ok())
+    if (Status status = use_certificate(ssl.get(), credentials, presented); !status.ok())
       return status;
   }
   const bool has_authorities = !credentials.authorities.empty();
   if (has_authorities) {
-    if (Status status = trust_authorities(ssl.get(), credentials); !status.ok()) return status;
+    if (Status status = trust_authorities(ssl.get(), credentials, trusted); !status.ok())
+      return status;
   }
   if (peers) {
     RAM_CHECK(SSL_CTX_set_ciphersuites(ssl.get(), kPeerCiphers) == 1);
@@ -177,7 +179,8 @@ Result<Context> Context::make(Kind kind, const Credentials& credentials) {
   } else if (kind == Kind::kCallers || has_authorities) {
     SSL_CTX_set_verify(ssl.get(), SSL_VERIFY_PEER, check_revocation);
   }
-  return Context(std::make_shared<const Shared>(Shared{kind, ssl, credentials.secrets, validity}));
+  return Context(std::make_shared<const Shared>(
+      Shared{kind, ssl, credentials.secrets, validity_of_chain(presented, trusted)}));
 }
 
 std::unique_ptr<Session> Context::accept() const {

@@ -37,8 +37,10 @@ class Context {
   static Result<Context> for_callers(const Credentials& credentials);
 
   std::unique_ptr<Session> accept() const;
-  // The validity period of the presented certificate and its chain.
-  const Validity& validity() const { return shared_->validity; }
+  // As validity_of_chain() returns it.
+  const std::vector<Validity>& chain() const { return shared_->chain; }
+  // Of the certificate in the chain that expires first.
+  Validity validity() const { return chain().empty() ? Validity() : chain().front(); }
 
   // Between peers, `name` is this node's name, without spaces. For a client, it is the host being
   // dialled.
@@ -53,7 +55,7 @@ class Context {
     Kind kind;
     std::shared_ptr<ssl_ctx_st> ssl;
     std::vector<std::string> secrets;
-    Validity validity;
+    std::vector<Validity> chain;
   };
 
   explicit Context(std::shared_ptr<const Shared> shared) : shared_(std::move(shared)) {}

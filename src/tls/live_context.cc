@@ -32,7 +32,7 @@ void LiveContext::look(WallMs now) {
 }
 
 void LiveContext::look_at_certificate(WallMs now) {
-  std::string trouble = ending(context_.validity(), now);
+  std::string trouble = ending(context_.chain(), now);
   if (trouble == trouble_) return;
   trouble_ = std::move(trouble);
   if (trouble_.empty()) return;

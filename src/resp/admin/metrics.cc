@@ -421,14 +421,14 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::level_waits_for>},
 
     {.name = "certificate_until", .prometheus = "certificate_until_timestamp_seconds",
-     .help = "When the certificate of `--tls-cert` expires, in Unix milliseconds (seconds in "
-             "/metrics). 0: there is none.",
+     .help = "When the certificate of `--tls-cert` or a CA in its chain expires, in Unix "
+             "milliseconds (seconds in /metrics). 0: there is none.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return source.front.options().certificate_until_ms;
          }},
     {.name = "certificate_expiring",
-     .help = "1: that certificate has expired, or has less than a tenth of its lifetime left.",
+     .help = "1: one of those has expired, or has less than a tenth of its lifetime left.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return uint64_t{source.front.options().certificate_trouble.empty() ? 0U : 1U};

@@ -60,10 +60,11 @@ void add_reload_failure(NodeStatus& status, const std::string& why) {
 void add_file_reasons(const FrontOptions& options, WallMs now, NodeStatus& status) {
   if (const std::string& trouble = options.certificate_trouble; !trouble.empty()) {
     const bool has_expired = options.certificate_until_ms <= static_cast<uint64_t>(now);
+    const size_t advice = trouble.rfind("; ");
     add_health_reason(
         status, has_expired ? HealthCode::kCertificateExpired : HealthCode::kCertificateExpiring,
-        "the certificate of " + status.name + " " + trouble.substr(0, trouble.find("; ")),
-        "replace the file of --tls-cert, which the node reloads");
+        "the certificate of " + status.name + " " + trouble.substr(0, advice),
+        trouble.substr(advice + 2));
   }
   add_reload_failure(status, options.tls_reload_failure);
   if (options.password_reload_failure) {

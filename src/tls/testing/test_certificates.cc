@@ -28,11 +28,19 @@ void extend(X509* certificate, int what, const std::string& value) {
   RAM_CHECK(extension != nullptr && X509_add_ext(certificate, extension.get(), -1) == 1);
 }
 
-// Self-signed unless there is an `issuer`.
-Issued make(const Subject& subject, bool authority, const Issued* issuer) {
+// Self-signed unless there is an `issuer`. It has a new key unless there is an `old_key`.
+Issued make(const Subject& subject, bool authority, const Issued* issuer,
+            const std::string& old_key = "") {
+  const auto reader = [](const std::string& text) {
+    return std::unique_ptr<BIO, int (*)(BIO*)>(
+        BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free);
+  };
   const std::unique_ptr<X509, void (*)(X509*)> made(X509_new(), X509_free);
   const std::unique_ptr<EVP_PKEY, void (*)(EVP_PKEY*)> key(
-      subject.is_weak ? EVP_RSA_gen(1024) : EVP_EC_gen("P-256"), EVP_PKEY_free);
+      !old_key.empty()  ? PEM_read_bio_PrivateKey(reader(old_key).get(), nullptr, nullptr, nullptr)
+      : subject.is_weak ? EVP_RSA_gen(1024)
+                        : EVP_EC_gen("P-256"),
+      EVP_PKEY_free);
   RAM_CHECK(made != nullptr && key != nullptr);
   static long serial = 0;
   X509_set_version(made.get(), X509_VERSION_3);
@@ -50,10 +58,6 @@ Issued make(const Subject& subject, bool authority, const Issued* issuer) {
   extend(made.get(), NID_ext_key_usage, subject.uses);
   if (!authority) extend(made.get(), NID_subject_alt_name, subject.hosts);
 
-  const auto reader = [](const std::string& text) {
-    return std::unique_ptr<BIO, int (*)(BIO*)>(
-        BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free);
-  };
   if (issuer == nullptr) {
     X509_set_issuer_name(made.get(), X509_get_subject_name(made.get()));
     RAM_CHECK(X509_sign(made.get(), key.get(), EVP_sha256()) > 0);
@@ -74,7 +78,17 @@ Issued make(const Subject& subject, bool authority, const Issued* issuer) {
 
 }  // namespace
 
-TestAuthority::TestAuthority() : own_(make({.name = "authority"}, /*authority=*/true, nullptr)) {}
+TestAuthority::TestAuthority(const std::string& name, long seconds, const TestAuthority* issuer)
+    : name_(name),
+      own_(make({.name = name, .seconds = seconds}, /*authority=*/true,
+                issuer != nullptr ? &issuer->own_ : nullptr)) {}
+
+TestAuthority TestAuthority::renewed(long seconds, const TestAuthority* issuer) const {
+  TestAuthority next = *this;
+  next.own_ = make({.name = name_, .seconds = seconds}, /*authority=*/true,
+                   issuer != nullptr ? &issuer->own_ : nullptr, own_.key);
+  return next;
+}
 
 Issued TestAuthority::issue(const Subject& subject) const {
   return make(subject, /*authority=*/false, &own_);

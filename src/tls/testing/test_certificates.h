@@ -20,11 +20,16 @@ struct Subject {
 
 class TestAuthority {
  public:
-  TestAuthority();
+  // A root, unless there is an `issuer`.
+  explicit TestAuthority(const std::string& name = "authority", long seconds = 86'400,
+                         const TestAuthority* issuer = nullptr);
+  // With the same name and key.
+  TestAuthority renewed(long seconds, const TestAuthority* issuer = nullptr) const;
   Issued issue(const Subject& subject) const;
   const std::string& certificate() const { return own_.certificate; }
 
  private:
+  std::string name_;
   Issued own_;
 };
 
