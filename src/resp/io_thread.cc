@@ -21,15 +21,16 @@ constexpr std::string_view kNotPlain =
 constexpr Duration kDrainCheckEvery = std::chrono::milliseconds(5);
 // A client that vanishes without closing its connection is detected after this time.
 constexpr Duration kDeadAfter = std::chrono::minutes(5);
-constexpr Duration kReservedIdleMax = std::chrono::seconds(2);
 // A message may have subscribers on every I/O thread, and those should then send it side by side.
 constexpr size_t kVisitsPerPassMax = 2;
 
 // A connection that owns ephemeral keys is in use, because they would end with it.
-bool is_unused(const Connection& connection, Instant now) {
+bool is_unused(const Connection& connection) {
   const Client& client = connection.client();
-  return (connection.queued() == 0 || connection.is_blocked()) && client.dump == nullptr &&
-         connection.owner() == nullptr && now - client.active_at >= kReservedIdleMax;
+  const bool has_request = connection.input_bytes() > 0 || connection.queued() > 0 ||
+                           connection.output_bytes() > 0 || client.in_multi() ||
+                           client.dump != nullptr;
+  return !has_request && !client.listens() && connection.owner() == nullptr;
 }
 
 }  // namespace
@@ -175,37 +176,38 @@ void IoThread::join() {
 
 void IoThread::add(Arrival arrival) {
   connection_count_.fetch_add(1, std::memory_order_relaxed);
-  if (arrival.is_reserved) reserved_count_.fetch_add(1, std::memory_order_relaxed);
   arrival.client.io_thread = number_;
   // Shared only because a posted task must be copyable.
   loop_.post([this, arrived = std::make_shared<Arrival>(std::move(arrival))] {
     const uint64_t id = arrived->client.id;
-    if (arrived->is_reserved) reserved_.insert(id);
     peers_.emplace(id, std::make_unique<Peer>(*this, std::move(*arrived)));
   });
 }
 
-void IoThread::release_reserved() {
-  loop_.post([this] {
-    reserved_count_.fetch_sub(reserved_.size(), std::memory_order_relaxed);
-    reserved_.clear();
-  });
+void IoThread::add_reserved(Arrival arrival) {
+  connection_count_.fetch_add(1, std::memory_order_relaxed);
+  arrival.client.io_thread = number_;
+  const uint64_t id = reserved_.emplace_back(arrival.client.id);
+  peers_.emplace(id, std::make_unique<Peer>(*this, std::move(arrival)));
 }
 
-void IoThread::close_idle_reserved() {
-  loop_.post([this] {
-    const Instant now = front_->clock().now();
-    for (const uint64_t id : reserved_) {
-      Connection& connection = peers_.at(id)->connection();
-      if (!connection.gone() && is_unused(connection, now)) connection.kill();
-    }
-  });
+void IoThread::keep_reserved(size_t count) {
+  while (reserved_.size() > count) reserved_.erase(reserved_.begin());
+}
+
+bool IoThread::close_unused_reserved() {
+  const auto oldest = std::ranges::find_if(
+      reserved_, [this](uint64_t id) { return is_unused(peers_.at(id)->connection()); });
+  if (oldest == reserved_.end()) return false;
+  peers_.at(*oldest)->connection().kill();
+  reserved_.erase(oldest);
+  return true;
 }
 
 void IoThread::pass() {
   front_->turn();
   for (const uint64_t id : closed_) {
-    reserved_count_.fetch_sub(reserved_.erase(id), std::memory_order_relaxed);
+    std::erase(reserved_, id);
     connection_count_.fetch_sub(peers_.erase(id), std::memory_order_relaxed);
   }
   closed_.clear();

@@ -13,7 +13,6 @@
 #include <memory>
 #include <string_view>
 #include <unordered_map>
-#include <unordered_set>
 #include <vector>
 
 #include "base/clock.h"
@@ -40,7 +39,6 @@ class IoThread {
     net::AcceptedSocket socket;
     Client client;
     std::unique_ptr<tls::Session> tls;  // null: it came to the plain port
-    bool is_reserved = false;           // it is beyond the limit on clients
   };
   // Called on this thread when a connection ends over its handshake or its certificate.
   using OnTlsFailure = std::function<void(const net::Endpoint& from, std::string_view why)>;
@@ -60,17 +58,20 @@ class IoThread {
   // This thread only.
   Front& front() { return *front_; }
 
+  // ---- reserved connections, which are beyond the limit on clients; this thread only ----
+
+  void add_reserved(Arrival arrival);
+  size_t reserved_count() const { return reserved_.size(); }
+  // Makes all but the newest `count` ordinary connections.
+  void keep_reserved(size_t count);
+  // Closes the oldest one that is not in use. False: all are.
+  bool close_unused_reserved();
+
   // ---- any thread ----
 
   void add(Arrival arrival);
   // Includes connections that were added and have not reached the thread yet.
   size_t connection_count() const { return connection_count_.load(std::memory_order_relaxed); }
-  // How many of those connections are reserved.
-  size_t reserved_count() const { return reserved_count_.load(std::memory_order_relaxed); }
-  // Makes the reserved connections ordinary ones.
-  void release_reserved();
-  // Closes the reserved connections that have done nothing for a few seconds.
-  void close_idle_reserved();
   // Takes no more requests, and calls `drained` when all connections have closed or `patience` is
   // over. The loop keeps running, because commands on other threads may need its answers.
   void drain(Duration patience, std::function<void()> drained);
@@ -98,8 +99,7 @@ class IoThread {
   std::unordered_map<uint64_t, std::unique_ptr<Peer>> peers_;
   std::vector<uint64_t> closed_;
   std::atomic<size_t> connection_count_ = 0;  // guards no other memory
-  std::unordered_set<uint64_t> reserved_;
-  std::atomic<size_t> reserved_count_ = 0;  // guards no other memory
+  std::vector<uint64_t> reserved_;            // the oldest first
   SizedThread thread_;
 };
 

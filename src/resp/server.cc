@@ -94,16 +94,11 @@ struct Server::Inside {
   Status open(const std::string& list, std::string_view option, bool with_tls);
   void accept(net::AcceptedSocket socket, const std::string& at, bool with_tls);
   IoThread& choose_thread();
-  struct Clients {
-    size_t all = 0;
-    size_t reserved = 0;
-  };
-  Clients count_clients() const;
   // They share the file descriptors of rejected connections.
   size_t reserved_max() const {
     return std::min(kReservedClientsMax, limits.clients_rejected_max / 2);
   }
-  void look_at_reserved();
+  bool make_reserved_room(size_t clients_max);
   void reject(std::unique_ptr<net::Stream> stream, size_t clients_max);
   void sweep();
   void look_at_certificates();
@@ -147,11 +142,13 @@ IoThread& Server::Inside::add_thread() {
 }
 
 void Server::Inside::accept(net::AcceptedSocket socket, const std::string& at, bool with_tls) {
-  const Clients clients = count_clients();
+  size_t clients = 0;
+  for (const auto& thread : threads) clients += thread->connection_count();
   // The published limit, because this thread may not have adopted a CONFIG SET yet.
   const size_t clients_max = state->options()->clients_max;
-  const bool is_full = clients.all >= clients_max;
-  if (is_full && (clients.reserved >= reserved_max() || !socket.is_from_this_machine())) {
+  const bool is_full = clients >= clients_max;
+  threads.front()->keep_reserved(is_full ? clients - clients_max : 0);
+  if (is_full && !(socket.is_from_this_machine() && make_reserved_room(clients_max))) {
     return reject(socket.attach(loop), clients_max);
   }
   Client client;
@@ -160,33 +157,22 @@ void Server::Inside::accept(net::AcceptedSocket socket, const std::string& at, b
   client.local_address = at;
   if (with_tls != advertises_tls) client.unadvertised_address = client.local_address;
   client.is_trusted = insecure || socket.peer().is_loopback();
-  choose_thread().add({.socket = std::move(socket),
-                       .client = std::move(client),
-                       .tls = with_tls ? tls_context->now().accept() : nullptr,
-                       .is_reserved = is_full});
+  IoThread::Arrival arrival{.socket = std::move(socket),
+                            .client = std::move(client),
+                            .tls = with_tls ? tls_context->now().accept() : nullptr};
+  if (is_full) return threads.front()->add_reserved(std::move(arrival));
+  choose_thread().add(std::move(arrival));
 }
 
-Server::Inside::Clients Server::Inside::count_clients() const {
-  Clients clients;
-  for (const auto& thread : threads) {
-    clients.all += thread->connection_count();
-    clients.reserved += thread->reserved_count();
-  }
-  return clients;
-}
-
-// The application that leaks connections may run on this machine, and take the reserved ones too.
-void Server::Inside::look_at_reserved() {
-  const Clients clients = count_clients();
-  if (clients.reserved == 0) return;
-  const bool all_fit = clients.all <= state->options()->clients_max;
-  for (const auto& thread : threads) {
-    if (all_fit) {
-      thread->release_reserved();
-    } else if (clients.reserved >= reserved_max()) {
-      thread->close_idle_reserved();
-    }
-  }
+// The application that leaks connections may run on this machine too, so a newcomer may replace
+// one.
+bool Server::Inside::make_reserved_room(size_t clients_max) {
+  IoThread& first = *threads.front();
+  if (first.reserved_count() < reserved_max()) return true;
+  if (!first.close_unused_reserved()) return false;
+  rejections.add(loop.now(), clients_max);
+  state->on_client_refused(clients_max);
+  return true;
 }
 
 // The one with the fewest connections. Equal ones take turns.
@@ -214,7 +200,6 @@ void Server::Inside::reject(std::unique_ptr<net::Stream> stream, size_t clients_
 
 void Server::Inside::sweep() {
   rejections.sweep(loop.now());
-  look_at_reserved();
   look_at_certificates();
   look_at_bootstrap();
   sweep_timer.restart(IoThread::kSweepEvery);

@@ -208,19 +208,40 @@ TEST_F(ServerTest, RefusesOneClientTooMany) {
   }
 }
 
-TEST_F(ServerTest, ClosesAnIdleReservedConnectionToLetTheNextOneIn) {
+TEST_F(ServerTest, ANewcomerReplacesTheOldestUnusedReservedConnection) {
   fake_node().serve();
-  start({.clients_max = 1, .clients_rejected_max = 2});
+  start({.clients_max = 1, .clients_rejected_max = 8});  // four are reserved
+  Socket ordinary(port());
+  expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
+  Socket sending(port());
+  expect_talk(sending, "PING\r\nPI", "+PONG\r\n");
+  Socket in_multi(port());
+  expect_talk(in_multi, "MULTI\r\n", "+OK\r\n");
+  Socket older(port());
+  expect_talk(older, "PING\r\n", "+PONG\r\n");
+  Socket newer(port());
+  expect_talk(newer, "PING\r\n", "+PONG\r\n");
+
+  Socket newcomer(port());
+  expect_talk(newcomer, "MULTI\r\n", "+OK\r\n");
+  EXPECT_EQ(older.receive_all(), "");
+  expect_talk(newer, "MULTI\r\n", "+OK\r\n");
+  EXPECT_EQ(Socket(port()).receive_all(), "-ERR max number of clients reached\r\n");
+  expect_talk(sending, "NG\r\n", "+PONG\r\n");
+  expect_talk(in_multi, "DISCARD\r\n", "+OK\r\n");
+  expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
+}
+
+TEST_F(ServerTest, AReservedConnectionThatFitsTheLimitIsNotReplaced) {
+  fake_node().serve();
+  start({.clients_max = 1, .clients_rejected_max = 2});  // one is reserved
   Socket ordinary(port());
   expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
   Socket reserved(port());
+  expect_talk(reserved, "CONFIG SET maxclients 2\r\n", "+OK\r\n");
+  Socket newcomer(port());
+  expect_talk(newcomer, "PING\r\n", "+PONG\r\n");
   expect_talk(reserved, "PING\r\n", "+PONG\r\n");
-  EXPECT_EQ(reserved.receive_all(), "");
-  for (bool served = false; !served;) {
-    Socket next(port());
-    served = next.ask("PING\r\n", "+PONG\r\n") == "+PONG\r\n";
-  }
-  expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
 }
 
 TEST_F(ServerTest, ClosesWithoutAWordThoseBeyondTheOnesThatItTells) {
