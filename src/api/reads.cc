@@ -40,8 +40,8 @@ namespace {
 Status removal_is_refused() {
   return with_reason(Reason::kDisksFull,
                      Status::unavailable("the key has expired, but a full disk has no room to log "
-                                         "that; delete keys, many with each command, or free "
-                                         "space on the nodes that `ram status` names"));
+                                         "that; `ram status` says how much space to free, or how "
+                                         "far to delete keys"));
 }
 
 bool holds_string(const store::Entry& entry) {

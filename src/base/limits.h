@@ -119,9 +119,6 @@ inline constexpr size_t kAncestorsMax = 16;
 inline constexpr uint64_t kRevisionsLostMax = uint64_t{1} << 40;
 // A line for people in a message of a peer.
 inline constexpr size_t kReasonBytesMax = 1'024;
-// An address behind a name, of which nothing was heard for so long, is no founder's: longer than a
-// link to a node that is there takes to come up (LinkOptions).
-inline constexpr std::chrono::seconds kAddressDeadAfter{5};
 // Operations on members that one node has under way. Then: kOverloaded.
 inline constexpr size_t kErrandsMax = 64;
 // Listeners to the events of one node; with each heartbeat all of them are told, on the node's

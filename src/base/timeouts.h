@@ -32,6 +32,10 @@ struct Timeouts {
 
   Duration failover_after;  // first, because all other fields are initialised from it
 
+  // The rule for a wait for another node that does not shrink with a short `--failover-after`: it
+  // lasts `least`, or as long as a link may take to come up, whichever is longer.
+  constexpr Duration patience(Duration least) const { return std::max(least, 4 * failover_after); }
+
   // ---- Failure detection ----
 
   // From level 3 on.
@@ -102,10 +106,10 @@ struct Timeouts {
   Duration subscriber_counts_lifetime = 24 * heartbeat;
   // A member's report that it has its own key order expires unless it is repeated.
   Duration key_order_report_lifetime = 2 * failover_after;
-  // A bootstrap counts an address as dead after this long, or after kAddressDeadAfter if longer.
-  Duration dead_address = 4 * failover_after;
+  // A bootstrap counts an address as dead after this long, and a restart goes on without it.
+  Duration dead_address = patience(std::chrono::seconds(5));
   // Another shard counts as silent after this long without its hint, which allows for its election.
-  Duration shard_silence = std::max<Duration>(4 * failover_after, std::chrono::seconds(5));
+  Duration shard_silence = patience(std::chrono::seconds(5));
   // A standby that never caught up, and is silent for this long, will not return under its id.
   Duration lost_joiner = 60 * failover_after;
   // A voter loses its vote after `elections` election timeouts of silence. The cap moves a vote
@@ -113,6 +117,17 @@ struct Timeouts {
   constexpr Duration demotion(int elections) const {
     return std::max(election, std::min<Duration>(elections * election, std::chrono::seconds(4)));
   }
+
+  // ---- Links ----
+
+  // An accepted connection must finish its handshake within this time.
+  Duration link_hello = patience(std::chrono::seconds(2));
+  // A node that dials allows this long for each step: to resolve, to connect, and for the
+  // handshake.
+  Duration link_step = link_hello / 2;
+  // A snapshot or a long entry may wait longer for a busy reader than a heartbeat may. The timeout
+  // must allow for that, because TCP treats a peer that does not read as dead.
+  Duration link_stall = patience(std::chrono::seconds(10));
 
   // ---- Patience for work ----
 
@@ -156,6 +171,8 @@ struct Timeouts {
   // A recovery collects answers for this long. Its deadline allows for two delegates' surveys.
   Duration recovery_survey = 2 * failover_after;
   Duration recovery = 8 * failover_after;
+  // The `ram` command waits this long for the result of an operation, which may be a recovery.
+  Duration operation_reply = std::max<Duration>(recovery + no_quorum, std::chrono::minutes(1));
   // Between the messages by which a node without a quorum makes itself known.
   Duration recovery_greeting_interval = failover_after / 2;
   // The leader offers a snapshot again.

@@ -27,6 +27,7 @@ std::string derived_times_as_markdown() {
   row("how long a member may take for an entry before it loses its lease", timeouts.lag);
   row("how long it must then keep up to get another", timeouts.lag_backoff_min);
   row("the limit of that back-off, which doubles each time", timeouts.lag_backoff_max);
+  row("time for a link to connect, and again for its handshake; at least 1 s", timeouts.link_step);
   return table.str() + "\n";
 }
 
@@ -52,6 +53,22 @@ TEST(Timeouts, KeepTheOrderThatTheProtocolsNeed) {
     EXPECT_LT(timeouts.reserved_run, timeouts.reservation);
     EXPECT_LT(timeouts.reservation, timeouts.resend_records);
     EXPECT_LT(timeouts.snapshot_stall_max, timeouts.snapshot_source);
+  }
+}
+
+TEST(Timeouts, WaitsForOtherNodesGrowWithTheSettingAndNeverShrink) {
+  using namespace std::chrono_literals;
+  for (const Timeouts& timeouts : {Timeouts(20ms), Timeouts(500ms)}) {
+    EXPECT_EQ(timeouts.link_step, 1s);
+    EXPECT_EQ(timeouts.link_hello, 2s);
+    EXPECT_EQ(timeouts.link_stall, 10s);
+    EXPECT_EQ(timeouts.dead_address, 5s);
+    EXPECT_EQ(timeouts.operation_reply, 1min);
+  }
+  for (const Timeouts& timeouts : {Timeouts(2s), Timeouts(1min)}) {
+    EXPECT_GT(timeouts.link_step, timeouts.election);
+    EXPECT_GE(timeouts.dead_address, timeouts.link_step + timeouts.link_step);
+    EXPECT_GT(timeouts.operation_reply, timeouts.recovery);
   }
 }
 

@@ -113,9 +113,11 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
   };
   events.on_closed = [this, weak](std::string_view reason) {
     const Handle self = weak.lock();
+    if (!self->known && self->stream->has_tls_failed())
+      rejection_.note(loop_.now(), std::string(reason));
     close(*self, reason);
   };
-  connection.stream->start(std::move(events), {},
+  connection.stream->start(std::move(events), {.limits_handshake = false},
                            options_.security != nullptr ? options_.security->accept() : nullptr);
   connection.patience.start(options_.hello_timeout, [this, weak] {
     const Handle self = weak.lock();
@@ -204,6 +206,7 @@ void Inbound::greet(Connection& connection, const Hello& hello) {
   info.address = hello.address;
   info.name = hello.name;
   if (Status proven = check_proof(connection); !proven.ok()) {
+    rejection_.note(loop_.now(), proven.message());
     return refuse(connection, proven.message());
   }
   const auto events = events_;
@@ -248,6 +251,10 @@ Status Inbound::check_proof(const Connection& connection) const {
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
   return Status::invalid("it authenticated with the id of another node");
+}
+
+std::string Inbound::rejection() const {
+  return rejection_.at(loop_.now());
 }
 
 const PeerInfo* Inbound::find(NodeId source, Lane lane) const {
@@ -296,7 +303,8 @@ void Inbound::end(Connection& connection, std::string_view why, std::string_view
   strangers_log_.closed(loop_.now(), connection.info.from, why);
   connection.refused = true;
   connection.stream->write(last_word);
-  connection.stream->finish(kRefusalPatience);  // on_closed follows
+  connection.stream->finish(
+      std::max(kRefusalPatience, options_.hello_timeout / 2));  // on_closed follows
   connection.patience.cancel();
 }
 

@@ -34,6 +34,7 @@
 #include "net/hello.h"
 #include "net/listener.h"
 #include "net/peer_security.h"
+#include "net/rejection.h"
 #include "net/stranger_log.h"
 #include "net/stream.h"
 
@@ -90,6 +91,10 @@ class Inbound {
 
   // The id that later hellos are answered with.
   void set_self(NodeId self) { options_.self = self; }
+  // Applies to later connections.
+  void set_hello_timeout(Duration time) { options_.hello_timeout = time; }
+  // Why this node has lately rejected a connection, of whichever node; empty: it has not.
+  std::string rejection() const;
 
   // No on_frame for this source and lane until resume(), from the next frame on.
   void pause(NodeId source, Lane lane);
@@ -132,6 +137,7 @@ class Inbound {
   Loop& loop_;
   Log& log_;
   StrangerLog strangers_log_;
+  Rejection rejection_;
   InboundOptions options_;
   const std::shared_ptr<const InboundEvents> events_;  // shared: outlive us if they destroy us
   std::unique_ptr<Listener> listener_;

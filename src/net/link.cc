@@ -98,6 +98,7 @@ void Link::greet() {
   events.on_data = [this](std::string_view unread) { return read(unread); };
   events.on_closed = [this](std::string_view reason) {
     if (up()) return broke(std::string(reason));
+    if (stream_->has_tls_failed()) rejection_.note(loop_.now(), std::string(reason));
     attempt_failed(std::string(reason));
   };
   // All that may come is an answer.
@@ -106,7 +107,9 @@ void Link::greet() {
     tls = options_.security->dial(options_.self.source);
   }
   with_tls_ = tls != nullptr;
-  stream_->start(std::move(events), {.unread_bytes_max = 2 * kHelloBytesMax}, std::move(tls));
+  stream_->start(std::move(events),
+                 {.unread_bytes_max = 2 * kHelloBytesMax, .limits_handshake = false},
+                 std::move(tls));
   stream_->write(preamble());
   stream_->write(frame_bytes(FrameKind::kHello, encode(options_.self)));
   stream_->write(std::exchange(early_, {}));
@@ -116,6 +119,7 @@ void Link::greet() {
 void Link::attempt_failed(std::string why, bool ask_rarely) {
   trouble_ = std::move(why);
   was_met_ = state_ == State::kGreeting;
+  if (state_ == State::kDialling) rejection_.clear();
   if (state_ == State::kGreeting && !ask_rarely) {
     const Endpoint there = stream_->peer();
     stream_.reset();
@@ -143,7 +147,9 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
   // Only a refusal needs an operator. A peer that is merely away may have stopped on purpose, which
   // the node knows and a link does not.
   const Severity usual = options_.self.lane == Lane::kControl ? Severity::kInfo : Severity::kDebug;
-  log_.write(ask_rarely ? Severity::kWarning : usual, name() + ": " + trouble_ + "; trying again");
+  const bool is_rejected = options_.self.lane == Lane::kControl && rejection() == trouble_;
+  log_.write(ask_rarely || is_rejected ? Severity::kWarning : usual,
+             name() + ": " + trouble_ + "; trying again");
 }
 
 Duration Link::next_delay() {
@@ -163,6 +169,8 @@ size_t Link::read(std::string_view unread) {
   if (!greeted_) {
     const Result<bool> taken = take_preamble(unread);
     if (!taken.ok()) {
+      if (is_preamble_of_any_version(unread))
+        rejection_.note(loop_.now(), taken.status().message());
       attempt_failed(is_redis_reply(unread) ? kClientPort : taken.status().message(),
                      /*ask_rarely=*/true);
       return offered;
@@ -183,7 +191,8 @@ size_t Link::read(std::string_view unread) {
   if (!answer.ok()) {
     attempt_failed(answer.status().message(), /*ask_rarely=*/true);
   } else if (!answer->source) {
-    attempt_failed("refused by it: " + printable(answer->reason), /*ask_rarely=*/true);
+    rejection_.note(loop_.now(), "refused by it: " + printable(answer->reason));
+    attempt_failed(rejection(), /*ask_rarely=*/true);
   } else {
     const std::weak_ptr<void> life = life_;
     came_up(answer->source);
@@ -219,6 +228,8 @@ void Link::came_up(NodeId peer) {
   up_since_ = loop_.now();
   dialler_.prefer(stream_->peer());
   trouble_.clear();
+  was_met_ = false;
+  rejection_.clear();
   told_.clear();
   log_.write(peer == options_.self.source ? Severity::kDebug : Severity::kInfo,
              name() + ": up" + (without_tls_.empty() ? "" : ", without TLS: " + without_tls_));

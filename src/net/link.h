@@ -43,6 +43,7 @@
 #include "net/hello.h"
 #include "net/loop.h"
 #include "net/peer_security.h"
+#include "net/rejection.h"
 #include "net/resolver.h"
 #include "net/stream.h"
 
@@ -87,6 +88,8 @@ class Link {
   void redial(std::string_view reason);
   // The peer is there, as others have seen: one that waits before it tries again does so at once.
   void hurry();
+  // Applies from the next step of an attempt on.
+  void set_connect_timeout(Duration time) { options_.connect_timeout = time; }
 
   bool up() const { return state_ == State::kUp; }
   // Who answered; none unless up.
@@ -95,6 +98,10 @@ class Link {
   const std::string& trouble() const { return trouble_; }
   // The same, if somebody answers there, and it came to nothing; else empty.
   std::string refusal() const { return was_met_ && !up() ? trouble_ : std::string(); }
+  // Why the node that runs there and this one do not accept each other; empty: that is not known.
+  std::string rejection() const { return rejection_.at(loop_.now()); }
+  // Something accepts connections there, and has not said who it is.
+  bool is_unidentified() const { return state_ == State::kGreeting || (was_met_ && !up()); }
   // It waits for the next attempt, and nothing listened at the last.
   bool is_refused() const { return state_ == State::kWaiting && was_refused_; }
   size_t queued_bytes() const {
@@ -132,7 +139,7 @@ class Link {
   Loop& loop_;
   Random& random_;
   Log& log_;
-  const LinkOptions options_;
+  LinkOptions options_;
   const std::shared_ptr<const LinkEvents> events_;  // shared: outlive a link that they destroy
   const std::shared_ptr<void> life_ = std::make_shared<char>();  // shows whether they have
 
@@ -157,6 +164,7 @@ class Link {
   std::string trouble_;
   bool was_met_ = false;  // whose it is
   bool was_refused_ = false;
+  Rejection rejection_;
   std::string told_;  // of trouble_, to the log
   std::string break_reason_;
   Deferred break_later_;

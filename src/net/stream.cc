@@ -264,8 +264,10 @@ void Stream::start(StreamEvents events, StreamOptions options,
   if (session != nullptr) {
     in.session = std::move(session);
     in.tls_undecided = in.accepted;
-    in.patience.start(kHandshakeMax,
-                      [&in] { in.end("it did not finish the TLS handshake in time"); });
+    if (options.limits_handshake) {
+      in.patience.start(kHandshakeMax,
+                        [&in] { in.end("it did not finish the TLS handshake in time"); });
+    }
     in.flush_later.ask();
   }
   if (!in.connecting) in.read_start();
@@ -709,6 +711,10 @@ void Stream::acknowledge_promptly() {
 const Endpoint& Stream::peer() const {
   return inside_->peer;
 }
+bool Stream::has_tls_failed() const {
+  return inside_->session != nullptr && !inside_->session->failure().empty();
+}
+
 bool Stream::sealed() const {
   return inside_->session != nullptr && inside_->session->established();
 }

@@ -61,6 +61,7 @@ struct StreamOptions {
   // More than this unconsumed closes the stream.
   size_t unread_bytes_max = size_t{64} << 20;
   size_t drained_below = 0;
+  bool limits_handshake = true;  // false: the owner has its own time limit for TLS
 };
 
 class Stream {
@@ -124,6 +125,8 @@ class Stream {
   const Endpoint& peer() const;
   // The peer speaks TLS, and has proved who it is as far as our session wants it to.
   bool sealed() const;
+  // One side has found fault with the other's TLS. False after a mere hang-up or timeout.
+  bool has_tls_failed() const;
   // What it proved; nothing unless sealed().
   const tls::Proof& proof() const;
   // In total, on the wire, for statistics and to see progress.

@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -228,6 +230,53 @@ TEST(CoreHealth, OnlyACurrentNodeReportsThatItsShardHasLostItsData) {
   };
   EXPECT_EQ(health_in(NodeState::kJoining), Health::kDegraded);
   EXPECT_EQ(health_in(NodeState::kOk), Health::kDown);
+}
+
+// What each node says about members with these limits, in MiB. 0: no limit. The last `non_voting`
+// members do not vote.
+std::string note_on_limits(const std::vector<size_t>& limits, size_t non_voting = 0,
+                           Level level = kLevelOfThis) {
+  Village village(limits.size());
+  village.configure([&](size_t at, CoreOptions& options) {
+    options.memory_bytes_max = limits[at] == 0 ? SIZE_MAX : limits[at] << 20U;
+    options.non_voting = at + non_voting >= limits.size();
+    options.level = level;
+  });
+  for (size_t at = 0; at < limits.size(); ++at) village.kill(at);
+  village.run(5ms);
+  for (size_t at = 0; at < limits.size(); ++at) village.start(at);
+  village.run(1s);
+  EXPECT_TRUE(village.all_ok());
+  std::set<std::string> notes;
+  for (size_t at = 0; at < limits.size(); ++at) {
+    const NodeStatus status = village.core(at).status(village.now());
+    EXPECT_EQ(status.health, Health::kOk);
+    const auto found =
+        std::ranges::find(status.reasons, HealthCode::kOptionsDiffer, &HealthReason::code);
+    notes.insert(found == status.reasons.end() ? "" : found->summary);
+  }
+  EXPECT_EQ(notes.size(), 1);
+  return *notes.begin();
+}
+
+TEST(CoreHealth, AMemoryLimitBelowThatOfMostOthersIsNoted) {
+  const std::string low =
+      "the memory limit of n1, 12 MiB, applies to the whole cluster, although most other members "
+      "have ";
+  EXPECT_EQ(note_on_limits({120, 12, 200}), low + "120 MiB or more");
+  EXPECT_EQ(note_on_limits({120, 12}), low + "120 MiB or more");
+  EXPECT_EQ(note_on_limits({0, 12, 0}), low + "no limit");
+  EXPECT_EQ(note_on_limits({120, 12}, /*non_voting=*/1), low + "120 MiB or more");
+  EXPECT_EQ(note_on_limits({120, 12, 13, 120, 120}), low + "120 MiB or more");
+}
+
+TEST(CoreHealth, HarmlessDifferencesOfMemoryLimitsAreNotNoted) {
+  EXPECT_EQ(note_on_limits({12}), "");
+  EXPECT_EQ(note_on_limits({0, 0, 0}), "");
+  EXPECT_EQ(note_on_limits({12, 120, 12}), "");
+  EXPECT_EQ(note_on_limits({700, 680, 701}), "");
+  EXPECT_EQ(note_on_limits({12, 0, 0}, /*non_voting=*/2), "");
+  EXPECT_EQ(note_on_limits({120, 12, 120}, /*non_voting=*/0, kLevelFour), "");
 }
 
 }  // namespace

@@ -41,6 +41,11 @@ class Network {
   }
   // The last attempt to connect to `address` was refused: its host is up, and nothing listens.
   virtual bool is_refused(const std::string& /*address*/) const { return false; }
+  // A node runs at `address`, but it and this one do not accept each other's secret, certificate or
+  // protocol. The result says why; empty: that is not known. Requires: that node is silent.
+  virtual std::string rejection(const std::string& /*address*/) const { return {}; }
+  // `address` leads to this node, or to something whose handshake has not succeeded yet.
+  virtual bool may_lead_here(const std::string& /*address*/) const { return false; }
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

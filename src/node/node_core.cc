@@ -188,9 +188,11 @@ void NodeCore::operate(Instant now, AdminKind kind, const std::string& name, Ins
   }
 }
 
-Status NodeCore::no_majority() {
+Status NodeCore::no_majority() const {
+  const Rejections running = reporter_.rejecting_voters();
   return Status::unavailable(
-      "no majority of the voters can be reached; `ram status` shows the missing nodes");
+      "no majority of the voters can be reached; " +
+      (running.empty() ? "`ram status` shows the missing nodes" : running.advice()));
 }
 
 // ---- our clock (docs/internals/read-leases.md section 7) ----

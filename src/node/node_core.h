@@ -233,7 +233,7 @@ class NodeCore final : consensus::Transport,
   // ---- calls (node_core.cc) ----
   // Why a call cannot be taken now; OK if it can.
   Status refusal(Instant now) const override;
-  static Status no_majority();
+  Status no_majority() const;
 
   // ---- the port of the waiters (core_blocking.cc) ----
   bool is_leaving() const override;

@@ -10,27 +10,20 @@
 #include "node/peer/member_description.h"
 
 namespace ram::node {
-namespace {
 
-using namespace std::chrono_literals;
-
-// A snapshot or a long entry may wait longer for a busy reader than a heartbeat may. The timeout
-// must allow for that, because TCP treats a peer that does not read as dead.
-constexpr Duration kPatientDeadAfter = 10s;
-
-}  // namespace
-
-PeerLinks::PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration dead_after, Events events,
-                     Duration unused_max, std::unique_ptr<net::PeerSecurity> security)
+PeerLinks::PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration failover_after,
+                     Events events, Duration unused_max,
+                     std::unique_ptr<net::PeerSecurity> security)
     : loop_(loop),
       log_(log),
       random_(seed),
-      dead_after_(dead_after),
+      timeouts_(failover_after),
       unused_max_(unused_max),
       events_(std::move(events)),
       security_(std::move(security)),
       inbound_(loop, log,
-               {.dead_after = std::max<Duration>(kPatientDeadAfter, dead_after),
+               {.hello_timeout = timeouts_.link_hello,
+                .dead_after = timeouts_.link_stall,
                 .security = security_.get()},
                {.on_up = [this](const net::PeerInfo& from) { lives_at(from.source, from.address); },
                 .on_frame =
@@ -44,6 +37,17 @@ PeerLinks::PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration dead_aft
 
 Status PeerLinks::listen(const net::Address& address) {
   return inbound_.listen(address, "--cluster-listen");
+}
+
+void PeerLinks::adopt_failover_after(Duration setting) {
+  if (setting <= timeouts_.failover_after) return;
+  timeouts_ = Timeouts(setting);
+  inbound_.set_hello_timeout(timeouts_.link_hello);
+  for (const ByAddress& links : links_) {
+    for (const auto& [address, to] : links) {
+      if (to.link != nullptr) to.link->set_connect_timeout(timeouts_.link_step);
+    }
+  }
 }
 
 void PeerLinks::become(NodeId self, const std::string& address, const std::string& name) {
@@ -138,10 +142,28 @@ net::Link* PeerLinks::link_to(const std::string& address, Lane lane) {
   return to.link.get();
 }
 
-bool PeerLinks::is_refused(const std::string& address) const {
+const net::Link* PeerLinks::control_link(const std::string& address) const {
   const ByAddress& links = links_[static_cast<size_t>(Lane::kControl)];
   const auto found = links.find(address);
-  return found != links.end() && found->second.link != nullptr && found->second.link->is_refused();
+  return found == links.end() ? nullptr : found->second.link.get();
+}
+
+bool PeerLinks::is_refused(const std::string& address) const {
+  const net::Link* const link = control_link(address);
+  return link != nullptr && link->is_refused();
+}
+
+std::string PeerLinks::rejection(const std::string& address) const {
+  const net::Link* const link = control_link(address);
+  if (link == nullptr) return {};
+  if (!link->up()) return link->rejection();
+  // It accepts this node, and has no link back. A rejected connection does not say whose it is.
+  return inbound_.find(link->peer(), Lane::kControl) == nullptr ? inbound_.rejection() : "";
+}
+
+bool PeerLinks::may_lead_here(const std::string& address) const {
+  const net::Link* const link = control_link(address);
+  return link != nullptr && (link->peer() == self_.source || link->is_unidentified());
 }
 
 void PeerLinks::forget(const std::string& address) {
@@ -156,8 +178,8 @@ std::unique_ptr<net::Link> PeerLinks::dial(const std::string& address, Lane lane
   }
   net::LinkOptions options{.to = *to, .self = self_};
   options.self.lane = lane;
-  options.dead_after =
-      lane == Lane::kControl ? dead_after_ : std::max<Duration>(kPatientDeadAfter, dead_after_);
+  options.connect_timeout = timeouts_.link_step;
+  options.dead_after = lane == Lane::kControl ? timeouts_.silence : timeouts_.link_stall;
   options.security = security_.get();
   net::LinkEvents events;
   events.on_up = [this, address, lane](NodeId peer) { on_up(address, lane, peer); };

@@ -33,6 +33,7 @@
 #include "base/ids.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "base/timeouts.h"
 #include "net/address.h"
 #include "net/inbound.h"
 #include "net/link.h"
@@ -55,15 +56,19 @@ class PeerLinks final : public Network {
 
   static constexpr Duration kUnusedMax = std::chrono::minutes(1);
 
-  // A peer that is silent on the control lane for `dead_after` is dialled again. If `security` is
-  // null, peers are not authenticated.
-  PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration dead_after, Events events,
+  // The links' timeouts follow from `failover_after`. If `security` is null, peers are not
+  // authenticated.
+  PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration failover_after, Events events,
             Duration unused_max = kUnusedMax,
             std::unique_ptr<net::PeerSecurity> security = nullptr);
 
   // Accepts peers at `address`. Call it only once.
   Status listen(const net::Address& address);
   uint16_t port() const { return inbound_.port(); }
+
+  // Lengthens the time for handshakes, if the cluster has a longer setting than this node was
+  // given.
+  void adopt_failover_after(Duration setting);
 
   // Changes this node's identity to `self`, and reconnects the links.
   void become(NodeId self, const std::string& address, const std::string& name);
@@ -81,6 +86,8 @@ class PeerLinks final : public Network {
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   bool is_refused(const std::string& address) const override;
+  std::string rejection(const std::string& address) const override;
+  bool may_lead_here(const std::string& address) const override;
   void forget(const std::string& address) override;
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return inbound_.bytes_received(source, lane);
@@ -97,6 +104,8 @@ class PeerLinks final : public Network {
   using ByAddress = std::map<std::string, Outbound>;
 
   ByAddress& lane_of(Lane lane) { return links_[static_cast<size_t>(lane)]; }
+  // Null: there is none.
+  const net::Link* control_link(const std::string& address) const;
   std::unique_ptr<net::Link> dial(const std::string& address, Lane lane);
   // Whether sending `frame` would neither dial nor cut a link. A visitor may do neither.
   bool only_writes(const std::string& address, Lane lane, const Pieces& frame) const;
@@ -112,7 +121,8 @@ class PeerLinks final : public Network {
   net::Loop& loop_;
   Log& log_;
   Random random_;
-  const Duration dead_after_, unused_max_;
+  Timeouts timeouts_;
+  const Duration unused_max_;
   const Events events_;
   const std::unique_ptr<net::PeerSecurity> security_;
   net::Hello self_;

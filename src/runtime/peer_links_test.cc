@@ -243,5 +243,32 @@ TEST(PeerLinks, WithTheControlLinkTheOthersAreDialledAnew) {
   }));
 }
 
+// Nobody runs Bob's loop, so his kernel accepts the connection and he does not answer.
+TEST(PeerLinks, AHandshakeMayTakeAsLongAsTheClustersSettingAllows) {
+  net::Loop loop, stalled;
+  End bob(stalled, kBob, "127.0.0.1:0");
+  net::TestLog log;
+  PeerLinks alice(loop, log, 1, 500ms, {.on_frame = {}, .on_link_up = [](const std::string&) {}});
+  ASSERT_TRUE(alice.listen(*net::Address::parse("127.0.0.1:0")).ok());
+  alice.become(kAlice, "127.0.0.1:1", "alice");
+  const std::string to = bob.at("127.0.0.1");
+  alice.connect(to, Lane::kControl);
+  ASSERT_TRUE(net::run_until(loop, [&] { return log.count("it does not answer") == 1; }));
+  EXPECT_TRUE(alice.may_lead_here(to));
+  EXPECT_EQ(alice.rejection(to), "");
+
+  alice.adopt_failover_after(1min);
+  alice.forget(to);
+  alice.connect(to, Lane::kControl);
+  EXPECT_FALSE(net::run_until(
+      loop, [&] { return log.count("it does not answer") > 1; }, 1500ms));
+  ASSERT_TRUE(net::run_until(loop, [&] {
+    net::run_passes(stalled, 1);
+    loop.wake();
+    return log.count(": up") == 1;
+  }));
+  EXPECT_FALSE(alice.may_lead_here(to));
+}
+
 }  // namespace
 }  // namespace ram::node

@@ -218,8 +218,7 @@ Status Runtime::listen() {
         "this node does not use TLS, because only some of tls_cert, tls_key and tls_ca are set; "
         "set all three, or cluster_secret_file");
   }
-  links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(),
-                                       Timeouts(options_.failover_after).silence,
+  links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(), options_.failover_after,
                                        PeerLinks::Events{on_frame, on_link_up, on_crash_notice},
                                        PeerLinks::kUnusedMax, std::move(*security));
   const Result<net::Address> listen = net::Address::parse(options_.cluster_listen);
@@ -416,6 +415,7 @@ void Runtime::make_core() {
   // The calls of a program that embeds the node do not mark it as used.
   if (is_server()) core.limits.idle_after = Outbox::kIdleAfter;
   core.on_enter = [this](const machine::Parameters& parameters) {
+    links_->adopt_failover_after(parameters.failover_after);
     const std::lock_guard lock(parameters_mutex_);
     parameters_ = parameters;
   };

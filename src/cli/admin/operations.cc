@@ -11,11 +11,13 @@
 
 #include "base/host.h"
 #include "base/text.h"
+#include "base/timeouts.h"
 #include "cli/admin/status_report.h"
 #include "cli/client/client_address.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
 #include "cli/common/verb.h"
+#include "options/units.h"
 
 namespace ram::cli {
 namespace {
@@ -59,12 +61,23 @@ int fail_with_reply(const std::string& verb, const Status& error, std::string_vi
               error.message() + std::string(reason == Reason::kOtherPlainError ? advice : ""));
 }
 
+// An operation takes longer in a cluster with a long --failover-after.
+void adopt_cluster_patience(RespClient& client) {
+  const Result<RespValue> option = client.call({"CONFIG", "GET", "failover-after"});
+  if (!option.ok()) return;
+  if (const auto setting = parse_duration(option->field("failover-after").text)) {
+    client.set_timeout(
+        std::chrono::ceil<std::chrono::milliseconds>(Timeouts(*setting).operation_reply));
+  }
+}
+
 // `done`: what to say then; empty: what the node says.
 int ask(const std::string& verb, const OperationFlags& flags,
         const std::vector<std::string_view>& words, const std::string& done) {
   int code = kDone;
   const auto client = connect_to_node(verb, flags, kPatience, code);
   if (client == nullptr) return code;
+  adopt_cluster_patience(*client);
   const Result<RespValue> reply = client->call(words);
   if (!reply.ok()) return fail_with_reply(verb, reply.status());
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
@@ -146,6 +159,7 @@ int run_raise(const OperationFlags& flags) {
   int code = kDone;
   const auto client = connect_to_node("raise", flags, kPatience, code);
   if (client == nullptr) return code;
+  adopt_cluster_patience(*client);
   if (const auto reply = client->call({"RAM.RAISE"}); !reply.ok()) {
     return fail_with_reply("raise", reply.status(), kAdvice);
   }

@@ -76,6 +76,8 @@ class Founding {
     std::function<void(const FoundingNote&)> save = nullptr;
     bool may_bootstrap = true;
     bool no_bootstrap = false;  // the flag, which overrides set_may_bootstrap()
+    // Network::may_lead_here(), for `address`.
+    std::function<bool()> may_reach_itself = [] { return false; };
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;

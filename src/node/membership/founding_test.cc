@@ -272,6 +272,8 @@ TEST(Founding, WhoseOwnAddressLeadsElsewhereSaysSo) {
   self.list = {"b"};
   self.ask_every = kAskEvery;
   self.complain_every = 10s;
+  bool is_in_handshake = false;
+  self.may_reach_itself = [&] { return is_in_handshake; };
   Standing asked;  // of whoever lives at a
   NoLog log;
   Founding founding(
@@ -287,6 +289,9 @@ TEST(Founding, WhoseOwnAddressLeadsElsewhereSaysSo) {
   EXPECT_EQ(founding.waiting_for(now),
             "no answer from b; nor does a, which this node advertises, lead to it: another node "
             "advertises a, or nobody can dial it; give each its own --advertise");
+  is_in_handshake = true;
+  EXPECT_EQ(founding.waiting_for(now), "no answer from b");
+  is_in_handshake = false;
   asked.answer = asked.question;
   founding.on_standing(now, self.id, ClusterId(), asked);
   EXPECT_EQ(founding.waiting_for(now), "no answer from b");

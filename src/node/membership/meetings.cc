@@ -183,7 +183,7 @@ void Meetings::meet(Instant now, const std::string& address, ClusterId cluster) 
     if (meetings_.size() >= kMembersMax) return;
     node_.log().warning(note(address, cluster));
   }
-  meetings_[cluster] = {address, now + kMeetingLifetime};
+  meetings_[cluster] = {address, now + node_.timeouts().patience(kMeetingLifetime)};
 }
 
 std::vector<std::string> Meetings::notes(Instant now) const {

@@ -165,7 +165,8 @@ Founding::Self Membership::founding_self() const {
   self.voters_max = node_.options().parameters.voters_max;
   self.ask_every = node_.timeouts().bootstrap_interval;
   self.complain_every = node_.timeouts().waiting_log_interval;
-  self.dead_after = std::max<Duration>(kAddressDeadAfter, node_.timeouts().dead_address);
+  self.dead_after = node_.timeouts().dead_address;
+  self.may_reach_itself = [this] { return node_.peers().may_lead_here(node_.options().address); };
   return self;
 }
 

@@ -1,9 +1,11 @@
 #include "node/membership/quorum_recovery.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/check.h"
+#include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
@@ -21,6 +23,14 @@ bool is_cluster_lost(const LocalNode& node, const Membership& membership, Instan
 // Such a node is no survivor yet: it is about to get its data from a peer or from its directory.
 bool has_data_only_on_disk(const LocalNode& node) {
   return !node.slot().has_data() && node.has_disk();
+}
+
+// For the report of a recovery.
+std::string warning_of_second_cluster(const Rejections& running) {
+  if (running.empty()) return {};
+  return "; still running, and left out: " + running.names() +
+         ". Two clusters may take writes now, so stop the nodes of one, and start them with empty "
+         "data directories; the writes that only they have are then lost";
 }
 
 }  // namespace
@@ -64,7 +74,9 @@ void QuorumRecovery::recover_without_data(Instant now, Recovery::Request request
   }
   recovery_.emplace(Nonce(), std::move(request), now, node_.timeouts());
   report_ = "recovered without data: this node restarts empty, and its files are kept as " +
-            node_.persistence()->found().directory + "/*.damaged; restore a backup with `ram load`";
+            node_.persistence()->found().directory +
+            "/*.damaged; restore a backup with `ram load`" +
+            warning_of_second_cluster(membership_.restart().rejections(now));
   membership_.restart_empty();
 }
 
@@ -100,7 +112,24 @@ Recovery::Self QuorumRecovery::as_survivor(Instant now) const {
           .complete_until = complete == WallMs(0) ? "" : text_of(complete),
           .was_receiving = node_.replica().installing(),
           .leaving = membership_.departure().begun(),
-          .has_data = node_.slot().has_data()};
+          .has_data = node_.slot().has_data(),
+          .running = rejections()};
+}
+
+// Among the addresses that have not answered the survey. Requires: a recovery is under way.
+Rejections QuorumRecovery::rejections() const {
+  std::map<std::string, std::string> silent;  // their names, by address
+  for (const std::string& address : recovery_->addresses()) silent[address] = address;
+  for (const Server& server : node_.replica().latest().servers) {
+    if (const auto member = decode_description(server.description)) {
+      silent[member->address] = member->name;
+    }
+  }
+  silent.erase(node_.options().address);
+  for (const auto& [id, survivor] : recovery_->survivors()) silent.erase(survivor.address);
+  Rejections found;
+  for (const auto& [address, name] : silent) found.add(name, node_.peers().rejection(address));
+  return found;
 }
 
 // The members, and the other nodes that this one has heard: they may have joined without its
@@ -208,6 +237,7 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
     report_ += "; a missing node (" + with_disks +
                ") that is not running now needs an empty data directory before it starts";
   }
+  report_ += warning_of_second_cluster(self.running);
   report_recovery();
 }
 

@@ -55,6 +55,7 @@ class QuorumRecovery {
  private:
   Recovery::Self as_survivor(Instant now) const;
   std::vector<std::string> known_addresses() const;
+  Rejections rejections() const;
   void recover_without_data(Instant now, Recovery::Request request);
   void begin_recovery(Instant now, Recovery::Request request);
   void end_recovery(Result<std::string> result);

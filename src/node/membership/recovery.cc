@@ -64,6 +64,7 @@ std::string Recovery::missing(const Self& self, bool only_with_disk) const {
   for (const Server& server : self.members.servers) {
     if (server.id == self.id || survivors_.contains(server.id)) continue;
     const std::string name = name_of(server.id, self);
+    if (self.running.contains(name)) continue;
     // A node with a damaged directory answers under another id.
     const bool has_new_id =
         name == self.name || std::ranges::any_of(survivors_, [&](const auto& one) {
@@ -202,6 +203,11 @@ std::string Recovery::what_is_at_stake(const Self& self) const {
               : "; " + subject + " has every write that was acknowledged until " +
                     self.complete_until + ", and perhaps later ones";
   if (self.was_receiving) text += "; it was receiving a snapshot, and has only its earlier data";
+  if (!self.running.empty()) {
+    return text + ". " + self.running.advice() +
+           ". A recovery with --others-are-dead would leave out " + self.running.names() +
+           ": two clusters could then take writes, and you could keep the writes of only one";
+  }
   if (absent.empty()) {
     return text +
            ". Too few voters have an intact data directory. To continue with the readable data, "

@@ -22,6 +22,7 @@
 #include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "node/peer/peer_message.h"
+#include "node/report/rejections.h"
 #include "ram/status.h"
 
 namespace ram::node {
@@ -48,7 +49,8 @@ class Recovery {
     std::string complete_until;  // as text; empty: not known
     bool was_receiving = false;  // a snapshot, which did not arrive
     bool leaving = false;
-    bool has_data = true;  // false: it has dropped its data for that snapshot
+    bool has_data = true;     // false: it has dropped its data for that snapshot
+    Rejections running = {};  // nodes that could not answer the survey
   };
 
   struct Survivor {
@@ -83,7 +85,7 @@ class Recovery {
   bool surveying(Instant now) const { return now < survey_end_; }
   // Requires: the request has not been delegated.
   Verdict decide(Instant now, const Self& self) const;
-  // The members that did not answer: "n2, n3".
+  // The members that did not answer, and are not known to be running: "n2, n3".
   std::string missing(const Self& self, bool only_with_disk = false) const;
 
   // ---- delegation ----

@@ -178,5 +178,18 @@ TEST_F(RecoverySurvey, OnlyAnswersToThisSurveyCount) {
   EXPECT_TRUE(survey->addresses().contains("beyond:1"));
 }
 
+TEST_F(RecoverySurvey, ANodeThatRejectsThisOneIsNotMissing) {
+  self.running.add("n3", "wrong secret");
+  self.running.add("n4", "wrong secret");
+  self.running.add("n5", "wrong CA");
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+  begin(false);
+  EXPECT_THAT(refusal(), HasSubstr("missing: n1, n6;"));
+  EXPECT_THAT(refusal(),
+              HasSubstr("n3, n4 are running, but the handshake with each fails: wrong secret;"));
+  EXPECT_THAT(refusal(), HasSubstr("n5 is running, but the handshake with it fails: wrong CA;"));
+  EXPECT_THAT(refusal(), HasSubstr("would leave out n3, n4, n5: two clusters"));
+}
+
 }  // namespace
 }  // namespace ram::node

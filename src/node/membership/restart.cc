@@ -13,8 +13,6 @@
 namespace ram::node {
 namespace {
 
-// How long a node waits for silent addresses, one of which may have a recovered cluster.
-constexpr Duration kRestartPatience = std::chrono::seconds(5);
 // An only member waits this long after the last answer of another cluster.
 constexpr Duration kConflictLifetime = std::chrono::seconds(5);
 // Tells these questions from those of the bootstrap, which count up from 1.
@@ -89,8 +87,9 @@ bool Restart::has_asked_enough(Instant now) const {
   if (!found().has_state || !join_address_.empty() || questions_.empty()) return true;
   // After a restart of all nodes, the intact ones need time for an election.
   if (!keeps_id() && now - heard_ < node_.timeouts().no_quorum) return false;
+  // A silent address may have a recovered cluster.
   return (founding_.resolved() && silent_addresses(now).empty()) ||
-         now - heard_ >= kRestartPatience;
+         now - heard_ >= node_.timeouts().dead_address;
 }
 
 std::vector<std::string> Restart::silent_addresses(Instant now) const {
@@ -140,7 +139,7 @@ void Restart::decide(Instant now) {
     return;
   }
   const std::vector<std::string> silent = silent_addresses(now);
-  if (now - heard_ >= kRestartPatience && !silent.empty()) {
+  if (now - heard_ >= node_.timeouts().dead_address && !silent.empty()) {
     node_.log().info("starting without an answer from " + as_line(silent));
   }
   stage_ = Stage::kSyncing;
@@ -274,7 +273,7 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
   const bool is_listed = list_.addresses().contains(asked->first);
   if (meetings_.on_answer(now, address, cluster, standing) && is_listed) {
     question.other_cluster = meetings_.describe(address, cluster);
-    question.conflict_until = now + kConflictLifetime;
+    question.conflict_until = now + node_.timeouts().patience(kConflictLifetime);
   }
   if (cluster && found().cluster && cluster != found().cluster) return true;
   if (standing.leader.empty()) return true;
@@ -335,11 +334,20 @@ bool Restart::hears_majority(Instant now) const {
   return static_cast<size_t>(std::ranges::count_if(members.servers, answers)) >= members.majority();
 }
 
+Rejections Restart::rejections(Instant now) const {
+  Rejections found;
+  for (const std::string& address : silent_addresses(now)) {
+    if (address != node_.options().address) found.add(address, node_.peers().rejection(address));
+  }
+  return found;
+}
+
 std::string Restart::advice(Instant now) const {
   const std::string cause = why_not_resumed() + ", and there is no leader to repair it from. ";
   if (hears_majority(now)) {
     return cause + "A majority of the voters is running, so wait for its election";
   }
+  if (const Rejections running = rejections(now); !running.empty()) return cause + running.advice();
   const std::string& client = node_.options().client;
   const std::string command =
       "`ram recover " + (client.empty() ? "" : client + " ") + "--others-are-dead`";

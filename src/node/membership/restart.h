@@ -30,6 +30,7 @@
 #include "node/membership/join_list.h"
 #include "node/membership/joining.h"
 #include "node/membership/meetings.h"
+#include "node/report/rejections.h"
 
 namespace ram::node {
 
@@ -67,6 +68,8 @@ class Restart {
   ClusterId own_cluster() const;
   // For the status. Empty: the node waits like any other.
   std::string waiting_for(Instant now) const;
+  // Among the addresses that it has asked in vain.
+  Rejections rejections(Instant now) const;
 
   // The node has lost its id and has moved, and its list does not lead to its cluster's leader.
   bool may_be_copy(Instant now) const;

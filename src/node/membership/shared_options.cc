@@ -1,14 +1,24 @@
 #include "node/membership/shared_options.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/eviction_policy.h"
 #include "base/level.h"
+#include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
+namespace {
+
+// Default limits follow from the machines' memory, which differs a little even for one model.
+constexpr size_t kLimitTolerancePercent = 5;
+
+}  // namespace
 
 OwnOptions SharedOptions::own() const {
   const CoreOptions& options = node_.options();
@@ -69,6 +79,36 @@ std::string SharedOptions::difference(const consensus::Server& server,
   if (options.keep_voters == ours.keep_voters) return {};
   return compare("--keep-voters", std::to_string(options.keep_voters),
                  std::to_string(ours.keep_voters));
+}
+
+std::string SharedOptions::limit_note() const {
+  // `ram status --allow-full` of ram 0.5 takes this code for a fault, which would stop an upgrade.
+  if (node_.machine().level() < kLevelFive) return {};
+  const consensus::Configuration& members = node_.replica().latest();
+  const store::Store& store = node_.slot().current();
+  const MemoryLimit least = least_memory(members, store, NodeId(), SIZE_MAX);
+  std::vector<size_t> others;
+  for (const consensus::Server& server : members.servers) {
+    const std::optional<MemberDescription> member = decode_description(server.description);
+    // A copy is about to be another shard, which may be larger.
+    if (!member || member->name == least.whose || member->is_copy) continue;
+    const size_t bytes =
+        limit_set_by(incarnation_of(server), store).value_or(member->memory_bytes_max);
+    // A non-voting node without a limit adopts the cluster's.
+    if (bytes != 0 || !member->non_voting) others.push_back(bytes == 0 ? SIZE_MAX : bytes);
+  }
+  if (others.empty()) return {};
+  std::ranges::sort(others);
+  const size_t usual = others[(others.size() - 1) / 2];  // more than half have at least this
+  if (least.bytes >= usual - usual / 100 * kLimitTolerancePercent) return {};
+  const auto in_text = [](size_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; };
+  return "the memory limit of " + least.whose + ", " + in_text(least.bytes) +
+         ", applies to the whole cluster, although most other members have " +
+         (usual == SIZE_MAX ? "no limit" : in_text(usual) + " or more") + "; restart " +
+         least.whose +
+         " with a higher --max-memory, or run `CONFIG SET maxmemory` there, which lasts until its "
+         "next restart. Until then, keys are evicted or writes are refused at the lower limit. If "
+         "you want that, give the other members the same limit";
 }
 
 void SharedOptions::take_note(Instant now, const std::string& text) {

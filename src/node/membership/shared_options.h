@@ -2,7 +2,8 @@
 // among nodes with disks that may vote, --count-downtime and --keep-voters.
 //
 // Members tell the leader their options, and the leader tells all of a difference. A cluster in
-// which all have the defaults sends nothing.
+// which all have the defaults sends nothing. Each member compares the memory limits by itself,
+// because they are replicated.
 //
 // One thread.
 #pragma once
@@ -27,6 +28,8 @@ class SharedOptions {
   void beat(Instant now);
   // What differs, and what to do; empty: nothing.
   std::string note(Instant now) const { return now < note_until_ ? note_ : std::string(); }
+  // The same, for a member whose memory limit is below that of most others. Requires: a replica.
+  std::string limit_note() const;
 
   void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOptions& options);
   void on_message(Instant now, const Peer& from, const Heading& heading, const OptionsNote& told);

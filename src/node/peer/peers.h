@@ -101,6 +101,8 @@ class Peers {
   // Whether `address` is that of `member`, or of the carrier that relays to it.
   bool is_routed_via(NodeId member, const std::string& address) const;
   bool is_refused(const std::string& address) const { return network_.is_refused(address); }
+  std::string rejection(const std::string& address) const { return network_.rejection(address); }
+  bool may_lead_here(const std::string& address) const { return network_.may_lead_here(address); }
   bool heard_directly(Instant now, NodeId member) const;
 
  private:

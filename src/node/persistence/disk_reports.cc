@@ -63,6 +63,16 @@ std::vector<std::string> slow_disk_reasons(const LocalNode& node, Instant now) {
   return reasons;
 }
 
+std::string full_disk_advice(const LocalNode& node, bool is_own) {
+  if (is_own) return node.persistence()->full_advice();
+  // Only that node knows its free space. A snapshot is no larger than the data.
+  const disk::Sizes sizes;
+  const uint64_t most = node.state_bytes() + sizes.segment_bytes + sizes.reserve_bytes;
+  return "free some space there, up to " + std::to_string((most >> 20U) + 1) +
+         " MiB, or delete keys, many with each command, possibly most of them: `ram status` on "
+         "that node has both sizes";
+}
+
 // ---- full and slow disks ----
 
 DiskReport::State DiskReports::own_state() const {
@@ -161,9 +171,8 @@ Status DiskReports::find_write_refusal(Instant now, IsReachable is_reachable) co
   }
   return with_reason(
       Reason::kDisksFull,
-      Status::unavailable(
-          std::string(kDiskFullOn) + names +
-          "; delete keys, many with each command, or free space there; not applied"));
+      Status::unavailable(std::string(kDiskFullOn) + names + "; " +
+                          full_disk_advice(node_, is_own_disk_full(node_)) + "; not applied"));
 }
 
 void DiskReports::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -21,6 +21,8 @@ DiskStatus::State disk_state_of(const LocalNode& node, const consensus::Server& 
                                 Instant now);
 // For the health: what is wrong and what to do, for each voter whose disk is slow.
 std::vector<std::string> slow_disk_reasons(const LocalNode& node, Instant now);
+// What to do about the full disk of this node, or of another.
+std::string full_disk_advice(const LocalNode& node, bool is_own);
 
 class DiskReports {
  public:

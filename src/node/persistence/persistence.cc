@@ -199,10 +199,8 @@ void Persistence::log_space() {
   if (is_full() == was_full_) return;
   was_full_ = is_full();
   if (!was_full_) return node_.log().info("the disk has room again");
-  node_.log().error(
-      "the disk of " + found_.directory + " is full; " +
-      snapshots_.advice_for(snapshots_.lacks_room() ? snapshots_.shortage() : disk.shortage) +
-      ". It then continues by itself");
+  node_.log().error("the disk of " + found_.directory + " is full; " + full_advice() +
+                    ". This node then continues by itself");
 }
 
 void Persistence::log_damage() {
@@ -354,6 +352,11 @@ bool Persistence::is_nearly_blocked() const {
   const disk::Sizes& sizes = directory_.sizes();
   return is_full() &&
          room_for_deletes() < std::max(sizes.segment_bytes / 8, kLargeDeletes * sizes.page_bytes);
+}
+
+std::string Persistence::full_advice() const {
+  return snapshots_.advice_for(snapshots_.lacks_room() ? snapshots_.shortage()
+                                                       : directory_.summary().shortage);
 }
 
 std::string Persistence::low_space() const {

@@ -103,6 +103,8 @@ class Persistence final : public consensus::Storage {
   uint64_t room_for_deletes() const;
   // How much more the log could take if it got all free space.
   uint64_t room_on_volume() const;
+  // What to do about this full disk, with the sizes.
+  std::string full_advice() const;
   // The text of the note disk-low; empty if there is room.
   std::string low_space() const;
   // The full disk has made the replica drop entries.

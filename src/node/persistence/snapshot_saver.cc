@@ -351,10 +351,24 @@ std::string SnapshotSaver::advice_for(std::error_code cause) const {
     return "raise the limit on the size of files (ulimit -f) to " + mebibytes +
            " or more: " + cause.message();
   }
-  const std::string cure =
-      node_.has_replica() ? "free some space or delete keys" : "free some space";
-  return cure + ". This node needs " + mebibytes + ", and " +
-         std::to_string(directory_.summary().free_bytes >> 20U) + " MiB are free";
+  // The log takes a segment of the freed space before the snapshot can.
+  const uint64_t missing = node_.has_machine() ? schedule_.missing_bytes() : 0;
+  std::string advice =
+      "free some space, " +
+      std::to_string(((missing + sizes.segment_bytes + sizes.reserve_bytes) >> 20U) + 1) +
+      " MiB or more";
+  if (!node_.has_replica()) return advice;
+  advice += ", or delete keys, many with each command";
+  // A snapshot may take the log's unused room, but the deletes use up to half of that.
+  const uint64_t room = directory_.summary().free_bytes + directory_.releasable_bytes() / 2;
+  const uint64_t expected = schedule_.expected_bytes();
+  if (expected <= room) return advice;
+  const uint64_t data = node_.state_bytes();
+  const double share = static_cast<double>(room) / static_cast<double>(expected);
+  const uint64_t kept = static_cast<uint64_t>(static_cast<double>(data) * share) >> 20U;
+  return advice + ", until " +
+         (kept == 0 ? "almost none" : "at most " + std::to_string(kept) + " MiB") + " of the " +
+         std::to_string((data >> 20U) + 1) + " MiB of data are left";
 }
 
 void SnapshotSaver::report(DiskStatus& status) const {

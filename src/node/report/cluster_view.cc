@@ -119,6 +119,8 @@ void ClusterView::warn_of_absences(const Context& context) {
   const consensus::Configuration& latest = context.replica.latest();
   for (auto& [id, known] : members_) {
     const bool is_absent = known.unreachable_since.has_value();
+    // Only a link shows whether an absent member is running, and followers have none to each other.
+    if (is_absent) context.peers.connect(context.peers.address_of(id), Lane::kControl);
     // A crash has a warning of its own.
     if (std::exchange(known.is_absence_noted, is_absent) || !is_absent || known.has_crashed)
       continue;

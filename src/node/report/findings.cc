@@ -36,7 +36,7 @@ void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
     if (state != DiskState::kFull) continue;
     if (const auto description = decode_description(server.description)) {
       found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + description->name,
-                       "delete keys, many with each command, or free some space there"});
+                       full_disk_advice(node, server.id == node.id())});
     }
   }
   if (!is_wanted || is_durable) return;
@@ -58,7 +58,7 @@ void find_own_disk_trouble(const LocalNode& node, Instant now, bool is_joining,
   const std::string& name = node.options().name;
   if (is_joining && node.persistence()->is_full()) {
     found.push_back({HealthCode::kDiskFull, std::string(kDiskFullOn) + name,
-                     "free some space there, so that it can join"});
+                     full_disk_advice(node, /*is_own=*/true) + ", so that it can join"});
   }
   const auto slow = node.slow_until().find(node.id());
   if (slow != node.slow_until().end() && now < slow->second) {
@@ -83,13 +83,20 @@ void find_few_voters(const LocalNode& node, const std::vector<std::string>& list
   }
   const size_t named = std::max(listed.size(), node.options().expect);
   if (named < kVotersForOneFailure) return;
-  found.push_back({HealthCode::kFewVoters,
-                   std::string(members.voters() == 1 ? "there is only one voter"
-                                                     : "there are only two voters") +
-                       " of the " + std::to_string(named) +
-                       " nodes that were configured, so one failure stops the cluster",
-                   "start the missing nodes, or correct --join and --expect if they are gone for "
-                   "good"});
+  for (const std::string& address : node.peers().addresses_of_members()) listed.erase(address);
+  Rejections running;
+  for (const std::string& address : listed) {
+    if (address != node.options().address) running.add(address, node.peers().rejection(address));
+  }
+  found.push_back(
+      {HealthCode::kFewVoters,
+       std::string(members.voters() == 1 ? "there is only one voter"
+                                         : "there are only two voters") +
+           " of the " + std::to_string(named) +
+           " nodes that were configured, so one failure stops the cluster",
+       running.empty()
+           ? "start the missing nodes, or correct --join and --expect if they are gone for good"
+           : running.advice()});
 }
 
 }  // namespace
@@ -110,6 +117,7 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
   find_few_voters(node_, membership_.join_list().entries(), found);
   add_finding(found, HealthCode::kOptionsIgnored, ignored_options_note(node_));
   add_finding(found, HealthCode::kOptionsDiffer, membership_.shared_options().note(now));
+  add_finding(found, HealthCode::kOptionsDiffer, membership_.shared_options().limit_note());
   const consensus::Configuration& members = node_.replica().latest();
   for (const consensus::Server& server : members.servers) {
     add_finding(found, HealthCode::kLimitTooLow,

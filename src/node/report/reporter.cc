@@ -84,7 +84,7 @@ NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
                      "(docs/operating/plan.md)"});
   }
   if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
-  judge(status, found);
+  judge(status, found, rejecting_voters());
   return status;
 }
 
@@ -359,22 +359,41 @@ void Reporter::report_health(NodeStatus& status) const {
   }
 }
 
+Rejections Reporter::rejecting_voters() const {
+  Rejections found;
+  if (!node_.has_replica()) return found;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.role != consensus::Role::kVoter || is_reachable(server.id)) continue;
+    if (const auto description = decode_description(server.description)) {
+      found.add(description->name, node_.peers().rejection(description->address));
+    }
+  }
+  return found;
+}
+
 std::string Reporter::why_no_quorum(Instant now) const {
   if (std::string why = availability_.why_no_leader(now); !why.empty()) return why;
   std::string missing;
+  Rejections running;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     // A live member sends or answers a vote request at least once in two election timeouts.
     if (server.id == node_.id() ||
         now - last_heard(server.id) < node_.timeouts().leaderless_silence)
       continue;
     const auto description = decode_description(server.description);
-    if (description) missing += (missing.empty() ? "" : ", ") + description->name;
+    if (!description) continue;
+    if (running.add(description->name, node_.peers().rejection(description->address))) continue;
+    missing += (missing.empty() ? "" : ", ") + description->name;
   }
   const size_t voters = node_.replica().latest().voters();
   std::string line =
       voters == 1 ? "the only voter cannot be reached"
                   : "no majority of the " + std::to_string(voters) + " voters can be reached";
   if (!missing.empty()) line += ", no answer from " + missing;
+  if (!running.empty()) {
+    return line + "; " + running.advice() +
+           "; do that first, because a recovery beside a running node can make two clusters";
+  }
   if (node_.replica().installing() && node_.slot().has_data()) {
     line += "; this node was receiving a snapshot, and has only its older data";
   }

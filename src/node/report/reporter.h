@@ -50,6 +50,8 @@ class Reporter {
   // Tells the operator why there is no quorum: which members are missing, and what this node has.
   // Requires: a replica.
   std::string why_no_quorum(Instant now) const;
+  // The unreachable voters that are running.
+  Rejections rejecting_voters() const;
 
   void start(Instant now) { started_ = now; }
   void count_write() { ++writes_done_; }

@@ -101,7 +101,7 @@ void judge_state(NodeStatus& status, bool is_explained) {
       status.leader.empty() ? "an election is in progress" : "this node is catching up", advice);
 }
 
-void judge_voters(NodeStatus& status) {
+void judge_voters(NodeStatus& status, const node::Rejections& running) {
   const std::vector<std::string>& lost = status.unreachable_voters;
   const uint64_t needed = lost.size() + status.voters / 2 + 1;
   const bool has_quorum = status.state != NodeState::kNoQuorum && status.voters >= needed;
@@ -122,6 +122,13 @@ void judge_voters(NodeStatus& status) {
     advice =
         "check the network; after a crash, see docs/operating/recover.md before you "
         "start anything";
+  }
+  if (!running.empty()) {
+    std::string others;
+    for (const std::string& name : lost) {
+      if (!running.contains(name)) others.append(others.empty() ? "" : ", ").append(name);
+    }
+    advice = running.advice() + (others.empty() ? "" : "; check that these run: " + others);
   }
   add_health_reason(
       status, HealthCode::kVoterUnreachable,
@@ -178,7 +185,7 @@ void add_health_reason(NodeStatus& status, HealthCode code, std::string_view sum
   if (row->is_impairment) status.impairments.emplace_back(summary);
 }
 
-void node::judge(NodeStatus& status, std::span<const Finding> findings) {
+void node::judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running) {
   status.health = Health::kOk;
   const std::vector<std::string> impairments = std::exchange(status.impairments, {});
   judge_state(status, /*is_explained=*/std::ranges::any_of(findings, [](const Finding& found) {
@@ -189,7 +196,7 @@ void node::judge(NodeStatus& status, std::span<const Finding> findings) {
     if (found.code == HealthCode::kShardUnserved && status.state != NodeState::kOk) continue;
     add_health_reason(status, found.code, found.summary, found.advice);
   }
-  judge_voters(status);
+  judge_voters(status, running);
   for (const std::string& impairment : impairments) {
     add_health_reason(status, HealthCode::kMemberImpaired, impairment,
                       "if this lasts, check that node's log, CPU and network");

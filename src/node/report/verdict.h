@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include "node/report/rejections.h"
 #include "ram/node.h"
 
 namespace ram::node {
@@ -18,7 +19,8 @@ struct Finding {
 };
 
 // Sets the health, the reasons and `failures_survived` of an otherwise complete status.
-// Requires: its impairments are only those of members and links.
-void judge(NodeStatus& status, std::span<const Finding> findings);
+// Requires: its impairments are only those of members and links. `running`: unreachable voters
+// that need no start.
+void judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running = {});
 
 }  // namespace ram::node

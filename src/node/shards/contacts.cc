@@ -52,7 +52,7 @@ void add_silence(const ShardRow& row, const ShardCall* call, NodeStatus& status)
 void ShardContacts::beat(Instant now) {
   if (now >= next_call_ && node_.machine().level() >= kLevelFour && log_.leads()) send(now);
   std::erase_if(heard_, [&](const auto& heard) {
-    return now - heard.second.at > kShardCallLifetime &&
+    return now - heard.second.at > node_.timeouts().patience(kShardCallLifetime) &&
            std::ranges::count(log_.table().map, heard.first, &ShardRow::cluster) == 0;
   });
   watch_map(now);
@@ -119,7 +119,7 @@ void ShardContacts::on_message(Instant now, const Peer&, const Heading&,
   heard.at = now;
   if (self && call.deployment != self->deployment && serves_in(call.state) &&
       call.called == self->name) {
-    heard.rival_until = now + kShardCallLifetime;
+    heard.rival_until = now + node_.timeouts().patience(kShardCallLifetime);
   }
 }
 
@@ -182,7 +182,9 @@ const ShardContacts::Heard* ShardContacts::newest_call_as(const std::string& nam
 std::vector<ShardCall> ShardContacts::calls(Instant now) const {
   std::vector<ShardCall> found;
   for (const auto& [cluster, heard] : heard_) {
-    if (cluster == node_.cluster() || now - heard.at > kShardCallLifetime) continue;
+    if (cluster == node_.cluster() ||
+        now - heard.at > node_.timeouts().patience(kShardCallLifetime))
+      continue;
     found.push_back(heard.message.call);
     found.back().is_rival = now < heard.rival_until;
   }

@@ -24,7 +24,9 @@ bool differ_beyond_version(ShardRow one, const ShardRow& other) {
 void ShardHints::beat(Instant now) {
   leads_since_ = log_.leads() ? std::min(leads_since_, now) : kNever;
   if (log_.is_in_doubt()) return;
-  std::erase_if(calls_, [&](const auto& call) { return now - call.second.at > kShardListenTime; });
+  std::erase_if(calls_, [&](const auto& call) {
+    return now - call.second.at > node_.timeouts().patience(kShardListenTime);
+  });
   if (!log_.leads() || log_.state() != ShardState::kGranted) return;
   // Clients wait for FINISH, and the child's first hint may be lost.
   const PeerMessage hint = own_hint(/*is_reply=*/false);
@@ -157,7 +159,11 @@ std::vector<ShardCaller> ShardHints::callers(Instant since) const {
 
 Duration ShardHints::listened(Instant now) const {
   // Zero means that this node does not lead.
-  return log_.leads() ? std::max(now - std::min(now, leads_since_), Duration(1)) : Duration();
+  if (!log_.leads()) return {};
+  const Duration led = std::max(now - std::min(now, leads_since_), Duration(1));
+  // The `ram` command compares the result with kShardListenTime, and knows no --failover-after.
+  if (led >= node_.timeouts().patience(kShardListenTime)) return led;
+  return std::min(led, kShardListenTime - Duration(1));
 }
 
 }  // namespace ram::node

@@ -8,7 +8,9 @@ void ParentSearch::ask(Instant now, const std::vector<std::string>& list) {
   std::erase_if(answers_, [&](const auto& answer) {
     return now - answer.second.at > node_.timeouts().silence;
   });
-  if (calls_ && (node_.has_replica() || now - calls_->last > kShardCallLifetime)) calls_.reset();
+  if (calls_ &&
+      (node_.has_replica() || now - calls_->last > node_.timeouts().patience(kShardCallLifetime)))
+    calls_.reset();
   for (const std::string& name : list) {
     for (const std::string& address : resolved_.try_emplace(name, 1, name).first->second) {
       node_.peers().post(address, NodeId(), ShardProbe{node_.options().shard});
@@ -18,7 +20,8 @@ void ParentSearch::ask(Instant now, const std::vector<std::string>& list) {
 
 bool ParentSearch::has_shard_started() const {
   // The calls may be meant for an earlier node at this address, so the parent gets time to answer.
-  if (answers_.empty()) return calls_ && calls_->last - calls_->first >= kShardListenTime;
+  if (answers_.empty())
+    return calls_ && calls_->last - calls_->first >= node_.timeouts().patience(kShardListenTime);
   return std::ranges::any_of(answers_,
                              [](const auto& answer) { return answer.second.has_started; });
 }

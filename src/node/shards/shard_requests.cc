@@ -121,7 +121,8 @@ Result<ShardSelf> ShardRequests::after_init(Instant now, const std::string& name
     return Status::invalid("this cluster is shard " + log_.self().name + " already");
   }
   if (Status status = check_cluster(name, /*needs_flag=*/false); !status.ok()) return status;
-  if (!node_.options().split_from.empty() || !hints_.callers(now - kShardListenTime).empty()) {
+  if (!node_.options().split_from.empty() ||
+      !hints_.callers(now - node_.timeouts().patience(kShardListenTime)).empty()) {
     return Status::invalid(
         "other shards know this cluster, so it is a shard that has lost its data; run `ram shard "
         "repair --accept-loss`");
