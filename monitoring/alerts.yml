@@ -358,7 +358,7 @@ groups:
         annotations:
           health_codes: writes-delayed
           summary: "Writes wait for {{ or $labels.exported_member $labels.member }}, {{ $value | humanizePercentage }} of the time"
-          description: "Its machine or its network is slower than the others'."
+          description: "It is slower or further away than the others. `ram status` at the leader says what to do."
 
       # A restart transfers the leadership, which does not count; before version 0.6 it does.
       # increase() extrapolates, so three elections can appear as a little more.
