@@ -48,6 +48,13 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
+# BOLT requires this of GCC's code (cmake/layout.cmake). All targets get it, because they share the
+# precompiled headers.
+if(PROJECT_IS_TOP_LEVEL AND RAM_LAYOUT AND CMAKE_BUILD_TYPE STREQUAL "Release" AND NOT RAM_SANITIZE
+   AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(-fno-reorder-blocks-and-partition)
+endif()
+
 # All nodes must compute the same scores, whatever options a parent project passes down.
 add_compile_options(-fno-fast-math -ffp-contract=off)
 
