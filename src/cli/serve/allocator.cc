@@ -17,8 +17,13 @@ extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, 
 //   as long before it sees them.
 // - lg_tcache_max: an idle thread never empties its cache, so that holds no blocks above 16 KiB.
 // - narenas: free pages serve only their own arena. The default is four arenas for each core.
+// - thp: where transparent huge pages are `always` on, each sparsely used arena would take whole
+//   ones. Large blocks still ask for them (base/large_pages.h). Only Linux has the option.
 extern "C" {
 [[gnu::visibility("default")]] const char* malloc_conf =
+#ifdef __linux__
+    "thp:never,"
+#endif
     "oversize_threshold:67108864,dirty_decay_ms:5000,muzzy_decay_ms:0,lg_tcache_max:14,narenas:8";
 }
 
