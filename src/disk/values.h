@@ -76,7 +76,7 @@ struct Sizes {
   uint64_t segment_bytes = 16U << 20U;       // a multiple of a page
   uint64_t reserve_bytes = 1U << 20U;        // of the log, which has_room() does not offer
   uint64_t batch_bytes = 4U << 20U;          // a batch takes no further record beyond it
-  uint64_t snapshot_sync_bytes = 8U << 20U;  // between the syncs of a snapshot
+  uint64_t snapshot_sync_bytes = 4U << 20U;  // between the syncs of a snapshot
   uint64_t load_bytes = 1U << 20U;           // read for one LoadStep
 
   // For simulations.

@@ -85,7 +85,8 @@ class DumpFile {
     file_ = mkostemps(part_.data(), kSuffix.size(), O_CLOEXEC);
     return file_ < 0 ? cannot_write(name_) : Status();
   }
-  Status write(std::string_view bytes) const {
+  Status write(std::string_view bytes) {
+    unsynced_bytes_ += bytes.size();
     while (!bytes.empty()) {
       const ssize_t written = ::write(file_, bytes.data(), bytes.size());
       if (written >= 0) {
@@ -97,7 +98,7 @@ class DumpFile {
         return cannot_write(name_.empty() ? "standard output" : name_);
       }
     }
-    return {};
+    return unsynced_bytes_ < kUnsyncedBytesMax ? Status() : release_pages();
   }
   Status finish() {
     if (name_.empty()) return {};
@@ -109,6 +110,20 @@ class DumpFile {
   }
 
  private:
+  static constexpr size_t kUnsyncedBytesMax = size_t{4} << 20U;
+
+  // A dump often runs in its node's container, whose memory limit counts the file's cached pages.
+  Status release_pages() {
+    unsynced_bytes_ = 0;
+    struct stat status {};
+    if (fstat(file_, &status) != 0 || !S_ISREG(status.st_mode)) return {};
+    if (platform::sync_data(file_) != 0 && errno != EINVAL) {
+      return cannot_write(name_.empty() ? "standard output" : name_);
+    }
+    platform::drop_cached_pages(file_);
+    return {};
+  }
+
   // A directory that this user may not read, or that its file system cannot sync, is no error.
   Status sync_name() const {
     const std::string path = name_.substr(0, name_.rfind('/') + 1) + ".";
@@ -123,6 +138,7 @@ class DumpFile {
   const std::string name_;
   std::string part_;  // the name of the open file
   int file_ = -1;
+  size_t unsynced_bytes_ = 0;
 };
 
 // Whether the dump that begins with `piece` says, in its second command, that it lacks the users.
