@@ -32,6 +32,7 @@ int run_shard_repair(const ShardClient& client, const ShardArguments& arguments)
 int run_shard_restore(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_each(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_sync(const ShardClient& client, const ShardArguments& arguments);
+int run_shard_balance(const ShardClient& client, const ShardArguments& arguments);
 int run_shard_status(const ShardClient& client, const ShardArguments& arguments);
 
 }  // namespace ram::cli

@@ -25,8 +25,8 @@ struct ShardCommandLine {
   std::string first_word;  // of the command of `each`
   bool reads_last_word = false;
   std::map<std::string, std::string> timeouts = {
-      {"init", "1h"},    {"split", "1h"}, {"status", "5s"}, {"repair", "1m"},
-      {"restore", "1h"}, {"each", "1m"},  {"sync", "1m"},   {"slots", "1m"}};
+      {"init", "1h"}, {"split", "1h"}, {"status", "5s"}, {"repair", "1m"}, {"restore", "1h"},
+      {"each", "1m"}, {"sync", "1m"},  {"slots", "1m"},  {"balance", "1m"}};
   // By subcommand, because CLI11 also applies the environment to those that were not chosen.
   std::map<std::string, CredentialFlags> credentials;
 };
@@ -83,8 +83,9 @@ Status read_each_command(const CLI::App& each, ShardCommandLine& line) {
 
 int run_shard_command(const CLI::App& shard, ShardCommandLine& line) {
   if (shard.get_subcommands().empty()) {
-    return fail(kWrongUsage, "shard",
-                "write ram shard init, split, status, slots, each, sync, repair or restore");
+    return fail(
+        kWrongUsage, "shard",
+        "write ram shard init, split, balance, status, slots, each, sync, repair or restore");
   }
   const CLI::App& chosen = *shard.get_subcommands().front();
   const std::string& command = chosen.get_name();
@@ -101,6 +102,7 @@ int run_shard_command(const CLI::App& shard, ShardCommandLine& line) {
   const ShardClient client(line.address, *credentials, wait);
   if (command == "init") return run_shard_init(client, line.arguments);
   if (command == "split") return run_shard_split(client, line.arguments);
+  if (command == "balance") return run_shard_balance(client, line.arguments);
   if (command == "repair") return run_shard_repair(client, line.arguments);
   if (command == "restore") return run_shard_restore(client, line.arguments);
   if (command == "each") return run_shard_each(client, line.arguments);
@@ -165,6 +167,7 @@ Verb add_shard(CLI::App& ram) {
       "  ram shard restore backup.ram 10.0.0.1:6379");
   CLI::App* init = app->add_subcommand("init", "Spread all slots evenly over new shards");
   CLI::App* split = app->add_subcommand("split", "Move a shard's upper slots to a new shard");
+  CLI::App* balance = app->add_subcommand("balance", "Even out the leaders over the machines");
   CLI::App* status = app->add_subcommand("status", "Show all shards, and what they wait for");
   CLI::App* slots =
       app->add_subcommand("slots", "Show how a shard's keys are spread over its slots");
@@ -186,6 +189,10 @@ Verb add_shard(CLI::App& ram) {
   split->add_option("--at", line->arguments.at, "Its first slot. Default: the middle of the range")
       ->type_name("SLOT")
       ->check(CLI::Range(1, kSlotCount - 1));
+  balance->footer(
+      "A machine is the host of a node's client address. The command moves as few leaders as it\n"
+      "can, and only to voters that are up and do not have --avoid-leading. It exits with 1 if a\n"
+      "shard does not serve, or a leader cannot be moved.");
   status->add_flag("--json", line->arguments.json, "Print one JSON object");
   add_each_arguments(*each, *line);
   add_restore_arguments(*restore, line->arguments);
@@ -198,10 +205,10 @@ Verb add_shard(CLI::App& ram) {
         ->check(CLI::Range(size_t{1}, size_t{kMembersMax - 1}))
         ->capture_default_str();
   }
-  for (CLI::App* one : {split, status, slots, sync, repair, restore}) {
+  for (CLI::App* one : {split, balance, status, slots, sync, repair, restore}) {
     add_address(*one, line->address, "Client address (--listen) of a node of the shard");
   }
-  for (CLI::App* one : {init, split, status, slots, each, sync, repair, restore}) {
+  for (CLI::App* one : {init, split, balance, status, slots, each, sync, repair, restore}) {
     one->add_option("--timeout", line->timeouts[one->get_name()], "How long to keep trying")
         ->type_name("DURATION")
         ->capture_default_str();

@@ -314,7 +314,9 @@ std::string StatusReport::summary() const {
   const std::string role = status_.text("role");
   row("state", state == role ? state : state + ", " + role);
   if (const std::string shard = status_.text("shard"); !shard.empty()) {
-    row("shard", shard + ", " + status_.text("shard_state") + ", " +
+    // The field says "doubt" for a shard without data, which is usually just new.
+    const bool is_empty = std::ranges::count(codes(), health_code_name(HealthCode::kShardNew)) > 0;
+    row("shard", shard + ", " + (is_empty ? "empty" : status_.text("shard_state")) + ", " +
                      count_of(status_.number("shard_slots"), "slot"));
   }
   if (const std::string cluster = status_.text("cluster"); !cluster.empty()) {
