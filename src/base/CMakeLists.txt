@@ -26,4 +26,5 @@ ram_test(NAME base
           memory_room_test.cc pieces_test.cc retry_policy_test.cc saved_text_test.cc text_test.cc
           named_thread_test.cc platform_test.cc timeouts_test.cc typed_address_test.cc
           fields_test.cc long_hash_test.cc memory_shares_test.cc revision_floor_test.cc
+          log_format_test.cc
   DEPENDS base THIRD_PARTY xxhash)

@@ -1,5 +1,6 @@
 #include "base/log_format.h"
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdio>
@@ -10,6 +11,13 @@ namespace ram {
 namespace {
 
 std::atomic<LogFormat> process_log_format = LogFormat::kText;
+std::atomic<bool> logs_to_journal = false;
+
+std::string_view priority_prefix(Severity severity) {
+  if (severity == Severity::kDebug) return "<7>";
+  if (severity == Severity::kInfo) return "<6>";
+  return severity == Severity::kWarning ? "<4>" : "<3>";
+}
 
 // RFC 3339, in UTC.
 std::string utc_timestamp() {
@@ -50,7 +58,7 @@ std::string_view severity_word(Severity severity) {
   return "error";
 }
 
-std::string log_line(Severity severity, std::string_view message) {
+std::string formatted_line(Severity severity, std::string_view message) {
   if (log_format() == LogFormat::kText) return std::string(message) + "\n";
   JsonWriter json;
   json.object([&] {
@@ -59,6 +67,22 @@ std::string log_line(Severity severity, std::string_view message) {
     json.key("message").value(message);
   });
   return json.take() + "\n";
+}
+
+void set_log_to_journal(bool is_journal) {
+  logs_to_journal = is_journal;
+}
+
+std::string with_priority(Severity severity, std::string lines) {
+  for (size_t at = 0; logs_to_journal && at < lines.size();) {
+    lines.insert(at, priority_prefix(severity));
+    at = std::min(lines.find('\n', at), lines.size()) + 1;
+  }
+  return lines;
+}
+
+std::string log_line(Severity severity, std::string_view message) {
+  return with_priority(severity, formatted_line(severity, message));
 }
 
 }  // namespace ram

@@ -3,6 +3,7 @@
 // A value.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -13,6 +14,8 @@ namespace ram {
 
 struct ProcessMemory {
   uint64_t room = 0;  // as in memory_room.h; 0: the node is embedded
+  // The room from then on, as the container is resized. It outlives the node. May be null.
+  const std::atomic<uint64_t>* current_room = nullptr;
   bool is_history_given = false;
   // Called in each pass of the node's loop, with MemoryShares::allocator. May be null.
   std::function<void(Instant now, size_t allowance_bytes)> watch_allocator = nullptr;

@@ -31,7 +31,7 @@ std::string with_time(Severity severity, std::string_view line) {
                       local.tm_year + 1900, local.tm_mon + 1, local.tm_mday, local.tm_hour,
                       local.tm_min, local.tm_sec, static_cast<int>((now - second).count()),
                       static_cast<int>(level.size()), level.data());
-  return std::string(prefix).append(line).append("\n");
+  return with_priority(severity, std::string(prefix).append(line).append("\n"));
 }
 
 std::string lost_line(uint64_t lost) {

@@ -11,13 +11,23 @@
 
 namespace ram::node {
 
+void NodeCore::renew_shares() {
+  if (!node_.share_memory(memory_.own_limit(node_.slot().current()))) return;
+  own_.set_limits(node_.options().limits);
+  snapshots_.backpressure().set_limits(node_.options().limits);
+}
+
+// A smaller room cannot wait for a claim on the log. At worst, that transfer starts again.
+void NodeCore::on_resize(size_t fitting_bytes) {
+  const bool has_shrunk = fitting_bytes < node_.options().fitting_bytes;
+  node_.on_resize(fitting_bytes);
+  if (has_shrunk) renew_shares();
+}
+
 void NodeCore::follow_shares(Instant now) {
   // A claim on the log keeps the bounds that it began with.
   const bool is_claimed = node_.has_replica() && claimed_log(now) != LogClaims::kNobody;
-  if (!is_claimed && node_.share_memory(memory_.own_limit(node_.slot().current()))) {
-    own_.set_limits(node_.options().limits);
-    snapshots_.backpressure().set_limits(node_.options().limits);
-  }
+  if (!is_claimed) renew_shares();
   const MemoryShares& shares = node_.shares();
   listeners_.bound_history(shares.history);
   compactor_.set_ceiling(shares.data);

@@ -39,6 +39,28 @@ class Room : public ::testing::Test {
   size_t follower = 0;
 };
 
+TEST_F(Room, TheSharesAndTheBoundsFollowAResize) {
+  auto shares = std::make_shared<MemoryShares>();
+  village.configure([shares](size_t, CoreOptions& options) {
+    options.share_memory = [shares](size_t) { return *shares; };
+  });
+  for (size_t at = 0; at < 3; ++at) village.kill(at);
+  for (size_t at = 0; at < 3; ++at) village.start(at);
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  const LocalNode& node = village.core(0).node();
+  const size_t usual_log_bytes = node.options().limits.log_bytes;
+
+  *shares = MemoryShares::divide(/*data=*/1'000'000, /*spare=*/160'000);
+  village.core(0).on_resize(/*fitting_bytes=*/1'000'000);
+  EXPECT_EQ(node.options().limits.log_bytes, log_bytes_in(shares->log));
+  EXPECT_EQ(node.options().fitting_bytes, 1'000'000U);
+
+  *shares = {};
+  village.core(0).on_resize(/*fitting_bytes=*/SIZE_MAX);
+  ASSERT_TRUE(village.until([&] { return !node.shares().is_tight(); }));
+  EXPECT_EQ(node.options().limits.log_bytes, usual_log_bytes);
+}
+
 TEST_F(Room, ANewIncarnationDropsTheDataOfItsPredecessor) {
   begin(MemoryShares::divide(/*data=*/0, /*spare=*/160'000));
   write_keys(100, 1'000);

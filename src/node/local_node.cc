@@ -32,6 +32,11 @@ bool LocalNode::share_memory(size_t limit) {
   return true;
 }
 
+void LocalNode::on_resize(size_t fitting_bytes) {
+  options_.fitting_bytes = fitting_bytes;
+  shares_memory_limit_.reset();
+}
+
 void LocalNode::resume_as(NodeId member, uint64_t starts) {
   RAM_CHECK(!replica_);
   RAM_CHECK(starts_ == 0);

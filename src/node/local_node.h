@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -154,8 +155,10 @@ class LocalNode {
   // Takes on the member id of an earlier process. `starts` is this process's start counter.
   // Requires: there is no replica yet; `starts` is above 0, and is synced before enter().
   void resume_as(NodeId member, uint64_t starts);
-  // Computes the shares for this node's own memory limit. False: that limit has not changed.
+  // Computes the shares for this node's own memory limit. False: they are up to date.
   bool share_memory(size_t limit);
+  // The process's room has changed, and with it CoreOptions::fitting_bytes and the shares.
+  void on_resize(size_t fitting_bytes);
   void set_name(std::string name) { options_.name = std::move(name); }
   void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
@@ -185,7 +188,7 @@ class LocalNode {
   const std::string given_name_ = options_.name;
   const CoreLimits configured_limits_ = options_.limits;
   MemoryShares shares_;
-  size_t shares_memory_limit_ = 0;  // the memory limit that shares_ was computed for
+  std::optional<size_t> shares_memory_limit_;  // that shares_ is for; empty: they are outdated
   NodeId id_ = options_.id;
   uint64_t starts_ = 0;
   bool has_disk_ = false;

@@ -151,6 +151,8 @@ class NodeCore final : consensus::Transport,
   // freed at once. Afterwards this is only to be destroyed.
   Remains take_remains();
   void take_over(Remains remains) { remains_ = std::move(remains); }
+  // The process's room has changed: CoreOptions::share_memory gives other shares from now on.
+  void on_resize(size_t fitting_bytes);
 
   // ---- parts: a turn() must follow a call that changes one ----
 
@@ -359,6 +361,7 @@ class NodeCore final : consensus::Transport,
   void found_anew(Instant now);
 
   // ---- staying within the room (core_room.cc) ----
+  void renew_shares();
   void follow_shares(Instant now);
   void end_large_dumps();
   // Drops the old data if it must. False: the load has to wait for memory to be freed.

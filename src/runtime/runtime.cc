@@ -98,9 +98,10 @@ bool is_outsider(const NodeStatus& status) {
          status.disk.start != DiskStart::kResumed;
 }
 
-MemoryShares shares_of(const NodeOptions& options, const ProcessMemory& memory, size_t limit) {
-  MemoryShares shares = memory.room == 0 ? MemoryShares::of_embedded_node(limit)
-                                         : MemoryShares::of_server(memory.room, limit);
+MemoryShares shares_of(const NodeOptions& options, const ProcessMemory& memory, uint64_t room,
+                       size_t limit) {
+  MemoryShares shares =
+      room == 0 ? MemoryShares::of_embedded_node(limit) : MemoryShares::of_server(room, limit);
   const size_t usual = NodeOptions().watch_history_bytes;
   const bool is_given = memory.is_history_given || options.watch_history_bytes != usual;
   shares.history = is_given ? MemoryShares::kAny : std::min(shares.history, 4 * usual);
@@ -128,6 +129,7 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
   if (Status status = check_may_start(options, shard); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   runtime->shard_ = std::move(shard);
+  runtime->room_ = memory.room;
   runtime->memory_ = std::move(memory);
   if (Status status = runtime->open_data_directory(); !status.ok()) return status;
   if (Status status = runtime->listen(); !status.ok()) return status;
@@ -410,8 +412,8 @@ void Runtime::make_core() {
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
-  core.share_memory = [this](size_t limit) { return shares_of(options_, memory_, limit); };
-  if (is_server()) core.fitting_bytes = largest_limit(memory_.room);
+  core.share_memory = [this](size_t limit) { return shares_of(options_, memory_, room_, limit); };
+  if (is_server()) core.fitting_bytes = largest_limit(room_);
   // The calls of a program that embeds the node do not mark it as used.
   if (is_server()) core.limits.idle_after = Outbox::kIdleAfter;
   core.on_enter = [this](const machine::Parameters& parameters) {
@@ -483,6 +485,10 @@ void Runtime::pass() {
   }
 #endif
   if (data_ && stop_if_failed()) return;
+  if (memory_.current_room != nullptr && *memory_.current_room != room_) {
+    room_ = *memory_.current_room;
+    core_->on_resize(largest_limit(room_));
+  }
   if (memory_.watch_allocator) memory_.watch_allocator(now, core_->node().shares().allocator);
   watchdog_.turn(now, *core_, *links_, *log_);
   if (directory_ && core_->cluster() && core_->node().is_described()) directory_->slow_down();

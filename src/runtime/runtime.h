@@ -239,7 +239,8 @@ class Runtime {
   NodeOptions options_;  // constant until retire()
   ShardFlags shard_;
   ProcessMemory memory_;
-  Former former_;  // for the current or next incarnation
+  uint64_t room_ = 0;  // the last value of memory_.current_room; loop thread only
+  Former former_;      // for the current or next incarnation
   const ReadClocks read_clocks_;
   const uint64_t hash_seed_;  // CoreOptions::hash_seed
   std::unique_ptr<Log> log_;

@@ -1,8 +1,12 @@
 #include "cli/serve/log_lines.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <cstdlib>
 #include <memory>
+#include <string>
 
 #include "base/log_format.h"
 #include "base/stderr_log.h"
@@ -12,6 +16,14 @@ namespace ram::cli {
 namespace {
 
 std::atomic<Severity> log_level = Severity::kInfo;
+
+// The variable is DEVICE:INODE (systemd.exec(5)). A process whose output is redirected inherits it.
+bool is_stderr_the_journal() {
+  const char* const stream = std::getenv("JOURNAL_STREAM");  // NOLINT(concurrency-mt-unsafe)
+  struct stat status {};
+  return stream != nullptr && ::fstat(STDERR_FILENO, &status) == 0 &&
+         stream == std::to_string(status.st_dev) + ":" + std::to_string(status.st_ino);
+}
 
 }  // namespace
 
@@ -39,6 +51,7 @@ void preset_log_format(std::span<char* const> arguments) {
   ServeOptions options;
   (void)read_option(*find_option("log-format"), typed, options);  // the parser reports a wrong one
   set_log_format(options.log_format);
+  set_log_to_journal(is_stderr_the_journal());
 }
 
 }  // namespace ram::cli

@@ -18,7 +18,8 @@ std::function<void(Severity, std::string_view)> log_to_stderr();
 void set_log_level(Severity least);
 
 // Applies --log-format, or else RAM_LOG_FORMAT, before the options are parsed, so that an error in
-// any of them is reported in that format. Call it before any thread starts.
+// any of them is reported in that format, and with its priority if the log is systemd's journal.
+// Call it before any thread starts.
 void preset_log_format(std::span<char* const> arguments);
 
 }  // namespace ram::cli

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <fstream>
 #include <functional>
 #include <memory>
 #include <string>
@@ -36,10 +37,12 @@
 #include "cli/serve/log_lines.h"
 #include "cli/serve/machine_limits.h"
 #include "cli/serve/purger.h"
+#include "cli/serve/room_watch.h"
 #include "cli/serve/serve_flags.h"
 #include "cli/serve/stop_signals.h"
 #include "cli/serve/systemd.h"
 #include "options/option_table.h"
+#include "options/units.h"
 #include "ram/ram.h"
 #include "resp/server.h"
 #include "server/io_threads.h"
@@ -208,7 +211,7 @@ void announce(const Node& node, const resp::Server& front, const ServeOptions& o
                              front.address() +
                              (options.tls_listen.empty() ? "" : ", with TLS on ") +
                              front.tls_address() + " and peers on " + node.address();
-  if (!write_within(kLogFlushMax, STDOUT_FILENO, log_line(Severity::kInfo, banner))) {
+  if (!write_within(kLogFlushMax, STDOUT_FILENO, formatted_line(Severity::kInfo, banner))) {
     options.log(Severity::kInfo, banner);
   }
 }
@@ -255,10 +258,23 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
       "find it unreachable");
 }
 
+// Returns the reason to stop.
+std::string follow_room_until_stop(RoomWatch& room, StopSignals& signals,
+                                   const ServeOptions& options) {
+  while (!signals.wait_for(kRoomReadInterval)) {
+    // A process that is out of descriptors would find no limit.
+    if (!std::ifstream("/proc/meminfo").is_open()) continue;
+    if (!room.on_reading(memory_room().bytes)) continue;
+    options.log(Severity::kInfo,
+                "this node's memory has been resized to " + format_size(room.bytes()));
+  }
+  return signals.wait();
+}
+
 // Returns only if something cannot start.
 int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& file,
-        const OptionSources& sources, const std::vector<std::string>& unknown,
-        StopSignals& signals) {
+        const OptionSources& sources, const std::vector<std::string>& unknown, StopSignals& signals,
+        RoomWatch& room) {
   std::atomic<ExitCode> failure_code = kFailed;
   plan.options.on_failure = [&failure_code, &signals](const Status& why) {
     if (why.code() == Code::kUnavailable) failure_code = kIoError;
@@ -294,7 +310,7 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
     options.log(Severity::kWarning, sent.message());
   }
 
-  const std::string reason = signals.wait();
+  const std::string reason = follow_room_until_stop(room, signals, options);
   options.log(Severity::kInfo, "stopping " + reason);
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
@@ -337,11 +353,14 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   Result<server::Plan> plan = plan_of(options, allocator);
   if (!plan.ok()) return fail_to_start(plan.status(), sources);
   Purger purger;
+  RoomWatch room_watch(room.bytes);
   plan->memory = {
       .room = room.bytes,
+      .current_room = &room_watch.bytes(),
       .is_history_given = sources.is_set("watch-history"),
       .watch_allocator = [&purger](Instant now, size_t allowed) { purger.look(now, allowed); }};
   plan->front.limits.memory_room = room.bytes;
+  plan->front.limits.current_room = &room_watch.bytes();
   plan->front.limits.share_memory(plan->front.limits.memory_bytes_max);
   // The node checks its own address, after its other options and before it joins.
   if (const Status missing = check_addresses_are_here(options, is_systemd_service());
@@ -349,7 +368,7 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
     return fail_within(is_systemd_service() ? kTryAgain : kFailed,
                        sources.attributed(missing.message()));
   }
-  return run(std::move(*plan), options, *dump, sources, unknown, signals);
+  return run(std::move(*plan), options, *dump, sources, unknown, signals, room_watch);
 }
 
 // What flags say is in `sources`.

@@ -309,6 +309,35 @@ void Front::publish_misses() {
 
 // ---- each second ----
 
+namespace {
+
+// Divides the room anew if it, or the node's memory limit, has changed.
+void follow_room(Front& front) {
+  const FrontOptions& old = front.options();
+  const uint64_t limit = front.server().memory()->own_limit();
+  const uint64_t room = old.current_room != nullptr ? old.current_room->load() : old.memory_room;
+  if (room == old.memory_room && limit == old.memory_shared_for) return;
+  if (limit != 0 && least_room(limit) > room) {
+    const auto mebibytes = [](uint64_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; };
+    const std::string fault = " is " + mebibytes(limit) + ", but only " +
+                              mebibytes(largest_limit(room)) +
+                              " of data fit into this node's memory";
+    front.server().log().warning((room == old.memory_room
+                                      ? "maxmemory" + fault + "; lower maxmemory"
+                                      : "--max-memory" + fault + ", which is now " +
+                                            mebibytes(room) + "; give it " +
+                                            mebibytes(least_room(limit) + (1U << 20U) - 1) +
+                                            ", or lower the limit with CONFIG SET maxmemory") +
+                                 ", or the kernel may kill it");
+  }
+  front.change_options([room, limit](FrontOptions& options) {
+    options.memory_room = room;
+    options.share_memory(limit);
+  });
+}
+
+}  // namespace
+
 void Front::sweep() {
   const Instant now = clock_.now();
   const Duration interval = now - last_sample_.at;
@@ -316,16 +345,7 @@ void Front::sweep() {
   if (server_.fronts()->is_oldest(inbox_)) {
     if (interval > Duration::zero()) record_interval(interval);
     server_.sweep(now);
-    const uint64_t limit = server_.memory()->own_limit();
-    if (options_.memory_room != 0 && options_.memory_shared_for != limit) {
-      if (limit != 0 && least_room(limit) > options_.memory_room) {
-        server_.log().warning("maxmemory is " + std::to_string(limit >> 20U) + " MiB, but only " +
-                              std::to_string(largest_limit(options_.memory_room) >> 20U) +
-                              " MiB of data fit into this node's memory; lower maxmemory, or the "
-                              "kernel may kill it");
-      }
-      change_options([limit](FrontOptions& options) { options.share_memory(limit); });
-    }
+    if (options_.memory_room != 0) follow_room(*this);
   }
   acl_.begin_turn();
   if (!options_.shard.empty()) shard_router_.refresh();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -134,6 +135,8 @@ struct FrontOptions {
   size_t memory_bytes_max = 0;
   // That of the process (base/memory_room.h), if the server has it to itself; otherwise 0.
   uint64_t memory_room = 0;
+  // As in ProcessMemory. `memory_room` follows it within a second.
+  const std::atomic<uint64_t>* current_room = nullptr;
   // Sets the limits on unread replies and waiting writes to their shares of that room, for this
   // node's own memory limit; 0: it has none.
   void share_memory(uint64_t limit) {
