@@ -97,6 +97,20 @@ uint64_t random_word() {
   return word;
 }
 
+size_t unread_bytes(int socket) {
+  int bytes = 0;
+  return ::ioctl(socket, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
+}
+
+void limit_unsent_bytes(int socket, size_t bytes) {
+  set_socket_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int64_t>(bytes));
+}
+
+void reset_on_close(int socket) {
+  const linger at_once{.l_onoff = 1, .l_linger = 0};
+  (void)::setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
+
 void set_keepalive(int socket, std::chrono::seconds idle, std::chrono::seconds interval) {
   set_socket_option(socket, IPPROTO_TCP, kKeepaliveIdleOption, idle.count());
   set_socket_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, interval.count());

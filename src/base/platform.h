@@ -87,6 +87,13 @@ void set_retransmission_timeout(int socket, std::chrono::milliseconds timeout);
 void acknowledge_promptly(int socket);
 // The bytes in the send buffer, sent or not. 0 on failure.
 size_t unacknowledged_bytes(int socket);
+// The bytes in the receive buffer. 0 on failure.
+size_t unread_bytes(int socket);
+// The socket takes no more once this much waits to be sent. Bytes in flight do not count, so the
+// throughput of a long link is not limited. 0: only the size of the send buffer limits it.
+void limit_unsent_bytes(int socket, size_t bytes);
+// Closing the socket then resets the connection, and frees its buffers at once.
+void reset_on_close(int socket);
 
 // ---- files ----
 

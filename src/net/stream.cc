@@ -28,6 +28,9 @@ constexpr size_t kWriteBytesMax = size_t{1} << 20;
 constexpr size_t kWritePiecesMax = 64;
 // One stream's turn, so that a fast reader does not keep the loop to itself.
 constexpr int kWritesInARow = 8;
+// What the kernel holds for a dialled peer that does not read. It keeps a fast link busy while the
+// loop does other work.
+constexpr size_t kDialledUnsentBytesMax = size_t{512} << 10;
 // Room for one read behind what is unread.
 constexpr size_t kReadBytes = size_t{16} << 10;
 constexpr Duration kHandshakeMax = std::chrono::seconds(10);
@@ -178,6 +181,7 @@ Result<std::unique_ptr<Stream>> Stream::dial(Loop& loop, const Endpoint& to,
   if (int fd = -1; uv_fileno(reinterpret_cast<uv_handle_t*>(&in->tcp), &fd) == 0) {
     close_in_children(fd);
     in->socket = fd;
+    platform::limit_unsent_bytes(fd, kDialledUnsentBytesMax);
   }
   in->connecting = true;
   return stream;
@@ -614,7 +618,7 @@ void Stream::Inside::write_done(int error) {
   lent_bytes = 0;
   flush_or_end();
   if (closed || !blocked || queued() > options.drained_below) return;
-  blocked = false;
+  blocked = queued() > 0;
   if (events.on_drained) events.on_drained();
 }
 
@@ -706,6 +710,26 @@ void Stream::acknowledge_promptly() {
   uv_os_fd_t fd = -1;
   if (in.closed || uv_fileno(reinterpret_cast<uv_handle_t*>(&in.tcp), &fd) != 0) return;
   platform::acknowledge_promptly(fd);
+}
+
+void Stream::limit_kernel_output(size_t bytes) {
+  if (!closed()) platform::limit_unsent_bytes(inside_->socket, bytes);
+}
+
+bool Stream::is_kernel_full() const {
+  return !closed() && inside_->lent_and_not_taken() > 0;
+}
+
+size_t Stream::kernel_output_bytes() const {
+  return closed() ? 0 : platform::unacknowledged_bytes(inside_->socket);
+}
+
+size_t Stream::kernel_input_bytes() const {
+  return closed() ? 0 : platform::unread_bytes(inside_->socket);
+}
+
+void Stream::reset_on_close() {
+  if (!closed()) platform::reset_on_close(inside_->socket);
 }
 
 const Endpoint& Stream::peer() const {

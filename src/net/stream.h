@@ -52,7 +52,7 @@ struct StreamEvents {
   // the stream closes.
   std::function<void()> on_end;
   // Optional. The kernel did not take all at first, and now at most StreamOptions::drained_below
-  // bytes are queued.
+  // bytes are queued. It is repeated until none are.
   std::function<void()> on_drained;
   std::function<void(std::string_view reason)> on_closed;
 };
@@ -121,6 +121,15 @@ class Stream {
   // Makes TCP acknowledge what arrives without waiting for data to send with it, until the stream
   // answers again.
   void acknowledge_promptly();
+  // Bounds what the kernel holds for a peer that does not read (platform::limit_unsent_bytes).
+  void limit_kernel_output(size_t bytes);
+  // Whether the kernel has refused some of queued_bytes().
+  bool is_kernel_full() const;
+  // What waits in the kernel's buffers. Both ask the kernel.
+  size_t kernel_output_bytes() const;
+  size_t kernel_input_bytes() const;
+  // Makes close() drop what the kernel holds too. The peer then sees a reset.
+  void reset_on_close();
 
   const Endpoint& peer() const;
   // The peer speaks TLS, and has proved who it is as far as our session wants it to.

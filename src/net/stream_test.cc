@@ -340,6 +340,24 @@ TEST_F(StreamTest, TellsThatItHasDrainedAgainWhenMoreWasWrittenMeanwhile) {
   EXPECT_TRUE(run_until(loop, [&] { return right.drained > at_more; }));
 }
 
+TEST_F(StreamTest, BoundsWhatTheKernelHoldsAndReportsTheLastDrain) {
+  connect();
+  constexpr size_t kLimit = size_t{32} << 10;
+  size_t queued_at_drain = SIZE_MAX;
+  StreamEvents events = right.events();
+  events.on_drained = [&] { queued_at_drain = right.stream->queued_bytes(); };
+  right.stream->start(std::move(events), {.drained_below = SIZE_MAX});
+  right.stream->limit_kernel_output(kLimit);
+  left.stream->pause();
+  right.stream->write(std::string(size_t{16} << 20, 'x'));
+  ASSERT_TRUE(run_until(loop, [&] { return right.stream->is_kernel_full(); }));
+  EXPECT_GT(right.stream->kernel_output_bytes(), 0U);
+  EXPECT_LT(right.stream->kernel_output_bytes(), 8 * kLimit);
+  EXPECT_TRUE(run_until(loop, [&] { return left.stream->kernel_input_bytes() > 0; }));
+  left.stream->resume();
+  EXPECT_TRUE(run_until(loop, [&] { return queued_at_drain == 0; }));
+}
+
 TEST_F(StreamTest, ClosingWhileWritingLosesTheRestAndNothingElse) {
   for (int i = 0; i < 20; ++i) {
     SCOPED_TRACE(i);

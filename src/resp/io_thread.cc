@@ -115,6 +115,11 @@ class IoThread::Peer final : public Wire {
     thread_.loop_.is_visited() ? thread_.loop_.wake() : stream_->close();
     thread_.on_closed(id_);
   }
+  void limit_kernel_output(size_t bytes) override { stream_->limit_kernel_output(bytes); }
+  bool is_kernel_full() const override { return stream_->is_kernel_full(); }
+  size_t kernel_output_bytes() const override { return stream_->kernel_output_bytes(); }
+  size_t kernel_input_bytes() const override { return stream_->kernel_input_bytes(); }
+  void reset_on_close() override { stream_->reset_on_close(); }
 
  private:
   // The first request comes after the handshake, in which the client has proved its certificate.

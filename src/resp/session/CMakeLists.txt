@@ -6,10 +6,10 @@ ram_folder(
           monitors.cc server_state.cc
           pipeline_blocks.cc pipeline_groups.cc
           pipeline_shards.cc shard_router.cc shard_view.cc
-          reply_buffer.cc
+          reply_buffer.cc socket_budget.cc
           pipeline_tracking.cc tracking_barrier.cc
   TESTS reply_buffer_test.cc
         access_test.cc blocked_command_test.cc connection_test.cc dump_stream_test.cc
         node_calls_test.cc output_limit_test.cc server_state_test.cc
         shard_router_test.cc shared_commits_test.cc direct_reads_test.cc
-        send_results_test.cc)
+        send_results_test.cc socket_budget_test.cc)

@@ -42,6 +42,7 @@ Connection::Connection(Front& front, Wire& wire, Client client)
   client_.absent_keys = &front_.absent_keys();
   client_.connected_at = client_.active_at = read_at_ = front_.clock().now();
   front_.add(*this);
+  set_send_buffer(kSocketBytesMin);
   apply_login_limits();
 }
 
@@ -77,10 +78,14 @@ void Connection::filled(size_t bytes) {
   client_.active_at = front_.arrival();
   front_.stats().input_bytes += bytes;
   ++front_.stats().socket_reads;
-  if (pipeline_.unparsed_bytes() >= kUnparsedInTurnMax && !std::exchange(paused_, true)) {
-    wire_.pause();  // until update_reading()
-  }
+  if (pipeline_.unparsed_bytes() >= kSocketBytesMin) limit_read_ahead(bytes);
   front_.mark(*this);
+}
+
+[[gnu::noinline]] void Connection::limit_read_ahead(size_t bytes) {
+  const bool may_go_on = pipeline_.unparsed_bytes() < kUnparsedInTurnMax &&
+                         front_.output_budget().sockets().take(bytes);
+  if (!may_go_on && !std::exchange(paused_, true)) wire_.pause();  // until update_reading()
 }
 
 void Connection::pump() {
@@ -147,7 +152,11 @@ void Connection::flush() {
   // A reply must not suggest that it still has its keys.
   if (owner_ && !owner_->holds()) return kill();
   if (output_.size() > 0 && (closing_ || !pipeline_.output_awaits_exec())) {
-    const bool stopped_by_it = output_bytes() >= front_.output_budget().connection_bytes_min();
+    const size_t bytes = output_bytes();
+    const bool stopped_by_it = bytes >= front_.output_budget().connection_bytes_min() ||
+                               (bytes >= OutputBudget::kCrampedConnectionBytes &&
+                                (!pipeline_.empty() || input_.size() > 0));
+    if (bytes > kSocketBytesMin) grow_send_buffer(bytes - shared_bytes());
     send_output();
     // The wire calls when it has drained, but only if the kernel does not take all at once.
     if (stopped_by_it) front_.again(*this);
@@ -189,8 +198,42 @@ void Connection::kill() {
 }
 
 void Connection::evict() {
+  // Otherwise the kernel would keep a full buffer for minutes, where no budget counts it.
+  if (send_buffer_bytes_ > kSocketBytesMin) wire_.reset_on_close();
   evicted_ = gone_ = true;
   wire_.close();
+}
+
+void Connection::evict_with_socket() {
+  ++front_.stats().connections_evicted;
+  wire_.reset_on_close();
+  evict();
+  count_unread();
+}
+
+size_t Connection::socket_bytes() const {
+  const bool is_stalled = wire_.is_kernel_full();
+  if (evicted_ || (!is_stalled && send_buffer_bytes_ == kSocketBytesMin)) return 0;
+  const size_t output = std::max(send_buffer_bytes_, wire_.kernel_output_bytes());
+  return is_stalled ? output + wire_.kernel_input_bytes() + pipeline_.unparsed_bytes() : output;
+}
+
+// Shared messages are no reason to grow, because the kernel would copy them for each subscriber.
+[[gnu::noinline]] void Connection::grow_send_buffer(size_t bytes) {
+  bytes = std::min(bytes, kSocketBytesMax - send_buffer_bytes_);
+  if (bytes == 0 || is_unauthenticated_ || !front_.output_budget().sockets().take(bytes)) return;
+  set_send_buffer(send_buffer_bytes_ + bytes);
+}
+
+void Connection::shrink_send_buffer() {
+  if (send_buffer_bytes_ == kSocketBytesMin) return;
+  const size_t used = std::max(wire_.kernel_output_bytes(), kSocketBytesMin);
+  if (used < send_buffer_bytes_) set_send_buffer(used);
+}
+
+void Connection::set_send_buffer(size_t bytes) {
+  send_buffer_bytes_ = bytes;
+  wire_.limit_kernel_output(bytes < kSocketBytesMax ? bytes : 0);
 }
 
 size_t Connection::unread_bytes() const {
@@ -224,8 +267,12 @@ void Connection::sweep(Instant now) {
     acknowledged_ = acknowledged;
     read_at_ = now;
   } else if (now - read_at_ > front_.options().unread_max) {
+    if (send_buffer_bytes_ > kSocketBytesMin) wire_.reset_on_close();
     return kill();
   }
+  // Memory may have become free since the socket was refused some.
+  if (wire_.is_kernel_full()) grow_send_buffer(wire_.unsent_bytes() - shared_bytes());
+  if (paused_) update_reading();
   // A soft limit also runs out while nothing more is sent. Watches are held to it by backpressure.
   const OutputBufferLimits& limits = front_.options().output_limits;
   if (client_.watches.empty() &&
@@ -244,6 +291,9 @@ void Connection::update_reading() {
   if (gone_) return;
   size_t most =
       is_unauthenticated_ ? kUnauthenticatedUnparsedMax : front_.options().unparsed_bytes_max;
+  if (pipeline_.is_stalled() && front_.output_budget().sockets().spare_bytes() < most) {
+    most = std::min(most, kSocketBytesMin);
+  }
   if (pipeline_.blocked() != nullptr) most = std::max(most, kBlockedUnparsedMax);
   const bool enough = pipeline_.is_stalled() && pipeline_.unparsed_bytes() >= most;
   if (enough == paused_) return;

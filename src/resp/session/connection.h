@@ -24,6 +24,7 @@
 #include "resp/session/pipeline.h"
 #include "resp/session/reply_buffer.h"
 #include "resp/session/run_queue.h"
+#include "resp/session/socket_budget.h"
 #include "resp/session/wire.h"
 
 namespace ram {
@@ -92,6 +93,16 @@ class Connection final : public Subscriber {
   bool reads_nothing(Instant now) const { return now - read_at_ >= kReadsNothing; }
   size_t queued() const { return pipeline_.size(); }
 
+  // ---- the socket's buffers (socket_budget.h) ----
+
+  // What the socket holds or may take, with the input that waits behind unread replies. 0 for a
+  // client that reads its replies, and has the smallest send buffer.
+  size_t socket_bytes() const;
+  // Gives back the part of the send buffer that is not in use.
+  void shrink_send_buffer();
+  // As evict(), and frees the socket's buffers.
+  void evict_with_socket();
+
   // ---- Subscriber (connection_push.cc) ----
 
   SubscriberState& state() override { return client_; }
@@ -156,6 +167,9 @@ class Connection final : public Subscriber {
   void enforce_output_limit(bool is_subscriber);
   bool holds_output() const { return (client_.uncounted > 0 && !stopped_) || undelivered_; }
   void send_output();
+  void grow_send_buffer(size_t bytes);
+  void set_send_buffer(size_t bytes);
+  void limit_read_ahead(size_t bytes);
 
   Front& front_;
   Wire& wire_;
@@ -169,6 +183,7 @@ class Connection final : public Subscriber {
   OutputMeter output_meter_;
   bool is_unauthenticated_ = false;  // the smaller limits apply
   bool paused_ = false;
+  size_t send_buffer_bytes_ = kSocketBytesMin;
   uint64_t acknowledged_ = 0;  // the last Wire::acknowledged_bytes()
   Instant read_at_{};          // when it last read, or had nothing to read
 

@@ -38,6 +38,8 @@ void Connection::feed(const SharedBytes& message) {
     wire_.share(message);
   }
   count_unread();
+  // Small messages are copied. The buffer grows in steps, because this runs for each of them.
+  if (2 * account_.bytes > send_buffer_bytes_ + kSocketBytesMin) grow_send_buffer(account_.bytes);
 }
 
 void Connection::tell(const SharedBytes& message) {

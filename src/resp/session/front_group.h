@@ -47,6 +47,8 @@ class FrontGroup {
   // The unread replies of clients that read nothing. Their fronts close them first when there are
   // too many unread replies.
   SharedTotal& stuck_bytes() { return stuck_bytes_; }
+  // What clients hold in their sockets (socket_budget.h).
+  SharedTotal& socket_bytes() { return socket_bytes_; }
 
   // Calls `each` under a lock for every front but `except`, which may be null.
   void for_each(const Front* except, FunctionRef<void(FrontInbox&)> each) {
@@ -81,6 +83,7 @@ class FrontGroup {
 
  private:
   SharedTotal stuck_bytes_;
+  SharedTotal socket_bytes_;
   std::atomic<size_t> size_ = 0;
   mutable std::mutex mutex_;
   std::vector<FrontInbox*> fronts_;

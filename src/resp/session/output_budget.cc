@@ -17,7 +17,13 @@ OutputBudget::OutputBudget(ServerState& server, const FrontOptions& options,
       channels_(channels),
       connections_(connections),
       all_(server.totals().unread_bytes),
-      stuck_(server.fronts()->stuck_bytes()) {}
+      stuck_(server.fronts()->stuck_bytes()),
+      sockets_(server, options, connections) {}
+
+size_t OutputBudget::tight_connection_bytes() const {
+  const bool is_cramped = sockets_.spare_bytes() < all_unread_bytes();
+  return std::min(connection_bytes_min(), is_cramped ? kCrampedConnectionBytes : SIZE_MAX);
+}
 
 size_t OutputBudget::allowance() const {
   return all_.allowance(options_.all_unread_bytes_max, server_.front_count(), stuck_.others());
@@ -92,6 +98,7 @@ uint64_t OutputBudget::evict() {
 }
 
 void OutputBudget::sweep() {
+  sockets_.sweep();
   count_all();
   end_turn();
   // One line for all, as there may be thousands.

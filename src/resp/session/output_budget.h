@@ -20,6 +20,7 @@
 #include "resp/session/options.h"
 #include "resp/session/output_limit.h"
 #include "resp/session/shared_total.h"
+#include "resp/session/socket_budget.h"
 
 namespace ram::resp {
 
@@ -47,11 +48,16 @@ class OutputBudget {
   }
   // What one connection may leave unread before its commands wait: now, and when memory is tight.
   size_t connection_bytes_max() const {
-    return is_tight() ? connection_bytes_min() : options_.output_bytes_max;
+    return is_tight() ? tight_connection_bytes() : options_.output_bytes_max;
   }
   size_t connection_bytes_min() const {
     return std::min(options_.turn_bytes_max, options_.output_bytes_max);
   }
+
+  // It is still less if the sockets cannot take the replies either.
+  static constexpr size_t kCrampedConnectionBytes = size_t{16} << 10U;
+
+  SocketBudget& sockets() { return sockets_; }
 
   void count(Account& account, size_t bytes) {
     counted_ = counted_ - account.bytes + bytes;
@@ -71,6 +77,7 @@ class OutputBudget {
 
  private:
   size_t all_unread_bytes() const { return unread_bytes() + all_.others(); }
+  size_t tight_connection_bytes() const;
   // What this front may hold for clients that read.
   size_t allowance() const;
   bool is_stuck(const Connection& connection, Instant now) const;
@@ -87,6 +94,7 @@ class OutputBudget {
   uint64_t evicted_ = 0;        // since the last log line
   std::string last_evicted_;    // its address and size
   SlowClientLog slow_clients_;
+  SocketBudget sockets_;
 };
 
 }  // namespace ram::resp

@@ -41,6 +41,13 @@ class Wire {
   virtual void finish() = 0;
   // Closes at once.
   virtual void close() = 0;
+
+  // As in net::Stream. The defaults are those of a wire without a kernel.
+  virtual void limit_kernel_output(size_t /*bytes*/) {}
+  virtual bool is_kernel_full() const { return unsent_bytes() > 0; }
+  virtual size_t kernel_output_bytes() const { return 0; }
+  virtual size_t kernel_input_bytes() const { return 0; }
+  virtual void reset_on_close() {}
 };
 
 }  // namespace ram::resp
