@@ -32,6 +32,8 @@ class EntryLog {
   size_t bytes() const { return bytes_after(offset_); }
   // Of those after `index`. Requires: offset() <= index <= last().
   size_t bytes_after(LogIndex index) const;
+  // Of all entries so far, including the forgotten ones. Only differences have a meaning.
+  uint64_t total_bytes() const { return end_of(last()); }
   // The lowest index after which there are at most `entries`, of at most `bytes`.
   LogIndex start_of_newest(size_t entries, size_t bytes) const;
 

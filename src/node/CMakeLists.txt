@@ -31,6 +31,7 @@ ram_layer(NAME node
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
           report/rejections.cc report/verdict.cc
+          report/obstacles.cc progress/receiver_wait.cc
           shards/repair_plan.cc
           shards/restore_plan.cc
           shards/contacts.cc shards/definitions_digest.cc shards/slot_sweep.cc
@@ -60,7 +61,7 @@ ram_test(NAME node
           memory/compactor_test.cc memory/memory_gate_test.cc
           peer/peer_message_test.cc
           persistence/stored_values_test.cc shards/repair_plan_test.cc
-          progress/member_progress_test.cc
+          progress/member_progress_test.cc progress/receiver_wait_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
           report/server_notes_test.cc

@@ -98,7 +98,7 @@ void NodeCore::beat_without_data(Instant now) {
   }
   // Another follower may still be sending the snapshot, which an election could need.
   const bool is_stranded =
-      node_.no_quorum(now) && now - snapshots_.last_piece_at() >= node_.timeouts().no_quorum;
+      node_.no_quorum(now) && now - snapshots_.last_served_at() >= node_.timeouts().no_quorum;
   if (is_stranded && node_.has_disk()) membership_.load_directory_again();
 }
 

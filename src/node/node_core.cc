@@ -35,13 +35,18 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
       snapshots_(
           node_, remains_,
           {.is_leaving = [this](NodeId id) { return membership_.admission().leaving(id); },
+           .has_crashed = [this](NodeId id) { return membership_.admission().has_crashed(id); },
+           .is_reachable = [this](NodeId id) { return reporter_.is_reachable(id); },
            .is_about_to_exit = [this] { return membership_.how_far_gone() == Leaving::kNow; },
            .on_seen = [this](const std::string& address) { membership_.on_member_seen(address); }}),
-      membership_(node_, snapshots_, leadership_.rounds, silence_marks_, gate, own_, memory_),
+      membership_(node_, snapshots_, leadership_.rounds, silence_marks_, gate, own_, memory_,
+                  [this](Instant now, const consensus::Server& member) {
+                    return reporter_.obstacle_of(now, member);
+                  }),
       availability_(node_, membership_, snapshots_.backpressure(), network),
       level_(node_, membership_,
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
-      admin_(node_, membership_, level_, [this](NodeId id) { return reporter_.is_reachable(id); }),
+      admin_(node_, membership_, level_),
       recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
       reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_,
                 leadership_.grants, memory_) {

@@ -416,6 +416,9 @@ std::string StatusReport::disk_line() const {
 
 std::string StatusReport::how_reads_are_answered() const {
   const std::string state = status_.text("state");
+  if (std::ranges::count(codes(), health_code_name(HealthCode::kDataDropped)) > 0) {
+    return "refused, including stale reads, until this node has its data again";
+  }
   if (state == "joining" || state == "no-quorum") return "refused, except stale reads";
   const std::string reason = status_.text("lease_reason");
   if (reason == "off") return "through the leader, which asks a quorum, as leases are off";

@@ -208,6 +208,14 @@ TEST(StatusReport, SaysHowReadsThatAreNotLocalAreAnswered) {
   EXPECT_EQ(reads("no-quorum", "local", "no-leader"), "refused, except stale reads");
 }
 
+TEST(StatusReport, ANodeWithoutDataOffersNoStaleReads) {
+  const StatusReport report(array({text("name"), text("n1"), text("state"), text("no-quorum"),
+                                   text("reads"), text("local"), text("reads_local"), number(7),
+                                   text("health_codes"), text("no-quorum,data-dropped")}),
+                            array({}));
+  EXPECT_NE(report.table().find("refused, including stale reads"), std::string::npos);
+}
+
 TEST(StatusReport, OnlyAFollowerHasALeaderToAsk) {
   const RespValue members = array({member("n1", 1), member("n2", 0)});
   EXPECT_FALSE(StatusReport(status_of(3), members).leader());

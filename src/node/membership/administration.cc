@@ -111,9 +111,7 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
 std::string Administration::undertake(Instant now, const AdminRequest& request) {
   if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
   if (request.kind == AdminKind::kRaise) return level_.raise(now);
-  if (request.kind == AdminKind::kLeave) {
-    return membership_.decide_leave(now, request.target, is_reachable_);
-  }
+  if (request.kind == AdminKind::kLeave) return membership_.decide_leave(now, request.target);
   if (request.target && request.target != node_.id()) {
     std::string why = membership_.succession().why_not_by_request(now, request.target);
     if (!why.empty()) return why;

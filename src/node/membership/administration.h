@@ -5,9 +5,7 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 #include <string>
-#include <utility>
 
 #include "node/local_node.h"
 #include "node/membership/admin_requests.h"
@@ -19,12 +17,8 @@ namespace ram::node {
 class Administration {
  public:
   // The references outlive this object.
-  Administration(LocalNode& node, Membership& membership, ClusterLevel& level,
-                 std::function<bool(NodeId)> is_reachable)
-      : node_(node),
-        membership_(membership),
-        level_(level),
-        is_reachable_(std::move(is_reachable)) {}
+  Administration(LocalNode& node, Membership& membership, ClusterLevel& level)
+      : node_(node), membership_(membership), level_(level) {}
 
   // Requires: a replica. `name` is the member's, or empty. True: the request waits for `deadline`.
   bool add(Instant now, AdminKind kind, const std::string& name, Instant deadline,
@@ -56,7 +50,6 @@ class Administration {
   LocalNode& node_;
   Membership& membership_;
   ClusterLevel& level_;
-  const std::function<bool(NodeId)> is_reachable_;
   AdminRequests requests_;
   std::deque<Refused> refused_;  // oldest first
 };

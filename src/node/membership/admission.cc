@@ -73,6 +73,25 @@ size_t count_voters(const Configuration& members, Admission::IsUp counts) {
   }));
 }
 
+// Completes "because ...". A voter without a known obstacle has not answered lately.
+std::string cause_and_cure(Obstacle obstacle, const std::string& name, bool may_evict) {
+  switch (obstacle) {
+    case Obstacle::kSnapshot:
+      return "voter " + name + " is receiving a snapshot; wait until `ram status` shows it as up";
+    case Obstacle::kBehind:
+      return "voter " + name + " is catching up; wait until `ram status` shows it as up";
+    case Obstacle::kDiskFull:
+      return "the disk of voter " + name + " is full; free some space there";
+    case Obstacle::kDiskSlow:
+      return "the disk of voter " + name + " is slow; check that volume";
+    case Obstacle::kNone:
+    case Obstacle::kUnreachable:
+      break;
+  }
+  return "voter " + name + " is unreachable; start that node" +
+         (may_evict ? ", or remove it with `ram evict " + name + "`" : "");
+}
+
 }  // namespace
 
 void Admission::restart(Instant now) {
@@ -161,18 +180,23 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
              disks_allow_promotion(members, server, level_);
     });
     up += std::min(static_cast<size_t>(successors), members.voters() - rest.voters());
+    const auto is_dead = [&](const Server& server) {
+      const Obstacle obstacle = rules_.obstacle_of(now, server);
+      return is_down(server) && (obstacle == Obstacle::kNone || obstacle == Obstacle::kUnreachable);
+    };
     const auto can_lose_vote = [&](const Server& server) {
-      return is_down(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
+      return is_dead(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
                                                      rules_.disk_voters_kept);
     };
-    if (level_ >= kLevelTwo && down >= 2 && std::ranges::any_of(rest.servers, can_lose_vote))
+    if (level_ >= kLevelTwo && count_voters(rest, is_dead) >= 2 &&
+        std::ranges::any_of(rest.servers, can_lose_vote)) {
       --down;
+    }
   }
   if (up > down) return {};
-  const std::string name = described_name(missing->description);
-  return "the cluster would lose its quorum, because voter " + name +
-         " is unreachable; start that node" +
-         (how == Going::kLeaves ? ", or remove it with `ram evict " + name + "`" : "") +
+  return "the cluster would lose its quorum, because " +
+         cause_and_cure(rules_.obstacle_of(now, *missing), described_name(missing->description),
+                        /*may_evict=*/how == Going::kLeaves) +
          ", and try again";
 }
 
@@ -191,32 +215,37 @@ bool Admission::release(Instant now, NodeId voter, const Replica& replica) {
   return true;
 }
 
-// It is refused for a voter that is known to be down, and permitted for those that were up after
-// the question. So a voter that has just died counts for neither.
+// It is refused for a voter that is known to have an obstacle, and permitted for those that were up
+// after the question. So a voter that has just died counts for neither.
 std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
-                                                   const Replica& replica,
-                                                   FunctionRef<bool(NodeId)> is_reachable) {
+                                                   const Replica& replica) {
   const Timeouts& timeouts = rules_.timeouts;
   std::erase_if(asks_to_leave_, [&](const auto& asks) {
     return now - asks.second > timeouts.membership_request_lifetime;
   });
   const Instant asked = asks_to_leave_.try_emplace(member, now).first->second;
+  const Configuration& members = replica.latest();
+  // Otherwise, nodes whose disks have filled up together could not be replaced.
+  const Server* const going = members.find(member);
+  const bool is_full = going != nullptr && rules_.obstacle_of(now, *going) == Obstacle::kDiskFull;
   const auto may_be_up = [&](const Server& server) {
-    if (server.id == replica.id()) return true;
-    return replica.is_leader() ? !stalled(now, server.id) : is_reachable(server.id);
+    const Obstacle obstacle = rules_.obstacle_of(now, server);
+    return obstacle == Obstacle::kNone || (is_full && obstacle == Obstacle::kDiskFull);
   };
   const auto has_answered = [&](const Server& server) {
-    if (!may_be_up(server)) return false;
+    if (rules_.obstacle_of(now, server) == Obstacle::kUnreachable) return false;
     if (!replica.is_leader()) return now - asked >= timeouts.silence + timeouts.missed_heartbeats;
     return server.id == replica.id() ||
            (was_heard(server.id) && last_heard(server.id) - asked > timeouts.heartbeat);
   };
   const auto is_up = [&](const Server& server) {
-    if (!replica.is_leader()) return has_answered(server);
-    return has_answered(server) && !leaving(server.id) &&
-           (server.role == Role::kVoter || keeps_up(server.id, replica));
+    if (!has_answered(server) || !may_be_up(server)) return false;
+    if (!replica.is_leader()) return true;
+    if (leaving(server.id)) return false;
+    if (server.role != Role::kVoter) return keeps_up(server.id, replica);
+    // A new leader has not yet measured a voter that lacks its first entry.
+    return server.id == replica.id() || replica.match(server.id) >= replica.barrier();
   };
-  const Configuration& members = replica.latest();
   // If this lasts, the member notices that there is no quorum, and then needs no permission.
   if (count_voters(members, has_answered) < members.majority()) return std::nullopt;
   std::string why = why_must_stay(now, members, member, Going::kLeaves, may_be_up);
@@ -247,7 +276,10 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
            " ago; `ram leave` at that node removes it";
   }
   // An accepted eviction goes on when the majority is back, so its repeats must not be refused.
-  const auto is_up = [&](const Server& s) { return s.id == replica.id() || answers(now, s.id); };
+  const auto is_up = [&](const Server& s) {
+    return rules_.obstacle_of(now, s) == Obstacle::kNone &&
+           (s.id == replica.id() || answers(now, s.id));
+  };
   std::string why = why_must_stay(now, replica.latest(), member, Going::kEvicted, is_up);
   if (!evicted_.contains(member) && !why.empty()) return why;
   evicted_[member] = now;
@@ -449,7 +481,10 @@ bool Admission::answers(Instant now, NodeId member) const {
 }
 
 bool Admission::has_live_majority(Instant now, const Configuration& members, NodeId leader) const {
-  const auto is_up = [&](const Server& s) { return s.id == leader || answers(now, s.id); };
+  const auto is_up = [&](const Server& server) {
+    // A full or slow disk still takes a change, which may be the one that replaces it.
+    return server.id == leader || (answers(now, server.id) && !is_catching_up(now, server));
+  };
   return count_voters(members, is_up) >= members.majority();
 }
 

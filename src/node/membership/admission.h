@@ -14,6 +14,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -23,6 +24,7 @@
 #include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "consensus/replica.h"
+#include "node/membership/obstacle.h"
 #include "node/membership/voter_rules.h"
 #include "node/peer/peer_message.h"
 
@@ -39,9 +41,10 @@ class Admission {
     Duration demote_after =
         Duration::max();  // a voter that is silent for so long may lose its vote
     size_t disk_voters_kept = kDiskVotersMin;  // --keep-voters
+    ObstacleOf obstacle_of = [](Instant, const consensus::Server&) { return Obstacle::kNone; };
   };
 
-  explicit Admission(Rules rules) : rules_(rules) {}
+  explicit Admission(Rules rules) : rules_(std::move(rules)) {}
 
   // We lead, since `now`: everyone counts as heard then.
   void restart(Instant now);
@@ -85,6 +88,12 @@ class Admission {
     return silent(now, member) || stalled_for(now, member) >= rules_.timeouts.silence;
   }
 
+  // It needs a snapshot, or is far behind in the log.
+  bool is_catching_up(Instant now, const consensus::Server& member) const {
+    const Obstacle obstacle = rules_.obstacle_of(now, member);
+    return obstacle == Obstacle::kSnapshot || obstacle == Obstacle::kBehind;
+  }
+
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let
   // in any more, whatever it asked for before. Of use to whoever leads next, too.
   void leave(Instant now, NodeId node, Leaving when);
@@ -107,10 +116,9 @@ class Admission {
     return leaver != leaving_.end() && leaver->second.when == Leaving::kSoon;
   }
   // Why `member` must not begin to leave; empty: it may. Nothing: it has to ask again. A node that
-  // does not lead judges by `is_reachable`, and waits long enough for that to show a failure.
+  // does not lead judges by the leader's reports, and waits long enough for them to show a failure.
   std::optional<std::string> permit_leave(Instant now, NodeId member,
-                                          const consensus::Replica& replica,
-                                          FunctionRef<bool(NodeId)> is_reachable);
+                                          const consensus::Replica& replica);
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);

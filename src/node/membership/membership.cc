@@ -43,7 +43,7 @@ bool is_for_anybody(const PeerMessage& message) {
 
 Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds& rounds,
                        SilenceMarks& silence_marks, const ReadGate& gate, const OwnRecords& own,
-                       const MemoryBudget& memory)
+                       const MemoryBudget& memory, ObstacleOf obstacle_of)
     : node_(node),
       snapshots_(snapshots),
       rounds_(rounds),
@@ -51,6 +51,7 @@ Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds
       gate_(gate),
       own_(own),
       memory_(memory),
+      obstacle_of_(std::move(obstacle_of)),
       founding_(
           founding_self(), Random(node_.draw_random()),
           [this](const std::string& address, const PeerMessage& message) {
@@ -63,15 +64,16 @@ Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds
 
 void Membership::enter(const machine::Parameters& parameters) {
   const CoreOptions& options = node_.options();
-  admission_ = Admission(
-      {.voters_max = parameters.voters_max,
-       .timeouts = node_.timeouts(),
-       .evict_after = options.evict_after,
-       .owner_timeout = parameters.owner_timeout,
-       .demote_after = node_.timeouts().demotion(options.limits.timeouts_before_demotion),
-       // The cluster's --max-voters may be below this node's.
-       .disk_voters_kept =
-           std::max(kDiskVotersMin, std::min<size_t>(options.keep_voters, parameters.voters_max))});
+  admission_ =
+      Admission({.voters_max = parameters.voters_max,
+                 .timeouts = node_.timeouts(),
+                 .evict_after = options.evict_after,
+                 .owner_timeout = parameters.owner_timeout,
+                 .demote_after = node_.timeouts().demotion(options.limits.timeouts_before_demotion),
+                 // The cluster's --max-voters may be below this node's.
+                 .disk_voters_kept = std::max(
+                     kDiskVotersMin, std::min<size_t>(options.keep_voters, parameters.voters_max)),
+                 .obstacle_of = obstacle_of_});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {

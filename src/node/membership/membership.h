@@ -42,7 +42,7 @@ class Membership {
   // All references outlive this object.
   Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds& rounds,
              SilenceMarks& silence_marks, const ReadGate& gate, const OwnRecords& own,
-             const MemoryBudget& memory);
+             const MemoryBudget& memory, ObstacleOf obstacle_of);
 
   const Founding& founding() const { return founding_; }
   const Joining& joining() const { return joining_; }
@@ -107,7 +107,7 @@ class Membership {
   // Whether this node has the permission to leave, or needs none. Requires: a replica.
   bool may_leave(Instant now) const;
   // Why `member` must not leave. Empty: it gets the permission, now or when it asks again.
-  std::string decide_leave(Instant now, NodeId member, FunctionRef<bool(NodeId)> is_reachable);
+  std::string decide_leave(Instant now, NodeId member);
   // These ask for no permission.
   void leave();
   void stop();
@@ -224,6 +224,7 @@ class Membership {
   const ReadGate& gate_;
   const OwnRecords& own_;
   const MemoryBudget& memory_;
+  const ObstacleOf obstacle_of_;
 
   JoinList list_{node_.options().join};
   Meetings meetings_{node_, list_};

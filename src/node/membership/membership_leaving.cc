@@ -40,11 +40,9 @@ bool Membership::may_leave(Instant now) const {
   return !counts || departure_.begun() || node_.no_quorum(now) || departure_.may_leave(now);
 }
 
-std::string Membership::decide_leave(Instant now, NodeId member,
-                                     FunctionRef<bool(NodeId)> is_reachable) {
+std::string Membership::decide_leave(Instant now, NodeId member) {
   set_entry_terms();
-  const std::optional<std::string> why =
-      admission_.permit_leave(now, member, node_.replica(), is_reachable);
+  const std::optional<std::string> why = admission_.permit_leave(now, member, node_.replica());
   if (!why || !why->empty()) return why.value_or("");
   if (member == node_.id()) {
     departure_.permit(now, node_.timeouts(), /*as_member=*/false);

@@ -30,7 +30,7 @@ bool Succession::needs_proof_of_clock(NodeId member) const {
 bool Succession::may_lead(Instant now, const consensus::Server& server) const {
   if (server.role != consensus::Role::kVoter || server.id == node_.id() ||
       admission_.stalled(now, server.id) || admission_.leaving(server.id) ||
-      !may_vote(server.description)) {
+      !may_vote(server.description) || admission_.is_catching_up(now, server)) {
     return false;
   }
   // A voter with --no-read-lease never gives the proof. It is still the last resort, because a
@@ -64,6 +64,9 @@ std::string Succession::why_not(Instant now, NodeId member) const {
     return name + " is unreachable: it has not answered for an election timeout";
   }
   if (admission_.stalled(now, member)) return name + " receives no log entries";
+  if (admission_.is_catching_up(now, *server)) {
+    return name + " is catching up; try again when `ram status` shows it as up";
+  }
   if (admission_.leaving(member)) return name + " is leaving";
   if (may_lead(now, *server)) return {};
   if (takes_no_lease(server->description)) {

@@ -45,6 +45,7 @@ void Availability::sample(Instant now) {
   if (!leads()) return;
   query_members(now);
   watch_leases(now, elapsed);
+  watch_receivers(now);
   watch_backpressure(now, elapsed);
   watch_probe(now, elapsed);
   if (is_starved()) hand_over(now, "is starved of CPU time");
@@ -70,10 +71,27 @@ void Availability::observe_members(Instant now, Duration elapsed) {
                              .echo = node_.leases().leader().echo(id),
                              .match = match,
                              .sent = is_silent() ? led_.silent_after : replica.last(),
-                             .transfer_time = transfer_time(match)});
+                             .transfer_time = transfer_time(match),
+                             .commit = replica.commit()});
     membership_.set_stalled_for(id, member.progress.stalled_for());
   }
   watch_majority(now);
+}
+
+// A new leader knows no match of a member that is already installing a snapshot.
+bool Availability::needs_snapshot(NodeId member) const {
+  const LogIndex match = node_.replica().match(member);
+  if (match) return match < node_.replica().log().offset();
+  const auto found = led_.members.find(member);
+  return found != led_.members.end() &&
+         found->second.progress.last_answer().counts == ProgressAnswer::Counts::kSnapshot;
+}
+
+bool Availability::is_behind(Instant now, NodeId member) const {
+  if (membership_.admission().stalled(now, member)) return true;
+  const auto found = led_.members.find(member);
+  return found != led_.members.end() &&
+         found->second.progress.lag() >= node_.timeouts().election_max;
 }
 
 // One link may have to carry the same entries for all members.
@@ -187,7 +205,10 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
   }
   if (answer.echo > now) return;
   const auto found = led_.members.find(from.id);
-  if (found != led_.members.end()) found->second.progress.on_answer(answer);
+  if (found == led_.members.end()) return;
+  Watched& member = found->second;
+  member.receiver_wait.on_answer(member.progress.last_answer(), answer);
+  member.progress.on_answer(answer);
 }
 
 }  // namespace ram::node

@@ -20,6 +20,7 @@
 #include "node/peer/progress_messages.h"
 #include "node/progress/lease_backoffs.h"
 #include "node/progress/member_progress.h"
+#include "node/progress/receiver_wait.h"
 #include "node/progress/recent_delay.h"
 #include "node/snapshots/backpressure.h"
 #include "node/writes/own_records.h"
@@ -62,6 +63,11 @@ class Availability {
   // The receivers of snapshots for which writes are not slowed.
   const std::set<NodeId>& outpaced() const { return led_.outpaced; }
 
+  // ---- what the leader knows of another member ----
+
+  bool needs_snapshot(NodeId member) const;
+  bool is_behind(Instant now, NodeId member) const;
+
   // ---- reports ----
 
   // With each heartbeat. Only this node can see that its records do not reach the leader.
@@ -73,7 +79,8 @@ class Availability {
   // Whether any message of `member` has arrived within `patience`.
   bool is_heard(Instant now, NodeId member, Duration patience) const;
   // For a node without a leader. Empty: no majority of the voters is connected to it.
-  std::string why_no_leader(Instant now) const;
+  std::string why_no_leader(Instant now,
+                            FunctionRef<bool(const consensus::Server&)> installs) const;
 
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ProgressQuery& query);
@@ -88,6 +95,7 @@ class Availability {
     std::string name;
     MemberProgress progress;
     RecentDelay delay;
+    ReceiverWait receiver_wait;
     Instant prompt_from = Instant::min();  // it counts as keeping up from then on
     Instant slow_until = Instant::min();   // it is reported as slow until then
     Duration unleased_for{};
@@ -116,7 +124,6 @@ class Availability {
     Probe probe;
     std::map<NodeId, RecentDelay> backpressure;
     std::set<NodeId> outpaced;
-    std::set<NodeId> without_data;  // members that have dropped theirs, until they have caught up
 
     LogIndex silent_after;  // the last entry that was sent; none: the leader is not silent
     // A silent leader tries once more when a link is back.
@@ -153,10 +160,9 @@ class Availability {
   // The description of a member or a joiner; empty for any other node.
   std::string description_of(NodeId id) const;
   std::string name_of(NodeId id) const;
-  // Whether writers wait for `receiver`, however long it takes.
-  bool must_catch_up(Instant now, NodeId receiver) const {
-    return led_.without_data.contains(receiver) || restores_a_voter(now, receiver);
-  }
+  void watch_receivers(Instant now);
+  // Whether writers wait for `receiver` beyond the limit on delay.
+  bool must_catch_up(Instant now, NodeId receiver) const;
   bool restores_a_voter(Instant now, NodeId receiver) const;
 
   void send_padding();

@@ -144,15 +144,34 @@ void Availability::watch_backpressure(Instant now, Duration elapsed) {
     node_.log().warning("the link to " + name_of(receiver) +
                         " is slower than the writes; it can catch up only when there are fewer");
   }
-  std::erase_if(led_.without_data, [&](NodeId member) {
-    return description_of(member).empty() || node_.replica().match(member) >= node_.stable();
-  });
   std::erase_if(led_.outpaced, [&](NodeId receiver) {
     const bool is_over = description_of(receiver).empty() || must_catch_up(now, receiver) ||
                          node_.replica().match(receiver) >= node_.stable();
     if (is_over) led_.backpressure.erase(receiver);
     return is_over;
   });
+}
+
+void Availability::watch_receivers(Instant now) {
+  const consensus::Replica& replica = node_.replica();
+  const NodeId slowest = backpressure_.slowed_by();
+  for (auto& [id, member] : led_.members) {
+    const bool has_caught_up =
+        replica.match(id) >= node_.stable() || membership_.admission().keeps_up(id, replica);
+    member.receiver_wait.observe({.now = now,
+                                  .log_bytes = replica.log().total_bytes(),
+                                  .is_outpaced = led_.outpaced.contains(id),
+                                  .are_writes_slowed = static_cast<bool>(slowest),
+                                  .is_slowest = slowest == id,
+                                  .has_caught_up = has_caught_up},
+                                 node_.timeouts());
+  }
+}
+
+bool Availability::must_catch_up(Instant now, NodeId receiver) const {
+  const auto found = led_.members.find(receiver);
+  return (found != led_.members.end() && found->second.receiver_wait.do_writers_wait()) ||
+         restores_a_voter(now, receiver);
 }
 
 std::string Availability::description_of(NodeId id) const {
@@ -189,10 +208,11 @@ bool Availability::restores_a_voter(Instant now, NodeId receiver) const {
          std::cmp_less(working, node_.machine().parameters().voters_max);
 }
 
-void Availability::on_message(Instant /*now*/, const Peer& from, const Heading& heading,
+void Availability::on_message(Instant now, const Peer& from, const Heading& heading,
                               const DataDropped& told) {
   if (!node_.accepts_from_member(from, heading) || !leads() || told.term != led_.term) return;
-  led_.without_data.insert(from.id);
+  const auto found = led_.members.find(from.id);
+  if (found != led_.members.end()) found->second.receiver_wait.on_data_dropped(now);
 }
 
 }  // namespace ram::node

@@ -102,20 +102,29 @@ bool Availability::is_heard(Instant now, NodeId member, Duration patience) const
   return heard && now - *heard < patience;
 }
 
-std::string Availability::why_no_leader(Instant now) const {
+std::string Availability::why_no_leader(
+    Instant now, FunctionRef<bool(const consensus::Server&)> installs) const {
   const consensus::Configuration& latest = node_.replica().latest();
   std::vector<std::string> names;
+  std::vector<std::string> receivers;
   bool has_disks = false;
   for (const consensus::Server& server : latest.servers) {
     const bool is_connected =
         server.id == node_.id() || is_heard(now, server.id, node_.timeouts().leaderless_silence);
     if (server.role != consensus::Role::kVoter || !is_connected) continue;
+    if (installs(server)) receivers.push_back(name_of(server.id));
     names.push_back(name_of(server.id));
     has_disks |= has_disk(server.description);
   }
   if (names.size() < latest.majority()) return {};
-  return "a majority of the voters is connected (" + as_line(names) +
-         "), but has not elected a leader yet; " +
+  const std::string connected = "a majority of the voters is connected (" + as_line(names) + ")";
+  // A snapshot's index is committed, so some voter of any majority can send it.
+  if (names.size() - receivers.size() < latest.majority()) {
+    return connected + ", but " + as_line(receivers) + " cannot vote until " +
+           (receivers.size() == 1 ? "it has its snapshot" : "they have their snapshots") +
+           "; wait, and restart no node that is running";
+  }
+  return connected + ", but has not elected a leader yet; " +
          (has_disks ? "each vote waits for a sync, so check their disks, and then their links"
                     : "check the links between them, in both directions");
 }
@@ -132,7 +141,9 @@ void Availability::report(Instant now, NodeStatus& status) const {
   for (const Impairment& impairment : impairments_) {
     if (impairment.kind == Impairment::Kind::kOutpaced && impairment.node == node_.id()) {
       status.waiting_for.append(status.waiting_for.empty() ? "" : "; ")
-          .append("fewer writes: the link to this node is slower than the writes");
+          .append(
+              "fewer writes: the link to this node is slower than the writes; give it a faster "
+              "link, or give all nodes more memory for a longer log");
     }
     if (!node_.has_replica()) continue;
     std::string reason = health_reason_for(impairment, has_vote(impairment.node));

@@ -38,6 +38,13 @@ void MemberProgress::observe(const Sample& sample) {
   unanswered_for_ = has_answered ? Duration() : unanswered_for_ + sample.elapsed;
   if (unanswered_for_ <= sample.elapsed) blocked_for_ += sample.elapsed;
   if (has_progress) blocked_for_ = {};
+  if (match_ < timed_) {
+    current_lag_ += sample.elapsed;
+  } else {
+    last_lag_ = match_ < sample.commit ? current_lag_ : Duration();
+    current_lag_ = {};
+    timed_ = sample.commit;
+  }
   if (is_waiting_) return;
   owed_ = sample.sent;
   owed_since_ = sample.now;

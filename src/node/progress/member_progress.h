@@ -6,6 +6,7 @@
 // A value.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "base/clock.h"
@@ -24,6 +25,7 @@ class MemberProgress {
     LogIndex sent;
     // What the slowest link needs for the entries in between. It applies if no bytes are counted.
     Duration transfer_time;
+    LogIndex commit = {};
   };
 
   void on_answer(const ProgressAnswer& answer);
@@ -35,6 +37,8 @@ class MemberProgress {
   Duration blocked_for() const { return blocked_for_; }
   // Entries were outstanding at the last two samples, and none was acknowledged.
   bool is_waiting() const { return is_waiting_; }
+  // How long the member takes to acknowledge an entry that the others have committed.
+  Duration lag() const { return std::max(last_lag_, current_lag_); }
   const ProgressAnswer& last_answer() const { return answer_; }
 
  private:
@@ -47,6 +51,9 @@ class MemberProgress {
   LogIndex owed_;  // was sent before owed_since_
   Instant owed_since_{};
   Duration transfer_time_{};
+  LogIndex timed_;  // a committed entry that the member has lacked for current_lag_
+  Duration current_lag_{};
+  Duration last_lag_{};  // of the entry that was timed before
 
   ProgressAnswer answer_{.term = {}, .echo = Instant::min()};
   bool has_new_bytes_ = false;

@@ -49,5 +49,21 @@ TEST_F(WaitingMember, WithoutACountItGetsTheTimeOfTheSlowestLink) {
   EXPECT_FALSE(progresses(0, ProgressAnswer::Counts::kNothing));
 }
 
+TEST(MemberLag, ItLastsUntilAnEntryIsAcknowledgedPromptly) {
+  using std::chrono::seconds;
+  MemberProgress progress;
+  const auto lag_at = [&](uint64_t match, uint64_t commit) {
+    progress.observe({{}, seconds(1), {}, LogIndex(match), LogIndex(commit), {}, LogIndex(commit)});
+    return progress.lag();
+  };
+  EXPECT_EQ(lag_at(1, 10), seconds(0));
+  EXPECT_EQ(lag_at(4, 20), seconds(1));
+  EXPECT_EQ(lag_at(8, 30), seconds(2));
+  EXPECT_EQ(lag_at(12, 40), seconds(2)) << "it has the timed entry, but is still behind";
+  EXPECT_EQ(lag_at(45, 50), seconds(0));
+  EXPECT_EQ(lag_at(46, 50), seconds(1));
+  EXPECT_EQ(lag_at(50, 50), seconds(0));
+}
+
 }  // namespace
 }  // namespace ram::node

@@ -61,7 +61,14 @@ void ClusterView::on_report(const Context& context, NodeId from, const StatusRep
     leaders_report_until_ = context.now + context.timeouts.silence;
     for (auto& [id, known] : members_) known.from_leader = false;
   }
+  std::erase_if(catching_up_until_, [&](const auto& one) { return one.second <= context.now; });
   for (const MemberStatus& status : report.members) {
+    if (of_leader || status.id == from) {
+      catching_up_until_.erase(status.id);
+      if (status.state == MemberState::kCatchingUp) {
+        catching_up_until_[status.id] = context.now + context.timeouts.leaderless_silence;
+      }
+    }
     const auto found = members_.find(status.id);
     if (found == members_.end()) continue;
     Known& known = found->second;
@@ -211,6 +218,11 @@ const MemberStatus* ClusterView::status_of(NodeId member) const {
   if (found == members_.end()) return nullptr;
   const std::optional<MemberStatus>& status = found->second.status;
   return status ? &*status : nullptr;
+}
+
+bool ClusterView::is_catching_up(Instant now, NodeId member) const {
+  const auto found = catching_up_until_.find(member);
+  return found != catching_up_until_.end() && now < found->second;
 }
 
 const MemberStatus* ClusterView::leaders_status_of(Instant now, NodeId member) const {

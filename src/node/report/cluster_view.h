@@ -1,5 +1,5 @@
-// What this node knows about the other members, for display: which are unreachable, and what they
-// last reported. Events and health derive from it; no decision of consensus does.
+// What this node knows about the other members: which are unreachable, and what they last reported.
+// Events, health and refusals derive from it; no decision of consensus does.
 //
 // A verdict changes only on evidence, so "not known" never shows as lost or found. A member becomes
 // unreachable when a node that expects to hear from it does not:
@@ -57,6 +57,8 @@ class ClusterView {
   const MemberStatus* status_of(NodeId member) const;
   // The same, but only if it is the current leader's.
   const MemberStatus* leaders_status_of(Instant now, NodeId member) const;
+  // By a recent report of the leader, or of `member` itself. It may be this node.
+  bool is_catching_up(Instant now, NodeId member) const;
 
  private:
   struct Known {
@@ -80,9 +82,10 @@ class ClusterView {
   void send_to_all(const Context& context, const StatusReport& report) const;
 
   std::map<NodeId, Known> members_;  // all but this node
-  NodeId watched_leader_;            // that this node expects to hear from
-  Term led_in_;                      // the last term in which this node led
-  Instant leaders_report_until_{};   // before this, the leader's verdicts override our own
+  std::map<NodeId, Instant> catching_up_until_;
+  NodeId watched_leader_;           // that this node expects to hear from
+  Term led_in_;                     // the last term in which this node led
+  Instant leaders_report_until_{};  // before this, the leader's verdicts override our own
   Instant updated_ = kNever;
   Instant next_report_{};
   Instant next_probe_{};

@@ -85,6 +85,7 @@ NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
   }
   if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
   judge(status, found, rejecting_voters());
+  if (node_.has_replica()) report_obstacles(now, status);
   return status;
 }
 
@@ -317,16 +318,21 @@ bool Reporter::promotion_is_near(const consensus::Server& member) const {
 // A follower shows the others as its leader reports them, and as up while it knows nothing else.
 MemberState Reporter::state_of(Instant now, const consensus::Server& member) const {
   if (member.id == node_.id()) {
-    return membership_.departure().begun() ? MemberState::kLeaving : MemberState::kUp;
+    if (membership_.departure().begun()) return MemberState::kLeaving;
+    return node_.replica().installing() ? MemberState::kCatchingUp : MemberState::kUp;
   }
   if (view_.unreachable_since(member.id)) return MemberState::kSilent;
   if (!node_.leads()) {
+    if (view_.is_catching_up(now, member.id)) return MemberState::kCatchingUp;
     const MemberStatus* const reported = view_.leaders_status_of(now, member.id);
     const bool applies = reported != nullptr && reported->state != MemberState::kSilent;
     return applies ? reported->state : MemberState::kUp;
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
-  if (availability_.is_stalled(now, member.id)) return MemberState::kCatchingUp;
+  if (availability_.is_stalled(now, member.id) || availability_.needs_snapshot(member.id) ||
+      obstacle_of(now, member) == Obstacle::kBehind) {
+    return MemberState::kCatchingUp;
+  }
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
   return has_all && !promotion_is_near(member) ? MemberState::kUp : MemberState::kCatchingUp;
 }
@@ -335,6 +341,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
 MemberStatus Reporter::self_reported(NodeId member) const {
   MemberStatus status{.id = member};
   if (member == node_.id()) {
+    if (node_.replica().installing()) status.state = MemberState::kCatchingUp;
     status.memory_full = memory_pressure_.full();
     if (node_.options().server_status) status.server = node_.options().server_status();
   } else if (const MemberStatus* const last = view_.status_of(member)) {
@@ -372,7 +379,10 @@ Rejections Reporter::rejecting_voters() const {
 }
 
 std::string Reporter::why_no_quorum(Instant now) const {
-  if (std::string why = availability_.why_no_leader(now); !why.empty()) return why;
+  const auto installs = [&](const consensus::Server& server) {
+    return obstacle_of(now, server) == Obstacle::kSnapshot;
+  };
+  if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) return why;
   std::string missing;
   Rejections running;
   for (const consensus::Server& server : node_.replica().latest().servers) {

@@ -47,6 +47,8 @@ class Reporter {
   std::vector<Member> members(Instant now) const;
   Digest digest() const;
   bool is_reachable(NodeId member) const { return !view_.unreachable_since(member); }
+  // Why `member` cannot acknowledge a write now (obstacles.cc). Requires: a replica.
+  Obstacle obstacle_of(Instant now, const consensus::Server& member) const;
   // Tells the operator why there is no quorum: which members are missing, and what this node has.
   // Requires: a replica.
   std::string why_no_quorum(Instant now) const;
@@ -81,6 +83,9 @@ class Reporter {
   NoLease why_no_lease(Instant now, NodeId member) const;
   void report_delays(NodeStatus& status) const;
   void report_health(NodeStatus& status) const;
+  std::vector<std::string> voters_with(Instant now, Obstacle obstacle) const;  // their names
+  // Requires: a replica, and a status with its verdict.
+  void report_obstacles(Instant now, NodeStatus& status) const;
   bool promotion_is_near(const consensus::Server& member) const;
   MemberState state_of(Instant now, const consensus::Server& member) const;
   MemberStatus self_reported(NodeId member) const;

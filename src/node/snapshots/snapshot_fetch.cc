@@ -36,7 +36,6 @@ bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& pi
     log_.error("the snapshot from " + from.address + " is bad: " + status.message());
     return false;
   }
-  if (ask) last_piece_at_ = now;
   if (ask && !complete() && delay_ > Duration()) {
     fetch_->delayed_since = std::min(fetch_->delayed_since, now);
   } else if (ask || complete()) {

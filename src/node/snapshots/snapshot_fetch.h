@@ -60,8 +60,6 @@ class SnapshotFetch {
   // From now on, a request for more pieces leaves only after `delay`. Sends one that is due.
   void pace(Instant now, Duration delay);
   size_t held_bytes() const { return fetch_ ? fetch_->store->held_bytes() : 0; }
-  // When the last piece of any transfer arrived.
-  Instant last_piece_at() const { return last_piece_at_; }
 
   // ---- completion ----
 
@@ -69,8 +67,12 @@ class SnapshotFetch {
   bool complete() const { return fetch_ && fetch_->loader->complete(); }
   // Requires: under_way().
   const StateOrigin& origin() const { return fetch_->receiver.origin(); }
+  Nonce nonce() const { return fetch_->receiver.nonce(); }
   LogIndex at_least() const { return fetch_->receiver.at_least(); }
   const std::string& source() const { return fetch_->source; }
+  // The source has answered; and when it last did so.
+  bool is_accepted() const { return heard() > fetch_->receiver.begun(); }
+  Instant heard() const { return fetch_->receiver.heard(); }
   std::string describe() const;  // for operators
   // Requires: complete(), once.
   std::unique_ptr<machine::Machine> take_machine() { return fetch_->loader->take(); }
@@ -96,7 +98,6 @@ class SnapshotFetch {
   std::optional<Fetch> fetch_;
   uint64_t sources_tried_ = 0;
   Duration delay_{};
-  Instant last_piece_at_{};
 };
 
 }  // namespace ram::node

@@ -131,6 +131,7 @@ void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading& head
 
 void SnapshotTransfer::give_up_fetching() {
   if (!fetch_.under_way()) return;
+  alternative_.reset();
   for (const consensus::Server& server : fetch_.origin().configuration.servers) {
     if (const auto description = decode_description(server.description)) {
       members_.on_seen(description->address);
@@ -146,7 +147,7 @@ void SnapshotTransfer::give_up_fetching() {
 std::string SnapshotTransfer::next_source(Instant now) {
   std::vector<std::string> sources, last, leaving;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.id == node_.id()) continue;
+    if (server.id == node_.id() || members_.has_crashed(server.id)) continue;
     (members_.is_leaving(server.id) ? leaving
      : server.id == node_.leader()  ? last
                                     : sources)
@@ -182,7 +183,63 @@ void SnapshotTransfer::keep_fetching(Instant now) {
     }
     return;
   }
-  if (!fetch_.beat(now, node_.timeouts())) give_up_fetching();
+  if (!fetch_.beat(now, node_.timeouts())) {
+    cancel_alternative();
+    give_up_fetching();
+  } else if (is_source_lost(now)) {
+    ask_alternative(now);
+  } else {
+    cancel_alternative();
+    if (fetch_.is_accepted()) served_at_ = now;
+  }
+}
+
+// On a slow link a piece takes long, so silence alone does not count while there is a leader.
+// A joiner hears nothing of the members, and has only the timeouts of its fetch.
+bool SnapshotTransfer::is_source_lost(Instant now) const {
+  if (!node_.has_replica() || !fetch_.is_accepted()) return false;
+  const Duration patience = node_.timeouts().silence;
+  const bool is_quiet = now - fetch_.heard() >= patience;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id == node_.id() || node_.peers().address_of(server.id) != fetch_.source()) continue;
+    if (members_.has_crashed(server.id)) return true;
+    const Instant heard = node_.peers().last_heard(server.id).value_or(Instant());
+    return is_quiet && now - heard >= patience &&
+           (node_.silence(now) >= patience || !members_.is_reachable(server.id));
+  }
+  return is_quiet;
+}
+
+void SnapshotTransfer::ask_alternative(Instant now) {
+  if (alternative_ && now - alternative_->asked < node_.timeouts().snapshot_answer) return;
+  cancel_alternative();
+  std::string source = next_source(now);
+  if (source == fetch_.source()) source = next_source(now);
+  if (source.empty() || source == fetch_.source()) return;
+  if (node_.silence(now) >= node_.timeouts().silence) broadcast_stable_index(fetch_.at_least());
+  alternative_ = {Nonce(node_.draw_random() >> 1), source, now};
+  node_.peers().post(source, NodeId(),
+                     StateRequest{alternative_->transfer, 0, fetch_.at_least(), false});
+}
+
+void SnapshotTransfer::cancel_alternative() {
+  if (const std::optional<Alternative> other = std::exchange(alternative_, std::nullopt)) {
+    node_.peers().post(other->source, NodeId(),
+                       StateRefusal{other->transfer, "the receiver uses another source"});
+  }
+}
+
+void SnapshotTransfer::on_offer(Instant now, Nonce transfer) {
+  if (!alternative_ || alternative_->transfer != transfer) return;
+  if (has_arrived() || !is_source_lost(now)) return cancel_alternative();
+  const Alternative other = *alternative_;
+  const LogIndex at_least = fetch_.at_least();
+  node_.log().info("the node at " + fetch_.source() +
+                   " is unreachable; the snapshot now comes from " + other.source);
+  node_.peers().post(fetch_.source(), NodeId(),
+                     StateRefusal{fetch_.nonce(), "the receiver uses another source"});
+  give_up_fetching();
+  fetch_.begin(other.asked, transfer, other.source, at_least, machine::StateLoader::Order::kStores);
 }
 
 std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
@@ -203,6 +260,7 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
     give_up_fetching();
     return std::nullopt;
   }
+  cancel_alternative();
   source_.drop_all("this node is installing a snapshot", to_receivers());
   return Snapshot{std::move(token), std::move(loaded), fetch_.end()};
 }
@@ -272,6 +330,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
 
 void SnapshotTransfer::on_message(Instant now, const Peer&, const Heading&,
                                   const StateComing& coming) {
+  on_offer(now, coming.transfer);
   fetch_.on_word(now, coming.transfer);
 }
 
@@ -301,6 +360,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading&,
   const auto save = [disk = node_.persistence()](const StatePiece& next) {
     if (disk != nullptr) disk->snapshots().on_piece(next);
   };
+  on_offer(now, piece.transfer);
   if (!fetch_.on_piece(now, from, piece, save)) give_up_fetching();
 }
 
@@ -309,6 +369,7 @@ void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading&,
   if (from.id == node_.leader() || source_.gives(from.id, refusal.transfer)) {
     source_.drop(refusal.transfer, refusal.reason, to_receivers());
   }
+  if (alternative_ && alternative_->transfer == refusal.transfer) alternative_.reset();
   if (!fetch_.is(refusal.transfer)) return;
   node_.log().debug("no snapshot from " + from.address + ": " + refusal.reason);
   give_up_fetching();

@@ -26,6 +26,8 @@ class SnapshotTransfer {
   // What it needs from the membership.
   struct Members {
     std::function<bool(NodeId)> is_leaving;
+    std::function<bool(NodeId)> has_crashed;
+    std::function<bool(NodeId)> is_reachable;
     // This node may be removed at any moment.
     std::function<bool()> is_about_to_exit;
     // An abandoned snapshot named a member at this address.
@@ -60,7 +62,8 @@ class SnapshotTransfer {
   bool is_fetching() const { return fetch_.under_way(); }
   std::string describe_fetch() const { return fetch_.describe(); }
   size_t arriving_bytes() const { return fetch_.held_bytes(); }
-  Instant last_piece_at() const { return fetch_.last_piece_at(); }
+  // When a live node was last sending this member a snapshot.
+  Instant last_served_at() const { return served_at_; }
   // In each pass. While `must_wait`, each request for more pieces is delayed.
   void pace_fetch(Instant now, bool must_wait) {
     fetch_.pace(now, must_wait ? node_.timeouts().election : Duration());
@@ -95,6 +98,13 @@ class SnapshotTransfer {
                   const StableOnceTold& told);
 
  private:
+  // A request to another node while the source is lost. The fetch is kept until that node accepts.
+  struct Alternative {
+    Nonce transfer;
+    std::string source;
+    Instant asked;
+  };
+
   StateSource::Rules source_rules() const;
   size_t state_window_bytes() const;
   bool is_free_of_changes(LogIndex after, LogIndex last) const;
@@ -103,12 +113,19 @@ class SnapshotTransfer {
   std::string next_source(Instant now);
   void broadcast_stable_index(LogIndex wanted);
   void give_up_fetching();
+  bool is_source_lost(Instant now) const;
+  void ask_alternative(Instant now);
+  void cancel_alternative();
+  // A source has accepted `transfer`. Switches to it, if it is the alternative.
+  void on_offer(Instant now, Nonce transfer);
 
   LocalNode& node_;
   Remains& remains_;
   const Members members_;
   StateSource source_;
   SnapshotFetch fetch_;
+  std::optional<Alternative> alternative_;  // only beside a fetch
+  Instant served_at_{};
   Backpressure backpressure_;
 };
 

@@ -1,0 +1,62 @@
+// Which members can acknowledge a write now (membership/obstacle.h).
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/peer/member_description.h"
+#include "node/persistence/disk_reports.h"
+#include "node/report/reporter.h"
+#include "node/report/text.h"
+
+namespace ram::node {
+
+// The leader judges by its own measurements. Any other node judges by the leader's reports, and
+// without a leader by what each member says of itself.
+Obstacle Reporter::obstacle_of(Instant now, const consensus::Server& member) const {
+  const NodeId id = member.id;
+  const bool is_self = id == node_.id();
+  const bool is_measured = node_.leads() && !is_self;
+  const bool is_reported = !node_.leads() && view_.is_catching_up(now, id);
+  if (!is_reachable(id) || (is_measured && membership_.admission().silent(now, id))) {
+    return Obstacle::kUnreachable;
+  }
+  if (is_self       ? node_.replica().installing()
+      : is_measured ? availability_.needs_snapshot(id)
+                    : is_reported && node_.no_quorum(now)) {
+    return Obstacle::kSnapshot;
+  }
+  if (disk_state_of(node_, member, now) == DiskState::kFull) return Obstacle::kDiskFull;
+  const auto slow = node_.slow_until().find(id);
+  if (slow != node_.slow_until().end() && now < slow->second) return Obstacle::kDiskSlow;
+  const bool is_behind = is_measured ? availability_.is_behind(now, id) : is_reported;
+  return is_behind ? Obstacle::kBehind : Obstacle::kNone;
+}
+
+std::vector<std::string> Reporter::voters_with(Instant now, Obstacle obstacle) const {
+  std::vector<std::string> names;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.role != consensus::Role::kVoter || obstacle_of(now, server) != obstacle) continue;
+    const auto description = decode_description(server.description);
+    names.push_back(description ? description->name : node_.peers().address_of(server.id));
+  }
+  return names;
+}
+
+// The verdict knows only which voters are unreachable.
+void Reporter::report_obstacles(Instant now, NodeStatus& status) const {
+  const size_t majority = node_.replica().latest().majority();
+  const size_t able = voters_with(now, Obstacle::kNone).size();
+  status.failures_survived =
+      std::min<uint64_t>(status.failures_survived, able - std::min(able, majority));
+  if (able >= majority || node_.no_quorum(now)) return;
+  const std::vector<std::string> receivers = voters_with(now, Obstacle::kSnapshot);
+  if (able + receivers.size() < majority) return;
+  add_health_reason(status, HealthCode::kMemberImpaired,
+                    "writes wait until a snapshot has reached " + as_line(receivers),
+                    "wait, and restart no node that is running");
+}
+
+}  // namespace ram::node
