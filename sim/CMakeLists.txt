@@ -22,7 +22,7 @@ ram_layer(NAME sim
           checkers/false_alarms.cc
           operator/advice.cc operator/fleet.cc operator/mistakes_of_disks.cc
           operator/mistakes_of_nodes.cc operator/operator.cc operator/operator_run.cc
-          operator/safety.cc operator/tallies.cc
+          operator/mistakes_in_transfers.cc operator/safety.cc operator/tallies.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 # mutate.py changes this file. Outside the batches, it leaves them to the compiler cache.
 target_sources(ram_sim PRIVATE mistakes.cc)
@@ -44,5 +44,5 @@ ram_test(NAME sim
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc plays/restarted_users_test.cc
           plays/subscriber_counts_test.cc plays/small_rooms_test.cc plays/no_op_writes_test.cc
-          plays/visits_test.cc
+          plays/visits_test.cc plays/slow_receivers_test.cc
   DEPENDS sim SLOW_IF_SANITIZED)

@@ -42,7 +42,7 @@ constexpr const char* kHelp =
   --operator      an operator makes one to three mistakes, most of which need
                   --disks, and then does only what the health codes advise
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
-                  receive a snapshot; not with --operator
+                  receive a snapshot; an --operator also acts during a transfer
   --visits        sends most writes at a resting node without a full pass, as the
                   I/O threads of ram serve do; many runs fail if none has a visit
   --distant       puts some nodes far away, and gives random nodes --no-read-lease
@@ -184,7 +184,6 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
-  if (options.has_operator && options.small_rooms) return "--operator excludes --small-rooms";
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
     return "--operator excludes --shards, --collections, --single-tries and --delay-stable";
   }

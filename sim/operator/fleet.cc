@@ -24,6 +24,7 @@ Fleet::Fleet(World& world, const Swarm& swarm, Stage& stage, Faults& faults)
     : world_(world),
       swarm_(swarm),
       places_(stage.places()),
+      network_(stage.network()),
       faults_(faults),
       machines_(swarm.places()),
       next_spare_(swarm.founders),
@@ -89,6 +90,10 @@ std::vector<std::string> Fleet::server_list() const {
   for (const Place* place : servers()) list.push_back(place->address());
   std::ranges::sort(list);
   return list;
+}
+
+void Fleet::limit_links_to(const Place& place, uint64_t bytes_per_ms) {
+  for (const auto& other : places_) network_.limit(other->number(), place.number(), bytes_per_ms);
 }
 
 // ---- the real cluster ----

@@ -61,6 +61,10 @@ class Fleet {
   // Blocks all traffic between `place` and the others. Null removes the firewall.
   void set_firewall(const Place* place) { firewalled_ = place; }
 
+  // Limits the links to `place`; 0 removes the limit.
+  void limit_links_to(const Place& place, uint64_t bytes_per_ms);
+  const Places& places() const { return places_; }
+
   // ---- the real cluster ----
 
   ClusterId cluster() const { return cluster_; }
@@ -111,6 +115,7 @@ class Fleet {
   World& world_;
   const Swarm& swarm_;
   Places& places_;
+  SimNetwork& network_;
   Faults& faults_;
   std::vector<Machine> machines_;  // by place
   size_t next_spare_;

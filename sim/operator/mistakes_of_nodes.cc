@@ -1,7 +1,5 @@
 // The operator's mistakes with names, addresses, flags and stops.
 #include <algorithm>
-#include <memory>
-#include <optional>
 
 #include "node/memory/growth.h"
 #include "sim/operator/operator.h"
@@ -10,28 +8,6 @@ namespace ram::sim {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-namespace {
-
-// The running servers that have `role` in the leader's configuration.
-Fleet::Group servers_with(consensus::Role role, const Fleet& fleet) {
-  const Place* const leader = fleet.leader();
-  Fleet::Group group = fleet.running_servers();
-  std::erase_if(group, [&](const Place* place) {
-    const consensus::Server* const server =
-        leader != nullptr ? leader->core().replica()->committed().find(place->member()) : nullptr;
-    return server == nullptr || server->role != role;
-  });
-  return group;
-}
-
-Place& take_any(Fleet::Group& group, Random& random) {
-  Place* const taken = group[random.below(group.size())];
-  std::erase(group, taken);
-  return *taken;
-}
-
-}  // namespace
 
 // They get new names, or each gets that of the next.
 void Operator::rename_nodes() {
@@ -196,30 +172,15 @@ void Operator::leave_beside_dead_voters() {
   // A copy would join under the name of a node that has left.
   if (!fleet_.all(Purpose::kCopy).empty()) return;
   const Fleet::Group servers = fleet_.running_servers();
-  Fleet::Group voters = servers_with(consensus::Role::kVoter, fleet_);
+  Fleet::Group voters = servers_with(consensus::Role::kVoter);
   Fleet::Group dead;
-  while (dead.size() + 3 <= voters.size()) dead.push_back(&take_any(voters, random_));
+  while (dead.size() + 3 <= voters.size()) dead.push_back(&take_any(voters));
   if (!fleet_.is_durable() && !fleet_.may_lose(Faults::Victims(dead.begin(), dead.end()))) return;
   for (Place* place : dead) fleet_.kill(*place);
   wait_up_to(random_.one_in(2) ? milliseconds(100) : seconds(2));
 
-  Place& leaver = take_any(voters, random_);
-  const auto outcome = std::make_shared<std::optional<Status>>();
-  const auto had_quorum = std::make_shared<bool>(true);
-  if (leaver.lives()) {
-    leaver.deliver([&leaver, outcome, had_quorum](node::NodeCore& core, Instant now) {
-      core.operate(now, node::AdminKind::kLeave, {}, kNever,
-                   [&leaver, &core, outcome, had_quorum](const Status& status) {
-                     *outcome = status;
-                     if (status.ok()) *had_quorum = !core.node().no_quorum(leaver.clock().now());
-                   });
-    });
-    fleet_.expect([&] { return outcome->has_value(); }, seconds(30), "`ram leave` gets no answer");
-  }
-  world_.line("ram leave at ", leaver.name(), ": ", outcome->value_or(Status()).message());
-  if (outcome->has_value() && (*outcome)->ok() && *had_quorum && leaver.lives()) {
-    leaver.set_enabled(false);
-    leaver.deliver([](node::NodeCore& core, Instant) { core.membership().leave(); });
+  Place& leaver = take_any(voters);
+  if (tell_to_leave(leaver)) {
     fleet_.wait_until([&] { return !leaver.lives(); }, seconds(20));
     fleet_.kill(leaver);  // as --leave-timeout does
   }
@@ -242,15 +203,15 @@ void Operator::stop_after_standby_restart() {
   }
   if (!make_whole()) return;
   fleet_.wait(2 * fleet_.election());
-  Fleet::Group standbys = servers_with(consensus::Role::kStandby, fleet_);
+  Fleet::Group standbys = servers_with(consensus::Role::kStandby);
   if (standbys.empty() || !fleet_.is_whole()) return;
-  Place& standby = take_any(standbys, random_);
+  Place& standby = take_any(standbys);
   fleet_.restart(standby);
   if (!fleet_.wait_until([&] { return fleet_.is_whole(); }, seconds(10))) return;
   wait_up_to(fleet_.election());
-  Fleet::Group voters = servers_with(consensus::Role::kVoter, fleet_);
+  Fleet::Group voters = servers_with(consensus::Role::kVoter);
   if (voters.size() < 3 || !fleet_.is_whole()) return;
-  Place& voter = take_any(voters, random_);
+  Place& voter = take_any(voters);
   if (!random_.one_in(4)) {
     standby.set_enabled(false);
     standby.lose_power();

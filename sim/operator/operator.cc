@@ -1,6 +1,8 @@
 #include "sim/operator/operator.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <utility>
 
 namespace ram::sim {
@@ -60,6 +62,12 @@ Operator::Plan Operator::draw_plan(Random& random, const Swarm& swarm) {
   keep_some(plan, random.between(1, 3), random);
   if (insists && std::ranges::count(plan, copy, &Mistake::make) == 0) plan.front() = first;
   return plan;
+}
+
+void Operator::add_transfer(Plan& plan, Random& random) {
+  plan.insert(plan.begin() + static_cast<ptrdiff_t>(random.below(plan.size() + 1)),
+              {"act during a transfer", &Operator::act_during_transfer, kSparesForStandby,
+               /*needs_disks=*/false, /*needs_peers=*/true});
 }
 
 Operator::Operator(Fleet& fleet, Advice& advice, Safety& safety, Tallies& tallies)
@@ -140,6 +148,43 @@ Fleet::Group Operator::some_servers(size_t most) {
   keep_some(servers, random_.between(1, std::max<size_t>(std::min(most, servers.size()), 1)),
             random_);
   return servers;
+}
+
+Fleet::Group Operator::servers_with(consensus::Role role) const {
+  const Place* const leader = fleet_.leader();
+  Fleet::Group group = fleet_.running_servers();
+  std::erase_if(group, [&](const Place* place) {
+    const consensus::Server* const server =
+        leader != nullptr ? leader->core().replica()->committed().find(place->member()) : nullptr;
+    return server == nullptr || server->role != role;
+  });
+  return group;
+}
+
+Place& Operator::take_any(Fleet::Group& group) {
+  Place* const taken = group[random_.below(group.size())];
+  std::erase(group, taken);
+  return *taken;
+}
+
+bool Operator::tell_to_leave(Place& leaver) {
+  const auto outcome = std::make_shared<std::optional<Status>>();
+  const auto had_quorum = std::make_shared<bool>(true);
+  if (leaver.lives()) {
+    leaver.deliver([&leaver, outcome, had_quorum](node::NodeCore& core, Instant now) {
+      core.operate(now, node::AdminKind::kLeave, {}, kNever,
+                   [&leaver, &core, outcome, had_quorum](const Status& status) {
+                     *outcome = status;
+                     if (status.ok()) *had_quorum = !core.node().no_quorum(leaver.clock().now());
+                   });
+    });
+    fleet_.expect([&] { return outcome->has_value(); }, seconds(30), "`ram leave` gets no answer");
+  }
+  world_.line("ram leave at ", leaver.name(), ": ", outcome->value_or(Status()).message());
+  if (!outcome->has_value() || !(*outcome)->ok() || !*had_quorum || !leaver.lives()) return false;
+  leaver.set_enabled(false);
+  leaver.deliver([](node::NodeCore& core, Instant) { core.membership().leave(); });
+  return true;
 }
 
 void Operator::restart_each(const Fleet::Group& group) {

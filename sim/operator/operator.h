@@ -3,7 +3,8 @@
 // Most mistakes begin while the cluster is whole and the faults are paused, and the faults resume
 // as early as possible. That excludes what no cluster can detect, such as an old copy of a
 // directory that starts while its original is unreachable. mistakes_of_nodes.cc has the mistakes
-// with names, addresses and flags, and mistakes_of_disks.cc those with directories.
+// with names, addresses and flags, mistakes_of_disks.cc those with directories, and
+// mistakes_in_transfers.cc those that are made while a voter receives a snapshot.
 #pragma once
 
 #include <cstddef>
@@ -30,6 +31,8 @@ class Operator {
 
   // One to three mistakes of different kinds.
   static Plan draw_plan(Random& random, const Swarm& swarm);
+  // One more, for a run with small rooms.
+  static void add_transfer(Plan& plan, Random& random);
 
   Operator(Fleet& fleet, Advice& advice, Safety& safety, Tallies& tallies);
 
@@ -53,6 +56,11 @@ class Operator {
   // Between one and `most` of the running servers.
   Fleet::Group some_servers(size_t most);
   void wait_up_to(Duration most) { fleet_.wait(duration_up_to(random_, most)); }
+  // The running servers that have `role` in the leader's configuration.
+  Fleet::Group servers_with(consensus::Role role) const;
+  Place& take_any(Fleet::Group& group);
+  // `ram leave`, up to the permission. Returns whether the node has begun to leave.
+  bool tell_to_leave(Place& leaver);
   // Restarts them one after the other, as long as that risks no data.
   void restart_each(const Fleet::Group& group);
 
@@ -69,6 +77,15 @@ class Operator {
   void stop_after_standby_restart();
   void change_options();
   void adopt_options(const machine::Parameters& options);
+
+  // ---- mistakes_in_transfers.cc ----
+  void act_during_transfer();
+  bool begin_slow_transfer(Place& receiver);
+  // How many voters run, without `receiver`, beyond a majority. Negative: writes need the receiver.
+  int spare_voters(const Place& receiver) const;
+  void check_claims_beside(const Place& receiver);
+  void leave_beside(const Place& receiver, Place& leaver);
+  void evict_beside(const Place& receiver, Place& dead);
 
   // ---- mistakes_of_disks.cc ----
   Place& make_copy(Place& original);

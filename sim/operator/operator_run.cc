@@ -33,6 +33,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
   if (swarm.parameters.voters_max == 5 && random.one_in(3)) swarm.keep_voters = 5;
   if (options.disks) swarm.disks.insert(0);
   Operator::Plan plan = Operator::draw_plan(random, swarm);
+  if (options.small_rooms && swarm.founders >= 3) Operator::add_transfer(plan, random);
   for (const Operator::Mistake& mistake : plan) swarm.joiners += mistake.spares;
   swarm.limits.resize(swarm.places());
   if (options.disks) draw_disks(world, swarm);
@@ -40,6 +41,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
     swarm.disks.insert(place);
   }
   swarm.disk.moves = false;
+  if (options.small_rooms) draw_rooms(world, swarm);
   swarm.visits = options.visits;
   if (options.distant) draw_distance(world, swarm);
   return {std::move(swarm), std::move(plan)};
@@ -75,6 +77,7 @@ class OperatorRun {
     finish(result.counters);
     count_basics(world_, stage_, history_, faults_, result.counters);
     disk_faults_.count(result.counters);
+    result.counters.drops = safety_.drops();
     result.counters.advice_steps = advice_.steps();
     result.failure = world_.failure();
     result.trace_hash = world_.trace().hash();

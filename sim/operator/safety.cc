@@ -28,7 +28,8 @@ Safety::Safety(Fleet& fleet, const Places& places, const Tallies& tallies)
       world_(fleet.world()),
       tallies_(tallies),
       claims_(places, [this](const std::string& why) { fleet_.fail(why); }),
-      votes_(fleet.swarm()) {}
+      votes_(fleet.swarm()),
+      rooms_(places) {}
 
 Agreement& Safety::agreement_of(ClusterId cluster) {
   if (const auto found = agreements_.find(cluster); found != agreements_.end())
@@ -57,6 +58,8 @@ void Safety::look(Place& place) {
   if (!place.core().membership().needs_successor())
     claims_.look(world_.now(), world_.tick(), place);
   if (const std::string wrong = votes_.look(place); !wrong.empty()) fleet_.fail(wrong);
+  if (fleet_.swarm().rooms.empty()) return;
+  if (const std::string wrong = rooms_.look(place); !wrong.empty()) fleet_.fail(wrong);
 }
 
 void Safety::forget(const Place& place) {

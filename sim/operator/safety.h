@@ -1,7 +1,7 @@
 // What must hold after each pass of a node, whatever the operator has done:
 //
 // - Each cluster id has one history (checkers/agreement.h), and its leases are right (claims.h).
-// - No vote moves against the rules (checkers/votes.h).
+// - No vote moves against the rules (checkers/votes.h), and nodes stay in their rooms (rooms.h).
 // - A node with data never changes to another cluster, unless the operator recovers its own.
 // - A process that has reported `copy` never gets a cluster's state.
 // - A process that has served never stops because of another cluster.
@@ -15,6 +15,7 @@
 
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
+#include "sim/checkers/rooms.h"
 #include "sim/checkers/votes.h"
 #include "sim/operator/fleet.h"
 #include "sim/operator/tallies.h"
@@ -29,6 +30,7 @@ class Safety {
   // Its incarnation is about to end.
   void forget(const Place& place);
   void allow_copy_of(const Place& place) { claims_.allow_copy_of(place.member()); }
+  uint64_t drops() const { return rooms_.drops(); }
 
  private:
   struct Seen {
@@ -50,6 +52,7 @@ class Safety {
   const Tallies& tallies_;
   Claims claims_;
   Votes votes_;
+  Rooms rooms_;
   std::map<ClusterId, Agreement> agreements_;
   std::map<size_t, Seen> seen_;                           // by place
   std::map<NodeId, std::set<std::string>> synced_users_;  // by member
