@@ -144,7 +144,7 @@ TEST(Obstacles, ALeaveIsRefusedUntilTheReceiverHasItsSnapshot) {
           << "the leave is allowed";
     }
     EXPECT_THAT(c.operate(healthy, node::AdminKind::kTransfer, receiver.name()),
-                HasSubstr("is receiving a snapshot"));
+                HasSubstr("is catching up"));
     EXPECT_TRUE(receives(receiver));
     ASSERT_TRUE(c.pass_until([&] { return state_at(healthy, receiver) == MemberState::kUp; }));
     EXPECT_EQ(c.failures_survived(), 1U);
