@@ -309,7 +309,7 @@ struct NodeStatus {
   uint64_t expired_fields = 0;  // hash fields that were removed here because their TTL ran out
   Health health = Health::kDown;
   std::vector<HealthReason> reasons;  // notes come last; a code can occur more than once
-  // How many more voters may fail: the reachable ones minus a majority. 0 without a quorum.
+  // How many more voters may fail: those that can acknowledge writes, minus a majority; or 0.
   uint64_t failures_survived = 0;
   std::vector<OtherShard> other_shards;  // by slot; empty unless the cluster is a shard
   // The memory that this node really holds: for its data, with holes, old versions and a snapshot

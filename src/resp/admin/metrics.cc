@@ -456,7 +456,7 @@ constexpr Metric kMetrics[] = {
      .of_server =
          [](const MetricSource& source) -> Value { return health_advice_line(source.node); }},
     {.name = "failures_survived",
-     .help = "How many more voters may fail: the reachable ones minus a majority.",
+     .help = "How many more voters may fail: those that can acknowledge writes, minus a majority.",
      .of_node = field<&NodeStatus::failures_survived>},
     {.name = "unreachable_voters", .help = "Voters that are unreachable.",
      .of_node =
