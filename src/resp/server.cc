@@ -99,6 +99,7 @@ struct Server::Inside {
     return std::min(kReservedClientsMax, limits.clients_rejected_max / 2);
   }
   bool make_reserved_room(size_t clients_max);
+  void count_refusal(size_t clients_max);
   void reject(std::unique_ptr<net::Stream> stream, size_t clients_max);
   void sweep();
   void look_at_certificates();
@@ -170,8 +171,7 @@ bool Server::Inside::make_reserved_room(size_t clients_max) {
   IoThread& first = *threads.front();
   if (first.reserved_count() < reserved_max()) return true;
   if (!first.close_unused_reserved()) return false;
-  rejections.add(loop.now(), clients_max);
-  state->on_client_refused(clients_max);
+  count_refusal(clients_max);
   return true;
 }
 
@@ -186,10 +186,14 @@ IoThread& Server::Inside::choose_thread() {
   return *threads[best];
 }
 
-void Server::Inside::reject(std::unique_ptr<net::Stream> stream, size_t clients_max) {
+void Server::Inside::count_refusal(size_t clients_max) {
   ++front().stats().connections_rejected;
   rejections.add(loop.now(), clients_max);
   state->on_client_refused(clients_max);
+}
+
+void Server::Inside::reject(std::unique_ptr<net::Stream> stream, size_t clients_max) {
+  count_refusal(clients_max);
   if (rejected.size() + reserved_max() >= limits.clients_rejected_max) return;
   stream->start({.on_data = [](std::string_view unread) { return unread.size(); },
                  .on_closed = [this](std::string_view) { remove_rejected.ask(); }});

@@ -101,6 +101,9 @@ ram_cluster_test(embedded NEEDS embedded_server example_leader
   ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 ram_cluster_test(security CASES Peers Clients)
 ram_cluster_test(mistakes CASES MemoryOptions Leave Stop)
+foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
+  ram_cluster_test(advice_${case} FILE advice CASES ${case} LABELS more)
+endforeach()
 ram_cluster_test(released)
 # These run an earlier release, which the step `more` builds first.
 ram_cluster_test(security_0_5 FILE security CASES WithRelease LABELS more TIMEOUT 1800)

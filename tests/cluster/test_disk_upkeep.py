@@ -86,8 +86,8 @@ class SmallVolume(Upkeep):
         node, = self.cluster(1, volume(96))
         self.assertNotIn("disk-low", health_codes(node))
         keys = self.fill(node)
-        node.wait_logged(r"(?s)may not hold the next snapshot.*is full; free some space or delete "
-                         r"keys. This node needs \d+ MiB")
+        node.wait_logged(r"(?s)may not hold the next snapshot.*is full; free some space, "
+                         r"\d+ MiB or more, or delete keys")
         self.assertNotIn("ulimit", node.log())
         self.assertIn("disk-low", health_codes(node))
         nodes.wait_until(lambda: disk_info(node, "ram_disk_free_bytes") ==

@@ -460,7 +460,7 @@ class Crowd(OneLine):
         for _ in range(2 * self.DESCRIPTORS):
             client = node.connect()
             try:
-                client.call("PING")
+                client.call("MULTI")  # a newcomer would replace an idle client
                 crowd.callback(client.close)
             except (resp.CommandError, resp.Unknown) as error:
                 told.append(str(error))

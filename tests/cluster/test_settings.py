@@ -67,7 +67,7 @@ class Settings(unittest.TestCase):
                 first.call("CONFIG", "SET", "log-level", "info", "maxclients", "2")
                 with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
                     for _ in range(100):  # some are reserved for this machine
-                        self.enterContext(node.connect()).call("PING")
+                        self.enterContext(node.connect()).call("SUBSCRIBE", "news")
                 nodes.wait_until(lambda: "clients_max=2" in node.log(), "a line of level warning")
                 for name, value, why in (("watch-history", "3MiB", "cannot be changed at run"),
                                          ("max-memory", "1kb", "at least 1mb"),

@@ -14,7 +14,6 @@ import support
 from support import get, nodes, port_of
 
 import netns  # found through support
-import resp
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OK, FAILED, WRONG_USAGE, DEGRADED, DOWN = range(5)
@@ -181,10 +180,11 @@ class ClientLimit(Case):
     def test_a_leak_on_this_machine_does_not_keep_the_reserved_connections(self):
         node = self.node_with_password("--max-clients", "20")
         first = self.enterContext(node.connect())
-        with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
-            self.leak(node, 200)
+        for _ in range(5):
+            self.leak(node, 40)
+            self.assertEqual(status(node, "--check", "--password-file", str(self.password))[0], OK)
         self.assertIn("`CONFIG SET maxclients`", wait_for_code(node, "clients-refused"))
-        self.assertEqual(first.call("PING"), b"PONG")
+        self.assertNotIn(b"rejected_connections:0", first.call("INFO", "stats"))
         first.call("CONFIG", "SET", "maxclients", 100)
         self.assertNotIn("clients-refused", codes_of(node))
 
