@@ -378,8 +378,8 @@ groups:
         labels: {severity: warning}
         annotations:
           health_codes: certificate-expiring,certificate-expired
-          summary: "The certificate of {{ $labels.instance }} expires soon, or has expired"
-          description: "Replace the file; the node reloads it without a restart."
+          summary: "The certificate of {{ $labels.instance }} or its CA expires soon, or has expired"
+          description: "`ram status` says which file to replace; the node reloads it without a restart."
 
       - alert: RamClientsRefused
         expr: increase(ram_connections_rejected_total[5m]) > 0
