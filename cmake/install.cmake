@@ -15,26 +15,13 @@ endfunction()
 ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_package_file}")
 ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_server_file}" COMPONENT server_library)
 install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT server)
-# GNU strip corrupts a server that BOLT has rewritten. That one has no debug sections, and is copied
-# again if `cmake --install --strip` has stripped it.
-install(CODE "
-  set(file \"${CMAKE_INSTALL_BINDIR}/ram\")
-  cmake_path(ABSOLUTE_PATH file BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}/\")
-  execute_process(COMMAND readelf --wide --sections \"$<TARGET_FILE:ram>\"
-                  OUTPUT_VARIABLE sections ERROR_QUIET)
-  if(NOT sections MATCHES [[note.bolt_info]])
-    execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \"\$ENV{DESTDIR}\${file}\"
-                    COMMAND_ERROR_IS_FATAL ANY)
-  elseif(CMAKE_INSTALL_DO_STRIP)
-    file(COPY_FILE \"$<TARGET_FILE:ram>\" \"\$ENV{DESTDIR}\${file}\")
-  endif()"
-  COMPONENT server)
+ram_strip_installed("${CMAKE_INSTALL_BINDIR}/ram" COMPONENT server)
 
 # The documents, and the files that they link to, keep their relative paths.
 foreach(file IN ITEMS README.md CHANGELOG.md CONTRIBUTING.md THIRD_PARTY_NOTICES.md
                       deploy/kubernetes.yaml deploy/kubernetes-durable.yaml
                       deploy/kubernetes-shard.yaml examples/ram.toml
-                      packaging/debian/ram.service)
+                      packaging/debian/ram.service packaging/debian/ram@.service)
   cmake_path(GET file PARENT_PATH directory)
   install(FILES "${file}" DESTINATION "${CMAKE_INSTALL_DOCDIR}/${directory}" COMPONENT server)
 endforeach()

@@ -17,11 +17,13 @@ import re
 import shlex
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 MEMORY_BYTES_MIN = 3500 << 20  # BOLT's peak is about 3 GB
 SECONDS_MAX = 180
@@ -202,6 +204,55 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
     return [folder / "profile" for folder in folders]
 
 
+class Segment(NamedTuple):
+    """An ELF64 program header."""
+    kind: int
+    flags: int
+    offset: int
+    address: int
+    physical_address: int
+    file_bytes: int
+    memory_bytes: int
+    alignment: int
+
+
+SEGMENT = struct.Struct("<IIQQQQQQ")
+PT_LOAD, PT_NOTE, PT_PHDR, PT_GNU_PROPERTY = 1, 4, 6, 0x6474E553
+E_PHOFF, E_PHNUM = slice(32, 40), slice(56, 58)  # in the ELF header
+
+
+def header_table(elf: bytes) -> tuple[int, list[Segment]]:
+    """The offset of the program headers, and the headers."""
+    offset, count = (int.from_bytes(elf[field], "little") for field in (E_PHOFF, E_PHNUM))
+    table = elf[offset:offset + count * SEGMENT.size]
+    return offset, [Segment(*fields) for fields in SEGMENT.iter_unpack(table)]
+
+
+def with_headers_in_place(rewritten: bytes, plain: bytes) -> bytes:
+    """BOLT adds a program header, and so moves them all to its new segment. But `strip` corrupts
+    such a file, and a core dump keeps only the first page. This moves them back. It makes room by
+    dropping the PT_NOTE that repeats PT_GNU_PROPERTY."""
+    offset, plain_segments = header_table(plain)
+    segments = header_table(rewritten)[1]
+    properties = [(each.offset, each.file_bytes) for each in segments
+                  if each.kind == PT_GNU_PROPERTY]
+    segments = [each for each in segments
+                if each.kind != PT_NOTE or (each.offset, each.file_bytes) not in properties]
+    if len(segments) > len(plain_segments):
+        raise GaveUp("the linker has left no room for BOLT's program header")
+    size = len(segments) * SEGMENT.size
+    address = next(each.address - each.offset for each in segments if each.kind == PT_LOAD) + offset
+    result = bytearray(rewritten)
+    result[E_PHOFF] = offset.to_bytes(8, "little")
+    result[E_PHNUM] = len(segments).to_bytes(2, "little")
+    for index, each in enumerate(segments):
+        if each.kind == PT_PHDR:
+            each = each._replace(offset=offset, address=address, physical_address=address,
+                                 file_bytes=size, memory_bytes=size)
+        SEGMENT.pack_into(result, offset + index * SEGMENT.size, *each)
+    return bytes(result)
+
+
 def report(step: int, what: str) -> None:
     print(f"layout: step {step} of 3, {what}", file=sys.stderr, flush=True)
 
@@ -223,6 +274,7 @@ def rewrite(bolt: Path, binary: Path, work: Path, deadline: Deadline) -> Path:
     # Never --use-gnu-stack, which makes the stack executable.
     run(deadline, bolt, binary, "-o", rewritten, f"--data={profile}", "--reorder-blocks=ext-tsp",
         "--reorder-functions=cdsort", "--split-functions", "--split-all-cold", "--no-huge-pages")
+    rewritten.write_bytes(with_headers_in_place(rewritten.read_bytes(), binary.read_bytes()))
     run(deadline, rewritten, "--help")  # CLI11 throws for this, so it checks the unwind tables too
     return rewritten
 

@@ -56,6 +56,39 @@ class Fallback(unittest.TestCase):
         self.check("not finished", server="exec /bin/sleep 60", seconds=0.5)
 
 
+def elf_with(offset, segments):
+    elf = bytearray(8192)
+    elf[lay_out.E_PHOFF] = offset.to_bytes(8, "little")
+    elf[lay_out.E_PHNUM] = len(segments).to_bytes(2, "little")
+    table = b"".join(lay_out.SEGMENT.pack(*each) for each in segments)
+    elf[offset:offset + len(table)] = table
+    return bytes(elf)
+
+
+def segment(kind, offset, size):
+    return lay_out.Segment(kind, 4, offset, offset, offset, size, size, 8)
+
+
+class ProgramHeaders(unittest.TestCase):
+    KEPT = [segment(lay_out.PT_LOAD, 0, 1000), segment(lay_out.PT_NOTE, 932, 68),
+            segment(lay_out.PT_GNU_PROPERTY, 900, 32)]
+    REPEATED = segment(lay_out.PT_NOTE, 900, 32)
+    ADDED = segment(lay_out.PT_LOAD, 4096, 4096)
+
+    def moved_back(self, segments):
+        plain = elf_with(64, [segment(lay_out.PT_PHDR, 64, 56 * (len(segments) + 1)), *segments])
+        rewritten = elf_with(4096, [segment(lay_out.PT_PHDR, 4096, 56 * (len(segments) + 2)),
+                                    *segments, self.ADDED])
+        return lay_out.header_table(lay_out.with_headers_in_place(rewritten, plain))
+
+    def test_they_return_to_the_first_page_without_the_repeated_note(self):
+        self.assertEqual(self.moved_back([self.REPEATED, *self.KEPT]),
+                         (64, [segment(lay_out.PT_PHDR, 64, 5 * 56), *self.KEPT, self.ADDED]))
+
+    def test_they_never_overwrite_what_follows_them(self):
+        self.assertRaisesRegex(lay_out.GaveUp, "no room", self.moved_back, self.KEPT)
+
+
 class StuckProfileWriter(unittest.TestCase):
     def test_it_is_ended_and_the_training_is_to_be_repeated(self):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

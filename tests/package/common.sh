@@ -56,4 +56,9 @@ check_server() {
     fail "$1 has a segment that is writable and executable"
   fi
   "$1" --help >/dev/null # CLI11 throws for this
+  local stripped
+  stripped=$(mktemp)
+  strip -o "$stripped" "$1" && chmod +x "$stripped"
+  LD_LIBRARY_PATH=${1%/*}/../lib "$stripped" --help >/dev/null || fail "strip corrupts $1"
+  rm "$stripped"
 }
