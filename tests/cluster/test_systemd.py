@@ -59,6 +59,13 @@ class Service(unittest.TestCase):
         subprocess.run(["systemd-analyze", "security", "--offline=true", "--threshold=25", UNIT],
                        check=True, capture_output=True)
 
+    def test_the_template_differs_from_the_unit_only_in_its_paths(self):
+        template = configparser.ConfigParser(interpolation=None)
+        template.read(UNIT.with_stem("ram@"))
+        self.assertEqual(dict(template["Service"]), dict(self.unit) | {
+            "execstart": "/usr/bin/ram serve --config /etc/ram/%i.toml",
+            "statedirectory": "ram/%i", "runtimedirectory": "ram/%i"})
+
     def test_reload_rereads_the_files_and_warns_of_a_password_that_is_a_comment(self):
         passwords = self.nodes.directory / "passwords"
         passwords.write_text("#new\nold\n")
