@@ -457,6 +457,7 @@ NodeId Admission::surplus_voter(Instant now, const Replica& replica) const {
     NodeId found;
     for (const Server& server : members.servers) {
       if (server.role != Role::kVoter || has_disk(server.description) != with_disk) continue;
+      if (avoids_leading(server.description)) return server.id;  // it is probably far away
       if (!found || server.id != replica.id()) found = server.id;
     }
     if (found) return found;

@@ -24,7 +24,7 @@ bool HandOver::begin(const Context& context, NodeId to, Successors successors) {
   if (!replica.barrier_committed() || replica.changing()) return false;
   const auto is_wanted = [to](const Successor& next) { return !to || next.id == to; };
   if (std::ranges::none_of(successors, is_wanted)) return false;
-  under_way_ = {to, context.now, NodeId()};
+  under_way_ = {to, context.now, false};
   return true;
 }
 
@@ -39,7 +39,7 @@ std::vector<SharedBytes> HandOver::turn(const Context& context, Successors succe
   if (!under_way_ || replica.handing_to()) return {};
   // Once Raft has started the transfer, it applies its own timeout.
   const Duration waited = now - under_way_->since;
-  if (!under_way_->target && waited < handover_patience(successors, timeouts)) {
+  if (!under_way_->begun && waited < handover_patience(successors, timeouts)) {
     const bool in_a_hurry = waited >= timeouts.handover_hurry;
     for (const Successor& next : successors) {
       if (under_way_->to && next.id != under_way_->to) continue;
@@ -49,7 +49,7 @@ std::vector<SharedBytes> HandOver::turn(const Context& context, Successors succe
       if (!in_a_hurry && !peers.heard_directly(now, next.id)) continue;
       if (!replica.transfer(now, next.id)) continue;
       log.info("handing leadership over to the node at " + peers.address_of(next.id));
-      under_way_->target = next.id;
+      under_way_->begun = true;
       break;
     }
     return {};

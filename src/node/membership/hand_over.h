@@ -34,8 +34,6 @@ class HandOver {
   // false if a transfer is in progress, if no voter can take over now, or if one has just failed.
   bool begin(const Context& context, NodeId to, Successors successors);
   bool under_way() const { return under_way_.has_value(); }
-  // The voter that Raft has told to take over; none if it has not yet.
-  NodeId target() const { return under_way_ ? under_way_->target : NodeId(); }
   // Requires: under_way().
   void hold(SharedBytes record);
   // Call it once in each pass. If the transfer has failed, returns the held records, which the
@@ -49,7 +47,7 @@ class HandOver {
   struct UnderWay {
     NodeId to;  // none: the first voter that is ready
     Instant since;
-    NodeId target;
+    bool begun = false;  // Raft has started the transfer
   };
 
   std::optional<UnderWay> under_way_;

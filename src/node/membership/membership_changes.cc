@@ -30,10 +30,7 @@ bool waits_for_room(const LocalNode& node) {
 
 void Membership::on_leader_change(Instant now, bool begins) {
   if (begins) admission_.restart(now);
-  if (!node_.leads()) {
-    if (hand_over_.target()) succession_.on_handed_over(now, hand_over_.target());
-    hand_over_.end();
-  }
+  if (!node_.leads()) hand_over_.end();
   descriptions_.on_leader_change();
   removal_.drop();
 }
@@ -55,7 +52,11 @@ void Membership::beat_changes(Instant now, Submit submit) {
   // end the wait comes first.
   if (!waits_for_room(node_)) return;
   const std::vector<Server>& servers = node_.replica().latest().servers;
-  begin_hand_over(now, servers[node_.draw_random() % servers.size()].id);
+  constexpr uint64_t kAvoidingOneIn = 16;  // such a voter may be the only one with room
+  const uint64_t dice = node_.draw_random();
+  const Server& drawn = servers[dice % servers.size()];
+  if (avoids_leading(drawn.description) && dice / servers.size() % kAvoidingOneIn != 0) return;
+  begin_hand_over(now, drawn.id);
 }
 
 std::string Membership::evict(Instant now, NodeId member) {

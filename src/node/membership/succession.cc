@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "node/peer/member_description.h"
 
@@ -14,10 +15,10 @@ void Succession::on_asked_to_lead(Instant now, NodeId from) {
   if (const consensus::Server* const server = node_.replica().latest().find(from)) {
     predecessors_[incarnation_of(*server)] = now + node_.timeouts().handover_memory;
   }
-}
-
-void Succession::on_handed_over(Instant now, NodeId to) {
-  if (needs_proof_of_clock(to)) next_unproven_ = now + node_.timeouts().handover_memory;
+  if (node_.leases().clock_trusted()) return;
+  // A second request means that the leadership goes round among nodes with bad clocks.
+  const Duration memory = node_.timeouts().handover_memory;
+  if (std::exchange(last_asked_, now) > now - memory) next_unproven_ = now + memory;
 }
 
 // A leader that distrusts its clock needs a successor that trusts its own, or the successor would
@@ -82,14 +83,15 @@ std::string Succession::why_not_by_request(Instant now, NodeId member) const {
   const std::optional<MemberDescription> described =
       decode_description(members.find(member)->description);
   if (!described || !described->avoid_leading) return {};
-  const auto is_willing = [&](const consensus::Server& server) {
-    const bool can = server.id == node_.id() ? !departure_.begun() : may_lead(now, server);
-    return can && !avoids_leading(server.description);
-  };
-  if (std::ranges::none_of(members.servers, is_willing)) return {};
-  return described->name +
-         " has --avoid-leading, and another voter can lead; choose that one, or restart " +
-         described->name + " without the option";
+  const std::string refusal = described->name + " has --avoid-leading, and ";
+  for (const consensus::Server& server : members.servers) {
+    const std::optional<MemberDescription> other = decode_description(server.description);
+    if (!other || other->avoid_leading || !may_lead(now, server)) continue;
+    return refusal + other->name + " can lead instead; choose that node";
+  }
+  if (node_.options().avoid_leading || departure_.begun()) return {};
+  return refusal + node_.options().name +
+         " can go on leading; to move the leadership anyway, leave out --to";
 }
 
 bool Succession::should_yield_to(Instant now, NodeId member) const {
@@ -97,6 +99,11 @@ bool Succession::should_yield_to(Instant now, NodeId member) const {
   const consensus::Server* const server = node_.replica().latest().find(member);
   if (server == nullptr || !may_lead(now, *server) || avoids_leading(server->description) ||
       node_.full_until().contains(member) || node_.slow_until().contains(member)) {
+    return false;
+  }
+  // A voter that could take a lease and wants none has a bad clock, and would hand over again.
+  if (node_.leases().times().on && !node_.leases().leader().wants_lease(member) &&
+      !takes_no_lease(server->description)) {
     return false;
   }
   const auto predecessor = predecessors_.find(incarnation_of(*server));

@@ -27,8 +27,6 @@ class Succession {
 
   // The leader `from` has told this node to take over.
   void on_asked_to_lead(Instant now, NodeId from);
-  // This node has lost its leadership, after it had told `to` to take over.
-  void on_handed_over(Instant now, NodeId to);
 
   // ---- these require that this node leads ----
 
@@ -50,7 +48,8 @@ class Succession {
   const Departure& departure_;
   // The incarnations that have handed over to this node, and until when that is remembered.
   std::map<NodeId, Instant> predecessors_;
-  // Until then, this node tries no further successor whose clock it cannot judge.
+  Instant last_asked_ = Instant::min();  // to lead, while its clock was bad
+  // Until then, this node tries no successor whose clock it cannot judge.
   Instant next_unproven_ = Instant::min();
 };
 

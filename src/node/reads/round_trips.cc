@@ -28,8 +28,8 @@ std::string name_in(const consensus::Server& server) {
 
 std::string no_lease_advice(const std::string& name) {
   return "restart " + name +
-         " with --no-read-lease, so that writes do not wait for it; it then reads through the "
-         "leader, and may lack the newest writes";
+         " with --no-read-lease and --avoid-leading, so that writes do not wait for it; it then "
+         "reads through the leader, and may lack the newest writes";
 }
 
 // The margin is for jitter, and for the links of another leader.

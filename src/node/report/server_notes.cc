@@ -58,7 +58,10 @@ void find_missing_voter(const consensus::Configuration& members, std::vector<Fin
 
 std::string delay_advice(const LocalNode& node, NodeId member, const std::string& leader) {
   // Only the leader knows the round trips.
-  if (!node.leads()) return "`ram status` at the leader, " + leader + ", says what to do";
+  if (!node.leads()) {
+    return "`ram status` at the leader, " + leader +
+           ", says whether that node is slow, or far away and needs --no-read-lease";
+  }
   const std::string distance = node.round_trips().distance_advice(node.replica(), member);
   return distance.empty() ? "check that node's CPU and network" : distance;
 }

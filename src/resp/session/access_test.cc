@@ -307,7 +307,7 @@ TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   bob.type("GET a\r\n");
   front_->turn();
   EXPECT_EQ(bob.replies(), "");
-  EXPECT_EQ(fake_node().run_fences(), 1u);  // for the lookup of bob; the read's barrier follows
+  EXPECT_EQ(fake_node().run_fences(), 1u);  // for the lookup of bob
   settle();
   EXPECT_EQ(bob.replies(), "$-1\r\n");
   fake_node().fence_status = [] { return Status::unavailable("no leader is known"); };
@@ -316,6 +316,25 @@ TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   const size_t fences = fake_node().fences;
   EXPECT_EQ(ask(bob, "CLIENT GETNAME\r\n"), "$-1\r\n");
   EXPECT_EQ(fake_node().fences, fences);
+}
+
+TEST_F(AccessTest, TheBarrierOfTheUserServesOnlyTheReadsThatArrivedBeforeIt) {
+  set_user("bob on >pw +@all ~*");
+  TestClient& bob = connect_as("bob pw");
+  fake_node().lease = false;
+  const auto barriers = [&](const std::string& before, const std::string& after = "") {
+    const size_t fences = fake_node().fences;
+    bob.type(before);
+    front_->turn();
+    if (!after.empty()) bob.type(after);
+    settle();
+    EXPECT_NE(bob.replies(), "");
+    return fake_node().fences - fences;
+  };
+  EXPECT_EQ(barriers("GET a\r\nMGET a b\r\nGET b\r\n"), 1U);
+  EXPECT_EQ(barriers("GET a\r\n", "GET b\r\n"), 2U) << "a read relied on an earlier barrier";
+  barriers("GET a\r\nRAM.READS quorum\r\nGET b\r\n");
+  EXPECT_EQ(fake_node().fenced_as, Reads::kQuorum);
 }
 
 TEST_F(AccessTest, AUserRemovedOnAnotherNodeCannotWrite) {

@@ -191,6 +191,7 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
     acl_.on_read_barrier();
     looked_up_to_ = fence_covers_;
+    passed_as_ = client_.reads;  // no other request has run since the join
   }
   if (is_guess && !front_.server().serves()) {  // a dump restores its users last
     const bool told = refuse("LOADING waiting for " + std::string(kBootstrappingFromDump));

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -60,6 +61,12 @@ class Login {
 
   // Checks a request against the user's current rights. kWaits: ask again when the connection runs.
   Admission admit(const Command& command, Words words, Position position, Refuse refuse);
+  // Whether the barrier that has just brought the user up to date also serves a read that begins at
+  // `position`. That holds until forget_barrier(), so that no read relies on an old barrier.
+  bool has_passed_barrier(uint64_t position) const {
+    return passed_as_ == client_.reads && position < looked_up_to_;
+  }
+  void forget_barrier() { passed_as_.reset(); }
   // Whether the client is authenticated, and its rights are known to be current.
   bool is_settled() {
     return user() != nullptr && session_.was_authenticated && cached_->is_current && fence_ == 0;
@@ -106,6 +113,7 @@ class Login {
   uint64_t fence_ = 0;
   uint64_t fence_covers_ = 0;
   uint64_t looked_up_to_ = 0;
+  std::optional<Reads> passed_as_;  // the read mode of the last barrier
 };
 
 }  // namespace ram::resp

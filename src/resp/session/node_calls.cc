@@ -140,12 +140,13 @@ uint64_t NodeCalls::join_fence(Caller& caller, Reads reads) {
 }
 
 const Status* NodeCalls::fence_status(uint64_t number) const {
-  if (number <= fences_ok_) return &kOkStatus;
+  if (number <= fences_ok_ || number == kPassedFence) return &kOkStatus;
   const Fence& fence = fences_[number - first_fence_];
   return fence.done ? &fence.status : nullptr;
 }
 
 void NodeCalls::leave_fence(uint64_t number) {
+  if (number == kPassedFence) return;
   Fence& fence = fences_[number - first_fence_];
   RAM_CHECK(fence.uses > 0);
   --fence.uses;

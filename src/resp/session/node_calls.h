@@ -97,6 +97,8 @@ class NodeCalls {
 
   // The barrier that covers everything parsed so far. Each join needs one leave_fence().
   uint64_t join_fence(Caller& caller, Reads reads);
+  // Stands for a barrier that has passed already. It needs no join.
+  static constexpr uint64_t kPassedFence = UINT64_MAX;
   // Null: not done yet. A later barrier that succeeded counts too.
   const Status* fence_status(uint64_t number) const;
   void leave_fence(uint64_t number);

@@ -223,6 +223,9 @@ class Pipeline {
   bool restart_alone(Queued& queued, Reply& to);
   void answer_followers();
 
+  // The barrier for a read that begins at `position`, and cannot be answered at once.
+  uint64_t barrier_for(uint64_t position);
+
   // pipeline_tracking.cc, for a client with a cache.
   // As dispatch(), once the request has passed the TrackingBarrier.
   bool dispatch_tracked();

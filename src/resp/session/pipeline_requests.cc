@@ -54,6 +54,7 @@ void expect(Input& input, uint64_t end) {
 bool Pipeline::parse() {
   bool taken = false;
   stalled_ = true;
+  connection_.login().forget_barrier();
   const size_t first = queue_.size();
   const size_t first_word = words_.size();
   bool is_output_full = connection_.is_output_full();
@@ -281,7 +282,7 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
   if (must_wait(command, words) || !has_room()) return false;
   const bool has_one_key = keys == 1 && !command.keys.are_scattered;
   const bool waits = !has_one_key && !may_read_now(front_.node(), client_, command, words);
-  const uint64_t fence = waits ? front_.calls().join_fence(connection_.caller(), client_.reads) : 0;
+  const uint64_t fence = waits ? barrier_for(parsed_) : 0;
   enqueue({.command = &command,
            .kind = Kind::kRead,
            .exclusive = solo,
@@ -294,6 +295,12 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
            .begin = parsed_},
           words);
   return true;
+}
+
+// At a node without a lease, the check of the user's rights has taken a round trip already.
+uint64_t Pipeline::barrier_for(uint64_t position) {
+  if (connection_.login().has_passed_barrier(position)) return NodeCalls::kPassedFence;
+  return front_.calls().join_fence(connection_.caller(), client_.reads);
 }
 
 void Pipeline::check_reads(size_t first, size_t first_word) {
@@ -316,9 +323,7 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
     for (; next < end; ++next) {
       Queued& read = queue_[next];
       if (!std::exchange(read.is_unchecked, false)) continue;
-      if ((readable & 1U) == 0) {
-        read.fence = front_.calls().join_fence(connection_.caller(), client_.reads);
-      }
+      if ((readable & 1U) == 0) read.fence = barrier_for(read.begin);
       readable >>= 1U;
     }
   }
