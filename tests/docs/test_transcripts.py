@@ -14,6 +14,7 @@ import sys
 import unittest
 
 import marks
+import shop
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "cluster"))
 
@@ -72,9 +73,7 @@ class Transcripts(unittest.TestCase):
         node.told(*authority.issue("n1"), "--tls-listen", f"127.0.0.1:{tls}",
                   "--advertise-client", f"127.0.0.1:{tls}")
         node.start().wait_ok()
-        deploy = (marks.ROOT / "docs/operating/deploy.md").read_text("utf-8")
-        for line in re.findall(r"^> (ACL SETUSER shop .*)", deploy, re.M):
-            node.ask(*line.split())
+        shop.create(node)
 
         example = marks.fenced(PAGES / "clients.md", "import Sentinel")
         example = re.sub(r'"10\.0\.0\.\d", 6379', f'"127.0.0.1", {tls}', example)
@@ -86,6 +85,8 @@ class Transcripts(unittest.TestCase):
         # The user may also run MULTI and EXEC.
         transaction = names["client"].pipeline(transaction=True)
         self.assertEqual(transaction.incr("shop:orders").get("shop:orders").execute(), [1, b"1"])
+        # And follow the advice for an outage.
+        self.assertEqual(names["client"].execute_command("RAM.READS", "stale"), b"OK")
 
 
 if __name__ == "__main__":
