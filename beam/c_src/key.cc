@@ -49,6 +49,15 @@ bool is_external_fun(Term fun) {
   return std::string_view(text.data()).starts_with("fun ");
 }
 
+// Whether the term has no parts that could be of any size, and so may be serialized. There is no
+// test for bit strings, but they are the only terms that sort after lists. Requires: it is no list.
+bool is_opaque_leaf(ErlNifEnv* env, Term term) {
+  if (enif_is_fun(env, term) != 0) return is_external_fun(term);
+  return enif_is_pid(env, term) != 0 || enif_is_ref(env, term) != 0 ||
+         enif_is_number(env, term) != 0 || enif_is_port(env, term) != 0 ||
+         enif_compare(term, enif_make_list_from_array(env, nullptr, 0)) > 0;
+}
+
 }  // namespace
 
 bool KeyEncoder::encode(Term term) {
@@ -81,34 +90,31 @@ bool KeyEncoder::has_room(size_t bytes) const {
   return out_.size() + bytes <= kKeyBytesMax;
 }
 
+// enif_term_type() aborts the VM on a type that is newer than that function, as native records are
+// in OTP 29. So each known type is tested for, the most common ones first.
 // NOLINTBEGIN(misc-no-recursion): bounded by kDepthMax
 bool KeyEncoder::add_term(Term term, Place place, int depth) {
   if (depth > kDepthMax || !has_room(1)) return false;
-  switch (enif_term_type(env_, term)) {
-    case ERL_NIF_TERM_TYPE_LIST:
-      return add_list(term, place, depth);
-    case ERL_NIF_TERM_TYPE_FLOAT:
-      add_float(term, place);
-      return true;
-    case ERL_NIF_TERM_TYPE_INTEGER:
-      return add_integer(term);
-    case ERL_NIF_TERM_TYPE_ATOM:
-      return add_atom(term);
-    case ERL_NIF_TERM_TYPE_BITSTRING:
-      return add_bitstring(term);
-    case ERL_NIF_TERM_TYPE_TUPLE:
-      return add_tuple(term, place, depth);
-    case ERL_NIF_TERM_TYPE_MAP:
-      return add_map(term, place, depth);
-    case ERL_NIF_TERM_TYPE_PID:
-    case ERL_NIF_TERM_TYPE_PORT:
-    case ERL_NIF_TERM_TYPE_REFERENCE:
-      return add_external(term);
-    case ERL_NIF_TERM_TYPE_FUN:
-      return is_external_fun(term) && add_external(term);
-    default:
-      return false;
+  if (enif_is_atom(env_, term) != 0) return add_atom(term);
+  if (ErlNifSInt64 number = 0; enif_get_int64(env_, term, &number) != 0) {
+    const auto bits = static_cast<uint64_t>(number);
+    add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
+    return true;
   }
+  int size = 0;
+  if (const Term* elements = nullptr; enif_get_tuple(env_, term, &size, &elements) != 0) {
+    return add_tuple({elements, static_cast<size_t>(size)}, place, depth);
+  }
+  if (ErlNifBinary binary; enif_inspect_binary(env_, term, &binary) != 0) {
+    return add_binary(view_of(binary));
+  }
+  if (enif_is_list(env_, term) != 0) return add_list(term, place, depth);
+  if (enif_is_map(env_, term) != 0) return add_map(term, place, depth);
+  if (double value = 0; enif_get_double(env_, term, &value) != 0) {
+    add_float(value, place);
+    return true;
+  }
+  return is_opaque_leaf(env_, term) && add_external(term);
 }
 
 bool KeyEncoder::add_list(Term term, Place place, int depth) {
@@ -121,8 +127,7 @@ bool KeyEncoder::add_list(Term term, Place place, int depth) {
   return true;
 }
 
-bool KeyEncoder::add_tuple(Term term, Place place, int depth) {
-  const std::span<const Term> elements = get_tuple(env_, term);
+bool KeyEncoder::add_tuple(std::span<const Term> elements, Place place, int depth) {
   add_byte(kTuple);
   add_count(elements.size());
   // NOLINTNEXTLINE(readability-use-anyofallof): that is unrolled, and slower for short tuples
@@ -167,15 +172,6 @@ bool KeyEncoder::add_map(Term term, Place place, int depth) {
 }
 // NOLINTEND(misc-no-recursion)
 
-inline bool KeyEncoder::add_integer(Term term) {
-  if (ErlNifSInt64 number = 0; enif_get_int64(env_, term, &number) != 0) {
-    const auto bits = static_cast<uint64_t>(number);
-    add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
-    return true;
-  }
-  return add_external(term);
-}
-
 inline bool KeyEncoder::add_atom(Term term) {
   std::array<char, 256> name;  // NOLINT(*-member-init): filled by the next call
   const int size = enif_get_atom(env_, term, name.data(), name.size(), ERL_NIF_LATIN1);
@@ -185,12 +181,10 @@ inline bool KeyEncoder::add_atom(Term term) {
   return true;
 }
 
-bool KeyEncoder::add_bitstring(Term term) {
-  ErlNifBinary binary;
-  if (enif_inspect_binary(env_, term, &binary) == 0) return add_external(term);
-  if (!has_room(binary.size)) return false;
+bool KeyEncoder::add_binary(std::string_view bytes) {
+  if (!has_room(bytes.size())) return false;
   add_byte(kBits);
-  add_text(view_of(binary));
+  add_text(bytes);
   add_byte(8);
   return true;
 }
@@ -286,9 +280,7 @@ bool KeyEncoder::add_bignum(std::string_view magnitude, bool negative) {
   return true;
 }
 
-void KeyEncoder::add_float(Term term, Place place) {
-  double value = 0;
-  enif_get_double(env_, term, &value);
+void KeyEncoder::add_float(double value, Place place) {
   if (place == Place::kMapKey) {
     add_byte(kFloatInMapKey);
   } else if (value == std::trunc(value)) {

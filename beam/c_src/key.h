@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -21,7 +22,7 @@ class KeyEncoder {
  public:
   explicit KeyEncoder(ErlNifEnv* env) : env_(env) {}
 
-  // Returns false if the term has a local fun, is nested too deeply, or is too long.
+  // Returns false if the term has a local fun or a native record, or is too deep or too long.
   [[nodiscard]] bool encode(Term term);
   // The same for a key of an ordered_set, where 1 and 1.0 are one key, and binaries sort last.
   [[nodiscard]] bool encode_ordered(Term term);
@@ -35,16 +36,15 @@ class KeyEncoder {
   // These return false to give up.
   bool add_term(Term term, Place place, int depth);
   bool add_list(Term term, Place place, int depth);
-  bool add_tuple(Term term, Place place, int depth);
+  bool add_tuple(std::span<const Term> elements, Place place, int depth);
   bool add_map(Term term, Place place, int depth);
-  bool add_integer(Term term);
   bool add_atom(Term term);
-  bool add_bitstring(Term term);
+  bool add_binary(std::string_view bytes);
   bool add_external(Term term);
   bool add_bignum(std::string_view magnitude, bool negative);
   bool has_room(size_t bytes) const;
 
-  void add_float(Term term, Place place);
+  void add_float(double value, Place place);
   void add_number(bool negative, uint64_t magnitude, int scale);
   size_t begin_number(bool negative, int exponent);
   void end_number(bool negative, size_t start);

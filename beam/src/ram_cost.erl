@@ -5,7 +5,7 @@
 %% it must copy it. The walks here yield, and stop at their limit.
 -module(ram_cost).
 
--export([is_small_key/1, is_small/1, is_small_commit/1, send/2]).
+-export([is_small_key/1, is_small/1, is_small_commit/1, send/2, fields/1]).
 
 -include("ram.hrl").
 
@@ -67,8 +67,17 @@ room_after(Map, Room) when is_map(Map) ->
     room_after(maps:to_list(Map), Room - 1);
 room_after(Fun, Room) when is_function(Fun) ->
     room_after(element(2, erlang:fun_info(Fun, env)), Room - ?COMPLEX);
-room_after(_Identifier, Room) ->
-    Room - ?COMPLEX.
+room_after(Identifier, Room) when is_pid(Identifier); is_port(Identifier);
+                                  is_reference(Identifier) ->
+    Room - ?COMPLEX;
+room_after(Other, Room) ->
+    room_after(fields(Other), Room - ?COMPLEX).
+
+%% @doc The values in a native record, which OTP 29 has added. Raises `badarg' for any other term.
+-spec fields(term()) -> [term()].
+fields(Record) ->
+    Module = records,  % older releases lack it
+    [Module:get(Name, Record) || Name <- Module:get_field_names(Record)].
 
 room_after_elements(_, Position, Room) when Position =:= 0; Room < 0 ->
     Room;

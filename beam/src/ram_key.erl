@@ -50,7 +50,7 @@ encode_ordered(Key) ->
 
 checked(bad_key, Key) ->
     ram_error:badarg("a key has at most 65,535 bytes when encoded, is nested at most 100 "
-                     "deep, and contains no local fun", Key);
+                     "deep, and contains no local fun or native record", Key);
 checked(Bytes, _) ->
     Bytes.
 

@@ -57,8 +57,11 @@ room_after(Fun, Room) when is_function(Fun) ->
     room_after(Captured, spend(8, Room));
 room_after(Byte, Room) when is_integer(Byte), Byte >= 0, Byte =< 255 ->
     spend(1, Room);
-room_after(Leaf, Room) ->
-    spend(erlang:external_size(Leaf), Room).
+room_after(Leaf, Room) when is_atom(Leaf); is_number(Leaf); is_bitstring(Leaf); Leaf =:= [];
+                            is_pid(Leaf); is_port(Leaf); is_reference(Leaf) ->
+    spend(erlang:external_size(Leaf), Room);
+room_after(Record, Room) ->
+    room_after(ram_cost:fields(Record), spend(8, Room)).
 
 room_after_elements(_, 0, Room) ->
     Room;
