@@ -90,15 +90,17 @@ has_condition([First | _]) ->
     lists:member(element(1, First), [if_absent, if_present, if_epoch]).
 
 %% @doc An atomic read-modify-write of one key. Returns the step's result.
--spec modify(binary(), ram_update:step(), ram_options:t()) -> term().
+-spec modify(binary(), ram_step:t(), ram_options:t()) -> term().
 modify(Key, Step, #options{table = Table, ttl = Ttl, guard = Guard} = Options) ->
     case ram_transaction:is_running() of
         true ->
-            {Result, New} = Step(ram_transaction:read(Table, Key)),
+            {Result, New} = ram_step:run(Step, ram_transaction:read(Table, Key)),
             _ = ram_transaction:write([ram_update:edit(Table, Key, New, Ttl) || New =/= keep]),
             Result;
         false ->
-            ram_update:modify(Table, Key, ram_sandbox:bind(Step), Ttl, Guard, deadline(Options))
+            {Form, Decode, Change} = Step,
+            Bound = {Form, Decode, ram_sandbox:bind(Change)},
+            ram_update:modify(Table, Key, Bound, Ttl, Guard, deadline(Options))
     end.
 
 %% @doc Returns the next rows of a table, perhaps none.

@@ -336,17 +336,19 @@ modify(Table, Key, Absent, Change) ->
         Encoded = ram_ets_row:try_key(Key, Options),
         Apply = fun(Object) ->
             {Result, Changed} = Change(Object, At),
-            {Result, ram_ets_row:encode(ram_ets_row:key(Changed, Options), [Changed], Options)}
+            Row = ram_ets_row:key(Changed, Options),
+            {Result, {[Changed], fun() -> ram_ets_row:encode(Row, [Changed], Options) end}}
         end,
-        Step = fun(Stored) ->
-            case Stored =:= none andalso {absent, Absent(At)} of
-                false -> Apply(hd(ram_ets_row:decode(Encoded, Stored, Options)));
+        Update = fun(Objects) ->
+            case Objects =:= [] andalso {absent, Absent(At)} of
+                false -> Apply(hd(Objects));
                 {absent, Default} when is_tuple(Default) -> Apply(Default);
                 {absent, Result} -> {Result, keep}
             end
         end,
+        Step = {object, fun(Stored) -> ram_ets_row:decode(Encoded, Stored, Options) end, Update},
         case Encoded of
-            bad_key -> element(1, Step(none));  % raises if it would write
+            bad_key -> element(1, Update([]));  % raises if it would write
             _ -> ram_data:modify(Encoded, Step, Options)
         end
     end).

@@ -6,9 +6,12 @@
 %% the row. That is constant work on average, and keeps the repeats to about the size of the rest.
 -module(ram_ets_bag).
 
--export([insert/2, rows/2, delete_object/3]).
+-export([insert/2, rows/2, delete_object/3, match_delete/3]).
 
 -include("ram.hrl").
+
+%% A pattern is first tried on so many objects at once.
+-define(MATCH_CHUNK, 64).
 
 -spec insert([tuple()], ram_options:t()) -> true.
 insert([], _) ->
@@ -52,7 +55,13 @@ try_compact(Keys, Options) ->
 compact([], _) ->
     ok;
 compact([Key], Options) ->
-    rewrite(Key, fun lists:uniq/1, Options);
+    Compact = fun({Objects, Copies} = Row) ->
+        case length(Objects) > map_size(Copies) of
+            true -> {ok, new(Row, Options)};
+            false -> {ok, keep}
+        end
+    end,
+    ok = rewrite(Key, Compact, Options);
 compact(Keys, Options) ->
     Chunk = lists:sublist(Keys, ?CHUNK_ROWS_MAX),
     Rewrite = fun() ->
@@ -62,7 +71,7 @@ compact(Keys, Options) ->
     ok = ram_transaction:run(Rewrite, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
     compact(lists:nthtail(length(Chunk), Keys), Options).
 
-%% Without their repeats, the rows may have room.
+%% Without their repeats, the rows may have room. Callers take turns, because each decodes 16 MiB.
 insert_into_full(Rows, #options{table = Table} = Options) ->
     Merge = fun({Key, New}) ->
         Old = ram_ets_row:decode(Key, ram_data:read(Key, Options), Options),
@@ -74,31 +83,67 @@ insert_into_full(Rows, #options{table = Table} = Options) ->
         {ok, _, _} = ram_data:commit(lists:map(Merge, Rows), Options),
         true
     end,
-    ram_transaction:run(Insert, ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
+    Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+    Run = fun() -> ram_transaction:run(Insert, Deadline) end,
+    case ram_transaction:is_running() of
+        true -> Run();
+        false -> ram_turns:with({?MODULE, Table}, Deadline, Run) =/= taken orelse
+                     ram_reservation:give_up()
+    end.
 
 %% @doc Removes all copies.
 -spec delete_object(binary(), tuple(), ram_options:t()) -> true.
 delete_object(Key, Object, Options) ->
-    Remove = fun(Objects) ->
-        case lists:member(Object, Objects) of
-            true -> ram_ets_row:distinct([Each || Each <- Objects, Each =/= Object], Options);
-            false -> Objects
-        end
-    end,
-    ok = rewrite(Key, Remove, Options),
+    _ = rewrite(Key, fun(Row) -> remove([Object], Row, Options) end, Options),
     true.
 
-%% `Filter' only removes objects. Appends cannot starve this, because it can get a reservation.
-rewrite(Key, Filter, Options) ->
-    Step =
-        fun(none) ->
-                {ok, keep};
-           (Stored) ->
-                Objects = ram_value:decode_bag(Stored),
-                case Filter(Objects) of
-                    [] -> {ok, none};
-                    Left when length(Left) =:= length(Objects) -> {ok, keep};
-                    Left -> {ok, ram_value:encode_bag(Left)}
-                end
-        end,
-    ok = ram_data:modify(Key, Step, Options).
+%% @doc Removes the objects of one key that the specification matches, and returns their number.
+%% `Options' need no guard.
+-spec match_delete(binary(), ets:comp_match_spec(), ram_options:t()) -> non_neg_integer().
+match_delete(Key, Compiled, Options) ->
+    Remove = fun({Objects, _} = Row) -> remove(matching(Objects, Compiled), Row, Options) end,
+    ram_catalog:retry(fun() ->
+        Guarded = ram_catalog:describe(write, Options),
+        ok = ram_catalog:confirm(Options),
+        rewrite(Key, Remove, Guarded)
+    end).
+
+matching([], _) ->
+    [];
+matching(Objects, Compiled) ->
+    Matches = fun(Some) -> ets:match_spec_run(Some, Compiled) =/= [] end,
+    Chunk = lists:sublist(Objects, ?MATCH_CHUNK),
+    [Object || Matches(Chunk), Object <- Chunk, Matches([Object])] ++
+        matching(lists:nthtail(length(Chunk), Objects), Compiled).
+
+remove(Unwanted, {Objects, Copies}, #options{bag = Type} = Options) ->
+    Removed = maps:with(Unwanted, Copies),
+    Count = case Type of bag -> map_size(Removed); _ -> lists:sum(maps:values(Removed)) end,
+    case Count of
+        0 -> {0, keep};
+        _ -> {Count, new({Objects, maps:without(Unwanted, Copies)}, Options)}
+    end.
+
+%% A decoded row is `{Objects, Copies}'. A removal only takes the object out of the map `Copies', so
+%% a batch of them passes over the list once. Appends cannot starve it: it can get a reservation.
+rewrite(Key, Change, Options) ->
+    ram_data:modify(Key, {bag, fun decode/1, Change}, Options).
+
+decode(none) ->
+    {[], #{}};
+decode(Stored) ->
+    Objects = ram_value:decode_bag(Stored),
+    Count = fun(Object, Copies) -> Copies#{Object => maps:get(Object, Copies, 0) + 1} end,
+    {Objects, lists:foldl(Count, #{}, Objects)}.
+
+new({_, Copies}, _) when map_size(Copies) =:= 0 ->
+    none;
+new({Objects, Copies} = Row, Options) ->
+    Encode = fun() ->
+        Left = [Object || Object <- Objects, is_map_key(Object, Copies)],
+        ram_value:encode_bag(case length(Left) > map_size(Copies) of
+                                 true -> ram_ets_row:distinct(Left, Options);
+                                 false -> Left
+                             end)
+    end,
+    {Row, Encode}.

@@ -107,14 +107,23 @@ get_and_update(Key, Default, Fun, Options) ->
 
 modify(Key, Change, Options) ->
     write(update, Key, Options#options{reads = lease}, fun(Bytes, Described) ->
-        Step = fun(Old) ->
-            case Change(decode(Old, Described)) of
-                {Reply, New} -> {Reply, ram_options:encode_value(Key, New, Old, Described)};
+        #options{raw = Raw, ordered = Ordered, keypos = At} = Described,
+        Decode = fun(Old) -> {Old, decode(Old, Described)} end,
+        Apply = fun({Old, Found}) ->
+            case Change(Found) of
+                {Reply, New} -> {Reply, change(Key, New, Old, Described)};
                 Other -> ram_error:badarg("the fun must return {Reply, NewValue}", Other)
             end
         end,
-        ram_data:modify(Bytes, Step, Described)
+        ram_data:modify(Bytes, {{value, Raw, Ordered, At}, Decode, Apply}, Described)
     end).
+
+change(Key, New, Old, Options) ->
+    Encode = fun() -> ram_options:encode_value(Key, New, Old, Options) end,
+    case ram_options:keeps_form(Key, New, Old, Options) of
+        true -> {{Old, {ok, New}}, Encode};
+        false -> Encode()
+    end.
 
 decode(none, _) -> error;
 decode(Bytes, Options) -> {ok, ram_options:decode_value(Bytes, Options)}.

@@ -3,7 +3,7 @@
 -module(ram_options).
 
 -export([parse/1, table_name/1, timeout/1, ttl/1]).
--export([encode_key/2, decode_key/2, encode_value/4, decode_value/2]).
+-export([encode_key/2, decode_key/2, encode_value/4, keeps_form/4, decode_value/2]).
 -export_type([t/0]).
 
 -include("ram.hrl").
@@ -77,6 +77,17 @@ encode_value(Key, Value, _, Options) ->
         ram_error:badarg("a value in this table of ram_ets is a tuple with the key at its keypos",
                          Value),
     ram_value:encode_with_key(Value).
+
+%% @doc Whether {@link encode_value/4} accepts `Value' unless it is too large, and returns bytes
+%% that decode to `Value' and can take the place of `Old' in a later call.
+-spec keeps_form(ram:key(), term(), Old :: ram_node:stored(), t()) -> boolean().
+keeps_form(_, _, _, #options{raw = true}) ->
+    false;
+keeps_form(Key, Value, Old, #options{keypos = 1} = Options) ->
+    not ram_value:has_key(Old) orelse
+        is_object(Key, Value, Options) andalso tuple_size(Value) =/= 2;
+keeps_form(Key, Value, _, Options) ->
+    is_object(Key, Value, Options).
 
 is_object(Key, Value, #options{keypos = At, ordered = Ordered})
   when element(At, Value) =:= Key; Ordered, element(At, Value) == Key ->

@@ -1,48 +1,62 @@
 %% @private
 %% @doc Read-modify-write of one key, as a compare-and-set. Funs never enter the log.
 %%
-%% A caller first tries by itself. After a conflict it queues at the key's combiner: a process that
-%% runs all waiting steps of this VM in turn, and commits once for all of them, after a few
-%% conflicts in a reservation. The combiner exits when it is idle.
+%% A caller that is alone on its key in this VM first tries by itself. The others, and one that has
+%% conflicted, queue at the key's combiner: a process that runs the waiting steps in batches, and
+%% commits once for each batch, after a few conflicts in a reservation. It exits when it is idle.
 -module(ram_update).
 
 -export([create_table/0, modify/6, edit/4]).
 %% A busy combiner moves to new code here.
--export([await_request/1]).
--export_type([step/0]).
+-export([combine/2]).
 
 -include("ram.hrl").
 
-%% Gets the stored value, and returns the caller's result and the new value. `none' erases the key.
--type step() :: fun((ram_node:stored()) -> {term(), ram_node:stored() | keep}).
 -type ttl() :: none | infinity | pos_integer().
 
 -record(request, {
-    step :: step(),
+    step :: ram_step:t(),
     ttl :: ttl(),
     guard :: [ram_nif:operation()],
     deadline :: ram_deadline:t(),
     reply_to :: reference() | undefined
 }).
 
+%% Has `{Id, Combiner}', and `{{tried, Id}}' while a caller tries by itself.
 -define(COMBINERS, ram_combiners).
 -define(IDLE_MS, 10).
--define(BATCH_MAX, 1000).
+-define(BATCH_MAX, 10000).
 
 -spec create_table() -> ok.
 create_table() ->
-    ?COMBINERS = ets:new(?COMBINERS, [named_table, public, {read_concurrency, true}]),
+    ?COMBINERS = ets:new(?COMBINERS, [named_table, public, {write_concurrency, true}]),
     ok.
 
 %% @doc If the conditions of `Guard' fail, it returns to {@link ram_catalog:retry/1}.
--spec modify(binary(), binary(), step(), ttl(), [ram_nif:operation()], ram_deadline:t()) -> term().
+-spec modify(binary(), binary(), ram_step:t(), ttl(), [ram_nif:operation()], ram_deadline:t()) ->
+    term().
 modify(Table, Key, Step, Ttl, Guard, Deadline) ->
     Id = {Table, Key},
     Request = #request{step = Step, ttl = Ttl, guard = Guard, deadline = Deadline},
-    case combiner(Id) =:= none andalso (prepare(Id, [Request], Deadline))(none) of
+    case combiner(Id) =:= none andalso try_alone(Id, Request) of
         {done, [Ending]} -> ram_reservation:unwrap(Ending);
         _ -> queue(Id, Request)
     end.
+
+%% Of concurrent tries only one could commit, and each would hold a copy of the value.
+try_alone(Id, #request{deadline = Deadline} = Request) ->
+    case on_table(fun() -> ets:insert_new(?COMBINERS, {{tried, Id}}) end) of
+        true ->
+            try (prepare(Id, [Request], Deadline))(none) after forget_try(Id) end;
+        false ->
+            %% Without a cluster the call fails here. In the queue, its outcome would be unknown.
+            _ = ram_nif:may_read(none) orelse ram_node:fence(Deadline),
+            false
+    end.
+
+%% The table goes with the application, perhaps just after the commit.
+forget_try(Id) ->
+    try ets:delete(?COMBINERS, {tried, Id}) catch error:badarg -> true end.
 
 %% @doc The operation that stores a step's value. Without a TTL the key keeps the one it has.
 -spec edit(binary(), binary(), ram_node:stored(), ttl()) -> ram_nif:operation().
@@ -60,12 +74,12 @@ prepare({Table, Key} = Id, Requests, Deadline) ->
         lists:partition(fun(Guard) -> ram_node:still_hold(Guard, Deadline) end,
                         lists:usort([Request#request.guard || Request <- Requests])),
     Checked = [case lists:member(Guard, Failed) of
-                   true -> Request#request{step = fun start_again/1};
+                   true -> Request#request{step = {none, fun start_again/1, fun start_again/1}};
                    false -> Request
                end || #request{guard = Guard} = Request <- Requests],
     fun(Reservation) -> run(Id, Checked, lists:append(Holding), Read, Reservation, Deadline) end.
 
--spec start_again(ram_node:stored()) -> no_return().
+-spec start_again(term()) -> no_return().
 start_again(_) ->
     throw(?START_AGAIN).
 
@@ -73,10 +87,12 @@ start_again(_) ->
 run({Table, Key}, Requests, Guards, Read, Reservation, Deadline) ->
     {Stored, Conditions} = newest(Table, Key, Read, Reservation),
     Began = erlang:monotonic_time(millisecond),
-    case lists:mapfoldl(fun run_step/2, {Stored, unchanged}, Requests) of
-        {Endings, {_, unchanged}} ->
+    {Outcomes, Value} = ram_step:run_batch([Step || #request{step = Step} <- Requests], Stored),
+    Endings = [Ending || {Ending, _} <- Outcomes],
+    case new_ttl(Outcomes, Requests, unchanged) of
+        unchanged ->
             {done, Endings};
-        {Endings, {Value, Ttl}} ->
+        Ttl ->
             RunMs = erlang:monotonic_time(millisecond) - Began,
             Commit = Guards ++ Conditions ++ [edit(Table, Key, Value, Ttl)],
             case ram_reservation:commit(Reservation, Commit, Deadline) of
@@ -96,25 +112,25 @@ newest(Table, Key, {_, [{if_epoch, Epoch} | _]} = Read, _) ->
         _ -> Read
     end.
 
-run_step(#request{step = Step, ttl = Ttl}, {Stored, TtlSoFar} = State) ->
-    try Step(Stored) of
-        {Result, keep} -> {{returned, Result}, State};
-        {Result, Value} when Ttl =:= none, TtlSoFar =/= unchanged ->
-            {{returned, Result}, {Value, TtlSoFar}};
-        {Result, Value} -> {{returned, Result}, {Value, Ttl}}
-    catch
-        Class:Reason:Stack -> {{raised, Class, Reason, Stack}, State}
-    end.
+%% The last TTL that a step has written; `none' if they all kept the key's.
+new_ttl([], _, SoFar) ->
+    SoFar;
+new_ttl([{_, true} | Outcomes], [#request{ttl = Ttl} | Requests], SoFar)
+  when Ttl =/= none; SoFar =:= unchanged ->
+    new_ttl(Outcomes, Requests, Ttl);
+new_ttl([_ | Outcomes], [_ | Requests], SoFar) ->
+    new_ttl(Outcomes, Requests, SoFar).
 
 %% The caller's side of the queue
 
 combiner(Id) ->
-    try ets:lookup(?COMBINERS, Id) of
+    case on_table(fun() -> ets:lookup(?COMBINERS, Id) end) of
         [{_, Pid}] -> Pid;
         [] -> none
-    catch
-        error:badarg -> ram_node:no_cluster()
     end.
+
+on_table(Call) ->
+    try Call() catch error:badarg -> ram_node:no_cluster() end.
 
 queue(Id, #request{deadline = Deadline} = Request) ->
     ram_deadline:passed(Deadline) andalso ram_reservation:give_up(),
@@ -148,23 +164,28 @@ in_doubt() ->
 %% certain not to have been applied.
 
 start_combiner(Id) ->
-    ets:insert_new(?COMBINERS, {Id, self()}) andalso await_request(Id).
+    ets:insert_new(?COMBINERS, {Id, self()}) andalso combine(Id, []).
 
--spec await_request({binary(), binary()}) -> true.
-await_request(Id) ->
+-spec combine({binary(), binary()}, Waiting :: [#request{}]) -> true.
+combine(Id, []) ->
     receive
-        #request{} = Request -> combine(Id, Request);
-        _LeftByAStep -> await_request(Id)
-    after ?IDLE_MS -> ets:delete(?COMBINERS, Id)
-    end.
-
-combine(Id, First) ->
-    Plan = fun(Waiting) -> plan(Id, Waiting) end,
-    {Ending, Requests} = ram_reservation:retry(at_once, Plan, [First]),
+        #request{} = Request -> combine(Id, [Request]);
+        _LeftByAStep -> combine(Id, [])
+    after ?IDLE_MS ->
+        true = forget_try(Id),  % of a caller that was killed
+        ets:delete(?COMBINERS, Id)
+    end;
+combine(Id, Waiting) ->
+    {Ending, Requests} = ram_reservation:retry(at_once, fun(Left) -> plan(Id, Left) end, Waiting),
     Endings = case Ending of {returned, Each} -> Each; _ -> [Ending || _ <- Requests] end,
-    Reply = fun({#request{reply_to = Ref}, Its}) -> Ref ! {Ref, Its} end,
-    lists:foreach(Reply, lists:zip(Requests, Endings)),
-    ?MODULE:await_request(Id).
+    ?MODULE:combine(Id, reply(Requests, Endings)).
+
+%% Returns the requests for which the batch had no time.
+reply([#request{reply_to = Ref} | Requests], [Ending | Endings]) ->
+    Ref ! {Ref, Ending},
+    reply(Requests, Endings);
+reply(Requests, []) ->
+    Requests.
 
 %% Each attempt takes in the requests that have arrived, and drops those that have timed out.
 plan(Id, Waiting) ->
