@@ -13,6 +13,7 @@ endif()
 
 cmake_path(SET root NORMALIZE "${CMAKE_CURRENT_SOURCE_DIR}/../..")
 add_library(ram_nif MODULE
+  barriers.cc
   call.cc cluster.cc codec.cc external.cc instance.cc key.cc module.cc reads.cc reservations.cc
   watches.cc writes.cc)
 target_include_directories(ram_nif PRIVATE "${root}" "${root}/src")

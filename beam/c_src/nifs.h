@@ -27,6 +27,11 @@ Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);
 
+// barriers.cc
+Term may_read(ErlNifEnv* env, const Term* arguments);
+Term applied_revision(ErlNifEnv* env, const Term* arguments);
+Term table_change(ErlNifEnv* env, const Term* arguments);
+
 // writes.cc
 Term commit(ErlNifEnv* env, const Term* arguments);
 Term new_owner(ErlNifEnv* env, const Term* arguments);

@@ -4,8 +4,8 @@
 %% That caller holds a claim. On each node, the first of the other callers watches both the key and
 %% the claim, and the rest queue behind it. See also {@link ram_fill_mark}.
 %%
-%% A fill that raises leaves a *notice* of that for a few seconds. The callers that waited for it
-%% would probably end alike, so they do not wait again.
+%% A fill that raises, or whose result is too large, leaves a *notice* of that for a few seconds.
+%% The callers that waited for it would probably end alike, so they do not wait again.
 %%
 %% A value that finds no room goes to the waiters' queues instead, as an offer of
 %% {@link ram_turns}. It carries a revision up to which no deletion had cancelled the fill. Only
@@ -20,6 +20,8 @@
 %% For another caller's fill, without the option `timeout'.
 -define(WAIT_MS, 60000).
 -define(NOTICE_TTL_MS, 5000).
+%% In the process dictionary while the process computes that fill.
+-define(FILLING(Name), {'$ram_fill', Name}).
 
 -record(fill, {
     keeper :: pid(),
@@ -40,8 +42,13 @@ get_or_store(Key, Fun, Given) ->
         unavailable ->
             compute(Fun, Given);
         in_transaction ->
-            store(Key, compute(Fun, Given), [], Options);
-        #fill{keeper = Keeper} = Fill ->
+            Value = compute(Fun, Given),
+            case store(Key, Value, [], Options, Given) of
+                {ok, Stored} -> Stored;
+                too_large -> Value
+            end;
+        #fill{keeper = Keeper, name = Name} = Fill ->
+            put(?FILLING(Name), true),
             try compute(Fun, Given) of
                 Value -> try_store(Key, Value, Fill, Options, Given)
             catch
@@ -49,6 +56,7 @@ get_or_store(Key, Fun, Given) ->
                     _ = unless_unavailable(fun() -> leave_notice(Fill, Options) end, Given),
                     erlang:raise(Class, Reason, Stack)
             after
+                erase(?FILLING(Name)),
                 ram_claim:release(Keeper)
             end
     end.
@@ -84,9 +92,18 @@ find_or_claim(Key, Wait, #options{reads = Mode} = Options) ->
             end
     end.
 
+%% A call inside the fun of the same key only computes. The outer call stores.
 claim({Key, #options{table = Table} = Options}, Wait) ->
     Name = crypto:hash(sha256, [byte_size(Table), Table, Key]),
-    Began = ram_node:fence(deadline()),
+    case get(?FILLING(Name)) of
+        true -> unavailable;
+        undefined -> claim(Key, Name, Options, Wait)
+    end.
+
+%% `Began' must cover all earlier deletions of the key. `OldNotice' must be current, or an earlier
+%% failure would pass for a new one. The caller's own read proves neither, as it may be stale.
+claim(Key, Name, #options{table = Table} = Options, Wait) ->
+    Began = ram_node:fence([{Table, Key}, {?FILLS, notice(Name)}], deadline()),
     OldNotice = element(1, ram_node:read_now(?FILLS, notice(Name))),
     Try = fun() ->
         case {read(Table, Key), offered(Name, Began)} of
@@ -185,8 +202,9 @@ try_store(_, Value, #fill{conditions = cancelled}, _, _) ->
     Value;
 try_store(Key, Value, #fill{conditions = Conditions} = Fill, Options, Given) ->
     Store = fun() ->
-        try
-            {ok, store(Key, Value, Conditions, Options)}
+        try store(Key, Value, Conditions, Options, Given) of
+            too_large -> _ = leave_notice(Fill, Options), ram_keys:fetch(Key, patient(Options));
+            Result -> Result
         catch
             error:{not_applied, Why} = Reason when Why =:= out_of_memory; Why =:= overloaded ->
                 ram_telemetry:report(get_or_store, Given, Reason),
@@ -202,15 +220,24 @@ try_store(Key, Value, #fill{conditions = Conditions} = Fill, Options, Given) ->
     end.
 
 %% A value that was written in the meantime may be newer, so it stays.
-store(Key, Value, Conditions, Options) ->
+store(Key, Value, Conditions, Options, Given) ->
     Patient = patient(Options),
     Admit = fun(Bytes, Commit) ->
         ram_fill_room:with(Bytes, fun() -> Commit(Conditions) end, Options)
     end,
-    case ram_keys:put_new(Key, Value, Admit, Patient) orelse ram_keys:fetch(Key, Patient) of
-        {ok, Newer} -> Newer;
-        _ -> Value
+    try ram_keys:put_new(Key, Value, Admit, Patient) orelse ram_keys:fetch(Key, Patient) of
+        {ok, Newer} -> {ok, Newer};
+        _ -> {ok, Value}
+    catch
+        error:badarg:Stack ->
+            is_too_large(Value) orelse erlang:raise(error, badarg, Stack),
+            ram_telemetry:report(get_or_store, Given, badarg),
+            too_large
     end.
+
+%% No encoding of a value is longer than that of an object which holds it.
+is_too_large(Value) ->
+    try ram_value:encode_with_key({Value}) of _ -> false catch error:badarg -> true end.
 
 patient(Options) ->
     Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS}.

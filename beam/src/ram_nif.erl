@@ -11,7 +11,7 @@
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
 -export([encode_term_dirty/1, decode_term/1, decode_terms/3, decode_pairs/2, send_dirty/2]).
 -export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, walk/4, position/1]).
--export([await_key/4, fence/2, table_size/3]).
+-export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
 -export([set_join/1, status/1, members/1, evict/3, may_leave/1, recover/2]).
@@ -148,6 +148,19 @@ fence(_Ref, _Timeout) -> ?NIF.
 
 -spec table_size(reference(), milliseconds(), binary()) -> ok.
 table_size(_Ref, _Timeout, _Table) -> ?NIF.
+
+%% @doc Whether the key or table, if read after this call, needs no read barrier. With `none',
+%% whether this node has a read lease.
+-spec may_read({binary(), binary()} | binary() | none) -> boolean().
+may_read(_KeyOrTable) -> ?NIF.
+
+%% @doc The last revision that this node has applied.
+-spec revision() -> revision() | stopped.
+revision() -> ?NIF.
+
+%% @doc The revision that last changed the table.
+-spec table_change(binary()) -> revision() | stopped.
+table_change(_Table) -> ?NIF.
 
 %% @doc Answers with an {@link outcome()}.
 -spec commit(reference(), milliseconds(), [operation()]) -> ok.

@@ -4,8 +4,8 @@
 -module(ram_node).
 
 -export([read/3, read/4, read_for_update/3, read_for_update/4, still_hold/2, condition/4]).
--export([read_now/2, scan/2, range/4, range_now/3, position/1, fence/1]).
--export([ttl_now/2, version_now/2, table_size/2, commit/2, watch/3]).
+-export([read_now/2, scan/2, range/4, range_now/3, position/1, fence/1, fence/2]).
+-export([ttl_now/2, version_now/2, table_change_now/1, table_size/2, commit/2, watch/3]).
 -export([status/0, figures/0, members/0, ask/1, no_cluster/0]).
 -export_type([stored/0]).
 
@@ -78,6 +78,10 @@ version_now(Table, Key) ->
         {_, Change} -> {{Epoch, Change}, Change}
     end.
 
+-spec table_change_now(binary()) -> ram_nif:revision().
+table_change_now(Table) ->
+    running(ram_nif:table_change(Table)).
+
 -spec scan(binary(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
 scan(Table, Cursor) ->
@@ -112,6 +116,14 @@ position(Key) ->
 -spec fence(ram_deadline:t()) -> ram_nif:revision().
 fence(Deadline) ->
     call(read, fun ram_nif:fence/2, Deadline).
+
+%% @doc As {@link fence/1}, for the writes of these keys only.
+-spec fence([{binary(), binary()}, ...], ram_deadline:t()) -> ram_nif:revision().
+fence(Keys, Deadline) ->
+    case lists:all(fun ram_nif:may_read/1, Keys) of
+        true -> running(ram_nif:revision());
+        false -> fence(Deadline)
+    end.
 
 -spec table_size(binary(), ram_deadline:t()) -> non_neg_integer().
 table_size(Table, Deadline) ->

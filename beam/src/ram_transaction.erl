@@ -5,6 +5,9 @@
 %% if what it reads has changed since its revision. A run therefore never sees two revisions. Its
 %% writes are buffered, and committed on the condition that nothing it read has changed. After
 %% a few conflicts it runs in a reservation.
+%%
+%% A read barrier waits for the writes of all keys. So under a read lease the first run defers it,
+%% and takes it only when it is about to read something that may lack an acknowledged write.
 -module(ram_transaction).
 
 -export([run/2, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
@@ -16,11 +19,18 @@
 %% Of the keys that a transaction has added to a table: all, or those of an earlier `own_writes/1'.
 -type added() :: all | #{binary() => ram_node:stored()}.
 
+%% A key or a whole table.
+-type subject() :: {binary(), binary()} | binary().
+%% The last change of each. Not that of an absent key, which it shares with other keys and tables.
+-type versions() :: #{subject() => ram_nif:revision() | absent}.
+
 -record(run, {
     epoch :: ram_nif:epoch(),
     revision :: ram_nif:revision(),
-    %% The last change of each key and each whole table that was read.
-    guards = #{} :: #{{binary(), binary()} | binary() => ram_nif:revision()},
+    %% While the read barrier is deferred: its timeout, and all reads so far, also unguarded ones.
+    deferred = none :: none | {Timeout :: non_neg_integer(), versions()},
+    %% The reads on which the commit depends.
+    guards = #{} :: versions(),
     %% Further conditions of the commit, which end no run early.
     relied_on = #{} :: #{{binary(), binary()} => ram_nif:operation()},
     %% Newest first.
@@ -30,7 +40,7 @@
     %% The keys that were written to each table when its latest walk began.
     walks = #{} :: #{binary() => added()},
     %% Set with the throw that ends a run, because the fun may catch that.
-    outdated = false :: boolean()
+    ended = false :: false | outdated | {failed, Reason :: term(), erlang:stacktrace()}
 }).
 
 -spec is_running() -> boolean().
@@ -56,13 +66,17 @@ nested(Fun, #run{edits = Edits, written = Written, walks = Walks}) ->
     end.
 
 outermost(Fun, Epoch, Deadline) ->
-    Run = fun(Reservation) -> attempt(Fun, Epoch, Reservation, Deadline) end,
-    Plan = fun(_) -> {none, Deadline, fun() -> Run end} end,
-    {Ending, _} = ram_reservation:retry(back_off, Plan, none),
+    Plan = fun(IsFirst) ->
+        Run = fun(Reservation) ->
+            attempt(Fun, new_run(IsFirst, Epoch, Reservation, Deadline), Reservation, Deadline)
+        end,
+        {false, Deadline, fun() -> Run end}
+    end,
+    {Ending, _} = ram_reservation:retry(back_off, Plan, true),
     ram_reservation:unwrap(Ending).
 
-attempt(Fun, Epoch, Reservation, Deadline) ->
-    put(?TRANSACTION, new_run(Epoch, Reservation, Deadline)),
+attempt(Fun, New, Reservation, Deadline) ->
+    put(?TRANSACTION, New),
     Began = erlang:monotonic_time(millisecond),
     Ending =
         try
@@ -71,26 +85,40 @@ attempt(Fun, Epoch, Reservation, Deadline) ->
             Class:Reason:Stack -> {raised, Class, Reason, Stack}
         end,
     RunMs = erlang:monotonic_time(millisecond) - Began,
-    case finish(Ending, erase(?TRANSACTION), Reservation, Deadline) of
-        {done, Result} -> {done, Result};
-        {conflict, How} -> {conflict, How, RunMs}
+    #run{deferred = Deferred} = Run = erase(?TRANSACTION),
+    case finish(Ending, Run, Reservation, Deadline) of
+        {done, Result} ->
+            {done, Result};
+        {conflict, How} ->
+            %% The next run may be in a reservation.
+            _ = Deferred =:= none orelse ram_deadline:passed(Deadline) orelse
+                ram_node:fence(Deadline),
+            {conflict, How, RunMs}
     end.
 
-%% A run in a reservation relies on the read barrier of an earlier run in the same epoch. Its own
-%% could wait for the removal of expired keys, which the reservation holds back.
-new_run(Epoch, Reservation, Deadline) ->
-    Revision =
+%% A run in a reservation relies on an earlier read barrier in the same epoch. Its own could wait
+%% for the removal of expired keys, which the reservation holds back.
+%%
+%% A deferred barrier keeps its whole timeout, because a fun that only reads may outlast that.
+new_run(IsFirst, Epoch, Reservation, Deadline) ->
+    Leased = IsFirst andalso ram_nif:may_read(none) andalso ram_nif:revision(),
+    Run =
         case Reservation of
-            none -> ram_node:fence(Deadline);
-            {_, Reserved} -> Reserved
+            none when is_integer(Leased) ->
+                #run{epoch = Epoch, revision = Leased,
+                     deferred = {ram_deadline:left(Deadline), #{}}};
+            none -> #run{epoch = Epoch, revision = ram_node:fence(Deadline)};
+            {_, Reserved} -> #run{epoch = Epoch, revision = Reserved}
         end,
     case ram_nif:epoch() of
-        Epoch -> #run{epoch = Epoch, revision = Revision};
-        Later -> new_run(Later, none, Deadline)
+        Epoch -> Run;
+        Later -> new_run(false, Later, none, Deadline)
     end.
 
-finish(_, #run{outdated = true}, _, _) ->
+finish(_, #run{ended = outdated}, _, _) ->
     {conflict, aborted};
+finish(_, #run{ended = {failed, Reason, Stack}}, _, _) ->
+    erlang:raise(error, Reason, Stack);
 finish({raised, Class, Reason, Stack}, _, _, _) ->
     erlang:raise(Class, Reason, Stack);
 finish({returned, Result}, #run{edits = []}, _, _) ->
@@ -107,6 +135,7 @@ finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits} =
         conflict -> {conflict, finished}
     end.
 
+condition({Table, Key}, absent) -> {if_absent, Table, Key};
 condition({Table, Key}, Change) -> {if_unchanged, Table, Key, Change};
 condition(Table, Change) -> {if_unchanged, Table, Change}.
 
@@ -114,20 +143,19 @@ condition(Table, Change) -> {if_unchanged, Table, Change}.
 
 -spec read(binary(), binary()) -> ram_node:stored().
 read(Table, Key) ->
-    read(Table, Key, fun guard/2).
+    read(Table, Key, fun guarded/2).
 
 %% @doc A read on which the commit does not depend.
 -spec peek(binary(), binary()) -> ram_node:stored().
 peek(Table, Key) ->
-    read(Table, Key, fun(_, _) -> ok end).
+    read(Table, Key, fun(Subject, Read) -> element(1, fresh(Subject, Read)) end).
 
-%% @doc A read on which only the commit depends. Unlike {@link read/2} of an absent key, it causes
-%% no conflict with the writes of other keys.
+%% @doc A read on which only the commit depends. Unlike {@link read/2}, it ends no run early.
 -spec rely_on(binary(), binary()) -> ram_node:stored().
 rely_on(Table, Key) ->
     case written(Table) of
         {false, Keys} when not is_map_key(Key, Keys) ->
-            {Stored, Change} = ram_node:read_now(Table, Key),
+            {Stored, Change} = fresh({Table, Key}, fun() -> ram_node:read_now(Table, Key) end),
             First = #{{Table, Key} => ram_node:condition(Table, Key, Stored, Change)},
             #run{relied_on = Earlier} = Run = get(?TRANSACTION),
             put(?TRANSACTION, Run#run{relied_on = maps:merge(First, Earlier)}),
@@ -136,25 +164,18 @@ rely_on(Table, Key) ->
             peek(Table, Key)
     end.
 
-read(Table, Key, Guard) ->
+read(Table, Key, How) ->
     case written(Table) of
-        {_, #{Key := Stored}} ->
-            Stored;
-        {true, _} ->
-            none;
-        {false, _} ->
-            {Stored, Change} = ram_node:read_now(Table, Key),
-            Guard({Table, Key}, Change),
-            Stored
+        {_, #{Key := Stored}} -> Stored;
+        {true, _} -> none;
+        {false, _} -> How({Table, Key}, fun() -> ram_node:read_now(Table, Key) end)
     end.
 
 -spec version(binary(), binary()) -> ram_data:version().
 version(Table, Key) ->
     case written(Table) of
         {false, Keys} when not is_map_key(Key, Keys) ->
-            {Version, Change} = ram_node:version_now(Table, Key),
-            guard({Table, Key}, Change),
-            Version;
+            guarded({Table, Key}, fun() -> ram_node:version_now(Table, Key) end);
         _ ->
             {written, peek(Table, Key)}
     end.
@@ -165,8 +186,7 @@ ttl(Table, Key) ->
     ttl(Table, Key, (get(?TRANSACTION))#run.edits).
 
 ttl(Table, Key, []) ->
-    {Left, Change} = ram_node:ttl_now(Table, Key),
-    guard({Table, Key}, Change),
+    Left = guarded({Table, Key}, fun() -> ram_node:ttl_now(Table, Key) end),
     case Left of none -> infinity; _ -> Left end;
 ttl(Table, Key, [Edit | Earlier]) ->
     case Edit of
@@ -188,8 +208,7 @@ scan(Table, Cursor) ->
         {true, _} ->
             {[], 0};
         {false, Keys} ->
-            {Rows, Next, Change} = ram_node:scan(Table, Cursor),
-            guard(Table, Change),
+            {Rows, Next} = chunk(Table, fun() -> ram_node:scan(Table, Cursor) end),
             {[{Key, Value} || {Key, Old} <- Rows, Value <- [maps:get(Key, Keys, Old)],
                               Value =/= none],
              Next}
@@ -203,8 +222,7 @@ range(Table, Range, Limit, Added) ->
         {true, Keys} ->
             {ram_range:merge([], visible(Keys, [], Added), Range), none};
         {false, Keys} ->
-            {Rows, Last, Change} = stored_range(Table, Range, Limit),
-            guard(Table, Change),
+            {Rows, Last} = stored_range(Table, Range, Limit),
             Read = case Last of none -> Range; _ -> ram_range:up_to(Last, Range) end,
             {ram_range:merge(Rows, visible(Keys, Rows, Added), Read), Last}
     end.
@@ -219,12 +237,15 @@ visible(Written, Rows, Added) ->
 %% If the table was dropped since the run began, the run starts again.
 stored_range(Table, Range, Limit) ->
     try
-        ram_node:range_now(Table, Range, Limit)
+        chunk(Table, fun() -> ram_node:range_now(Table, Range, Limit) end)
     catch
         error:badarg:Stack ->
-            guard(Table, element(3, ram_node:scan(Table, 0))),
+            ok = guarded(Table, fun() -> {ok, ram_node:table_change_now(Table)} end),
             erlang:raise(error, badarg, Stack)
     end.
+
+chunk(Table, Read) ->
+    guarded(Table, fun() -> {Rows, Next, Change} = Read(), {{Rows, Next}, Change} end).
 
 -spec own_writes(binary()) -> #{binary() => ram_node:stored()}.
 own_writes(Table) ->
@@ -241,20 +262,68 @@ begin_walk(Table) ->
 added_before_walk(Table) ->
     maps:get(Table, (get(?TRANSACTION))#run.walks, all).
 
-guard(Read, Change) ->
+%% `Read' returns what this node has applied of `Subject', and its last change.
+guarded(Subject, Read) ->
+    {Result, Change} = Found = fresh(Subject, Read),
     #run{guards = Guards, revision = Revision} = Run = get(?TRANSACTION),
+    Guarded = Run#run{guards = Guards#{Subject => version_of(Found)}},
     case ram_nif:epoch() =:= Run#run.epoch of
+        true when Change =< Revision ->
+            put(?TRANSACTION, Guarded);
         true when map_size(Guards) =:= 0 ->
             %% Nothing was read yet, so the run may as well have started later.
-            Later = max(Revision, Change),
-            put(?TRANSACTION, Run#run{guards = #{Read => Change}, revision = Later});
-        true when Change =< Revision ->
-            put(?TRANSACTION, Run#run{guards = Guards#{Read => Change}});
+            put(?TRANSACTION, Guarded#run{revision = Change});
         _ ->
-            put(?TRANSACTION, Run#run{outdated = true}),
-            throw(?TRANSACTION)
+            end_run(outdated)
     end,
-    ok.
+    Result.
+
+version_of({Absent, _}) when Absent =:= none; Absent =:= absent -> absent;
+version_of({_, Change}) -> Change.
+
+%% Returns a result of `Read' that has all writes that were acknowledged before the transaction. A
+%% change after the run's revision may be one of those, and then it must not repeat the fun.
+fresh(Subject, Read) ->
+    case get(?TRANSACTION) of
+        #run{deferred = none} ->
+            Read();
+        #run{ended = {failed, _, _}} ->
+            throw(?TRANSACTION);
+        #run{deferred = {Timeout, Seen}, revision = Revision} = Run ->
+            case ram_nif:may_read(Subject) andalso Read() of
+                {_, Change} = Found when Change =< Revision ->
+                    Deferred = {Timeout, Seen#{Subject => version_of(Found)}},
+                    put(?TRANSACTION, Run#run{deferred = Deferred}),
+                    Found;
+                _ ->
+                    put(?TRANSACTION, Run#run{deferred = none, revision = catch_up(Run)}),
+                    Read()
+            end
+    end.
+
+%% Takes the deferred barrier. Returns its revision if all reads so far are valid there, and
+%% otherwise the run's, at which they are.
+catch_up(#run{deferred = {Timeout, Seen}, revision = Revision}) ->
+    try
+        Later = ram_node:fence(ram_deadline:in(Timeout)),
+        case lists:all(fun(Read) -> is_valid_at(Later, Read) end, maps:to_list(Seen)) of
+            true -> Later;
+            false -> Revision
+        end
+    catch
+        error:Reason:Stack -> end_run({failed, Reason, Stack})
+    end.
+
+is_valid_at(Revision, {{Table, Key}, Version}) ->
+    {_, Change} = Now = ram_node:version_now(Table, Key),
+    version_of(Now) =:= Version andalso Change =< Revision;
+is_valid_at(_, {Table, Change}) ->
+    ram_node:table_change_now(Table) =:= Change.
+
+-spec end_run(outdated | {failed, term(), erlang:stacktrace()}) -> no_return().
+end_run(Why) ->
+    put(?TRANSACTION, (get(?TRANSACTION))#run{ended = Why}),
+    throw(?TRANSACTION).
 
 written(Table) ->
     #run{written = Written} = get(?TRANSACTION),

@@ -20,6 +20,7 @@ all() ->
      a_cache_leaves_room_for_other_data, a_cache_that_can_be_evicted_uses_all_room,
      waiters_get_a_value_that_finds_no_room, a_full_cache_returns_a_value_that_is_put,
      a_value_that_finds_no_room_is_freed, only_one_call_waits_in_vain_for_a_cluster,
+     a_fill_never_waits_for_its_own_process, a_result_that_is_too_large_is_returned,
      a_fill_is_part_of_a_transaction, telemetry_gets_each_event, the_shell_has_documentation,
      a_prebuilt_nif_needs_its_checksum].
 
@@ -401,6 +402,41 @@ only_one_call_waits_in_vain_for_a_cluster(_) ->
     ok = ram:start_cluster([node()]),
     ?assertEqual([1000, 1000], [Get(1000), Get(2000)]).
 
+a_fill_never_waits_for_its_own_process(_) ->
+    Get = fun(Key, Fun) -> ram:get_or_store(Key, Fun, #{timeout => 1000}) end,
+    Filler = start_filler(key),
+    start_waiter(1, fun() -> ram:get_or_store(key, fun() -> own end) end),
+    Inner = fun(N) -> Get(key, fun() -> N end) end,
+    Filler ! fun() -> [Inner(1), Get(other, fun() -> Inner(2) end)] end,
+    ?assertEqual([[1, 2], [1, 2], [1, 2], 2],
+                 [next_message(), next_message(), ram:get(key), ram:get(other)]),
+    %% Afterwards the process stores again.
+    ?assertThrow(down, Get(again, fun() -> throw(down) end)),
+    ?assertEqual({3, 3}, {Get(again, fun() -> 3 end), ram:get(again)}).
+
+a_result_that_is_too_large_is_returned(_) ->
+    Large = <<0:(17 bsl 20)/unit:8>>,
+    Objects = #{table => ram_ets:new(objects, [named_table, {keypos, 2}])},
+    [begin
+         Get = fun() -> ram:get_or_store(key, fun() -> Value end, Options) end,
+         ?assert([Get(), ram:transaction(Get)] =:= [Value, Value]),
+         ?assertEqual(error, ram:fetch(key, Options))
+     end || {Value, Options} <- [{Large, #{}}, {lists:duplicate(9, Large), #{}},
+                                 {{Large, key}, Objects}]],
+    Raw = #{table => {raw, raw}},
+    ?assert(ram:get_or_store(<<"key">>, fun() -> Large end, Raw) =:= Large),
+    ?assertError(badarg, ram:get_or_store(<<"key">>, fun() -> no_binary end, Raw)),
+    ?assertEqual(newer, ram:get_or_store(put, fun() -> ok = ram:put(put, newer), Large end)),
+    %% The waiters run side by side.
+    Test = self(),
+    Source = fun() -> Test ! {running, self()}, next_message() end,
+    Filler = start_filler(export),
+    [start_waiter(N, fun() -> ram:get_or_store(export, Source) end) || N <- [1, 2, 3]],
+    Filler ! fun() -> Large end,
+    [Pid ! done || Pid <- [receive {running, Each} -> Each after 30000 -> error(in_turn) end
+                           || _ <- [1, 2, 3]]],
+    ?assert(lists:sort([next_message() || _ <- [1, 2, 3, 4]]) =:= [done, done, done, Large]).
+
 a_fill_is_part_of_a_transaction(_) ->
     Fills = fun() -> throw([ram:get_or_store(key, fun() -> N end) || N <- [1, 2]]) end,
     ?assertThrow([1, 1], ram:transaction(Fills)),
@@ -440,6 +476,9 @@ telemetry_gets_each_event(Config) ->
                  lists:last(Events([call, exception]))),
     ?assertError(badarg, ram:get(no_binary, none, #{table => {raw, t}})),
     ?assertMatch({_, #{table := t}}, lists:last(Events([call, exception]))),
+    _ = ram:get_or_store(large, fun() -> <<0:(17 bsl 20)/unit:8>> end),
+    ?assertMatch({_, #{call := get_or_store, reason := badarg}},
+                 lists:last(Events([call, exception]))),
     eventually(fun() -> [{#{memory := _, writes := _}, _} | _] = Events([status]) end),
     Change = fun() -> element(2, lists:last(Events([state, changed]))) end,
     eventually(fun() -> #{state := ok, voters := [_]} = Change() end),

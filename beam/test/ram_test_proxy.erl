@@ -1,15 +1,17 @@
-%% Partitions ram's own links. Each VM advertises a proxy on loopback. While a VM is isolated, the
-%% proxies silently drop all bytes of the connections to it and from it.
+%% Delays and partitions ram's own links. Each VM advertises a proxy on loopback. While a VM is
+%% isolated, the proxies silently drop all bytes of the connections to it and from it.
 -module(ram_test_proxy).
 
--export([start/0, settings/2, isolate/2, heal/1, stop/1, free_port/0]).
+-export([start/1, settings/2, isolate/2, heal/1, stop/1, free_port/0]).
 
 -define(SOCKET_OPTIONS, [binary, {ip, loopback}, {active, false}, {nodelay, true}]).
 
-start() ->
+start(RoundTripMs) ->
     Caller = self(),
     Owner = spawn(fun() ->
-        Caller ! {self(), ets:new(?MODULE, [public])},
+        Table = ets:new(?MODULE, [public]),
+        true = ets:insert(Table, {delay, RoundTripMs div 2}),
+        Caller ! {self(), Table},
         serve()
     end),
     receive {Owner, Table} -> {Owner, Table} end.
@@ -64,10 +66,26 @@ connect(Client, Target, OsPid, Table) ->
             Pump = self(),
             spawn_link(fun() -> Pump ! {dialers, dialers(SourcePort, ProxyPort, Table)} end),
             _ = [inet:setopts(Socket, [{active, true}]) || Socket <- [Client, Server]],
-            pump(#{Client => Server, Server => Client}, fun() -> is_cut(OsPid, Table) end, intact),
+            Delay = ets:lookup_element(Table, delay, 2),
+            pump(#{Client => sender(Server, Delay), Server => sender(Client, Delay)},
+                 fun() -> is_cut(OsPid, Table) end, intact),
             exit(shutdown);
         _ ->
             closed
+    end.
+
+sender(Socket, 0) ->
+    fun(Bytes) -> gen_tcp:send(Socket, Bytes) end;
+sender(Socket, Delay) ->
+    Line = spawn_link(fun() -> send_when_due(Socket) end),
+    fun(Bytes) -> Line ! {ram_deadline:in(Delay), Bytes} end.
+
+send_when_due(Socket) ->
+    receive
+        {Due, Bytes} ->
+            timer:sleep(ram_deadline:left(Due)),
+            _ = gen_tcp:send(Socket, Bytes),
+            send_when_due(Socket)
     end.
 
 %% All connections come from 127.0.0.1, so the dialer is the VM that has the socket open.
@@ -100,15 +118,15 @@ is_cut(Target, Table) ->
     end.
 
 %% A connection that has lost bytes is closed when the partition heals.
-pump(Other, IsCut, Stream) ->
+pump(Forward, IsCut, Stream) ->
     receive
         {tcp, Socket, Bytes} ->
             case {IsCut(), Stream} of
-                {true, _} -> pump(Other, IsCut, broken);
+                {true, _} -> pump(Forward, IsCut, broken);
                 {false, broken} -> closed;
                 {false, intact} ->
-                    _ = gen_tcp:send(map_get(Socket, Other), Bytes),
-                    pump(Other, IsCut, intact)
+                    _ = (map_get(Socket, Forward))(Bytes),
+                    pump(Forward, IsCut, intact)
             end;
         Event when element(1, Event) =:= tcp_closed; element(1, Event) =:= tcp_error ->
             closed
