@@ -171,7 +171,8 @@ defmodule Ram do
   default for 60 s. If `fun` raises, they run their own side by side. If its process dies, the next
   caller runs its own. The result is returned but not stored if the key is deleted in the meantime,
   without a quorum, and above seven eighths of `:max_memory` unless the key can be evicted. Those
-  who have waited get a result that finds no room all the same.
+  who have waited get a result that finds no room all the same. A result above 16 MiB is returned
+  but not stored. A call inside the `fun` of the same key runs at once, and stores nothing.
   """
   @spec get_or_store(key(), (() -> value()), options()) :: value()
   def get_or_store(key, fun, options \\ []), do: :ram.get_or_store(key, fun, to_map(options))
@@ -243,6 +244,10 @@ defmodule Ram do
   @doc "As `whereis/1`, but returns `:undefined`, as `:via` requires."
   @spec whereis_name(key()) :: pid() | :undefined
   defdelegate whereis_name(name), to: :ram
+
+  @doc "Returns the registered names of the whole cluster, in no particular order."
+  @spec registered_names() :: [key()]
+  defdelegate registered_names(), to: :ram
 
   @doc "Sends `message` to the process that is registered under `name`, or exits."
   @spec send(key(), term()) :: pid()

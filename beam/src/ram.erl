@@ -23,7 +23,8 @@
          ttl/1, ttl/2, scan/2, size/1, clear/1]).
 -export([transaction/1, transaction/2]).
 -export([watch/1, watch/2, watch_table/1, watch_table/2, unwatch/1]).
--export([register_name/2, unregister_name/1, whereis_name/1, send/2, with_lock/2, with_lock/3]).
+-export([register_name/2, unregister_name/1, whereis_name/1, registered_names/0, send/2,
+         with_lock/2, with_lock/3]).
 -export_type([key/0, value/0, table/0, options/0, error/0, event/0, status/0, fencing_token/0,
               ttl/0, cursor/0]).
 
@@ -33,8 +34,8 @@
 -include("ram.hrl").
 
 -type key() :: term().
-%% Any term without a local fun, nested at most 100 deep, of at most 65,535 bytes when encoded.
-%% Keys are compared with `=:=', but `-0.0' is `0.0'.
+%% Any term without a local fun or a native record, nested at most 100 deep, of at most 65,535 bytes
+%% when encoded. Keys are compared with `=:=', but `-0.0' is `0.0'.
 
 -type value() :: term().
 %% Any term of at most 16 MiB when encoded.
@@ -325,7 +326,9 @@ get_or_store(Key, Fun) ->
 %% its process dies, the next caller runs its own. A value that is written in the meantime stays,
 %% and is returned. If the key is deleted in the meantime, the result is returned but not stored. So
 %% it is without a quorum, and above seven eighths of `max_memory' unless the key can be evicted.
-%% The callers that have waited get a result that finds no room all the same.
+%% The callers that have waited get a result that finds no room all the same. A result above 16 MiB
+%% is returned but not stored, and they run their own funs. A call inside the fun of the same key
+%% runs its fun at once, and stores nothing.
 %%
 %% In a transaction the call is a plain read and write, and waits for nobody.
 -spec get_or_store(key(), fun(() -> value()), options()) -> value().
@@ -460,6 +463,13 @@ on_node(Node, Function, Arguments) ->
 -spec whereis_name(key()) -> pid() | undefined.
 whereis_name(Name) ->
     ?REPORTED(none, ram_claim:lookup(?NAMES, Name)).
+
+%% @doc Returns the registered names of the whole cluster, in no particular order. It has each name
+%% that {@link whereis_name/1} would find throughout the call, once, and no locks or singletons. In
+%% a sandbox it has only that sandbox's names.
+-spec registered_names() -> [key()].
+registered_names() ->
+    ?REPORTED(none, ram_claim:names(?NAMES)).
 
 %% @doc Sends `Message' to the process that is registered under `Name'. If there is none, it exits
 %% with `{badarg, {Name, Message}}', as `global:send/2' does.

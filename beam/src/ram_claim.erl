@@ -12,7 +12,7 @@
 -module(ram_claim).
 
 -export([create_table/0, acquire/5, acquire_for_fill/3, release/1, key/1, lookup/2, revoke/3]).
--export([report_waiting/2, waiting_nodes/1]).
+-export([names/1, report_waiting/2, waiting_nodes/1]).
 %% Where a keeper wakes up.
 -export([hold/2]).
 
@@ -139,6 +139,20 @@ lookup(Table, Name) ->
             end;
         Holder ->
             Holder
+    end.
+
+%% @doc Returns the names that have a holder, of the caller's sandbox if it is in one.
+-spec names(binary()) -> [term()].
+names(Table) ->
+    ram_sandbox:visible_names(names(Table, ram_range:hashed())).
+
+names(Table, Range) ->
+    Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+    {Rows, Last, _} = ram_node:range(Table, Range, ?CHUNK_ROWS_MAX, Deadline),
+    Held = [ram_key:decode(Key) || {Key, Stored} <- Rows, holder(Stored) =/= undefined],
+    case Last of
+        none -> Held;
+        _ -> Held ++ names(Table, ram_range:beyond(Last, Range))
     end.
 
 read_holder(Table, Key, Deadline) ->

@@ -7,7 +7,7 @@
 -module(ram_sandbox).
 
 -export([isolate/0, allow/1, clear/1]).
--export([create_table/0, table/1, name/1, visible/1, bind/1]).
+-export([create_table/0, table/1, name/1, visible/1, visible_names/1, bind/1]).
 -export([hide_shared_name/2, sees_shared_name/2]).
 -export_type([t/0]).
 
@@ -144,6 +144,15 @@ visible(none, Tables) ->
 visible(Sandbox, Tables) ->
     Size = byte_size(Sandbox),
     [Name || <<Prefix:Size/binary, Name/binary>> <- Tables, Prefix =:= Sandbox].
+
+%% @private
+%% @doc The same for the stored forms of names.
+-spec visible_names([ram:key()]) -> [ram:key()].
+visible_names(Names) ->
+    case current() of
+        none -> lists:filter(fun({<<?PREFIX, _/binary>>, _}) -> false; (_) -> true end, Names);
+        Sandbox -> [Name || {Prefix, Name} <- Names, Prefix =:= Sandbox]
+    end.
 
 %% @private
 %% @doc Makes `Fun' take any other process that runs it into the caller's sandbox.

@@ -20,7 +20,7 @@ all() ->
      a_transaction_too_long_for_a_reservation_is_told_why,
      concurrent_transfers_keep_the_total, watches_send_changes_in_order,
      a_watch_ends_when_the_mailbox_is_full, a_watch_ends_with_its_subscriber,
-     names_work_with_gen_server, a_name_is_free_as_soon_as_its_process_exits,
+     names_work_with_gen_server, names_are_listed, a_name_is_free_as_soon_as_its_process_exits,
      a_name_does_not_leak_when_its_process_is_killed_early, a_lock_excludes_and_is_released,
      stopping_tells_holders_and_watchers, bad_arguments_are_badarg, the_nif_survives_any_term,
      huge_terms_are_refused_without_being_expanded,
@@ -232,7 +232,7 @@ a_transaction_that_always_conflicts_gives_up(_) ->
     ok = ram:await(infinity),
     Fun = fun() ->
         _ = ram:get(first),
-        parallel([fun() -> ram:incr(second, 1) end]),
+        parallel([fun() -> ram:incr(first, 1), ram:incr(second, 1) end]),
         ram:put(result, ram:get(second))
     end,
     ?assertError({not_applied, conflict}, ram:transaction(Fun, #{timeout => 200})),
@@ -262,7 +262,7 @@ a_transaction_too_long_for_a_reservation_is_told_why(_) ->
     Slow = fun() ->
         _ = ram:get(first),
         timer:sleep(170),
-        parallel([fun() -> ram:incr(second, 1) end]),
+        parallel([fun() -> ram:incr(first, 1), ram:incr(second, 1) end]),
         ram:get(second)
     end,
     {'EXIT', {{not_applied, conflict}, Stack}} = (catch ram:transaction(Slow, #{timeout => 700})),
@@ -332,6 +332,21 @@ names_work_with_gen_server(_) ->
     ok = gen_server:stop(Pid),
     ?assertEqual(self(), ram:send({server, 1}, hello)),
     ?assertEqual(hello, next_message()).
+
+names_are_listed(_) ->
+    ?assertEqual([], ram:registered_names()),
+    Names = [name, <<"name">>, 1, 1.0 | [{room, N} || N <- lists:seq(1, 600)]],
+    Holders = [idle_process() || _ <- Names],
+    parallel([fun() -> yes = ram:register_name(Name, Pid) end
+              || {Name, Pid} <- lists:zip(Names, Holders)]),
+    {ok, Manager} = ram_singleton:start_link(singleton, ram_test_child:spec(polite)),
+    {started, _} = next_message(),
+    Listed = ram:with_lock(lock, fun(_) -> ram:transaction(fun ram:registered_names/0) end),
+    ?assertEqual({[], []}, {Listed -- Names, Names -- Listed}),
+    ok = gen_server:stop(Manager),
+    ok = ram:unregister_name(name),
+    [exit(Pid, kill) || Pid <- tl(tl(Holders))],
+    ?assertEqual([<<"name">>], ram:registered_names()).
 
 a_name_is_free_as_soon_as_its_process_exits(_) ->
     lists:foreach(
@@ -440,7 +455,8 @@ the_nif_survives_any_term(_) ->
     end,
     Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
             {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1},
-            {decode_terms, 3}, {decode_pairs, 2}, {reserve, 4}, {release, 1}, {ttl, 2}],
+            {decode_terms, 3}, {decode_pairs, 2}, {reserve, 4}, {release, 1}, {ttl, 2},
+            {may_read, 1}, {table_change, 1}],
     lists:foreach(
       fun(_) ->
           {Nif, Arity} = ram_test:pick(Nifs),

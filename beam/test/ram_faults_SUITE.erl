@@ -6,7 +6,8 @@
 -include_lib("stdlib/include/assert.hrl").
 
 -import(ram_test, [eventually/1, parallel/1]).
--import(ram_test_vm, [name/1, os_pid/1, call/2, call/4, on_all/2, await_members/1, leader_first/1]).
+-import(ram_test_cluster, [vms/0, with_fault/3, replace/2, patiently/2]).
+-import(ram_test_vm, [name/1, call/2, call/4, on_all/2, await_members/1, leader_first/1]).
 
 all() ->
     [concurrent_updates_give_the_exact_sum, hand_offs_are_never_stale, a_name_is_won_once,
@@ -22,54 +23,16 @@ all() ->
 
 %% The cases share a cluster, and replace the VMs that they kill.
 init_per_suite(Config) ->
-    Proxy = ram_test_proxy:start(),
-    Vms = parallel([fun() -> start_vm(Name, Proxy) end || Name <- [a, b, c]]),
-    persistent_term:put(?MODULE, {Proxy, Vms}),
-    ram_test_vm:connect(Vms),
+    ram_test_cluster:start(0, #{}),
     Config.
 
 end_per_suite(_) ->
-    {Proxy, Vms} = persistent_term:get(?MODULE),
-    ram_test_vm:stop(Vms),
-    ram_test_proxy:stop(Proxy).
+    ram_test_cluster:stop().
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
     await_members(vms()),
     Config.
-
-start_vm(Name, Proxy) ->
-    Vm = ram_test_vm:start(Name, #{expect => 3}),
-    ok = call(Vm, application, set_env, [[{ram, ram_test_proxy:settings(Proxy, os_pid(Vm))}]]),
-    ok = call(Vm, fun ram:start/0),
-    Vm#{short_name => Name}.
-
-vms() ->
-    element(2, persistent_term:get(?MODULE)).
-
-%% Runs `Fun' during a fault of `Vm', and repairs the fault.
-with_fault(pause, Vm, Fun) ->
-    ram_test_vm:signal("STOP", Vm),
-    try Fun() after ram_test_vm:signal("CONT", Vm) end;
-with_fault(partition, Vm, Fun) ->
-    {Proxy, _} = persistent_term:get(?MODULE),
-    ram_test_proxy:isolate(Proxy, os_pid(Vm)),
-    try Fun() after ram_test_proxy:heal(Proxy) end;
-with_fault(kill, #{short_name := Name} = Vm, Fun) ->
-    ram_test_vm:kill(Vm),
-    try Fun() after replace(Vm, Name) end.
-
-replace(Vm, Name) ->
-    {Proxy, Vms} = persistent_term:get(?MODULE),
-    New = start_vm(Name, Proxy),
-    persistent_term:put(?MODULE, {Proxy, [New | Vms -- [Vm]]}),
-    ram_test_vm:connect(vms()),
-    New.
-
-%% Retries a call that has no effect, or the same effect each time.
-patiently(Vm, Fun) ->
-    {Result} = eventually(fun() -> {call(Vm, Fun)} end),
-    Result.
 
 %% Without faults
 
@@ -104,6 +67,8 @@ a_name_is_won_once(_) ->
     Winners = lists:sort([{Name, Pid} || {yes, Name, Pid} <- lists:append(on_all(vms(), Race))]),
     Lookup = fun() -> [{Name, ram:whereis_name({race, Name})} || Name <- Names] end,
     ?assertEqual([Winners, Winners, Winners], on_all(vms(), Lookup)),
+    Listed = fun() -> lists:sort([Name || {race, Name} <- ram:registered_names()]) end,
+    ?assertEqual([Names, Names, Names], on_all(vms(), Listed)),
     [A, B | _] = vms(),
     [call(A, erlang, exit, [Pid, kill]) || {_, Pid} <- Winners],
     eventually(fun() -> call(B, Lookup) =:= [{Name, undefined} || Name <- Names] end),

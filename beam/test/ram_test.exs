@@ -49,6 +49,8 @@ defmodule Isolated do
     Ram.with_lock(:lock, fn _ -> await_the_others() end, timeout: 0)
 
     assert {Ram.whereis(:name), Agent.get(agent, & &1)} == {agent, n}
+    assert Ram.registered_names() == [:name]
+    assert Enum.sort(outside(&Ram.registered_names/0)) == [:name, :only_at_boot]
     assert {token, ^n} = Agent.get(eventually(fn -> Ram.Singleton.whereis(:one) end), & &1)
     assert is_integer(token)
     assert Task.await(Task.async(fn -> Ram.Table.to_list(:at_boot) end)) == [{n}]
@@ -248,6 +250,7 @@ defmodule RamTest do
     assert Ram.whereis({:agent, 1}) == nil
     {:ok, pid} = Agent.start_link(fn -> 0 end, name: name)
     assert Ram.whereis({:agent, 1}) == pid
+    assert {:agent, 1} in Ram.registered_names()
     Ram.with_lock(:lock, fn token -> Agent.cast(name, fn _ -> token end) end)
     assert Agent.get(name, & &1) > 0
     Agent.stop(name)
