@@ -10,6 +10,7 @@ from unittest import mock
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 sys.path += [str(ROOT / "sim"), str(ROOT / "sim" / "mutants")]
 
+import check_beam  # noqa: E402
 import check_rows  # noqa: E402
 import injected_bugs  # noqa: E402
 import mutate  # noqa: E402
@@ -28,6 +29,12 @@ class ThisTree(unittest.TestCase):
     def test_each_entry_matches_once(self):
         found = mutate.problems([*self.entries, mutate.names_entry(self.entries)])
         self.assertFalse(found, "\n".join(["see sim/mutants/README.md", *found]))
+
+    def test_each_erlang_bug_matches_once_and_names_a_case(self):
+        bugs = check_beam.all_bugs()
+        self.assertTrue(bugs)
+        for bug in bugs:
+            self.assertIn(f"\n{bug.case}(", (ROOT / "beam/test" / f"{bug.suite}.erl").read_text())
 
     def test_each_row_names_a_bug(self):
         named = self.seeded | {row.bug for row in self.rows}

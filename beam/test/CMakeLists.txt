@@ -18,16 +18,22 @@ set_tests_properties(beam_build PROPERTIES FIXTURES_SETUP beam COST 1000)
 
 file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_SUITE.erl)
 list(TRANSFORM suites REPLACE "[.]erl$" "")
-set(parts_with_a_server ram_cluster_SUITE ram_ets_cluster_SUITE)
+set(needs_of_ram_cluster_SUITE ram broken_sync)
+set(needs_of_ram_ets_cluster_SUITE ram)
+set(labels_of_ram_history_SUITE long)
+set(labels_of_ram_large_values_SUITE more)
+set(labels_of_ram_round_trips_SUITE more)
 foreach(part IN ITEMS dialyzer elixir tutorial ${suites})
-  set(server "")
-  if(part IN_LIST parts_with_a_server)
-    set(server ram)
-  endif()
   ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600
-                  NEEDS ${server})
+                  LABELS process ${labels_of_${part}} NEEDS ${needs_of_${part}})
   set_tests_properties(beam_${part} PROPERTIES FIXTURES_REQUIRED beam)
 endforeach()
+set_property(TEST beam_ram_cluster_SUITE APPEND PROPERTY
+  ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
+
+ram_script_test(NAME beam_bugs LABELS process long TIMEOUT 1800 NEEDS
+  COMMAND python3 ${PROJECT_SOURCE_DIR}/sim/mutants/check_beam.py)
+set_tests_properties(beam_bugs PROPERTIES FIXTURES_REQUIRED beam)
 
 ram_script_test(NAME beam_deploy_long LABELS process long TIMEOUT 1800 NEEDS
   COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_deploy_SUITE)

@@ -168,7 +168,8 @@ join_with_a_slow_disk([OldName, NewName], Settings, Config) ->
     ok = file:make_symlink(filename:join(Directory, "snapshot-1"), Switch),
     Old = start(OldName, Settings#{data_dir => data_dir(OldName, Config)}),
     New = ram_test_vm:start(NewName, Settings#{data_dir => Directory},
-                            [{"LD_PRELOAD", broken_sync(Config)}, {"HANG_SYNCS_IF", Switch}]),
+                            [{"LD_PRELOAD", os:getenv("RAM_BROKEN_SYNC")},
+                             {"HANG_SYNCS_IF", Switch}]),
     call(Old, fun() -> ok = ram:start_cluster([node()]), ok = ram:put(key, value) end),
     eventually(fun() -> map_get(durable, status(Old)) end),
     connect([Old, New]),
@@ -185,14 +186,6 @@ join_with_a_slow_disk([OldName, NewName], Settings, Config) ->
     ok = file:delete(Switch),
     await(New),
     ?assertMatch(#{disk := ok, waits_for_disk := false}, status(New)).
-
-%% Compiles the library for LD_PRELOAD that the tests of the server use too.
-broken_sync(Config) ->
-    Source = filename:join(os:getenv("RAM_SOURCE_DIR"), "tests/cluster/broken_sync.cc"),
-    Library = filename:join(proplists:get_value(priv_dir, Config), "broken_sync.so"),
-    filelib:is_file(Library) orelse
-        ?assertEqual("", os:cmd("c++ -shared -fPIC -o '" ++ Library ++ "' '" ++ Source ++ "'")),
-    Library.
 
 a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
     Vm = ram_test_vm:start_undistributed(#{data_dir => list_to_binary(data_dir(alone, Config)),
@@ -404,7 +397,7 @@ a_survivor_recovers(_) ->
 
 %% A recovers without the write that C has seen, and C joins it without a restart.
 nothing_read_before_a_recovery_is_used_after_it(_) ->
-    Proxy = ram_test_proxy:start(),
+    Proxy = ram_test_proxy:start(0),
     [A, B, C] = Vms = start_all([a, b, c], #{}),
     [ok = call(Vm, application, set_env,
                [[{ram, ram_test_proxy:settings(Proxy, ram_test_vm:os_pid(Vm))}]]) || Vm <- Vms],

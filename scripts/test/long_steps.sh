@@ -173,7 +173,7 @@ step_plain() {
 }
 
 step_packages() {
-  if build_preset release ram ram_library; then
+  if build_preset release ram ram_library broken_sync; then
     run_command env RAM_LONG=1 tests/package/subproject build/release
     run_command tests/package/source build/release
     run_command tests/package/deb_source build/release
