@@ -99,11 +99,13 @@ Term make_health_codes(ErlNifEnv* env, const std::vector<HealthReason>& reasons)
 
 // A new node that waits for its vote reports itself as joining for as long as a voter is down. With
 // a read lease it is current and serves, so this reports its state as ok, and does not count
-// joining as down. A member that takes no lease and waits for its disk serves through the leader.
+// joining as down. A member that takes no lease serves through the leader.
 void count_serving_as_joined(NodeStatus& node) {
-  const bool takes_no_lease =
-      node.lease_reason == NoLease::kOff || node.lease_reason == NoLease::kNotAsked;
-  const bool serves = node.lease || (takes_no_lease && node.waits_for_disk);
+  constexpr uint64_t kUsualLagMax = 1'024;  // entries
+  const bool keeps_up =
+      node.role == NodeRole::kStandby && node.commit <= node.applied + kUsualLagMax;
+  const bool serves = node.lease || (node.lease_reason == NoLease::kOff && node.waits_for_disk) ||
+                      (node.lease_reason == NoLease::kNotAsked && keeps_up);
   if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,

@@ -202,23 +202,49 @@ TEST(DistantNode, IsRefusedAsTheTargetOfATransfer) {
   Script s(1, with_far_node());
   ASSERT_TRUE(bootstrap(s));
   Place& other = near_follower(s);
-  EXPECT_THAT(transfer(s, other, s.at(kFar).name()).message(), HasSubstr("--avoid-leading"));
+  EXPECT_THAT(transfer(s, other, s.at(kFar).name()).message(),
+              HasSubstr("--avoid-leading, and " + other.name() + " can lead instead"));
+  Place& old = s.leader();
   ASSERT_TRUE(transfer(s, other, "").ok());
   EXPECT_TRUE(Script::leads(other));
+  old.crash();
+  s.pass(1s);
+  EXPECT_THAT(transfer(s, other, s.at(kFar).name()).message(), HasSubstr("leave out --to"));
+  ASSERT_TRUE(transfer(s, other, "").ok());
+  EXPECT_TRUE(Script::leads(s.at(kFar)));
 }
 
-// Both near nodes have the fault, which the far node cannot see.
+// Both near nodes have the fault. If they take no leases, the far node cannot see it.
 TEST(DistantNode, DoesNotHandBackToALeaderWithABadClock) {
-  Script s(1, with_far_node());
+  for (const bool is_visible : {true, false}) {
+    Swarm swarm = with_far_node();
+    if (!is_visible) swarm.no_read_lease = {0, 1, 2};
+    Script s(1, swarm);
+    s.at(0).set_options(distrust_clock);
+    s.at(2).set_options(distrust_clock);
+    for (size_t i = 0; i < 3; ++i) s.at(i).start();
+    s.pass(20s);
+    ASSERT_TRUE(serves_as_leader(s.at(kFar))) << "a leader with a bad clock stays";
+    const Term term = Script::term(s.at(kFar));
+    s.pass(1min);
+    EXPECT_EQ(Script::term(s.at(kFar)), term) << "a series of elections";
+    EXPECT_TRUE(s.written(s.at(0), "key", "value"));
+  }
+}
+
+TEST(DistantNode, ALeaderWithABadClockTurnsToItAgainAfterItsRestart) {
+  Script s(1, with_far_node(Script::durable()));
   s.at(0).set_options(distrust_clock);
-  s.at(2).set_options(distrust_clock);
   for (size_t i = 0; i < 3; ++i) s.at(i).start();
-  s.pass(20s);
-  ASSERT_TRUE(serves_as_leader(s.at(kFar))) << "a leader with a bad clock stays";
-  const Term term = Script::term(s.at(kFar));
-  s.pass(1min);
-  EXPECT_EQ(Script::term(s.at(kFar)), term) << "a series of elections";
-  EXPECT_TRUE(s.written(s.at(0), "key", "value"));
+  ASSERT_TRUE(s.settle());
+  s.at(2).crash();
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(s.pass_until([&] { return serves_as_leader(s.at(kFar)); }));
+    EXPECT_TRUE(s.written(s.at(0), "key", "value"));
+    s.at(kFar).crash();
+    s.at(kFar).start();
+  }
+  EXPECT_EQ(s.failure(), "");
 }
 
 TEST(DistantNode, BadClocksEverywhereCauseNoSeriesOfElections) {
@@ -245,6 +271,7 @@ TEST(DistantNode, DoesNotHandBackToALeaderWithASlowDisk) {
     s.write(s.at(kFar), "key", "value");
     s.pass(1s);
   }
+  EXPECT_TRUE(Script::leads(s.at(kFar))) << "a leader with a slow disk stays";
   EXPECT_LE(Script::term(s.at(kFar)) - before, 5U) << "a series of elections";
   EXPECT_EQ(s.failure(), "");
 }

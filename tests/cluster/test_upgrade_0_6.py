@@ -30,7 +30,8 @@ class MemoryOnly(upgrade_steps.ManualSteps, unittest.TestCase):
         def is_marked_at(node):
             return [one["name"] for one in node.members() if one["avoids_leading"]] == [far.name]
 
-        restart(far.told("--no-read-lease", "--avoid-leading"))
+        # The limit makes its description as long as a voter's can be.
+        restart(far.told("--no-read-lease", "--avoid-leading", "--max-memory", str(1 << 60)))
         # The old members keep the marks, as a part of the version.
         for node in near:
             self.assertIn("+r+a", next(one["version"] for one in node.members()

@@ -92,11 +92,13 @@ void persistence(const Told& told, Lines lines) {
 void replication(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
   if (const ShardNode* const master = told.topology.other_master()) {  // --redis-roles leader
+    // A node with --no-read-lease gives that reason only while it hears its leader.
+    const int64_t silence_ms = node.lease_reason == NoLease::kNotAsked ? 0 : node.age_ms;
     lines.add("role", "slave")
         .add("master_host", master->host)
         .add("master_port", master->port)
         .add("master_link_status", "up")
-        .add("master_last_io_seconds_ago", std::to_string(node.age_ms / 1000))
+        .add("master_last_io_seconds_ago", std::to_string(silence_ms / 1000))
         .add("master_sync_in_progress", 0)
         .add("slave_repl_offset", node.applied)
         .add("slave_priority", 100)
