@@ -21,8 +21,11 @@ std::map<std::string, LeaderRoute> leader_routes(std::span<const LeaderChoice> s
   std::map<std::string, LeaderRoute> routes;
   const auto offer = [&](size_t shard, int moves_before) {
     bool has_improved = false;
-    for (const std::string& host : shards[shard].candidates) {
-      const LeaderRoute route{moves_before + (host == shards[shard].host ? 0 : 1), shard};
+    const LeaderChoice& choice = shards[shard];
+    const std::span<const std::string> present(&choice.host, 1);
+    for (const std::string& host :
+         choice.candidates.empty() ? present : std::span(choice.candidates)) {
+      const LeaderRoute route{moves_before + (host == choice.host ? 0 : 1), shard};
       if (routes.contains(host) && routes[host].moves <= route.moves) continue;
       routes[host] = route;
       has_improved = true;
@@ -44,13 +47,13 @@ std::map<std::string, LeaderRoute> leader_routes(std::span<const LeaderChoice> s
 
 std::vector<std::string> plan_leaders(std::span<const LeaderChoice> shards) {
   std::vector<std::string> plan;
-  for (const LeaderChoice& added : shards) {
+  while (plan.size() < shards.size()) {
     const std::map<std::string, LeaderRoute> routes = leader_routes(shards, plan);
     const auto best = std::ranges::min_element(routes, {}, [&plan](const auto& route) {
       return std::pair(std::ranges::count(plan, route.first), route.second.moves);
     });
-    std::string host = best == routes.end() ? added.host : best->first;
-    while (!routes.empty() && routes.at(host).shard < plan.size()) {
+    std::string host = best->first;
+    while (routes.at(host).shard < plan.size()) {
       std::swap(plan[routes.at(host).shard], host);
     }
     plan.push_back(std::move(host));

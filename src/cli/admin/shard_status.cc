@@ -37,6 +37,7 @@ struct ShardSummary {
   std::string name;
   SlotRange range;
   std::string state = "unreachable";
+  bool is_empty = false;  // its state is "doubt", although it is usually just new
   uint64_t keys = 0;
   uint64_t memory_bytes = 0;
   std::string leader;
@@ -128,6 +129,7 @@ ShardSummary summarize_shard(const ShardClient& client, const FoundShard& found)
     return shard;
   }
   shard.state = shard_state_name(found.served().state);
+  shard.is_empty = !found.report->table.self;
   shard.address = leader_address(found.report->own);
   shard.copies = found.report->copies;
   if (std::string advice = shard_advice(*found.report); !advice.empty()) {
@@ -239,9 +241,9 @@ std::string shards_as_table(const std::vector<ShardSummary>& shards) {
       {"NODE", "SHARD", "ADDRESS", "ROLE", "VERSION", "HEALTH"}};
   std::string notes;
   for (const ShardSummary& shard : shards) {
-    rows.push_back({shard.name, slot_range_text(shard.range), shard.state,
-                    std::to_string(shard.keys), format_size(shard.memory_bytes), shard.leader,
-                    shard.address});
+    rows.push_back({shard.name, slot_range_text(shard.range),
+                    shard.is_empty ? "empty" : shard.state, std::to_string(shard.keys),
+                    format_size(shard.memory_bytes), shard.leader, shard.address});
     if (shard.address.empty()) rows.back().resize(3);
     for (const NodeSummary& node : shard.nodes) {
       nodes.push_back({node.name, shard.name, node.address, node.role, node.version, node.health});

@@ -191,8 +191,9 @@ Verb add_shard(CLI::App& ram) {
       ->check(CLI::Range(1, kSlotCount - 1));
   balance->footer(
       "A machine is the host of a node's client address. The command moves as few leaders as it\n"
-      "can, and only to voters that are up and do not have --avoid-leading. It exits with 1 if a\n"
-      "shard does not serve, or a leader cannot be moved.");
+      "can, and only to voters that are up and do not have --avoid-leading. It waits for any "
+      "other\n"
+      "voter that would make the result more even, and exits with 1 after --timeout.");
   status->add_flag("--json", line->arguments.json, "Print one JSON object");
   add_each_arguments(*each, *line);
   add_restore_arguments(*restore, line->arguments);
