@@ -40,7 +40,7 @@ transactions_are_strictly_serializable(_) ->
     end),
     Reader = fun(Run) -> Run(read, transaction([])) end,
     %% The next call begins while most nodes have yet to apply the write.
-    Writer = fun(Run) -> Run(write, transaction([pick(?COUNTERS)])), Reader(Run) end,
+    Writer = fun(Run) -> Run(write, transaction(?COUNTERS -- [pick(?COUNTERS)])), Reader(Run) end,
     History = record([Writer, Writer, Reader, Reader, Reader], write),
     check_real_time(History),
     check_serial_order(History).
@@ -64,15 +64,20 @@ read(lookup, Table) -> ram_ets:lookup_element(Table, n, 2);
 read(scan, Table) -> {[{n, N}], _} = ram:scan(start, #{table => Table}), N;
 read(range, Table) -> [{n, N}] = ram_ets:tab2list(Table), N.
 
-%% All states that were seen or written form one sequence, and no two writes follow the same state.
+%% All states that were seen or written form one sequence. Each write leads from one of them to the
+%% next, and no other write does.
 check_serial_order(History) ->
-    States = lists:usort([[map_get(Table, State) || Table <- ?COUNTERS]
-                          || #call{seen = Seen, promised = New} <- History, State <- [Seen, New]]),
-    [error({no_serial_order, Earlier, Later})
-     || {Earlier, Later} <- lists:zip(lists:droplast(States), tl(States)),
-        lists:any(fun({Old, New}) -> New < Old end, lists:zip(Earlier, Later))],
-    Overwritten = [Seen || #call{kind = write, seen = Seen} <- History],
-    [error({no_serial_order, Twice}) || Twice <- Overwritten -- lists:uniq(Overwritten)].
+    States = lists:usort([values(State) || #call{seen = Seen, promised = New} <- History,
+                                           State <- [Seen, New]]),
+    Steps = lists:zip(lists:droplast(States), tl(States)),
+    Backwards = [Step || {Earlier, Later} = Step <- Steps,
+                         lists:member(true, lists:zipwith(fun erlang:'>'/2, Earlier, Later))],
+    Writes = [{values(Seen), values(New)}
+              || #call{kind = write, seen = Seen, promised = New} <- History],
+    [error({no_serial_order, Step}) || Step <- Backwards ++ (Writes -- Steps)].
+
+values(State) ->
+    [map_get(Table, State) || Table <- ?COUNTERS].
 
 %% Fills. The source is the size of a file. With room, a hit may be stale only if its caller allows
 %% that. Without room nothing is stored, so even that caller must get a value that is current.
@@ -87,7 +92,9 @@ fills_miss_no_deletion(Config) ->
     end,
     Record = fun(Options, Faults) ->
         Reader = fun(Run) -> Get(Run, Options) end,
+        %% It deletes just after a fill has ended.
         Deleter = fun(Run) ->
+            Reader(Run),
             ok = file:write_file(Source, "x", [append]),
             Size = filelib:file_size(Source),
             Run(delete, fun() -> ok = ram:delete(page), {#{}, #{page => Size}} end),
@@ -96,7 +103,8 @@ fills_miss_no_deletion(Config) ->
         check_real_time(record([Deleter, Deleter, Reader, Reader, Reader], delete, Faults))
     end,
     Record(#{}, [{pause, 1}, {kill, 2}]),
-    call(hd(vms()), fun() -> ok = ram:delete(page), ram_test:use_room_of_caches() end),
+    call(hd(vms()), fun() -> ram_test:use_room_of_caches(), ok = ram:delete(page) end),
+    [error = call(Vm, fun() -> ram:fetch(page) end) || Vm <- vms()],
     Record(#{reads => stale}, [{pause, 2}, {kill, 1}]).
 
 %% Recording

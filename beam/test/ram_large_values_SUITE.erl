@@ -1,4 +1,4 @@
-%% Many callers that change one large value, on a cluster of one in this VM.
+%% Many callers that change one large value, mostly on a cluster of one in this VM.
 -module(ram_large_values_SUITE).
 
 -compile([export_all, nowarn_export_all]).
@@ -10,7 +10,8 @@
 -define(CALLERS, 3000).
 
 all() ->
-    [members_leave_a_bag_together, members_leave_by_a_pattern, members_join_a_bag_together,
+    [members_leave_a_bag_together, members_leave_by_a_pattern, members_leave_on_three_nodes,
+     members_join_a_bag_together,
      updates_share_the_conversions_of_a_map, counters_share_the_conversions_of_an_object,
      a_batch_ends_by_time, only_the_step_that_is_at_fault_fails,
      a_batch_stores_what_single_steps_would, a_lone_update_runs_in_its_caller,
@@ -75,6 +76,24 @@ members_leave_by_a_pattern(_) ->
     ?assertEqual([2 | lists:duplicate(?CALLERS - 1, 1)],
                  together(Leave, {ram_value, decode_bag, 1}, 200)),
     ?assertNot(ram_ets:member(duplicate_bag, hall)).
+
+members_leave_on_three_nodes(_) ->
+    ram_test_cluster:start(0, #{}),
+    try
+        [First | _] = Vms = ram_test_cluster:vms(),
+        ram_test_vm:await_members(Vms),
+        ram_test_vm:call(First, fun() -> new_bag(bag, members(1, 5000)) end),
+        Leave = fun(Third) ->
+            parallel([fun() -> true = ram_ets:delete_object(bag, member(N)) end
+                      || N <- lists:seq(Third, ?CALLERS, 3)])
+        end,
+        parallel([fun() -> ram_test_vm:call(Vm, fun() -> Leave(Third) end) end
+                  || {Third, Vm} <- lists:enumerate(Vms)]),
+        Left = ram_test_vm:call(First, ram_ets, lookup, [bag, hall]),
+        ?assert(Left =:= members(?CALLERS + 1, 5000))
+    after
+        ram_test_cluster:stop()
+    end.
 
 members_join_a_bag_together(_) ->
     new_bag(bag, members(1, 1000)),

@@ -16,19 +16,26 @@ all() ->
     [calls_wait_only_for_what_they_read, earlier_writes_are_seen_in_one_run,
      a_change_of_an_earlier_read_repeats_no_reader, a_barrier_precedes_the_reservation,
      a_reader_may_outlast_its_timeout, an_earlier_failure_releases_no_waiter,
-     a_barrier_that_fails_ends_the_transaction].
+     an_earlier_deletion_outdates_an_offer, a_barrier_that_fails_ends_the_transaction].
 
 init_per_suite(Config) ->
-    ram_test_cluster:start(?ROUND_TRIP_MS, #{failover_after => 1000}),  % tidy: timing: a slow link
+    Settings = #{max_memory => 1 bsl 20, failover_after => 1000},  % tidy: timing: a slow link
+    ram_test_cluster:start(?ROUND_TRIP_MS, Settings),
     await_members(vms()),
-    call(hd(vms()), fun() ->
-        [ram_ets:new(Type, [Type, named_table]) || Type <- [set, ordered_set, bag]],
-        spawn(fun write_unrelated_keys/0)
-    end),
+    [call(hd(vms()), ram_ets, new, [Type, [Type, named_table]]) || Type <- [set, ordered_set, bag]],
     Config.
 
 end_per_suite(_) ->
     ram_test_cluster:stop().
+
+%% Any other write would move the follower's revision past that of the offer.
+init_per_testcase(an_earlier_deletion_outdates_an_offer, Config) ->
+    Config;
+init_per_testcase(_, Config) ->
+    [{writer, call(hd(vms()), erlang, spawn, [fun write_unrelated_keys/0])} | Config].
+
+end_per_testcase(_, Config) ->
+    [call(hd(vms()), erlang, exit, [Writer, kill]) || {writer, Writer} <- Config].
 
 write_unrelated_keys() ->
     spawn(fun() -> catch ram:put(rand:uniform(10), 1, #{table => unrelated}) end),
@@ -169,6 +176,35 @@ an_earlier_failure_releases_no_waiter(_) ->
         Get = fun() -> ram:get_or_store(page, fun self/0) end,
         ?assertMatch([_], lists:usort(parallel(lists:duplicate(5, Get))))
     end).
+
+%% The value finds no room, and a suspended waiter keeps it on offer at the follower. The late
+%% caller begins there before the deletion is applied, and its own read does not wait for that.
+an_earlier_deletion_outdates_an_offer(_) ->
+    at_follower(fun(AtLeader) ->
+        Test = self(),
+        Get = fun() -> Test ! ram:get_or_store(large, fun() -> new end, #{reads => stale}) end,
+        Early = spawn(fun() -> go = next_message(), Get() end),
+        Suspender = spawn(fun() ->
+            Filler = next_message(),
+            Early ! go,
+            eventually(fun() -> waiters() =:= 1 andalso ets:info(ram_watches, size) =:= 2 end),
+            true = erlang:suspend_process(Early),
+            Filler ! <<0:(2 bsl 20)/unit:8>>,
+            next_message()
+        end),
+        AtLeader(fun() ->
+            _ = ram:get_or_store(large, fun() -> Suspender ! self(), next_message() end),
+            ram:delete(large)
+        end),
+        spawn(Get),
+        eventually(fun() -> waiters() =:= 2 end),
+        exit(Early, kill),
+        Suspender ! stop,
+        ?assert(next_message() =:= new, stale_offer)
+    end).
+
+waiters() ->
+    lists:sum([gb_trees:size(Queue) || {Queue, _} <- maps:values(sys:get_state(ram_turns))]).
 
 a_barrier_that_fails_ends_the_transaction(_) ->
     [_, Follower, _] = leader_first(vms()),
