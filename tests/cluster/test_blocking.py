@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import re
 import signal
 import socket
 import ssl
@@ -69,6 +70,31 @@ class SharedCluster(BlockingCase):
         self.assertEqual([client.reply() for client in clients],
                          [[b"q", b"%d" % i] for i in range(5)])
         self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"5"])
+
+    def test_a_wait_is_not_latency_whether_it_times_out_or_is_served(self):
+        self.other.ask("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        self.other.ask("CONFIG", "RESETSTAT")
+        self.node.ask("CONFIG", "RESETSTAT")
+        served = [self.block(self.node, *line.split()) for line in (
+            "BLPOP q 0", "BLMOVE q r LEFT LEFT 0", "BZPOPMIN z 0", "XREAD BLOCK 0 STREAMS s $",
+            "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")]
+        timed_out = [self.block(self.other, *line.split()) for line in (
+            "BRPOP none 2", "XREADGROUP GROUP g d BLOCK 2000 STREAMS s >", "WAIT 5 2000")]
+        for client in served + timed_out:
+            client.send("GET", "behind")
+        self.assertEqual([client.reply() for client in timed_out], [None, None, 2])
+        for line in ("RPUSH q a b", "ZADD z 1 a", "XADD s * f v"):
+            self.leader.ask(*line.split())
+        for client in served:
+            self.assertIsNotNone(client.reply())
+        for client in served + timed_out:
+            self.assertIsNone(client.reply())
+        for node, count in ((self.node, 6), (self.other, 4)):
+            figures = re.findall(r"cmdstat_(b\w+|xread\w*|wait|get):.*usec_per_call=([\d.]+)",
+                                 node.ask("INFO", "commandstats").decode())
+            self.assertEqual(len(figures), count, figures)
+            for command, microseconds in figures:
+                self.assertLess(float(microseconds), 1.5e6, command)
 
     def test_each_node_keeps_its_order_while_the_nodes_compete(self):
         clients = [[self.block(node, "BLPOP", "q", 0) for _ in range(20)] for node in self.nodes]

@@ -227,6 +227,19 @@ class WatchCommand(NodesTest):
         as_json.process.send_signal(signal.SIGINT)
         self.assertEqual(as_json.end()[0], -signal.SIGINT)
 
+    def test_it_watches_a_named_table_also_after_it_has_reconnected(self):
+        node, = self.nodes.cluster(1)
+        watcher = Watcher(self, node, "sky", "--table", "colors")
+        for color in ("blue", "red"):
+            with node.connect() as client:
+                client.call_all([("SET", "sky", "in table 0"), ("SELECT", "colors"),
+                                 ("SET", "sky", color)])
+            self.assertEqual(watcher.line(), f"put\tsky\t{color}\n")
+            node.ask("CLIENT", "KILL", "TYPE", "normal")
+        code, _, error = nodes.run("watch", "sky", shards.address_of(node), "--table", "")
+        self.assertEqual(code, 1)
+        self.assertIn("table", error)
+
     def test_different_bytes_print_differently(self):
         node, = self.nodes.cluster(1)
         text, as_json = (Watcher(self, node, "k", "--prefix", *more) for more in ((), ("--json",)))
@@ -316,6 +329,11 @@ class WatchCommand(NodesTest):
         code, _, error = nodes.run("watch", "other", shards.address_of(node), *login)
         self.assertEqual(code, 1)
         self.assertIn("NOPERM", error)
+
+        login += ("--table", "colors")
+        self.assertIn("select", nodes.run("watch", "app:", shards.address_of(node), *login)[2])
+        node.ask("ACL", "SETUSER", "app", "+select")
+        Watcher(self, node, "app:", *login)
 
     def test_it_fails_where_nothing_can_be_watched(self):
         node, = self.nodes.cluster(1, flags=["--watch-history", "0"])
