@@ -95,7 +95,14 @@ class Trials {
       reservation_.reset();
       return End(thrown_);
     }
-    if (!returned_.ok()) attempt->undo();
+    if (!returned_.ok()) {
+      attempt->undo();
+      // An error that depends on no read needs no quorum.
+      if (attempt->batch().empty()) {
+        reservation_.reset();
+        return End(returned_);
+      }
+    }
     const Duration took = now() - began;
     std::optional<Batch> preparation = policy_.prepare(*attempt, time_);
     step_ = policy_.on_run({attempt->changes(), preparation.has_value(), took}, budget());

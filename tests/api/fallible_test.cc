@@ -145,6 +145,17 @@ TEST(FallibleFunctions, AnErrorFromAStaleSnapshotDoesNotCount) {
   EXPECT_TRUE(node.table("t").contains("run2").value());
 }
 
+TEST(FallibleFunctions, WithoutAQuorumOnlyAnErrorThatDependsOnNoReadCounts) {
+  testing::TestCluster cluster(3, testing::stop_without_leaving);
+  Node& node = cluster[0];
+  cluster.kill(1);
+  cluster.kill(2);
+  ASSERT_TRUE(testing::eventually([&] { return node.status()->state == NodeState::kNoQuorum; }));
+  EXPECT_EQ(node.transact(put_and_fail).status().message(), refusal().message());
+  const auto reads = [](Attempt& attempt) { return attempt.get("t", "a") ? Status() : refusal(); };
+  EXPECT_EQ(node.transact(reads).status().code(), Code::kUnavailable);
+}
+
 TEST(FallibleFunctions, AnErrorAfterConflictsCommitsNothing) {
   testing::TestCluster cluster(1);
   Node& node = cluster[0];

@@ -151,8 +151,8 @@ const Command kRows[] = {
         "Information about the node, in the sections server, clients, memory, persistence, stats, "
         "replication, cpu, errorstats, cluster, keyspace and ram. The sections commandstats and "
         "latencystats appear when they are named, or with `all`. They time a command from when it "
-        "was read until its reply is sent, so a write includes its commit. Time spent blocked, as "
-        "in BLPOP or WAIT, is left out.",
+        "was read until its reply is sent, so a write includes its commit. A command that has "
+        "blocked, as BLPOP or WAIT may, counts only the sending of its reply.",
         "text", info)
         .also_in("dangerous"),
     row("module", "subcommand ...", -2, kContainer, "", "Ram has no modules.", "", {}, "0.2.0"),
