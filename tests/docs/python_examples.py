@@ -141,7 +141,7 @@ def lose_replies(key, addresses):
     def lose_renewals(command):
         if command == "SET":
             renewals.release()
-            raise redis.TimeoutError()
+            raise redis.exceptions.RedisClusterException()
     with recipes.try_lock(after_each_reply(lose_renewals), key, "me") as lock:
         assert renewals.acquire() and renewals.acquire() and lock.held()
     assert not lock.held()
@@ -149,7 +149,7 @@ def lose_replies(key, addresses):
     def delay_until_expiry(command):
         while command != "DELEX" and client.exists(key):
             time.sleep(0.05)
-    with recipes.try_lock(after_each_reply(delay_until_expiry), key, "me", seconds=1) as lock:
+    with recipes.try_lock(after_each_reply(delay_until_expiry), key, "me", seconds=0.5) as lock:
         assert not lock.held() and lock.token
     report(passed=True)
     threading.Event().wait()

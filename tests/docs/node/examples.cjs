@@ -161,7 +161,7 @@ async function loseReplies() {
     while (command !== 'DELEX' && (await call('EXISTS', name))) await pause(50);
   }
   await tryLock(afterEachReply(delayUntilExpiry), name, 'me',
-    (lock) => assert(!lock.held() && lock.token), 1);
+    (lock) => assert(!lock.held() && lock.token), 0.5);
   report({ passed: true });
 }
 
