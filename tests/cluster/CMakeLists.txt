@@ -95,6 +95,9 @@ ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot L
 # overrun. So a receiver that other tests starve would start again and again.
 set_tests_properties(cluster_light_snapshot PROPERTIES RUN_SERIAL ON)
 ram_cluster_test(light_catch_up)
+ram_cluster_test(slow_receiver CASES Voter LABELS more)
+ram_cluster_test(slow_non_voter FILE slow_receiver CASES NonVoter LABELS long)
+set_tests_properties(cluster_slow_non_voter PROPERTIES RUN_SERIAL ON)  # it measures the writes
 ram_cluster_test(light_info)
 ram_cluster_test(endurance LABELS long)
 ram_cluster_test(embedded NEEDS embedded_server example_leader

@@ -4,6 +4,7 @@ something happens, and no clock does."""
 import contextlib
 import socket
 import threading
+import time
 
 
 class Gate:
@@ -14,6 +15,7 @@ class Gate:
         self._node_port = node_port
         self._changed = threading.Condition()
         self._holds = lambda: False
+        self._seconds_for = lambda _: 0
         self.passed = 0  # bytes, towards the node
 
     def __enter__(self):
@@ -31,7 +33,12 @@ class Gate:
             self._holds = holds
             self._changed.notify_all()
 
+    def limit_when(self, holds, rate):
+        """Each connection carries `rate` bytes per second to the node while `holds()` is true."""
+        self._seconds_for = lambda size: size / rate if holds() else 0
+
     def release(self):
+        self._seconds_for = lambda _: 0
         self.hold_when(lambda: False)
 
     def _accept(self):
@@ -54,6 +61,8 @@ class Gate:
         with self._changed:
             self._changed.wait_for(lambda: not self._holds())
             self.passed += size
+        if seconds := self._seconds_for(size):
+            time.sleep(seconds)
 
 
 def _copy(source, target, admit):
