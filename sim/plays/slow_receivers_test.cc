@@ -356,7 +356,7 @@ TEST(SlowNonVoter, ItCatchesUpWhenTheWritesEase) {
   Place& member = c.at(3);
   c.begin_transfer(member, 100);
   c.offer_writes(10ms, 6s);
-  c.offer_writes(100ms, 25s);
+  c.offer_writes(100ms, 60s);
   EXPECT_EQ(member.status().state, NodeState::kOk) << "it stays without data";
 }
 

@@ -98,7 +98,10 @@ void NodeCore::beat_as_replica(Instant now) {
   waiters_.set_memory_limit(memory_.limit().bytes);
   listeners_.set_memory_limit(memory_.limit().bytes);
   usage_sharing_.beat();
-  disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
+  disk_reports_.beat(now, [&](NodeId voter) {
+    const Obstacle obstacle = reporter_.obstacle_of(now, *node_.replica().latest().find(voter));
+    return obstacle != Obstacle::kUnreachable && obstacle != Obstacle::kSnapshot;
+  });
   snapshots_.keep_sending(now);
   reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.

@@ -74,11 +74,15 @@ size_t count_voters(const Configuration& members, Admission::IsUp counts) {
 }
 
 // Completes "because ...". A voter without a known obstacle has not answered lately.
-std::string cause_and_cure(Obstacle obstacle, const std::string& name, bool may_evict) {
+std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string& name,
+                           bool may_evict) {
+  const std::string or_evict = may_evict ? ", or remove it with `ram evict " + name + "`" : "";
   switch (obstacle) {
     case Obstacle::kSnapshot:
       return "voter " + name + " is receiving a snapshot; wait until `ram status` shows it as up";
     case Obstacle::kBehind:
+      if (is_blocked)
+        return "voter " + name + " receives no log entries; check its links" + or_evict;
       return "voter " + name + " is catching up; wait until `ram status` shows it as up";
     case Obstacle::kDiskFull:
       return "the disk of voter " + name + " is full; free some space there";
@@ -88,8 +92,7 @@ std::string cause_and_cure(Obstacle obstacle, const std::string& name, bool may_
     case Obstacle::kUnreachable:
       break;
   }
-  return "voter " + name + " is unreachable; start that node" +
-         (may_evict ? ", or remove it with `ram evict " + name + "`" : "");
+  return "voter " + name + " is unreachable; start that node" + or_evict;
 }
 
 }  // namespace
@@ -171,6 +174,8 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
   };
   const auto missing = std::ranges::find_if(rest.servers, is_down);
   if (missing == rest.servers.end()) return {};
+  // Only a leader knows this. At any other node, all members are silent.
+  const auto is_blocked = [&](const Server& s) { return stalled(now, s.id) && !silent(now, s.id); };
   size_t up = count_voters(rest, is_up);
   size_t down = rest.voters() - up;
   if (how == Going::kLeaves) {
@@ -182,7 +187,9 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
     up += std::min(static_cast<size_t>(successors), members.voters() - rest.voters());
     const auto is_dead = [&](const Server& server) {
       const Obstacle obstacle = rules_.obstacle_of(now, server);
-      return is_down(server) && (obstacle == Obstacle::kNone || obstacle == Obstacle::kUnreachable);
+      return is_down(server) &&
+             (obstacle == Obstacle::kNone || obstacle == Obstacle::kUnreachable ||
+              (obstacle == Obstacle::kBehind && is_blocked(server)));
     };
     const auto can_lose_vote = [&](const Server& server) {
       return is_dead(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
@@ -195,7 +202,8 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
   }
   if (up > down) return {};
   return "the cluster would lose its quorum, because " +
-         cause_and_cure(rules_.obstacle_of(now, *missing), described_name(missing->description),
+         cause_and_cure(rules_.obstacle_of(now, *missing), is_blocked(*missing),
+                        described_name(missing->description),
                         /*may_evict=*/how == Going::kLeaves) +
          ", and try again";
 }
@@ -225,12 +233,15 @@ std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
   });
   const Instant asked = asks_to_leave_.try_emplace(member, now).first->second;
   const Configuration& members = replica.latest();
-  // Otherwise, nodes whose disks have filled up together could not be replaced.
+  // Nodes whose disks are equally bad could not be replaced if those counted against each other.
   const Server* const going = members.find(member);
-  const bool is_full = going != nullptr && rules_.obstacle_of(now, *going) == Obstacle::kDiskFull;
+  const Obstacle own = going != nullptr ? rules_.obstacle_of(now, *going) : Obstacle::kNone;
+  const bool has_bad_disk = own == Obstacle::kDiskFull || own == Obstacle::kDiskSlow;
   const auto may_be_up = [&](const Server& server) {
     const Obstacle obstacle = rules_.obstacle_of(now, server);
-    return obstacle == Obstacle::kNone || (is_full && obstacle == Obstacle::kDiskFull);
+    const bool is_stalled =
+        replica.is_leader() && server.id != replica.id() && stalled(now, server.id);
+    return obstacle == Obstacle::kNone || (has_bad_disk && obstacle == own && !is_stalled);
   };
   const auto has_answered = [&](const Server& server) {
     if (rules_.obstacle_of(now, server) == Obstacle::kUnreachable) return false;
@@ -277,8 +288,7 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
   }
   // An accepted eviction goes on when the majority is back, so its repeats must not be refused.
   const auto is_up = [&](const Server& s) {
-    return rules_.obstacle_of(now, s) == Obstacle::kNone &&
-           (s.id == replica.id() || answers(now, s.id));
+    return s.id == replica.id() || (answers(now, s.id) && !is_catching_up(now, s));
   };
   std::string why = why_must_stay(now, replica.latest(), member, Going::kEvicted, is_up);
   if (!evicted_.contains(member) && !why.empty()) return why;

@@ -156,8 +156,10 @@ void Availability::watch_receivers(Instant now) {
   const consensus::Replica& replica = node_.replica();
   const NodeId slowest = backpressure_.slowed_by();
   for (auto& [id, member] : led_.members) {
-    const bool has_caught_up =
-        replica.match(id) >= node_.stable() || membership_.admission().keeps_up(id, replica);
+    // A wait also ends with its member's silence, because that may return with another link.
+    const bool has_caught_up = replica.match(id) >= node_.stable() ||
+                               membership_.admission().keeps_up(id, replica) ||
+                               membership_.admission().silent(now, id);
     member.receiver_wait.observe({.now = now,
                                   .log_bytes = replica.log().total_bytes(),
                                   .is_outpaced = led_.outpaced.contains(id),

@@ -1,5 +1,6 @@
 #include "node/progress/receiver_wait.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ram::node {
@@ -28,6 +29,7 @@ void ReceiverWait::observe(const Sample& sample, const Timeouts& timeouts) {
   const bool is_window_over = now - window_.start >= window;
   if (sample.has_caught_up && !lacks_data) {
     dropped_at_ = Instant::min();
+    growth_ = 0;
     end_wait(now);
   } else if (do_writers_wait_) {
     has_slowed_writers_ |= sample.is_slowest;
@@ -41,7 +43,8 @@ void ReceiverWait::observe(const Sample& sample, const Timeouts& timeouts) {
   } else if (dropped_at_ != Instant::min() && sample.is_outpaced && !sample.are_writes_slowed &&
              now >= rests_until_) {
     if (!is_window_over) return;
-    growth_ = grown / in_seconds(now - window_.start);
+    // An earlier burst fades slowly, because it is likely to return.
+    growth_ = std::max(grown / in_seconds(now - window_.start), growth_ * 3 / 4);
     do_writers_wait_ = is_fast_enough();
   }
   window_ = {.start = now, .log_bytes = sample.log_bytes};

@@ -104,6 +104,15 @@ TEST_F(ReceiverWaitTest, ALullDoesNotCommitTheWritersToASlowLink) {
   EXPECT_LE(pass(1min), 100ms) << "writers wait for a slow link";
 }
 
+TEST_F(ReceiverWaitTest, BurstsCountBetweenThemToo) {
+  for (int i = 0; i < 10; ++i) {
+    writes_ = 30'000;
+    EXPECT_EQ(pass(8s), 0s) << "writers wait for a slow link";
+    writes_ = 4'000;
+    EXPECT_EQ(pass(12s), 0s);
+  }
+}
+
 TEST_F(ReceiverWaitTest, WritesThatAnotherReceiverSlowsAreNoMeasure) {
   is_another_slow_ = true;
   EXPECT_EQ(pass(1min), 0s);

@@ -28,10 +28,14 @@ Obstacle Reporter::obstacle_of(Instant now, const consensus::Server& member) con
                     : is_reported && node_.no_quorum(now)) {
     return Obstacle::kSnapshot;
   }
+  const bool is_behind = is_measured ? availability_.is_behind(now, id) : is_reported;
+  // A bad disk explains a standstill, but must not hide the lag of a member that makes progress.
+  if (is_behind && is_measured && !membership_.admission().stalled(now, id)) {
+    return Obstacle::kBehind;
+  }
   if (disk_state_of(node_, member, now) == DiskState::kFull) return Obstacle::kDiskFull;
   const auto slow = node_.slow_until().find(id);
   if (slow != node_.slow_until().end() && now < slow->second) return Obstacle::kDiskSlow;
-  const bool is_behind = is_measured ? availability_.is_behind(now, id) : is_reported;
   return is_behind ? Obstacle::kBehind : Obstacle::kNone;
 }
 
