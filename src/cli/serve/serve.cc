@@ -263,7 +263,7 @@ std::string follow_room_until_stop(RoomWatch& room, StopSignals& signals,
                                    const ServeOptions& options) {
   while (!signals.wait_for(kRoomReadInterval)) {
     // A process that is out of descriptors would find no limit.
-    if (!std::ifstream("/proc/meminfo").is_open()) continue;
+    if (!std::ifstream("/dev/null").is_open()) continue;
     if (!room.on_reading(memory_room().bytes)) continue;
     options.log(Severity::kInfo,
                 "this node's memory has been resized to " + format_size(room.bytes()));

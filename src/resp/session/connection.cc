@@ -193,6 +193,7 @@ void Connection::stop() {
 void Connection::kill() {
   if (gone_) return;
   front_.calls().submit_writes();  // before CLIENT KILL replies
+  if (send_buffer_bytes_ > kSocketBytesMin && wire_.is_kernel_full()) wire_.reset_on_close();
   gone_ = true;
   wire_.close();
 }
@@ -212,7 +213,7 @@ void Connection::evict_with_socket() {
 }
 
 size_t Connection::socket_bytes() const {
-  const bool is_stalled = wire_.is_kernel_full();
+  const bool is_stalled = paused_ || wire_.is_kernel_full();
   if (evicted_ || (!is_stalled && send_buffer_bytes_ == kSocketBytesMin)) return 0;
   const size_t output = std::max(send_buffer_bytes_, wire_.kernel_output_bytes());
   return is_stalled ? output + wire_.kernel_input_bytes() + pipeline_.unparsed_bytes() : output;
@@ -221,8 +222,11 @@ size_t Connection::socket_bytes() const {
 // Shared messages are no reason to grow, because the kernel would copy them for each subscriber.
 [[gnu::noinline]] void Connection::grow_send_buffer(size_t bytes) {
   bytes = std::min(bytes, kSocketBytesMax - send_buffer_bytes_);
-  if (bytes == 0 || is_unauthenticated_ || !front_.output_budget().sockets().take(bytes)) return;
-  set_send_buffer(send_buffer_bytes_ + bytes);
+  if (bytes == 0 || is_unauthenticated_) return;
+  SocketBudget& budget = front_.output_budget().sockets();
+  if (is_blocked_writer() ? budget.take_for_blocked_writer(bytes) : budget.take(bytes)) {
+    set_send_buffer(send_buffer_bytes_ + bytes);
+  }
 }
 
 void Connection::shrink_send_buffer() {
@@ -267,11 +271,14 @@ void Connection::sweep(Instant now) {
     acknowledged_ = acknowledged;
     read_at_ = now;
   } else if (now - read_at_ > front_.options().unread_max) {
-    if (send_buffer_bytes_ > kSocketBytesMin) wire_.reset_on_close();
     return kill();
   }
-  // Memory may have become free since the socket was refused some.
-  if (wire_.is_kernel_full()) grow_send_buffer(wire_.unsent_bytes() - shared_bytes());
+  // Memory may have become free since the socket was refused some. The kernel takes more once half
+  // of the buffer is free, so below that, something else stops it.
+  if (wire_.is_kernel_full() && 2 * wire_.kernel_output_bytes() >= send_buffer_bytes_) {
+    const size_t own = wire_.unsent_bytes() - shared_bytes();
+    grow_send_buffer(is_blocked_writer() ? std::max(own, 3 * send_buffer_bytes_) : own);
+  }
   if (paused_) update_reading();
   // A soft limit also runs out while nothing more is sent. Watches are held to it by backpressure.
   const OutputBufferLimits& limits = front_.options().output_limits;

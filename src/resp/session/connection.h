@@ -95,9 +95,13 @@ class Connection final : public Subscriber {
 
   // ---- the socket's buffers (socket_budget.h) ----
 
-  // What the socket holds or may take, with the input that waits behind unread replies. 0 for a
-  // client that reads its replies, and has the smallest send buffer.
+  // What the socket holds or may take, with the input that has to wait. 0 for a client whose
+  // requests and replies flow, and that has the smallest send buffer.
   size_t socket_bytes() const;
+  // Whether its requests are not read, because it leaves its replies unread.
+  bool is_blocked_writer() const { return paused_ && wire_.is_kernel_full(); }
+  // The same, because the node is not ready for them.
+  bool is_held_back() const { return paused_ && !wire_.is_kernel_full(); }
   // Gives back the part of the send buffer that is not in use.
   void shrink_send_buffer();
   // As evict(), and frees the socket's buffers.

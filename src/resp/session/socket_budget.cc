@@ -4,6 +4,7 @@
 #include <chrono>
 #include <functional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -14,8 +15,9 @@
 namespace ram::resp {
 namespace {
 
-// A measurement costs two system calls for each stalled connection.
-constexpr Duration kSocketMeasureInterval = std::chrono::milliseconds(50);
+// A measurement costs system calls for each stalled connection, so a long one is repeated later.
+constexpr Duration kSocketMeasurePauseMin = std::chrono::milliseconds(10);
+constexpr int kSocketMeasurePauseFactor = 20;
 
 // They hold without asking the system for the size of the process.
 SocketBounds lowest_socket_bounds(const FrontOptions& options) {
@@ -25,12 +27,13 @@ SocketBounds lowest_socket_bounds(const FrontOptions& options) {
 }  // namespace
 
 // A sixteenth of the room stays free for what else the kernel counts: sockets to peers, unsynced
-// file pages and page tables. Two more let the process grow before a client has to be closed.
+// file pages and page tables. The margins above it let the process grow.
 SocketBounds SocketBounds::of(uint64_t room, uint64_t resident, size_t replies) {
   if (room == 0) return {};
   const auto free_but = [&](uint64_t reserve) { return room - std::min(room, resident + reserve); };
   return {.granted = std::max<size_t>(free_but(room / 16 * 3), replies),
-          .kept = std::max<size_t>(free_but(room / 16), 2 * replies)};
+          .kept = std::max<size_t>(free_but(room / 32 * 3), 2 * replies),
+          .most = std::max<size_t>(free_but(room / 16), 3 * replies)};
 }
 
 SocketBudget::SocketBudget(ServerState& server, const FrontOptions& options,
@@ -46,12 +49,20 @@ size_t SocketBudget::spare_bytes() const {
 }
 
 bool SocketBudget::take(size_t bytes) {
+  return take_within(&SocketBounds::granted, bytes);
+}
+
+bool SocketBudget::take_for_blocked_writer(size_t bytes) {
+  return take_within(&SocketBounds::most, bytes);
+}
+
+bool SocketBudget::take_within(size_t SocketBounds::*bound, size_t bytes) {
   all_.refresh();
   if (spare_bytes() < bytes + options_.all_unread_bytes_max / 2 &&
       server_.clock().now() >= next_measure_) {
     measure();
   }
-  if (spare_bytes() < bytes) return false;
+  if (all_.published() + all_.others() + bytes > bounds_.*bound) return false;
   all_.publish(all_.published() + bytes);
   return true;
 }
@@ -67,37 +78,51 @@ size_t SocketBudget::count_all(bool is_short) {
 }
 
 void SocketBudget::measure() {
-  next_measure_ = server_.clock().now() + kSocketMeasureInterval;
+  const Instant began = server_.clock().now();
   bounds_ = SocketBounds::of(options_.memory_room, resident_bytes(), options_.all_unread_bytes_max);
   all_.refresh();
-  const size_t allowed = all_.allowance(bounds_.kept, server_.front_count());
-  if (count_all(/*is_short=*/false) <= allowed) return;
-  if (const size_t held = count_all(/*is_short=*/true); held > allowed) {
-    close_largest(held - allowed);
+  const size_t kept = all_.allowance(bounds_.kept, server_.front_count());
+  const size_t most = all_.allowance(bounds_.most, server_.front_count());
+  if (count_all(/*is_short=*/false) > kept && count_all(/*is_short=*/true) > kept) {
+    close_largest(kept, most);
   }
+  const Duration took = server_.clock().now() - began;
+  next_measure_ =
+      began + std::max<Duration>(kSocketMeasurePauseMin, kSocketMeasurePauseFactor * took);
 }
 
-// Those that read nothing come first.
-void SocketBudget::close_largest(size_t bytes) {
+// Clients that read nothing come before the others. Among them, large buffers make room for the
+// clients that are blocked in writing, which may still finish.
+void SocketBudget::close_largest(size_t kept, size_t most) {
   struct Holder {
-    std::pair<bool, size_t> rank;  // whether it reads nothing, and its bytes
+    bool reads_nothing;
+    bool is_first;
+    size_t bytes;
     Connection* connection;
   };
   const Instant now = server_.clock().now();
   std::vector<Holder> holders;
   for (const auto& [id, connection] : connections_) {
-    if (const size_t held = connection->socket_bytes(); held > 0) {
-      holders.push_back({{connection->reads_nothing(now), held}, connection});
-    }
+    const size_t bytes = connection->is_held_back() ? 0 : connection->socket_bytes();
+    if (bytes == 0) continue;
+    const bool reads_nothing = connection->reads_nothing(now);
+    const bool is_first =
+        reads_nothing && !connection->is_blocked_writer() && bytes > 8 * kSocketBytesMin;
+    holders.push_back({reads_nothing, is_first, bytes, connection});
   }
-  std::ranges::stable_sort(holders, std::greater(), &Holder::rank);
+  std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
+    return std::tuple(holder.reads_nothing, holder.is_first, holder.bytes);
+  });
+  size_t held = all_.published();
   for (const Holder& holder : holders) {
-    if (bytes == 0) break;
-    bytes -= std::min(bytes, holder.rank.second);
-    holder.connection->evict_with_socket();
+    if (held <= (holder.reads_nothing ? kept : most)) break;
+    held -= std::min(held, holder.bytes);
     ++closed_;
+    last_closed_ =
+        holder.connection->client().address + " buffered=" + std::to_string(holder.bytes);
+    holder.connection->evict_with_socket();
   }
-  count_all(/*is_short=*/false);
+  all_.publish(held);
 }
 
 void SocketBudget::sweep() {
@@ -108,8 +133,9 @@ void SocketBudget::sweep() {
   }
   if (const uint64_t closed = std::exchange(closed_, 0); closed > 0) {
     server_.log().warning("closed clients=" + std::to_string(closed) +
-                          " that left their replies unread, because their socket buffers did not "
-                          "fit into this node's memory; make them read, or give the node more");
+                          " that left their replies unread, the last one client=" + last_closed_ +
+                          ": their socket buffers did not fit into this node's memory; make them "
+                          "read, or give the node more memory");
   }
 }
 

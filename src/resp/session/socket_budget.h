@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string>
 
 #include "base/clock.h"
 #include "resp/session/options.h"
@@ -31,8 +32,9 @@ struct SocketBounds {
   // `replies` is the limit on unread replies. With a `room` of 0 there are no bounds.
   static SocketBounds of(uint64_t room, uint64_t resident, size_t replies);
 
-  size_t granted = SIZE_MAX;  // above this, no connection gets more
-  size_t kept = SIZE_MAX;     // above this, connections are closed
+  size_t granted = SIZE_MAX;  // above this, only a client that is blocked in writing gets more
+  size_t kept = SIZE_MAX;     // above this, clients that read nothing are closed
+  size_t most = SIZE_MAX;     // above this, none gets more, and slow readers are closed too
 };
 
 class SocketBudget {
@@ -43,15 +45,18 @@ class SocketBudget {
 
   // Whether a connection may hold `bytes` more. It may close connections, the caller's too.
   bool take(size_t bytes);
+  // The same for a client that cannot read before it has written more, and so could never finish.
+  bool take_for_blocked_writer(size_t bytes);
   // What take() could still give, as of its last call.
   size_t spare_bytes() const;
   // About once a second: counts everything again, and logs the connections that were closed.
   void sweep();
 
  private:
+  bool take_within(size_t SocketBounds::*bound, size_t bytes);
   void measure();
   size_t count_all(bool is_short);
-  void close_largest(size_t bytes);
+  void close_largest(size_t kept, size_t most);
 
   ServerState& server_;
   const FrontOptions& options_;
@@ -59,7 +64,8 @@ class SocketBudget {
   SocketBounds bounds_;
   SharedTotal::Part all_;  // this front's part is what it has measured, and taken since
   Instant next_measure_{};
-  uint64_t closed_ = 0;  // since the last log line
+  uint64_t closed_ = 0;      // since the last log line
+  std::string last_closed_;  // its address and size
 };
 
 }  // namespace ram::resp

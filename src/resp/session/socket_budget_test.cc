@@ -98,7 +98,8 @@ class SocketBudgetTest : public FrontTest {
 TEST(SocketBounds, LeaveTheProcessItsMemoryAndAReserve) {
   const SocketBounds full = SocketBounds::of(240 * kMiB, 170 * kMiB, 11 * kMiB);
   EXPECT_EQ(full.granted, 25 * kMiB);
-  EXPECT_EQ(full.kept, 55 * kMiB);
+  EXPECT_EQ(full.kept, 95 * kMiB / 2);
+  EXPECT_EQ(full.most, 55 * kMiB);
   const SocketBounds exceeded = SocketBounds::of(240 * kMiB, 300 * kMiB, 11 * kMiB);
   EXPECT_EQ(exceeded.granted, 11 * kMiB);
   EXPECT_EQ(exceeded.kept, 22 * kMiB);
@@ -140,18 +141,38 @@ TEST_F(SocketBudgetTest, ARefusedPipelineGetsItsBufferWhenOthersHaveGone) {
   EXPECT_EQ(last.limit, kSocketBytesMax);
 }
 
-TEST_F(SocketBudgetTest, FullReceiveBuffersCloseTheLargestHolders) {
+TEST_F(SocketBudgetTest, ABlockedWriterGetsItsBufferBesideClientsThatHaveTakenAll) {
   for (int i = 0; i < 10; ++i) stall(150);
-  StalledWire& small = stall(150).wire;
-  StalledWire& large = stall(150).wire;
-  small.input = kReplies / 2;
+  const StalledWire& writer = stall(100'000).wire;
+  for (int i = 0; i < 4; ++i) sweep();
+  EXPECT_EQ(writer.limit, kSocketBytesMax);
+  EXPECT_FALSE(writer.closed);
+}
+
+TEST_F(SocketBudgetTest, ALargeReceiveBufferClosesItsClientOnceThatHasReadNothingForAWhile) {
+  const StalledWire& small = stall(1'000).wire;
+  StalledWire& large = stall(1'000).wire;
+  large.input = kReplies + kMiB;
   sweep();
-  EXPECT_FALSE(small.closed);
-  large.input = kReplies;
+  EXPECT_FALSE(large.closed);
   sweep();
   EXPECT_TRUE(large.closed && large.resets);
+  EXPECT_FALSE(small.closed);
   EXPECT_EQ(front_->stats().connections_evicted, 1U);
   EXPECT_TRUE(log_.lines.back().starts_with("closed clients=1 ")) << log_.lines.back();
+}
+
+TEST_F(SocketBudgetTest, AboveTheLastBoundItIsClosedAtOnce) {
+  StalledWire& wire = stall(1'000).wire;
+  wire.input = 3 * kReplies;
+  sweep();
+  EXPECT_TRUE(wire.closed);
+}
+
+TEST_F(SocketBudgetTest, AKilledClientLeavesNoFullBufferInTheKernel) {
+  StalledClient& client = stall(1'000);
+  client.connection.kill();
+  EXPECT_TRUE(client.wire.resets);
 }
 
 }  // namespace socket_budget_test
