@@ -113,8 +113,7 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
   };
   events.on_closed = [this, weak](std::string_view reason) {
     const Handle self = weak.lock();
-    if (!self->known && self->stream->has_tls_failed())
-      rejection_.note(loop_.now(), std::string(reason));
+    if (!self->known && self->stream->has_tls_failed()) note_rejection(std::string(reason));
     close(*self, reason);
   };
   connection.stream->start(std::move(events), {.limits_handshake = false},
@@ -206,7 +205,7 @@ void Inbound::greet(Connection& connection, const Hello& hello) {
   info.address = hello.address;
   info.name = hello.name;
   if (Status proven = check_proof(connection); !proven.ok()) {
-    rejection_.note(loop_.now(), proven.message());
+    note_rejection(proven.message());
     return refuse(connection, proven.message());
   }
   const auto events = events_;
@@ -251,6 +250,10 @@ Status Inbound::check_proof(const Connection& connection) const {
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
   return Status::invalid("it authenticated with the id of another node");
+}
+
+void Inbound::note_rejection(std::string why) {
+  rejection_.note(loop_.now(), 2 * options_.hello_timeout, std::move(why));
 }
 
 std::string Inbound::rejection() const {

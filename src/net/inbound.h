@@ -92,7 +92,10 @@ class Inbound {
   // The id that later hellos are answered with.
   void set_self(NodeId self) { options_.self = self; }
   // Applies to later connections.
-  void set_hello_timeout(Duration time) { options_.hello_timeout = time; }
+  void set_timeouts(Duration hello_timeout, Duration dead_after) {
+    options_.hello_timeout = hello_timeout;
+    options_.dead_after = dead_after;
+  }
   // Why this node has lately rejected a connection, of whichever node; empty: it has not.
   std::string rejection() const;
 
@@ -128,6 +131,7 @@ class Inbound {
   bool take(Connection& connection, Frame frame);
   void greet(Connection& connection, const Hello& hello);
   Status check_proof(const Connection& connection) const;
+  void note_rejection(std::string why);
   void refuse(Connection& connection, const std::string& reason);
   // Closes it once `last_word` is sent.
   void end(Connection& connection, std::string_view why, std::string_view last_word);

@@ -98,7 +98,7 @@ void Link::greet() {
   events.on_data = [this](std::string_view unread) { return read(unread); };
   events.on_closed = [this](std::string_view reason) {
     if (up()) return broke(std::string(reason));
-    if (stream_->has_tls_failed()) rejection_.note(loop_.now(), std::string(reason));
+    if (stream_->has_tls_failed()) note_rejection(std::string(reason));
     attempt_failed(std::string(reason));
   };
   // All that may come is an answer.
@@ -118,8 +118,14 @@ void Link::greet() {
 
 void Link::attempt_failed(std::string why, bool ask_rarely) {
   trouble_ = std::move(why);
+  // A peer that has just rejected this node need not listen at all of its addresses.
+  if (state_ == State::kDialling && was_met_ && !rejection().empty()) {
+    trouble_ = rejection();
+    was_refused_ = false;
+  } else if (state_ == State::kDialling) {
+    rejection_.clear();
+  }
   was_met_ = state_ == State::kGreeting;
-  if (state_ == State::kDialling) rejection_.clear();
   if (state_ == State::kGreeting && !ask_rarely) {
     const Endpoint there = stream_->peer();
     stream_.reset();
@@ -152,6 +158,11 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
              name() + ": " + trouble_ + "; trying again");
 }
 
+void Link::note_rejection(std::string why) {
+  // An attempt resolves, connects and greets.
+  rejection_.note(loop_.now(), 3 * options_.connect_timeout, std::move(why));
+}
+
 Duration Link::next_delay() {
   const Duration delay = delay_;
   delay_ = std::min(2 * delay_, options_.retry_max);
@@ -169,8 +180,7 @@ size_t Link::read(std::string_view unread) {
   if (!greeted_) {
     const Result<bool> taken = take_preamble(unread);
     if (!taken.ok()) {
-      if (is_preamble_of_any_version(unread))
-        rejection_.note(loop_.now(), taken.status().message());
+      if (is_preamble_of_any_version(unread)) note_rejection(taken.status().message());
       attempt_failed(is_redis_reply(unread) ? kClientPort : taken.status().message(),
                      /*ask_rarely=*/true);
       return offered;
@@ -191,7 +201,7 @@ size_t Link::read(std::string_view unread) {
   if (!answer.ok()) {
     attempt_failed(answer.status().message(), /*ask_rarely=*/true);
   } else if (!answer->source) {
-    rejection_.note(loop_.now(), "refused by it: " + printable(answer->reason));
+    note_rejection("refused by it: " + printable(answer->reason));
     attempt_failed(rejection(), /*ask_rarely=*/true);
   } else {
     const std::weak_ptr<void> life = life_;
@@ -266,6 +276,12 @@ void Link::redial(std::string_view reason) {
   attempt_started_ = Instant::min();
   up_since_ = Instant::min();
   cut(std::string(reason));
+}
+
+void Link::set_timeouts(Duration connect_timeout, Duration dead_after) {
+  options_.connect_timeout = connect_timeout;
+  options_.dead_after = dead_after;
+  if (stream_ != nullptr) stream_->set_dead_after(dead_after);
 }
 
 void Link::hurry() {

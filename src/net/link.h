@@ -88,8 +88,8 @@ class Link {
   void redial(std::string_view reason);
   // The peer is there, as others have seen: one that waits before it tries again does so at once.
   void hurry();
-  // Applies from the next step of an attempt on.
-  void set_connect_timeout(Duration time) { options_.connect_timeout = time; }
+  // Replaces those of the options. A step of an attempt that has begun keeps its time.
+  void set_timeouts(Duration connect_timeout, Duration dead_after);
 
   bool up() const { return state_ == State::kUp; }
   // Who answered; none unless up.
@@ -97,7 +97,7 @@ class Link {
   // While not up: what was in the way last; empty if nothing yet.
   const std::string& trouble() const { return trouble_; }
   // The same, if somebody answers there, and it came to nothing; else empty.
-  std::string refusal() const { return was_met_ && !up() ? trouble_ : std::string(); }
+  std::string refusal() const { return was_met_ && !up() ? trouble_ : rejection(); }
   // Why the node that runs there and this one do not accept each other; empty: that is not known.
   std::string rejection() const { return rejection_.at(loop_.now()); }
   // Something accepts connections there, and has not said who it is.
@@ -133,6 +133,7 @@ class Link {
   // No stream any more, nor one to be; what waits for it is lost.
   void let_go();
   void attempt_failed(std::string why, bool ask_rarely = false);
+  void note_rejection(std::string why);
   Duration next_delay();
   std::string name() const;
 

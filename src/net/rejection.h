@@ -15,9 +15,10 @@ namespace ram::net {
 
 class Rejection {
  public:
-  void note(Instant now, std::string why) {
+  // `attempt`: how long the next attempt may take.
+  void note(Instant now, Duration attempt, std::string why) {
     why_ = std::move(why);
-    until_ = now + kLasts;
+    until_ = now + kLasts + attempt;
   }
   void clear() { until_ = Instant::min(); }
   // Empty: there is none.

@@ -735,6 +735,12 @@ void Stream::reset_on_close() {
 const Endpoint& Stream::peer() const {
   return inside_->peer;
 }
+bool Stream::has_waiting_input() const {
+  uv_os_fd_t fd = -1;
+  return !inside_->closed && uv_fileno(reinterpret_cast<uv_handle_t*>(&inside_->tcp), &fd) == 0 &&
+         platform::unread_bytes(fd) > 0;
+}
+
 bool Stream::has_tls_failed() const {
   return inside_->session != nullptr && !inside_->session->failure().empty();
 }

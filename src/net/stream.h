@@ -136,6 +136,8 @@ class Stream {
   bool sealed() const;
   // One side has found fault with the other's TLS. False after a mere hang-up or timeout.
   bool has_tls_failed() const;
+  // The kernel has input that this stream has not read yet.
+  bool has_waiting_input() const;
   // What it proved; nothing unless sealed().
   const tls::Proof& proof() const;
   // In total, on the wire, for statistics and to see progress.

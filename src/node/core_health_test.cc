@@ -253,7 +253,8 @@ std::string note_on_limits(const std::vector<size_t>& limits, size_t non_voting 
     EXPECT_EQ(status.health, Health::kOk);
     const auto found =
         std::ranges::find(status.reasons, HealthCode::kOptionsDiffer, &HealthReason::code);
-    notes.insert(found == status.reasons.end() ? "" : found->summary);
+    notes.insert(found == status.reasons.end() ? ""
+                                               : found->text.substr(0, found->text.find(" with ")));
   }
   EXPECT_EQ(notes.size(), 1);
   return *notes.begin();
@@ -263,11 +264,11 @@ TEST(CoreHealth, AMemoryLimitBelowThatOfMostOthersIsNoted) {
   const std::string low =
       "the memory limit of n1, 12 MiB, applies to the whole cluster, although most other members "
       "have ";
-  EXPECT_EQ(note_on_limits({120, 12, 200}), low + "120 MiB or more");
-  EXPECT_EQ(note_on_limits({120, 12}), low + "120 MiB or more");
-  EXPECT_EQ(note_on_limits({0, 12, 0}), low + "no limit");
-  EXPECT_EQ(note_on_limits({120, 12}, /*non_voting=*/1), low + "120 MiB or more");
-  EXPECT_EQ(note_on_limits({120, 12, 13, 120, 120}), low + "120 MiB or more");
+  EXPECT_EQ(note_on_limits({120, 12, 200}), low + "120 MiB or more; restart n1");
+  EXPECT_EQ(note_on_limits({120, 12}), low + "120 MiB or more; restart n1");
+  EXPECT_EQ(note_on_limits({0, 12, 0}), low + "no limit; restart n1");
+  EXPECT_EQ(note_on_limits({120, 12}, /*non_voting=*/1), low + "120 MiB or more; restart n1");
+  EXPECT_EQ(note_on_limits({120, 12, 13, 120, 120}), low + "120 MiB or more; restart n1, n2");
 }
 
 TEST(CoreHealth, HarmlessDifferencesOfMemoryLimitsAreNotNoted) {

@@ -78,6 +78,11 @@ class IoThread::Peer final : public Wire {
   }
 
   Connection& connection() { return connection_; }
+  // Its input has not reached the connection yet.
+  bool is_sending() const {
+    const bool is_in_handshake = with_tls_ && !stream_->sealed() && stream_->bytes_received() > 0;
+    return is_in_handshake || stream_->has_waiting_input();
+  }
 
   void close_if_certificate_expired(WallMs now) {
     const WallMs until = stream_->proof().certificate_until;
@@ -201,8 +206,9 @@ void IoThread::keep_reserved(size_t count) {
 }
 
 bool IoThread::close_unused_reserved() {
-  const auto oldest = std::ranges::find_if(
-      reserved_, [this](uint64_t id) { return is_unused(peers_.at(id)->connection()); });
+  const auto oldest = std::ranges::find_if(reserved_, [this](uint64_t id) {
+    return !peers_.at(id)->is_sending() && is_unused(peers_.at(id)->connection());
+  });
   if (oldest == reserved_.end()) return false;
   peers_.at(*oldest)->connection().kill();
   reserved_.erase(oldest);

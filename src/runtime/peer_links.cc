@@ -42,12 +42,16 @@ Status PeerLinks::listen(const net::Address& address) {
 void PeerLinks::adopt_failover_after(Duration setting) {
   if (setting <= timeouts_.failover_after) return;
   timeouts_ = Timeouts(setting);
-  inbound_.set_hello_timeout(timeouts_.link_hello);
-  for (const ByAddress& links : links_) {
-    for (const auto& [address, to] : links) {
-      if (to.link != nullptr) to.link->set_connect_timeout(timeouts_.link_step);
+  inbound_.set_timeouts(timeouts_.link_hello, timeouts_.link_stall);
+  for (const Lane lane : kLanes) {
+    for (const auto& [address, to] : lane_of(lane)) {
+      if (to.link != nullptr) to.link->set_timeouts(timeouts_.link_step, dead_after(lane));
     }
   }
+}
+
+Duration PeerLinks::dead_after(Lane lane) const {
+  return lane == Lane::kControl ? timeouts_.silence : timeouts_.link_stall;
 }
 
 void PeerLinks::become(NodeId self, const std::string& address, const std::string& name) {
@@ -158,7 +162,9 @@ std::string PeerLinks::rejection(const std::string& address) const {
   if (link == nullptr) return {};
   if (!link->up()) return link->rejection();
   // It accepts this node, and has no link back. A rejected connection does not say whose it is.
-  return inbound_.find(link->peer(), Lane::kControl) == nullptr ? inbound_.rejection() : "";
+  const std::string why = inbound_.rejection();
+  if (why.empty() || inbound_.find(link->peer(), Lane::kControl) != nullptr) return {};
+  return "it has no link to this node, probably because " + why;
 }
 
 bool PeerLinks::may_lead_here(const std::string& address) const {
@@ -179,7 +185,7 @@ std::unique_ptr<net::Link> PeerLinks::dial(const std::string& address, Lane lane
   net::LinkOptions options{.to = *to, .self = self_};
   options.self.lane = lane;
   options.connect_timeout = timeouts_.link_step;
-  options.dead_after = lane == Lane::kControl ? timeouts_.silence : timeouts_.link_stall;
+  options.dead_after = dead_after(lane);
   options.security = security_.get();
   net::LinkEvents events;
   events.on_up = [this, address, lane](NodeId peer) { on_up(address, lane, peer); };

@@ -66,7 +66,7 @@ class PeerLinks final : public Network {
   Status listen(const net::Address& address);
   uint16_t port() const { return inbound_.port(); }
 
-  // Lengthens the time for handshakes, if the cluster has a longer setting than this node was
+  // Lengthens the links' timeouts, if the cluster has a longer setting than this node was
   // given.
   void adopt_failover_after(Duration setting);
 
@@ -104,6 +104,7 @@ class PeerLinks final : public Network {
   using ByAddress = std::map<std::string, Outbound>;
 
   ByAddress& lane_of(Lane lane) { return links_[static_cast<size_t>(lane)]; }
+  Duration dead_after(Lane lane) const;
   // Null: there is none.
   const net::Link* control_link(const std::string& address) const;
   std::unique_ptr<net::Link> dial(const std::string& address, Lane lane);

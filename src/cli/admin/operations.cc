@@ -18,6 +18,7 @@
 #include "cli/common/flags.h"
 #include "cli/common/verb.h"
 #include "options/units.h"
+#include "resp/protocol/dump_format.h"
 
 namespace ram::cli {
 namespace {
@@ -62,13 +63,17 @@ int fail_with_reply(const std::string& verb, const Status& error, std::string_vi
 }
 
 // An operation takes longer in a cluster with a long --failover-after.
-void adopt_cluster_patience(RespClient& client) {
-  const Result<RespValue> option = client.call({"CONFIG", "GET", "failover-after"});
-  if (!option.ok()) return;
-  if (const auto setting = parse_duration(option->field("failover-after").text)) {
+Status adopt_cluster_patience(RespClient& client) {
+  std::string request;
+  resp::append_command(request, {"CONFIG", "GET", "failover-after"});
+  // An error reply does no harm, but a late one would be taken for the operation's result.
+  const Result<std::vector<RespValue>> replies = client.call_all(request, 1);
+  if (!replies.ok()) return replies.status();
+  if (const auto setting = parse_duration(replies->front().field("failover-after").text)) {
     client.set_timeout(
         std::chrono::ceil<std::chrono::milliseconds>(Timeouts(*setting).operation_reply));
   }
+  return {};
 }
 
 // `done`: what to say then; empty: what the node says.
@@ -77,7 +82,7 @@ int ask(const std::string& verb, const OperationFlags& flags,
   int code = kDone;
   const auto client = connect_to_node(verb, flags, kPatience, code);
   if (client == nullptr) return code;
-  adopt_cluster_patience(*client);
+  if (Status bad = adopt_cluster_patience(*client); !bad.ok()) return fail_with_reply(verb, bad);
   const Result<RespValue> reply = client->call(words);
   if (!reply.ok()) return fail_with_reply(verb, reply.status());
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
@@ -159,7 +164,7 @@ int run_raise(const OperationFlags& flags) {
   int code = kDone;
   const auto client = connect_to_node("raise", flags, kPatience, code);
   if (client == nullptr) return code;
-  adopt_cluster_patience(*client);
+  if (Status bad = adopt_cluster_patience(*client); !bad.ok()) return fail_with_reply("raise", bad);
   if (const auto reply = client->call({"RAM.RAISE"}); !reply.ok()) {
     return fail_with_reply("raise", reply.status(), kAdvice);
   }

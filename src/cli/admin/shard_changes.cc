@@ -4,15 +4,18 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/eviction_policy.h"
 #include "base/limits.h"
+#include "base/timeouts.h"
 #include "cli/admin/shard_attempts.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/common/output.h"
 #include "cli/load/load_shards.h"
+#include "options/units.h"
 
 namespace ram::cli {
 namespace {
@@ -22,21 +25,27 @@ constexpr std::chrono::seconds kCopyPatience{3};
 constexpr std::chrono::seconds kCopyTimeout{5};
 
 // Empty if the node does not say.
-std::string eviction_policy_at(const ShardClient& client, const std::string& address) {
+std::string setting_at(const ShardClient& client, const std::string& address,
+                       std::string_view name) {
   Result<RespClient> node = client.connect(address);
-  const Result<RespValue> reply =
-      node.ok() ? node->call({"CONFIG", "GET", kEvictionPolicySetting}) : node.status();
-  return reply.ok() ? reply->field(kEvictionPolicySetting).text : "";
+  const Result<RespValue> reply = node.ok() ? node->call({"CONFIG", "GET", name}) : node.status();
+  return reply.ok() ? reply->field(name).text : "";
 }
 
 // A split cannot be undone, so the addresses that clients will be sent to are tried before it.
 class CopyCheck {
  public:
   CopyCheck(const std::string& verb, const ShardClient& client, std::vector<std::string> children)
-      : client_(client.within(kCopyTimeout)), children_(std::move(children)), notes_(verb) {}
+      : client_(client), children_(std::move(children)), notes_(verb) {}
 
   Status check(const ShardReport& parent) {
-    const std::string policy = eviction_policy_at(client_, leader_address(parent.own));
+    const auto of_parent = [&](std::string_view name) {
+      return setting_at(client_.within(kCopyTimeout), leader_address(parent.own), name);
+    };
+    const std::string policy = of_parent(kEvictionPolicySetting);
+    const Timeouts timeouts(parse_duration(of_parent("failover-after")).value_or(Duration()));
+    const ShardClient client = client_.within(
+        std::chrono::ceil<std::chrono::milliseconds>(timeouts.patience(kCopyTimeout)));
     for (const ShardCopy& copy : parent.copies) {
       if (!copy.waits_for.empty() || std::ranges::count(children_, copy.shard) == 0) continue;
       if (copy.client.empty()) {
@@ -46,10 +55,10 @@ class CopyCheck {
             parent.own.name + " does not report them");
         continue;
       }
-      if (const Status why = client_.ask_node(copy.client).status(); !why.ok()) {
-        return unreachable(copy, why);
+      if (const Status why = client.ask_node(copy.client).status(); !why.ok()) {
+        return unreachable(copy, why, timeouts.patience(kCopyPatience));
       }
-      const std::string own = eviction_policy_at(client_, copy.client);
+      const std::string own = setting_at(client, copy.client, kEvictionPolicySetting);
       if (own.empty() || policy.empty() || own == policy) continue;
       std::string note = "warning: copy " + copy.name + " has the eviction policy " + own;
       note += ", but shard " + parent.own.name + " has " + policy;
@@ -61,11 +70,11 @@ class CopyCheck {
   }
 
  private:
-  Status unreachable(const ShardCopy& copy, const Status& why) {
+  Status unreachable(const ShardCopy& copy, const Status& why, Duration patience) {
     const auto now = std::chrono::steady_clock::now();
     if (!failing_since_ || failing_ != copy.name) failing_since_ = now;
     failing_ = copy.name;
-    const bool gives_up = why.code() == Code::kInvalid || now - *failing_since_ >= kCopyPatience;
+    const bool gives_up = why.code() == Code::kInvalid || now - *failing_since_ >= patience;
     const bool is_silent = reason_of(why) == Reason::kNobodyListens;
     return {
         gives_up ? Code::kInvalid : Code::kUnavailable,

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
+#include "node/report/rejections.h"
 
 namespace ram::node {
 
@@ -102,7 +103,19 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
     }
   }
   std::string reason = undertake(now, request);
-  if (!reason.empty()) refused_.push_back({from, request, now, reason});
+  if (reason.empty()) return reason;
+  // The reason may name an unreachable member that needs no start.
+  Rejections running;
+  for (const Server& server : node_.replica().latest().servers) {
+    const auto member = decode_description(server.description);
+    if (member && server.id != node_.id() && node_.leads() &&
+        membership_.admission().silent(now, server.id)) {
+      running.add(member->name, node_.peers().rejection(member->address));
+    }
+  }
+  if (!running.empty())
+    reason = (reason + ". However, " + running.advice()).substr(0, kReasonBytesMax);
+  refused_.push_back({from, request, now, reason});
   return reason;
 }
 

@@ -87,7 +87,7 @@ std::string SharedOptions::limit_note() const {
   const consensus::Configuration& members = node_.replica().latest();
   const store::Store& store = node_.slot().current();
   const MemoryLimit least = least_memory(members, store, NodeId(), SIZE_MAX);
-  std::vector<size_t> others;
+  std::vector<MemoryLimit> others;
   for (const consensus::Server& server : members.servers) {
     const std::optional<MemberDescription> member = decode_description(server.description);
     // A copy is about to be another shard, which may be larger.
@@ -95,17 +95,22 @@ std::string SharedOptions::limit_note() const {
     const size_t bytes =
         limit_set_by(incarnation_of(server), store).value_or(member->memory_bytes_max);
     // A non-voting node without a limit adopts the cluster's.
-    if (bytes != 0 || !member->non_voting) others.push_back(bytes == 0 ? SIZE_MAX : bytes);
+    if (bytes != 0 || !member->non_voting)
+      others.push_back({bytes == 0 ? SIZE_MAX : bytes, member->name});
   }
   if (others.empty()) return {};
-  std::ranges::sort(others);
-  const size_t usual = others[(others.size() - 1) / 2];  // more than half have at least this
-  if (least.bytes >= usual - usual / 100 * kLimitTolerancePercent) return {};
+  std::ranges::stable_sort(others, {}, &MemoryLimit::bytes);
+  const size_t usual = others[(others.size() - 1) / 2].bytes;  // more than half have at least this
+  const size_t enough = usual - usual / 100 * kLimitTolerancePercent;
+  if (least.bytes >= enough) return {};
+  std::string low = least.whose;
+  for (const MemoryLimit& other : others) {
+    if (other.bytes < enough) low.append(", ").append(other.whose);
+  }
   const auto in_text = [](size_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; };
   return "the memory limit of " + least.whose + ", " + in_text(least.bytes) +
          ", applies to the whole cluster, although most other members have " +
-         (usual == SIZE_MAX ? "no limit" : in_text(usual) + " or more") + "; restart " +
-         least.whose +
+         (usual == SIZE_MAX ? "no limit" : in_text(usual) + " or more") + "; restart " + low +
          " with a higher --max-memory, or run `CONFIG SET maxmemory` there, which lasts until its "
          "next restart. Until then, keys are evicted or writes are refused at the lower limit. If "
          "you want that, give the other members the same limit";

@@ -25,7 +25,8 @@ std::string Rejections::advice() const {
         .append("; ");
   }
   return line +
-         "correct the cluster secret, the certificate or the TLS options where they are wrong";
+         "correct that cause, which is usually one node's cluster secret, certificate or TLS "
+         "options";
 }
 
 }  // namespace ram::node

@@ -385,6 +385,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) return why;
   std::string missing;
   Rejections running;
+  size_t living_voters = node_.replica().latest().voters();
   for (const consensus::Server& server : node_.replica().latest().servers) {
     // A live member sends or answers a vote request at least once in two election timeouts.
     if (server.id == node_.id() ||
@@ -394,6 +395,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
     if (!description) continue;
     if (running.add(description->name, node_.peers().rejection(description->address))) continue;
     missing += (missing.empty() ? "" : ", ") + description->name;
+    if (server.role == consensus::Role::kVoter) --living_voters;
   }
   const size_t voters = node_.replica().latest().voters();
   std::string line =
@@ -401,8 +403,9 @@ std::string Reporter::why_no_quorum(Instant now) const {
                   : "no majority of the " + std::to_string(voters) + " voters can be reached";
   if (!missing.empty()) line += ", no answer from " + missing;
   if (!running.empty()) {
-    return line + "; " + running.advice() +
-           "; do that first, because a recovery beside a running node can make two clusters";
+    line += "; " + running.advice() +
+            "; do that first, because a recovery beside a running node can make two clusters";
+    if (living_voters >= node_.replica().latest().majority()) return line;
   }
   if (node_.replica().installing() && node_.slot().has_data()) {
     line += "; this node was receiving a snapshot, and has only its older data";

@@ -216,7 +216,7 @@ void ShardContacts::report_shard(Instant now, const ShardRow& row, NodeStatus& s
   if (watched != watched_.end()) {
     shard.silent =
         row.members.empty() || now - watched->second.hinted >= node_.timeouts().shard_silence;
-    shard.differs = watched->second.differs_since <= now - kDiffersAfter;
+    shard.differs = watched->second.differs_since <= now - node_.timeouts().patience(kDiffersAfter);
   }
   const Heard* const heard = shard.silent ? newest_call_as(row.name) : call_of(row.cluster);
   const ShardCall* call = nullptr;

@@ -10,6 +10,8 @@
 namespace ram::node {
 namespace {
 
+// `ram shard repair` gives up after a minute.
+constexpr Duration kShardListenTimeMax = std::chrono::seconds(30);
 constexpr Duration kHintWarningInterval = std::chrono::minutes(1);
 // The revision in a map may lag by this much, and a repair still jumps far enough above it.
 constexpr uint64_t kMapRevisionLagMax = uint64_t{1} << 30U;
@@ -162,7 +164,7 @@ Duration ShardHints::listened(Instant now) const {
   if (!log_.leads()) return {};
   const Duration led = std::max(now - std::min(now, leads_since_), Duration(1));
   // The `ram` command compares the result with kShardListenTime, and knows no --failover-after.
-  if (led >= node_.timeouts().patience(kShardListenTime)) return led;
+  if (led >= std::min(node_.timeouts().patience(kShardListenTime), kShardListenTimeMax)) return led;
   return std::min(led, kShardListenTime - Duration(1));
 }
 
