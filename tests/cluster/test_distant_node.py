@@ -14,6 +14,7 @@ import history
 import netns
 import nodes
 import rolling
+import shards
 
 NETWORK = None
 ROUND_TRIP_MS = 60
@@ -141,6 +142,25 @@ class DistantNode(clients.Checks, unittest.TestCase):
         self.check_copies_equal(cluster)
         self.check_nothing_lost(cluster, load)
         self.check_history(load, self.all_nodes.directory)
+
+
+class AvoidingShards(shards.Deployment):
+    """Only the last node of each shard is willing to lead."""
+
+    def add(self, name, client_port, peer_port, join, flags):
+        return super().add(name, client_port, peer_port, join,
+                           flags if name.endswith("3") else [*flags, *FAR_OPTIONS])
+
+
+class Split(unittest.TestCase):
+    def test_the_options_hold_in_a_new_shard(self):
+        deployment = self.enterContext(AvoidingShards()).start("a", "b")
+        for name in ("a", "b"):
+            *avoiding, willing = deployment[name]
+            nodes.leader_of([willing])
+            for node in avoiding:
+                nodes.wait_until(lambda: node.status()["lease_reason"] == "not-asked",
+                                 f"{node.name} takes no lease")
 
 
 if __name__ == "__main__":
