@@ -17,6 +17,22 @@ ENTRY = re.compile(r"^  \S.*\n(?: {4}.*\n)*", re.M)
 # The parser's notes on an entry. Wrong usage prints them.
 CONSTRAINT = re.compile(r" REQUIRED| (Needs|Excludes):( --\S+)+|:U?INT in \[.*?\]")
 LEFT_OUT = ("serve", "bench", "version")
+# A subcommand that a page of docs/operating explains gets only its usage, and a link to that page.
+EXPLAINED = {
+    "ram leave": "maintain.md#add-or-remove-a-node",
+    "ram evict": "maintain.md#replace-a-node",
+    "ram transfer": "maintain.md#add-or-remove-a-node",
+    "ram raise": "maintain.md#upgrade",
+    "ram recover": "recover.md#loss-of-quorum",
+    "ram shard init": "shards.md#set-up",
+    "ram shard split": "shards.md#split-a-shard",
+    "ram shard status": "shards.md",
+    "ram shard slots": "shards.md#split-a-shard",
+    "ram shard each": "shards.md#users-functions-and-settings",
+    "ram shard sync": "shards.md#users-functions-and-settings",
+    "ram shard repair": "shards.md#repair-a-shard-in-doubt",
+    "ram shard restore": "shards.md#back-up-and-restore",
+}
 
 
 def help_of(words):
@@ -41,11 +57,15 @@ def helps(words=()):
             yield from helps((*words, name))
 
 
+def head_and_description(entry):
+    """The head has no constraints."""
+    head = re.match(r"  \S+( \S+)*(?=\n {30}\S)|.{30}", entry)[0]
+    return CONSTRAINT.sub("", head).rstrip(), entry[len(head):].strip()
+
+
 def shortened(entry, described):
     """The entry without constraints, and without a description that is in `described`."""
-    head = re.match(r"  \S+( \S+)*(?=\n {30}\S)|.{30}", entry)[0]
-    description = entry[len(head):].strip()
-    head = CONSTRAINT.sub("", head).rstrip()
+    head, description = head_and_description(entry)
     key = (head.split()[0], description)
     if key in described:
         return "" if key[0] == "address" else head + "\n"
@@ -57,25 +77,34 @@ def block(text):
     return f"```plaintext\n{text.strip(chr(10))}\n```\n"
 
 
+def row(text, page):
+    usage = re.search(r"^Usage: (.*)", text, re.M)[1].replace(" [OPTIONS]", "")
+    options = ", ".join(f"`{head_and_description(entry)[0].strip()}`"
+                        for entry in ENTRY.findall(section(text, "Options")))
+    return f"| `{usage}` | {options} | [{text.splitlines()[0]}](../operating/{page}) |\n"
+
+
 def generate():
     """Examples are left out, and what several subcommands share is explained once."""
     texts = dict(helps())
     options = [ENTRY.findall(section(text, "Options")) for text in texts.values()]
     shared = [entry for entry in options[0] if all(entry in each for each in options)]
-    footers, described = set(), set()
+    described = set()
+    rows = ["| usage | options | purpose |\n|---|---|---|\n"]
     parts = ["## Options of all subcommands\n",
              block("".join(shortened(entry, described) for entry in shared))]
     for name, text in texts.items():
         for entry in shared:
             text = text.replace(entry, "")
+        if name in EXPLAINED:
+            rows.append(row(text, EXPLAINED[name]))
+            continue
         text = re.sub(r"^Examples:\n(?: .*\n)*|^(Options|Positionals):\n", "", text, flags=re.M)
         text = text.replace(" [OPTIONS]", "")
         text = ENTRY.sub(lambda entry: shortened(entry[0], described), text)
-        # Nested subcommands repeat their parent's closing text.
         paragraphs = [each.strip("\n") for each in text.split("\n\n")]
-        kept = [each for each in paragraphs if each and each not in footers]
-        footers.update(each for each in kept if not each.startswith(" "))
-        parts += [f"## {name}\n", block("\n\n".join(kept))]
+        parts += [f"## {name}\n", block("\n\n".join(filter(None, paragraphs)))]
+    parts += ["## Members and shards\n", "".join(rows)]
     return "\n" + "\n".join(parts) + "\n"
 
 
