@@ -18,6 +18,7 @@ ram_layer(NAME resp_fake
           ${PROJECT_SOURCE_DIR}/src/api/moment_ranges.cc
           ${PROJECT_SOURCE_DIR}/src/api/staged_parts.cc
           ${PROJECT_SOURCE_DIR}/src/node/report/names.cc
+          ${PROJECT_SOURCE_DIR}/src/node/report/rejections.cc
           ${PROJECT_SOURCE_DIR}/src/node/report/verdict.cc
   DEPENDS machine value store changes channels owners base
   THIRD_PARTY Threads::Threads)
