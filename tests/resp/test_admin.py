@@ -57,6 +57,9 @@ class Admin(unittest.TestCase):
             self.assertIn(b"there are no modules", self.raw.ask(name, "key"))
         self.assertNotIn(b"modules", self.raw.ask("RAM.NOSUCH"))
 
+    def test_path_hashes_have_a_reason(self):
+        self.assertIn(b"there are no path hashes", self.raw.ask("PHGET", "key", "/a", "field"))
+
     def test_tips_and_routing_flags_are_those_of_redis(self):
         def for_routing(info):
             return info[0], {b"blocking", b"movablekeys"} & set(info[2]), info[7]

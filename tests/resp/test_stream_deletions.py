@@ -101,7 +101,7 @@ class Deletions(unittest.TestCase):
             for line in ("XADD s IDMP p i * f v", "XADD s IDMPAUTO p * f v",
                          "XREADGROUP GROUP g c BLOCK 0 CLAIM 5 STREAMS s >",
                          "XREAD MAXCOUNT 1 STREAMS s 0", "XREAD BLOCK 0 MAXSIZE 9 STREAMS s 0",
-                         "XREADGROUP GROUP g c MAXCOUNT 1 STREAMS s >", "PHSET k /a FIELDS 1 f v"):
+                         "XREADGROUP GROUP g c MAXCOUNT 1 STREAMS s >"):
                 self.assertIn(b"is not supported by ram: ", raw.ask(*line.split()))
 
 
