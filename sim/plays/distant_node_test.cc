@@ -168,8 +168,12 @@ TEST(DistantNode, NeverLeadsInARollingRestart) {
 
 TEST(DistantNode, LeadsWhenItMustAndHandsBackUnderWrites) {
   for (const Duration round_trip : {kRoundTrip, Duration(250ms)}) {
-    Script s(1, with_far_node(Script::durable(), round_trip));
+    Script s(1, with_far_node(Script::durable()));
     ASSERT_TRUE(bootstrap(s));
+    for (const size_t near : {0U, 2U}) {
+      s.network().set_distance(near, kFar, round_trip / 2);
+      s.network().set_distance(kFar, near, round_trip / 2);
+    }
     Place& old = s.leader();
     Place& other = near_follower(s);
     other.crash();
@@ -288,7 +292,11 @@ TEST(DistantNode, GetsAFreeVoteLast) {
       s.pass(2s);
     }
     s.other(0, {&s.leader(), &s.at(3), &s.at(4)}).crash();
-    const auto votes = [&](size_t i) { return s.at(i).status().role == NodeRole::kFollower; };
+    const auto votes = [&](size_t i) {
+      const consensus::Server* const self =
+          s.at(i).core().replica()->latest().find(s.at(i).member());
+      return self != nullptr && self->role == consensus::Role::kVoter;
+    };
     ASSERT_TRUE(s.pass_until([&] { return votes(3) || votes(4); }));
     EXPECT_FALSE(votes(far)) << "the far standby got the vote";
   }

@@ -7,6 +7,15 @@
 #include "node/peer/member_description.h"
 
 namespace ram::node {
+namespace {
+
+bool is_predecessor(const std::map<NodeId, Instant>& predecessors, Instant now,
+                    const consensus::Server& server) {
+  const auto found = predecessors.find(incarnation_of(server));
+  return found != predecessors.end() && now < found->second;
+}
+
+}  // namespace
 
 // That leader had a reason, such as its clock or a slow disk, which this node may not see. If it
 // got the leadership back, the two would swap for ever.
@@ -44,8 +53,9 @@ std::vector<Successor> Succession::successors(Instant now) const {
   std::vector<Successor> found;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (!may_lead(now, server)) continue;
-    const int rank =
-        (needs_proof_of_clock(server.id) ? 2 : 0) + (avoids_leading(server.description) ? 1 : 0);
+    int rank = avoids_leading(server.description) ? 1 : 0;
+    // Among clocks that cannot be judged, that of a node that has handed over is the least trusted.
+    if (needs_proof_of_clock(server.id)) rank += is_predecessor(predecessors_, now, server) ? 4 : 2;
     const Duration round_trip = node_.round_trips().lowest_of(server.id);
     found.push_back({server.id, rank, round_trip == Duration::max() ? Duration() : round_trip});
   }
@@ -106,8 +116,7 @@ bool Succession::should_yield_to(Instant now, NodeId member) const {
       !takes_no_lease(server->description)) {
     return false;
   }
-  const auto predecessor = predecessors_.find(incarnation_of(*server));
-  return predecessor == predecessors_.end() || predecessor->second <= now;
+  return !is_predecessor(predecessors_, now, *server);
 }
 
 }  // namespace ram::node
