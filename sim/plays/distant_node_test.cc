@@ -218,11 +218,11 @@ TEST(DistantNode, IsRefusedAsTheTargetOfATransfer) {
   EXPECT_TRUE(Script::leads(s.at(kFar)));
 }
 
-// Both near nodes have the fault. If they take no leases, the far node cannot see it.
+// If the near node takes no lease, the far node cannot see the fault.
 TEST(DistantNode, DoesNotHandBackToALeaderWithABadClock) {
   for (const bool is_visible : {true, false}) {
     Swarm swarm = with_far_node();
-    if (!is_visible) swarm.no_read_lease = {0, 1, 2};
+    if (!is_visible) swarm.no_read_lease = {0, 1};
     Script s(1, swarm);
     s.at(0).set_options(distrust_clock);
     s.at(2).set_options(distrust_clock);
