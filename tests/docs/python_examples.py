@@ -92,13 +92,10 @@ def report_if_held(lock):
 def stand(recipes, client, election):
     def work(lock):
         report_if_held(lock)
-        try:
-            recipes.set_as_leader(client, lock, f"{election}:plan", lock.holder)
-            other = types.SimpleNamespace(key=election, holder="another")
-            if recipes.set_as_leader(client, other, f"{election}:plan", other.holder):
-                report(failure="a write without the lock was accepted")
-        except redis.RedisError as error:
-            print(repr(error), file=sys.stderr)
+        recipes.set_as_leader(client, lock, f"{election}:plan", lock.holder)
+        other = types.SimpleNamespace(key=election, holder="another")
+        if recipes.set_as_leader(client, other, f"{election}:plan", other.holder):
+            report(failure="a write without the lock was accepted")
         time.sleep(0.2)
     recipes.lead(client, election, "candidate", work)
 

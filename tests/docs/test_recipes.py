@@ -80,7 +80,7 @@ class PlainClients(unittest.TestCase):
             def work(lock):
                 elected.put((name, lock))
                 resign.wait(nodes.PATIENCE)
-                return False
+                return "resign"
             candidate = threading.Thread(
                 target=self.recipes.lead, args=(client, "shop:leader", name, work), daemon=True)
             candidate.start()
@@ -103,6 +103,22 @@ class PlainClients(unittest.TestCase):
         self.assertTrue(write(new, "second"))
         self.assertFalse(write(old, "late"))
         self.assertEqual(self.clients[2].get("shop:plan"), self.reply("second"))
+
+    def test_a_candidate_stands_again_after_an_error_and_after_a_refused_write(self):
+        client = self.clients[0]
+        outcomes = []
+
+        def work(lock):
+            if not outcomes:
+                outcomes.append("failed")
+                raise redis.TimeoutError("as in a failover")
+            if outcomes == ["failed"]:
+                cluster[1].ask("FLUSHDB")
+            outcomes.append(self.recipes.set_as_leader(client, lock, "shop:plan", "x"))
+            return "resign" if outcomes[-1] else outcomes[-1]
+        with self.assertLogs(level="ERROR"):
+            self.recipes.lead(client, "shop:leader", "a", work)
+        self.assertEqual((outcomes[:2], outcomes[-1]), (["failed", False], True))
 
     def test_a_watcher_reports_a_flush_as_a_reason_to_read_again(self):
         changes = self.enterContext(

@@ -106,14 +106,10 @@ function reportIfHeld(lock) {
 function stand(recipes, call, election) {
   return recipes.lead(call, election, 'candidate', async (lock) => {
     reportIfHeld(lock);
-    try {
-      await recipes.setAsLeader(call, lock, `${election}:plan`, lock.holder);
-      const other = { key: election, holder: 'another' };
-      if (await recipes.setAsLeader(call, other, `${election}:plan`, other.holder)) {
-        report({ failure: 'a write without the lock was accepted' });
-      }
-    } catch (error) {
-      console.warn(error);
+    await recipes.setAsLeader(call, lock, `${election}:plan`, lock.holder);
+    const other = { key: election, holder: 'another' };
+    if (await recipes.setAsLeader(call, other, `${election}:plan`, other.holder)) {
+      report({ failure: 'a write without the lock was accepted' });
     }
     await pause(200);
   });
