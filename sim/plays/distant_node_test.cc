@@ -302,6 +302,19 @@ TEST(DistantNode, GetsAFreeVoteLast) {
   }
 }
 
+TEST(DistantNode, TheNoteFollowsItIntoTheLeadership) {
+  Swarm swarm = with_far_node();
+  swarm.no_read_lease = swarm.avoid_leading = {};
+  Script s(1, swarm);
+  for (size_t i = 0; i < 3; ++i) s.at(i).set_options(serve_clients);
+  ASSERT_TRUE(s.found() && transfer(s, s.at(0), s.at(0).name()).ok());
+  write_for(s, s.at(0), 5s);
+  ASSERT_TRUE(transfer(s, s.at(0), s.at(kFar).name()).ok());
+  s.pass(1s);
+  for (size_t i = 0; i < 3; ++i) EXPECT_THAT(notes_at(s.at(i)), HasSubstr("run `ram transfer`"));
+  EXPECT_TRUE(transfer(s, s.at(0), "").ok() && near_node_leads(s));
+}
+
 TEST(DistantNode, TheNotesGiveItsRoundTripAndAdviceThatHelps) {
   for (const Duration round_trip : {kRoundTrip, Duration(120ms)}) {
     Swarm swarm = with_far_node(Script::durable(), round_trip);

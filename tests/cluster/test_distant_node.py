@@ -89,7 +89,9 @@ class DistantNode(clients.Checks, unittest.TestCase):
         self.check_writes_need_no_far_node(cluster)
         nodes.wait_until(lambda: "because of --no-read-lease" in self.ram(far, "status")[1],
                          "the far node names its option")
-        self.assertNotIn(f"waited for {far.name}", self.ram(nodes.leader_of(near), "status")[1])
+        said = self.ram(nodes.leader_of(near), "status")[1]
+        self.assertNotIn(f"waited for {far.name}", said)
+        self.assertIn(f"{far.name} avoids leading", said)
         code, _, error = self.ram(near[0], "transfer", "--to", far.name)
         self.assertEqual((code, "--avoid-leading" in error), (1, True), error)
 

@@ -323,6 +323,9 @@ std::string StatusReport::summary() const {
     row("cluster", cluster + ", " + count_of(status_.number("members"), "member") + ", " +
                        count_of(status_.number("voters"), "voter") + ", leader " +
                        or_dash(status_.text("leader")) + ", term " + status_.text("term"));
+    for (const Fields& member : members_) {
+      if (member.number("avoids_leading") != 0) row("", member.text("name") + " avoids leading");
+    }
     if (const std::string ancestor = status_.text("ancestor"); !ancestor.empty()) {
       row("after", "cluster " + ancestor + ", from which it was recovered");
     }

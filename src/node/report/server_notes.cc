@@ -57,6 +57,11 @@ void find_missing_voter(const consensus::Configuration& members, std::vector<Fin
 }
 
 std::string delay_advice(const LocalNode& node, NodeId member, const std::string& leader) {
+  // Writes waited for it under an earlier leader. Now all of them go there.
+  if (member == node.leader()) {
+    return "it leads now; if it is far away, run `ram transfer`, and restart it with "
+           "--no-read-lease and --avoid-leading (docs/operating/plan.md)";
+  }
   // Only the leader knows the round trips.
   if (!node.leads()) {
     return "`ram status` at the leader, " + leader +
