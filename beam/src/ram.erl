@@ -296,6 +296,7 @@ update(Key, Default, Fun) ->
 %%
 %% `Fun' runs on this node, perhaps more than once and in another process, so it should be quick and
 %% have no side effects. If it raises an exception, so does this call, and nothing is written.
+%% Concurrent updates of a key run in batches, and only a batch's last value must fit into 16 MiB.
 -spec update(key(), value(), fun((value()) -> value()), options()) -> ok.
 update(Key, Default, Fun, Options) ->
     ?REPORTED(Options, ram_keys:update(Key, Default, Fun, ram_options:parse(Options))).
@@ -327,8 +328,8 @@ get_or_store(Key, Fun) ->
 %% and is returned. If the key is deleted in the meantime, the result is returned but not stored. So
 %% it is without a quorum, and above seven eighths of `max_memory' unless the key can be evicted.
 %% The callers that have waited get a result that finds no room all the same. A result above 16 MiB
-%% is returned but not stored, and they run their own funs. A call inside the fun of the same key
-%% runs its fun at once, and stores nothing.
+%% is returned but not stored, and the waiting callers then run their own funs. If `Fun' calls this
+%% function for the same key, that call runs its fun at once, and stores nothing.
 %%
 %% In a transaction the call is a plain read and write, and waits for nobody.
 -spec get_or_store(key(), fun(() -> value()), options()) -> value().

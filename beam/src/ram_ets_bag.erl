@@ -6,11 +6,20 @@
 %% the row. That is constant work on average, and keeps the repeats to about the size of the rest.
 -module(ram_ets_bag).
 
--export([insert/2, rows/2, delete_object/3, match_delete/3]).
+-export([insert/2, rows/2, delete_object/3, select_delete/3]).
 
 -include("ram.hrl").
 
-%% A pattern is first tried on so many objects at once.
+%% A decoded row. A removal only takes the object out of `copies', so a batch of them passes over
+%% the list once.
+-record(row, {
+    objects :: [tuple()],
+    copies :: #{tuple() => pos_integer()},
+    %% The objects by one of their elements, for the positions that patterns have bound.
+    indexes = #{} :: #{pos_integer() => #{term() => [tuple()]}}
+}).
+
+%% A specification is first tried on so many objects at once.
 -define(MATCH_CHUNK, 64).
 
 -spec insert([tuple()], ram_options:t()) -> true.
@@ -55,7 +64,7 @@ try_compact(Keys, Options) ->
 compact([], _) ->
     ok;
 compact([Key], Options) ->
-    Compact = fun({Objects, Copies} = Row) ->
+    Compact = fun(#row{objects = Objects, copies = Copies} = Row) ->
         case length(Objects) > map_size(Copies) of
             true -> {ok, new(Row, Options)};
             false -> {ok, keep}
@@ -97,48 +106,76 @@ delete_object(Key, Object, Options) ->
     _ = rewrite(Key, fun(Row) -> remove([Object], Row, Options) end, Options),
     true.
 
-%% @doc Removes the objects of one key that the specification matches, and returns their number.
-%% `Options' need no guard.
--spec match_delete(binary(), ets:comp_match_spec(), ram_options:t()) -> non_neg_integer().
-match_delete(Key, Compiled, Options) ->
-    Remove = fun({Objects, _} = Row) -> remove(matching(Objects, Compiled), Row, Options) end,
+%% @doc Removes the objects of one key for which a valid specification returns `true', and returns
+%% their number. `Options' need no guard. Another process may do the matching, so it returns `false'
+%% at once if the specification uses `self()'.
+-spec select_delete(binary(), ets:match_spec(), ram_options:t()) -> non_neg_integer() | false.
+select_delete(Key, Spec, Options) ->
+    not uses_self(Spec) andalso remove_selected(Key, Spec, Options).
+
+uses_self({self}) -> true;
+uses_self([Head | Tail]) -> uses_self(Head) orelse uses_self(Tail);
+uses_self(Tuple) when is_tuple(Tuple) -> uses_self(tuple_to_list(Tuple));
+uses_self(Map) when is_map(Map) -> uses_self(maps:to_list(Map));
+uses_self(_) -> false.
+
+remove_selected(Key, Spec, #options{keypos = At} = Options) ->
+    Compiled = ets:match_spec_compile(Spec),
+    Bound = [Element || [{Head, _, _}] <- [Spec],
+                        {Position, Pattern} = Element <- lists:enumerate(tuple_to_list(Head)),
+                        Position =/= At, ram_key:is_bound(Pattern)],
+    Remove = fun(Row) ->
+        {Candidates, Indexed} = candidates(Bound, Row),
+        remove(matching(Candidates, Compiled), Indexed, Options)
+    end,
     ram_catalog:retry(fun() ->
         Guarded = ram_catalog:describe(write, Options),
         ok = ram_catalog:confirm(Options),
         rewrite(Key, Remove, Guarded)
     end).
 
+candidates([], #row{objects = Objects} = Row) ->
+    {Objects, Row};
+candidates([{Position, Element} | _] = Bound, #row{objects = Objects, indexes = Indexes} = Row) ->
+    case Indexes of
+        #{Position := Index} ->
+            {maps:get(Element, Index, []), Row};
+        _ ->
+            Long = [Object || Object <- Objects, tuple_size(Object) >= Position],
+            Index = maps:groups_from_list(fun(Object) -> element(Position, Object) end, Long),
+            candidates(Bound, Row#row{indexes = Indexes#{Position => Index}})
+    end.
+
 matching([], _) ->
     [];
 matching(Objects, Compiled) ->
-    Matches = fun(Some) -> ets:match_spec_run(Some, Compiled) =/= [] end,
+    Matches = fun(Some) -> lists:member(true, ets:match_spec_run(Some, Compiled)) end,
     Chunk = lists:sublist(Objects, ?MATCH_CHUNK),
     [Object || Matches(Chunk), Object <- Chunk, Matches([Object])] ++
         matching(lists:nthtail(length(Chunk), Objects), Compiled).
 
-remove(Unwanted, {Objects, Copies}, #options{bag = Type} = Options) ->
+remove(Unwanted, #row{copies = Copies} = Row, #options{bag = Type} = Options) ->
     Removed = maps:with(Unwanted, Copies),
     Count = case Type of bag -> map_size(Removed); _ -> lists:sum(maps:values(Removed)) end,
     case Count of
-        0 -> {0, keep};
-        _ -> {Count, new({Objects, maps:without(Unwanted, Copies)}, Options)}
+        0 -> {0, {Row, keep}};
+        _ -> {Count, new(Row#row{copies = maps:without(Unwanted, Copies)}, Options)}
     end.
 
-%% A decoded row is `{Objects, Copies}'. A removal only takes the object out of the map `Copies', so
-%% a batch of them passes over the list once. Appends cannot starve it: it can get a reservation.
+%% Appends cannot starve this, because it can get a reservation.
 rewrite(Key, Change, Options) ->
     ram_data:modify(Key, {bag, fun decode/1, Change}, Options).
 
 decode(none) ->
-    {[], #{}};
+    #row{objects = [], copies = #{}};
 decode(Stored) ->
     Objects = ram_value:decode_bag(Stored),
     Count = fun(Object, Copies) -> Copies#{Object => maps:get(Object, Copies, 0) + 1} end,
-    {Objects, lists:foldl(Count, #{}, Objects)}.
+    #row{objects = Objects, copies = lists:foldl(Count, #{}, Objects)}.
 
-new({_, Copies}, _) when map_size(Copies) =:= 0 ->
+new(#row{copies = Copies}, _) when map_size(Copies) =:= 0 ->
     none;
-new({Objects, Copies} = Row, Options) ->
+new(#row{objects = Objects, copies = Copies} = Row, Options) ->
     Encode = fun() ->
         Left = [Object || Object <- Objects, is_map_key(Object, Copies)],
         ram_value:encode_bag(case length(Left) > map_size(Copies) of

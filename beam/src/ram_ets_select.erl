@@ -160,9 +160,12 @@ end_page({Matches, _, Limit}, Query, Begun) -> {lists:reverse(Matches), {Query, 
 %% @doc `Edit' says what the result of a match does to its object. The rows of each chunk that would
 %% change are read again and edited in a transaction of their own. Returns the number of objects.
 -spec edit(fun((term()) -> keep | delete | {replace, tuple()}), query()) -> non_neg_integer().
-edit(_, #query{spec = [{_, [], [true]}], source = {keys, [Key]}, compiled = Compiled,
-               options = #options{bag = Bag} = Options}) when Bag =/= false ->
-    ram_ets_bag:match_delete(Key, Compiled, Options);
+edit(Edit, #query{spec = Spec, source = {keys, [Key]},
+                  options = #options{bag = Bag} = Options} = Query) when Bag =/= false ->
+    case Edit(true) =:= delete andalso ram_ets_bag:select_delete(Key, Spec, Options) of
+        false -> edit(Edit, Query, 0);
+        Count -> Count
+    end;
 edit(Edit, Query) ->
     edit(Edit, Query, 0).
 

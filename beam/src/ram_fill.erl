@@ -39,24 +39,22 @@ get_or_store(Key, Fun, Given) ->
     case unless_unavailable(fun() -> find_or_claim(Key, Wait, Options) end, Given) of
         {ok, Value} ->
             Value;
-        unavailable ->
+        Bypassed when Bypassed =:= unavailable; Bypassed =:= nested ->
             compute(Fun, Given);
-        in_transaction ->
-            Value = compute(Fun, Given),
+        {in_transaction, Name} ->
+            Value = compute(Name, Fun, Given),
             case store(Key, Value, [], Options, Given) of
                 {ok, Stored} -> Stored;
                 too_large -> Value
             end;
         #fill{keeper = Keeper, name = Name} = Fill ->
-            put(?FILLING(Name), true),
-            try compute(Fun, Given) of
+            try compute(Name, Fun, Given) of
                 Value -> try_store(Key, Value, Fill, Options, Given)
             catch
                 Class:Reason:Stack ->
                     _ = unless_unavailable(fun() -> leave_notice(Fill, Options) end, Given),
                     erlang:raise(Class, Reason, Stack)
             after
-                erase(?FILLING(Name)),
                 ram_claim:release(Keeper)
             end
     end.
@@ -86,18 +84,16 @@ find_or_claim(Key, Wait, #options{reads = Mode} = Options) ->
         _ when IsOverdue ->
             ram_node:no_cluster();
         error ->
-            case ram_transaction:is_running() of
-                true -> in_transaction;
-                false -> claim(ram_catalog:locate(write, Key, Options), Wait)
-            end
+            claim(ram_catalog:locate(write, Key, Options), Wait)
     end.
 
 %% A call inside the fun of the same key only computes. The outer call stores.
 claim({Key, #options{table = Table} = Options}, Wait) ->
     Name = crypto:hash(sha256, [byte_size(Table), Table, Key]),
-    case get(?FILLING(Name)) of
-        true -> unavailable;
-        undefined -> claim(Key, Name, Options, Wait)
+    case {get(?FILLING(Name)), ram_transaction:is_running()} of
+        {true, _} -> nested;
+        {_, true} -> {in_transaction, Name};
+        _ -> claim(Key, Name, Options, Wait)
     end.
 
 %% `Began' must cover all earlier deletions of the key. `OldNotice' must be current, or an earlier
@@ -189,6 +185,10 @@ begin_fill(Key, #fill{keeper = Keeper} = Fill, #options{table = Table} = Options
             ram_claim:release(Keeper),
             erlang:raise(error, Reason, Stack)
     end.
+
+compute(Name, Fun, Given) ->
+    put(?FILLING(Name), true),
+    try compute(Fun, Given) after erase(?FILLING(Name)) end.
 
 compute(Fun, Given) ->
     Began = erlang:monotonic_time(),

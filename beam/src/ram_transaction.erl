@@ -29,6 +29,8 @@
     revision :: ram_nif:revision(),
     %% While the read barrier is deferred: its timeout, and all reads so far, also unguarded ones.
     deferred = none :: none | {Timeout :: non_neg_integer(), versions()},
+    %% For that barrier. It is no part of the fun's run time, by which reservations are sized.
+    waited_ms = 0 :: non_neg_integer(),
     %% The reads on which the commit depends.
     guards = #{} :: versions(),
     %% Further conditions of the commit, which end no run early.
@@ -84,8 +86,8 @@ attempt(Fun, New, Reservation, Deadline) ->
         catch
             Class:Reason:Stack -> {raised, Class, Reason, Stack}
         end,
-    RunMs = erlang:monotonic_time(millisecond) - Began,
-    #run{deferred = Deferred} = Run = erase(?TRANSACTION),
+    #run{deferred = Deferred, waited_ms = WaitedMs} = Run = erase(?TRANSACTION),
+    RunMs = erlang:monotonic_time(millisecond) - Began - WaitedMs,
     case finish(Ending, Run, Reservation, Deadline) of
         {done, Result} ->
             {done, Result};
@@ -296,7 +298,10 @@ fresh(Subject, Read) ->
                     put(?TRANSACTION, Run#run{deferred = Deferred}),
                     Found;
                 _ ->
-                    put(?TRANSACTION, Run#run{deferred = none, revision = catch_up(Run)}),
+                    Began = erlang:monotonic_time(millisecond),
+                    Fenced = Run#run{deferred = none, revision = catch_up(Run)},
+                    WaitedMs = erlang:monotonic_time(millisecond) - Began,
+                    put(?TRANSACTION, Fenced#run{waited_ms = WaitedMs}),
                     Read()
             end
     end.

@@ -8,7 +8,7 @@
 
 -export([create_table/0, modify/6, edit/4]).
 %% A busy combiner moves to new code here.
--export([combine/2]).
+-export([combine/3]).
 
 -include("ram.hrl").
 
@@ -22,10 +22,16 @@
     reply_to :: reference() | undefined
 }).
 
-%% Has `{Id, Combiner}', and `{{tried, Id}}' while a caller tries by itself.
+%% Has `{Id, Combiner}', and `{Slot, Id, Caller}' while a caller tries by itself. One that is killed
+%% leaves its row, so the keys share a limited number of slots.
 -define(COMBINERS, ram_combiners).
+-define(SLOTS, 65536).
 -define(IDLE_MS, 10).
 -define(BATCH_MAX, 10000).
+%% A batch runs for three times as long as the last commit took, within these limits. So on a slow
+%% link the commits take a small part of the time.
+-define(BATCH_MS_MIN, 40).
+-define(BATCH_MS_MAX, 500).
 
 -spec create_table() -> ok.
 create_table() ->
@@ -39,24 +45,38 @@ modify(Table, Key, Step, Ttl, Guard, Deadline) ->
     Id = {Table, Key},
     Request = #request{step = Step, ttl = Ttl, guard = Guard, deadline = Deadline},
     case combiner(Id) =:= none andalso try_alone(Id, Request) of
-        {done, [Ending]} -> ram_reservation:unwrap(Ending);
+        {done, {[Ending], _}} -> ram_reservation:unwrap(Ending);
         _ -> queue(Id, Request)
     end.
 
 %% Of concurrent tries only one could commit, and each would hold a copy of the value.
 try_alone(Id, #request{deadline = Deadline} = Request) ->
-    case on_table(fun() -> ets:insert_new(?COMBINERS, {{tried, Id}}) end) of
+    Row = {erlang:phash2(Id, ?SLOTS), Id, self()},
+    case on_table(fun() -> begin_try(Row) end) of
         true ->
-            try (prepare(Id, [Request], Deadline))(none) after forget_try(Id) end;
+            try (prepare(Id, [Request], 0, Deadline))(none) after end_try(Row) end;
         false ->
             %% Without a cluster the call fails here. In the queue, its outcome would be unknown.
             _ = ram_nif:may_read(none) orelse ram_node:fence(Deadline),
             false
     end.
 
+begin_try({Slot, Id, _} = Row) ->
+    case ets:insert_new(?COMBINERS, Row) orelse ets:lookup(?COMBINERS, Slot) of
+        true ->
+            true;
+        [{_, Other, Caller}] ->
+            case is_process_alive(Caller) of
+                true -> Other =/= Id;
+                false -> ets:insert(?COMBINERS, Row)
+            end;
+        [] ->
+            begin_try(Row)
+    end.
+
 %% The table goes with the application, perhaps just after the commit.
-forget_try(Id) ->
-    try ets:delete(?COMBINERS, {tried, Id}) catch error:badarg -> true end.
+end_try(Row) ->
+    try ets:delete_object(?COMBINERS, Row) catch error:badarg -> true end.
 
 %% @doc The operation that stores a step's value. Without a TTL the key keeps the one it has.
 -spec edit(binary(), binary(), ram_node:stored(), ttl()) -> ram_nif:operation().
@@ -66,9 +86,9 @@ edit(Table, Key, Value, infinity) -> {put, Table, Key, Value};
 edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
 
 %% The read is linearizable, so endings that write nothing need no commit.
-prepare(_, [], _) ->
-    fun(_) -> {done, []} end;
-prepare({Table, Key} = Id, Requests, Deadline) ->
+prepare(_, [], _, _) ->
+    fun(_) -> {done, {[], 0}} end;
+prepare({Table, Key} = Id, Requests, BatchMs, Deadline) ->
     Read = ram_node:read_for_update(Table, Key, Deadline),
     {Holding, Failed} =
         lists:partition(fun(Guard) -> ram_node:still_hold(Guard, Deadline) end,
@@ -77,28 +97,33 @@ prepare({Table, Key} = Id, Requests, Deadline) ->
                    true -> Request#request{step = {none, fun start_again/1, fun start_again/1}};
                    false -> Request
                end || #request{guard = Guard} = Request <- Requests],
-    fun(Reservation) -> run(Id, Checked, lists:append(Holding), Read, Reservation, Deadline) end.
+    fun(Reservation) ->
+        {Stored, Conditions} = newest(Table, Key, Read, Reservation),
+        %% Of several `if_epoch' the last counts, so the conditions of the oldest read come last.
+        Commit = fun(Edit) ->
+            Operations = lists:append(Holding) ++ Conditions ++ [Edit],
+            ram_reservation:commit(Reservation, Operations, Deadline)
+        end,
+        run(Id, Checked, Stored, BatchMs, Commit)
+    end.
 
 -spec start_again(term()) -> no_return().
 start_again(_) ->
     throw(?START_AGAIN).
 
-%% Of several `if_epoch' the last counts, so the conditions of the oldest read come last.
-run({Table, Key}, Requests, Guards, Read, Reservation, Deadline) ->
-    {Stored, Conditions} = newest(Table, Key, Read, Reservation),
+%% A batch that is done has the endings of the requests that it has run, and the time of its commit.
+run({Table, Key}, Requests, Stored, BatchMs, Commit) ->
     Began = erlang:monotonic_time(millisecond),
-    {Outcomes, Value} = ram_step:run_batch([Step || #request{step = Step} <- Requests], Stored),
+    Steps = [Step || #request{step = Step} <- Requests],
+    {Outcomes, Value} = ram_step:run_batch(Steps, Stored, BatchMs),
     Endings = [Ending || {Ending, _} <- Outcomes],
-    case new_ttl(Outcomes, Requests, unchanged) of
-        unchanged ->
-            {done, Endings};
-        Ttl ->
-            RunMs = erlang:monotonic_time(millisecond) - Began,
-            Commit = Guards ++ Conditions ++ [edit(Table, Key, Value, Ttl)],
-            case ram_reservation:commit(Reservation, Commit, Deadline) of
-                {ok, _, _} -> {done, Endings};
-                conflict -> {conflict, finished, RunMs}
-            end
+    Ran = erlang:monotonic_time(millisecond),
+    Ttl = new_ttl(Outcomes, Requests, unchanged),
+    try Ttl =:= unchanged orelse Commit(edit(Table, Key, Value, Ttl)) of
+        conflict -> {conflict, finished, Ran - Began};
+        _ -> {done, {Endings, erlang:monotonic_time(millisecond) - Ran}}
+    catch
+        error:Reason:Stack -> {done, {[{raised, error, Reason, Stack} || _ <- Endings], 0}}
     end.
 
 %% Another linearizable read could wait for the removal of an expired key, which the reservation
@@ -164,21 +189,25 @@ in_doubt() ->
 %% certain not to have been applied.
 
 start_combiner(Id) ->
-    ets:insert_new(?COMBINERS, {Id, self()}) andalso combine(Id, []).
+    ets:insert_new(?COMBINERS, {Id, self()}) andalso combine(Id, [], 0).
 
--spec combine({binary(), binary()}, Waiting :: [#request{}]) -> true.
-combine(Id, []) ->
+-spec combine({binary(), binary()}, Waiting :: [#request{}], LastCommitMs :: integer()) -> true.
+combine(Id, [], CommitMs) ->
     receive
-        #request{} = Request -> combine(Id, [Request]);
-        _LeftByAStep -> combine(Id, [])
-    after ?IDLE_MS ->
-        true = forget_try(Id),  % of a caller that was killed
-        ets:delete(?COMBINERS, Id)
+        #request{} = Request -> combine(Id, [Request], CommitMs);
+        _LeftByAStep -> combine(Id, [], CommitMs)
+    after ?IDLE_MS -> ets:delete(?COMBINERS, Id)
     end;
-combine(Id, Waiting) ->
-    {Ending, Requests} = ram_reservation:retry(at_once, fun(Left) -> plan(Id, Left) end, Waiting),
-    Endings = case Ending of {returned, Each} -> Each; _ -> [Ending || _ <- Requests] end,
-    ?MODULE:combine(Id, reply(Requests, Endings)).
+combine(Id, Waiting, LastCommitMs) ->
+    BatchMs = max(?BATCH_MS_MIN, min(3 * LastCommitMs, ?BATCH_MS_MAX)),
+    Plan = fun(Left) -> plan(Id, Left, BatchMs) end,
+    {Ending, Requests} = ram_reservation:retry(at_once, Plan, Waiting),
+    {Endings, CommitMs} =
+        case Ending of
+            {returned, Done} -> Done;
+            _ -> {[Ending || _ <- Requests], 0}
+        end,
+    ?MODULE:combine(Id, reply(Requests, Endings), CommitMs).
 
 %% Returns the requests for which the batch had no time.
 reply([#request{reply_to = Ref} | Requests], [Ending | Endings]) ->
@@ -188,11 +217,11 @@ reply(Requests, []) ->
     Requests.
 
 %% Each attempt takes in the requests that have arrived, and drops those that have timed out.
-plan(Id, Waiting) ->
+plan(Id, Waiting, BatchMs) ->
     All = Waiting ++ take_requests(?BATCH_MAX - length(Waiting)),
     Deadline = lists:max([Request#request.deadline || Request <- All]),
     Requests = [Request || Request <- All, not ram_deadline:passed(Request#request.deadline)],
-    {Requests, Deadline, fun() -> prepare(Id, Requests, Deadline) end}.
+    {Requests, Deadline, fun() -> prepare(Id, Requests, BatchMs, Deadline) end}.
 
 take_requests(0) ->
     [];

@@ -410,6 +410,9 @@ a_fill_never_waits_for_its_own_process(_) ->
     Filler ! fun() -> [Inner(1), Get(other, fun() -> Inner(2) end)] end,
     ?assertEqual([[1, 2], [1, 2], [1, 2], 2],
                  [next_message(), next_message(), ram:get(key), ram:get(other)]),
+    Nested = fun(Key) -> {page, ram:transaction(fun() -> Get(Key, fun() -> 1 end) end)} end,
+    ?assertEqual({page, 1}, Get(outside, fun() -> Nested(outside) end)),
+    ?assertEqual({page, 1}, ram:transaction(fun() -> Get(inside, fun() -> Nested(inside) end) end)),
     %% Afterwards the process stores again.
     ?assertThrow(down, Get(again, fun() -> throw(down) end)),
     ?assertEqual({3, 3}, {Get(again, fun() -> 3 end), ram:get(again)}).

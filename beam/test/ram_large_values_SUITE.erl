@@ -10,10 +10,11 @@
 -define(CALLERS, 3000).
 
 all() ->
-    [members_leave_a_bag_together, members_leave_by_a_pattern, members_leave_on_three_nodes,
-     members_join_a_bag_together,
+    [members_leave_a_bag_together, members_leave_by_a_pattern, members_leave_by_a_guard,
+     members_leave_on_three_nodes, members_join_a_bag_together,
      updates_share_the_conversions_of_a_map, counters_share_the_conversions_of_an_object,
      a_batch_ends_by_time, only_the_step_that_is_at_fault_fails,
+     a_failed_commit_fails_only_its_batch,
      a_batch_stores_what_single_steps_would, a_lone_update_runs_in_its_caller,
      callers_without_a_cluster_are_all_told_so, one_insert_at_a_time_reads_a_full_row].
 
@@ -69,13 +70,22 @@ members_leave_a_bag_together(_) ->
      end || Type <- [bag, duplicate_bag]].
 
 members_leave_by_a_pattern(_) ->
-    new_bag(duplicate_bag, [member(1) | members(1, ?CALLERS)]),
+    new_bag(duplicate_bag, [member(1) | members(1, 20000)]),
+    Select = fun(Spec) -> ram_ets:select_delete(duplicate_bag, Spec) end,
+    Leave = fun(N) -> Select([{setelement(3, member(N), '_'), [], [true]}]) end,
+    ?assertEqual([2 | lists:duplicate(?CALLERS - 1, 1)], together(Leave, {ets, match_spec_run, 2},
+                                                                  20 * ?CALLERS)),
+    ?assertEqual(0, Leave(1)),
+    ?assertEqual(0, Select([{{hall, '_', '_'}, [{'=/=', {self}, self()}], [true]}])),
+    ?assertEqual(20000 - ?CALLERS, Select([{{hall, '_', '_'}, [{'=:=', {self}, self()}], [true]}])).
+
+members_leave_by_a_guard(_) ->
+    new_bag(bag, members(1, 500)),
     Leave = fun(N) ->
-        ram_ets:select_delete(duplicate_bag, [{setelement(3, member(N), '_'), [], [true]}])
+        ram_ets:select_delete(bag, [{{hall, '_', #{joined => '$1'}}, [], [{'=:=', '$1', N}]}])
     end,
-    ?assertEqual([2 | lists:duplicate(?CALLERS - 1, 1)],
-                 together(Leave, {ram_value, decode_bag, 1}, 200)),
-    ?assertNot(ram_ets:member(duplicate_bag, hall)).
+    ?assertEqual(500, lists:sum(together(Leave, {ram_value, decode_bag, 1}, 200))),
+    ?assertNot(ram_ets:member(bag, hall)).
 
 members_leave_on_three_nodes(_) ->
     ram_test_cluster:start(0, #{}),
@@ -125,6 +135,7 @@ in_one_batch(Key, Options, Calls) ->
     Callers = [begin
                    Caller = spawn_link(fun() -> Test ! {self(), catch Call()} end),
                    Queued = {message_queue_len, N},
+                   erlang:yield(),
                    eventually(fun() -> process_info(Combiner, message_queue_len) =:= Queued end),
                    Caller
                end || {N, Call} <- lists:enumerate(Calls)],
@@ -133,19 +144,39 @@ in_one_batch(Key, Options, Calls) ->
 
 a_batch_ends_by_time(_) ->
     ok = ram:put(key, 0),
-    Slow = fun(N) -> timer:sleep(100), {ram:get(key), N + 1} end,
+    Slow = fun(N) -> timer:sleep(600), {ram:get(key), N + 1} end,
     Update = fun() -> ram:get_and_update(key, 0, Slow) end,
     %% Each step finds that of the one before it committed.
-    ?assertEqual([0, 1, 2], in_one_batch(key, #{}, [Update, Update, Update])),
-    ?assertEqual(3, ram:get(key)).
+    ?assertEqual([0, 1], in_one_batch(key, #{}, [Update, Update])),
+    ?assertEqual(2, ram:get(key)).
+
+add(Item) ->
+    fun() -> ram:update(key, [], fun(List) -> [Item() | List] end) end.
 
 only_the_step_that_is_at_fault_fails(_) ->
     ok = ram:put(key, []),
     Large = <<0:(17 bsl 20)/unit:8>>,
-    Add = fun(Item) -> fun() -> ram:update(key, [], fun(List) -> [Item() | List] end) end end,
-    Calls = [Add(fun() -> Item end) || Item <- [1, Large, 2]] ++ [Add(fun() -> throw(mine) end)],
-    ?assertMatch([ok, {'EXIT', {badarg, _}}, ok, mine], in_one_batch(key, #{}, Calls)),
-    ?assertEqual([2, 1], ram:get(key)).
+    Runs = counters:new(32, []),
+    Item = fun(N) ->
+        counters:add(Runs, N, 1),
+        case N of 3 -> throw(mine); 20 -> Large; _ -> N end
+    end,
+    All = lists:seq(1, 32),
+    Results = in_one_batch(key, #{}, [add(fun() -> Item(N) end) || N <- All]),
+    ?assertMatch([{3, mine}, {20, {'EXIT', {badarg, _}}}],
+                 [Failed || {_, Result} = Failed <- lists:enumerate(Results), Result =/= ok]),
+    ?assertEqual(lists:reverse(All -- [3, 20]), ram:get(key)),
+    ?assert(lists:max([counters:get(Runs, N) || N <- All]) =< 7).
+
+a_failed_commit_fails_only_its_batch(_) ->
+    ok = ram:stop(),
+    ok = application:set_env(ram, max_memory, 1 bsl 20),
+    ok = ram:start(),
+    ok = ram:put(key, []),
+    ok = application:unset_env(ram, max_memory),
+    Calls = [add(fun() -> timer:sleep(600), <<0:(2 bsl 20)/unit:8>> end), add(fun() -> small end)],
+    ?assertMatch([{'EXIT', {{not_applied, out_of_memory}, _}}, ok], in_one_batch(key, #{}, Calls)),
+    ?assertEqual([small], ram:get(key)).
 
 %% An object of three elements is its own value, but the value of a pair is its second element.
 a_batch_stores_what_single_steps_would(_) ->
@@ -170,9 +201,7 @@ a_lone_update_runs_in_its_caller(_) ->
     ?assertEqual([self(), self()], [Runner(), Runner()]),
     {_, Monitor} = spawn_monitor(ram, update, [key, none, fun(_) -> exit(self(), kill) end]),
     {'DOWN', Monitor, _, _, killed} = next_message(),
-    _ = Runner(),
-    eventually(fun() -> ets:tab2list(ram_combiners) =:= [] end),
-    ?assertEqual(self(), Runner()).
+    ?assertEqual({self(), []}, {Runner(), ets:tab2list(ram_combiners)}).
 
 callers_without_a_cluster_are_all_told_so(_) ->
     ok = ram:stop(),

@@ -16,6 +16,7 @@ all() ->
     [calls_wait_only_for_what_they_read, earlier_writes_are_seen_in_one_run,
      a_change_of_an_earlier_read_repeats_no_reader, a_barrier_precedes_the_reservation,
      a_reader_may_outlast_its_timeout, an_earlier_failure_releases_no_waiter,
+     slow_updates_share_slow_commits,
      an_earlier_deletion_outdates_an_offer, a_barrier_that_fails_ends_the_transaction].
 
 init_per_suite(Config) ->
@@ -175,6 +176,15 @@ an_earlier_failure_releases_no_waiter(_) ->
         AtLeader(fun() -> catch ram:get_or_store(page, fun() -> throw(down) end) end),
         Get = fun() -> ram:get_or_store(page, fun self/0) end,
         ?assertMatch([_], lists:usort(parallel(lists:duplicate(5, Get))))
+    end).
+
+%% With a commit for each, they would need 30 times 250 ms.
+slow_updates_share_slow_commits(_) ->
+    at_follower(fun(_) ->
+        ok = ram:put(sum, 0),
+        Slow = fun(N) -> timer:sleep(50), N + 1 end,
+        parallel(lists:duplicate(30, fun() -> ok = ram:update(sum, 0, Slow) end)),
+        ?assertEqual(30, ram:get(sum))
     end).
 
 %% The value finds no room, and a suspended waiter keeps it on offer at the follower. The late
