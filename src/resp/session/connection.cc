@@ -264,13 +264,14 @@ double Connection::burden() const {
 
 void Connection::sweep(Instant now) {
   if (gone_) return;
-  if (wire_.unsent_bytes() == 0) {
+  const bool has_unsent = wire_.unsent_bytes() > 0;
+  if (!has_unsent && send_buffer_bytes_ == kSocketBytesMin) {
     read_at_ = now;
   } else if (const uint64_t acknowledged = wire_.acknowledged_bytes();
              acknowledged != acknowledged_) {
     acknowledged_ = acknowledged;
     read_at_ = now;
-  } else if (now - read_at_ > front_.options().unread_max) {
+  } else if (has_unsent && now - read_at_ > front_.options().unread_max) {
     return kill();
   }
   // Memory may have become free since the socket was refused some. The kernel takes more once half

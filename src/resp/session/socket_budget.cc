@@ -70,7 +70,10 @@ bool SocketBudget::take_within(size_t SocketBounds::*bound, size_t bytes) {
 size_t SocketBudget::count_all(bool is_short) {
   size_t bytes = 0;
   for (const auto& [id, connection] : connections_) {
-    if (is_short || connection->output_bytes() == 0) connection->shrink_send_buffer();
+    // A buffer that has just grown is not full yet.
+    const bool is_wanted = is_short ? connection->is_blocked_writer()
+                                    : connection->output_bytes() > 0 || connection->is_held_back();
+    if (!is_wanted) connection->shrink_send_buffer();
     bytes += connection->socket_bytes();
   }
   all_.publish(bytes);

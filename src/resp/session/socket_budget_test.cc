@@ -107,7 +107,7 @@ TEST(SocketBounds, LeaveTheProcessItsMemoryAndAReserve) {
 }
 
 TEST_F(SocketBudgetTest, OnePipelineGetsAWholeSendBufferUntilItHasRead) {
-  StalledWire& wire = stall(1'000).wire;
+  StalledWire& wire = stall(450).wire;
   EXPECT_EQ(wire.limit, kSocketBytesMax);
   wire.written = 0;
   sweep();
@@ -127,6 +127,7 @@ TEST_F(SocketBudgetTest, ACrowdGetsTheSmallestBuffersAndIsNotClosed) {
 
 TEST_F(SocketBudgetTest, WithoutSpareMemoryLittleInputIsReadAhead) {
   for (int i = 0; i < 10; ++i) stall(150);
+  for (int i = 0; i < 2; ++i) stall(100'000);
   StalledClient& deep = stall(100'000);
   EXPECT_TRUE(deep.wire.paused);
   EXPECT_LT(deep.connection.input_bytes(), 2 * kSocketBytesMin);
@@ -152,7 +153,7 @@ TEST_F(SocketBudgetTest, ABlockedWriterGetsItsBufferBesideClientsThatHaveTakenAl
 TEST_F(SocketBudgetTest, ALargeReceiveBufferClosesItsClientOnceThatHasReadNothingForAWhile) {
   const StalledWire& small = stall(1'000).wire;
   StalledWire& large = stall(1'000).wire;
-  large.input = kReplies + kMiB;
+  large.input = 13 * kMiB;
   sweep();
   EXPECT_FALSE(large.closed);
   sweep();
@@ -160,6 +161,18 @@ TEST_F(SocketBudgetTest, ALargeReceiveBufferClosesItsClientOnceThatHasReadNothin
   EXPECT_FALSE(small.closed);
   EXPECT_EQ(front_->stats().connections_evicted, 1U);
   EXPECT_TRUE(log_.lines.back().starts_with("closed clients=1 ")) << log_.lines.back();
+}
+
+TEST_F(SocketBudgetTest, AClientWhoseRepliesAreAllInTheKernelMakesRoomForABlockedWriter) {
+  const StalledWire& idle = stall(300).wire;
+  ASSERT_EQ(idle.unsent_bytes(), 0U);
+  StalledWire& writer = stall(100'000).wire;
+  for (int i = 0; i < 2; ++i) sweep();
+  ASSERT_FALSE(idle.closed);
+  writer.input = 9 * kMiB;
+  sweep();
+  EXPECT_TRUE(idle.closed);
+  EXPECT_FALSE(writer.closed);
 }
 
 TEST_F(SocketBudgetTest, AboveTheLastBoundItIsClosedAtOnce) {
