@@ -46,9 +46,9 @@ void Operator::act_during_transfer() {
   Place& receiver = take_any(voters);
   voters.push_back(fleet_.leader());
   Fleet::Group dead;
-  for (size_t count = random_.below(survivable + 1); count > 0; --count) {
-    dead.push_back(&take_any(voters));
-  }
+  // Usually the cluster can just do without the receiver.
+  const size_t deaths = random_.one_in(2) ? survivable - 1 : random_.below(survivable + 1);
+  while (dead.size() < deaths) dead.push_back(&take_any(voters));
   if (!fleet_.is_durable() && !fleet_.may_lose(Faults::Victims(dead.begin(), dead.end()))) return;
 
   if (begin_slow_transfer(receiver)) {
@@ -73,7 +73,7 @@ void Operator::act_during_transfer() {
   }
 }
 
-// False: the leader has room for its whole log.
+// False: it has caught up from the log.
 bool Operator::begin_slow_transfer(Place& receiver) {
   receiver.pause(std::chrono::hours(1));
   for (size_t i = 0; i < 2 * kBallastKeys && !fell_behind(receiver, fleet_.places()); ++i) {

@@ -41,7 +41,13 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
     swarm.disks.insert(place);
   }
   swarm.disk.moves = false;
-  if (options.small_rooms) draw_rooms(world, swarm);
+  if (options.small_rooms) {
+    draw_rooms(world, swarm);
+    // The operator must be able to overrun the log of any leader.
+    for (node::CoreLimits& limits : swarm.limits) {
+      limits.log_bytes = std::min<size_t>(limits.log_bytes, 100'000);
+    }
+  }
   swarm.visits = options.visits;
   if (options.distant) draw_distance(world, swarm);
   return {std::move(swarm), std::move(plan)};

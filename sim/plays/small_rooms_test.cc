@@ -284,7 +284,7 @@ TEST(SmallRooms, ATokenThatArrivesAfterTheSnapshotStartsNoOther) {
   EXPECT_EQ(s.failure(), "");
 }
 
-// A fourth node restores no voter, so writers would otherwise stop waiting for it.
+// A fourth node restores no voter. Its snapshot arrives three times as fast as the log grows.
 TEST(SmallRooms, WritersWaitForAStandbyThatHasDropped) {
   Swarm swarm = with_small_rooms(Script::swarm(3, 1));
   swarm.parameters.voters_max = 3;
@@ -295,7 +295,7 @@ TEST(SmallRooms, WritersWaitForAStandbyThatHasDropped) {
   ASSERT_TRUE(write_keys(s, 200, 3'000));
   ASSERT_TRUE(drops_its_data(s, standby));
   s.lose(nullptr);
-  EXPECT_TRUE(catches_up_under_load(s, standby, 3'000)) << "it stays without data";
+  EXPECT_TRUE(catches_up_under_load(s, standby, 1'500)) << "it stays without data";
   EXPECT_EQ(s.failure(), "");
 }
 

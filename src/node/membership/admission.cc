@@ -239,9 +239,12 @@ std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
   const bool has_bad_disk = own == Obstacle::kDiskFull || own == Obstacle::kDiskSlow;
   const auto may_be_up = [&](const Server& server) {
     const Obstacle obstacle = rules_.obstacle_of(now, server);
-    const bool is_stalled =
-        replica.is_leader() && server.id != replica.id() && stalled(now, server.id);
-    return obstacle == Obstacle::kNone || (has_bad_disk && obstacle == own && !is_stalled);
+    if (obstacle == Obstacle::kNone) return true;
+    // A disk that has stopped altogether does count.
+    const bool is_current = !replica.is_leader() || server.id == replica.id() ||
+                            replica.match(server.id) >= replica.commit() ||
+                            keeps_up(server.id, replica);
+    return has_bad_disk && obstacle == own && is_current;
   };
   const auto has_answered = [&](const Server& server) {
     if (rules_.obstacle_of(now, server) == Obstacle::kUnreachable) return false;

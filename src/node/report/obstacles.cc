@@ -9,7 +9,6 @@
 #include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
 #include "node/report/reporter.h"
-#include "node/report/text.h"
 
 namespace ram::node {
 
@@ -28,14 +27,10 @@ Obstacle Reporter::obstacle_of(Instant now, const consensus::Server& member) con
                     : is_reported && node_.no_quorum(now)) {
     return Obstacle::kSnapshot;
   }
-  const bool is_behind = is_measured ? availability_.is_behind(now, id) : is_reported;
-  // A bad disk explains a standstill, but must not hide the lag of a member that makes progress.
-  if (is_behind && is_measured && !membership_.admission().stalled(now, id)) {
-    return Obstacle::kBehind;
-  }
   if (disk_state_of(node_, member, now) == DiskState::kFull) return Obstacle::kDiskFull;
   const auto slow = node_.slow_until().find(id);
   if (slow != node_.slow_until().end() && now < slow->second) return Obstacle::kDiskSlow;
+  const bool is_behind = is_measured ? availability_.is_behind(now, id) : is_reported;
   return is_behind ? Obstacle::kBehind : Obstacle::kNone;
 }
 
@@ -55,12 +50,6 @@ void Reporter::report_obstacles(Instant now, NodeStatus& status) const {
   const size_t able = voters_with(now, Obstacle::kNone).size();
   status.failures_survived =
       std::min<uint64_t>(status.failures_survived, able - std::min(able, majority));
-  if (able >= majority || node_.no_quorum(now)) return;
-  const std::vector<std::string> receivers = voters_with(now, Obstacle::kSnapshot);
-  if (able + receivers.size() < majority) return;
-  add_health_reason(status, HealthCode::kMemberImpaired,
-                    "writes wait until a snapshot has reached " + as_line(receivers),
-                    "wait, and restart no node that is running");
 }
 
 }  // namespace ram::node

@@ -330,7 +330,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
   if (availability_.is_stalled(now, member.id) || availability_.needs_snapshot(member.id) ||
-      obstacle_of(now, member) == Obstacle::kBehind) {
+      availability_.is_behind(now, member.id)) {
     return MemberState::kCatchingUp;
   }
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
