@@ -70,7 +70,7 @@ class Cluster : public Script {
       network().limit(from, place.number(), bytes_per_ms);
     }
   }
-  // Returns when `receiver` has dropped its data, and the others have had time to learn of it.
+  // Returns when the transfer has begun, and the others have had time to learn of it.
   void begin_transfer(Place& receiver, uint64_t bytes_per_ms = kSlowLink) {
     isolate(receiver);
     fill(60);
@@ -86,7 +86,7 @@ class Cluster : public Script {
     pass(300ms);
     limit_links_to(receiver, bytes_per_ms);
     rejoin(receiver);
-    ASSERT_TRUE(pass_until([&] { return !receiver.slot().has_data(); }));
+    ASSERT_TRUE(pass_until([&] { return receives(receiver); }));
     pass(1s);
     ASSERT_TRUE(receives(receiver));
   }
@@ -141,6 +141,7 @@ MemberState state_at(const Place& place, const Place& member) {
 TEST(Obstacles, ALeaveIsRefusedUntilTheReceiverHasItsSnapshot) {
   Swarm old = tight();
   old.levels.assign(3, kLevelFour);
+  for (node::CoreLimits& limits : old.limits) limits.log_entries = 20;
   for (const Swarm& swarm : {tight(), tight(Script::durable()), old}) {
     Cluster c(swarm);
     Place& receiver = c.follower();

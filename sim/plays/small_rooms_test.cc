@@ -295,7 +295,7 @@ TEST(SmallRooms, WritersWaitForAStandbyThatHasDropped) {
   ASSERT_TRUE(write_keys(s, 200, 3'000));
   ASSERT_TRUE(drops_its_data(s, standby));
   s.lose(nullptr);
-  EXPECT_TRUE(catches_up_under_load(s, standby, 1'500)) << "it stays without data";
+  EXPECT_TRUE(catches_up_under_load(s, standby, 1'000)) << "it stays without data";
   EXPECT_EQ(s.failure(), "");
 }
 

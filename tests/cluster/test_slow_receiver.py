@@ -131,10 +131,10 @@ class NonVoter(Case):
             share = offered * self.GAP / (batches[first + offered] - batches[first])
             print(f"the writers get {share:.0%} of what they offer")
             self.assertGreater(share, 0.5)
-            self.assertFalse(self.receiver.is_ok())
+            self.assertFalse(self.receiver.status()["lease"])
 
             self.gate.release()
-            self.receiver.wait_ok()
+            nodes.wait_until(lambda: self.receiver.status()["lease"], "the receiver keeps up")
         nodes.wait_equal_digests([*self.others, self.receiver])
 
 

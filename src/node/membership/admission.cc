@@ -81,8 +81,10 @@ std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string
     case Obstacle::kSnapshot:
       return "voter " + name + " is receiving a snapshot; wait until `ram status` shows it as up";
     case Obstacle::kBehind:
-      if (is_blocked)
-        return "voter " + name + " receives no log entries; check its links" + or_evict;
+      if (is_blocked) {
+        return "voter " + name +
+               " is behind, and makes no progress now; if that lasts, check its links" + or_evict;
+      }
       return "voter " + name + " is catching up; wait until `ram status` shows it as up";
     case Obstacle::kDiskFull:
       return "the disk of voter " + name + " is full; free some space there";
