@@ -1,11 +1,16 @@
 #include "base/sized_thread.h"
 
+#include <unistd.h>
+
+#include <cstdint>
 #include <memory>
 #include <system_error>
 #include <utility>
 
 #include "base/check.h"
+#include "base/large_pages.h"
 #include "base/named_thread.h"
+#include "base/platform.h"
 
 namespace ram {
 namespace {
@@ -15,8 +20,29 @@ struct ThreadStart {
   std::function<void()> body;
 };
 
+// Where transparent huge pages are `always` on, Linux before 6.7 gives a stack a whole one at its
+// first touch, which pthread_create() has already made.
+void keep_stack_on_small_pages() {
+#ifdef __linux__
+  constexpr size_t kInUseBytes = size_t{64} << 10U;  // below this frame
+  pthread_attr_t attributes;
+  if (pthread_getattr_np(pthread_self(), &attributes) != 0) return;
+  void* bottom = nullptr;
+  size_t bytes = 0;
+  RAM_CHECK(pthread_attr_getstack(&attributes, &bottom, &bytes) == 0);
+  RAM_CHECK(pthread_attr_destroy(&attributes) == 0);
+  const auto page = static_cast<size_t>(::sysconf(_SC_PAGESIZE));
+  const size_t below =
+      reinterpret_cast<uintptr_t>(__builtin_frame_address(0)) - reinterpret_cast<uintptr_t>(bottom);
+  if (bytes < kLargePageBytes || below >= bytes || below < kInUseBytes) return;
+  prefer_small_pages(bottom, bytes);
+  platform::discard_pages(bottom, (below - kInUseBytes) / page * page);
+#endif
+}
+
 void* run_thread(void* argument) noexcept {
   const std::unique_ptr<ThreadStart> start(static_cast<ThreadStart*>(argument));
+  keep_stack_on_small_pages();
   set_up_thread(start->name);
   start->body();
   return nullptr;

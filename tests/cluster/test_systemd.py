@@ -3,6 +3,7 @@
 import configparser
 import os
 import pathlib
+import re
 import shlex
 import signal
 import socket
@@ -65,6 +66,51 @@ class Service(unittest.TestCase):
         self.assertEqual(dict(template["Service"]), dict(self.unit) | {
             "execstart": "/usr/bin/ram serve --config /etc/ram/%i.toml",
             "statedirectory": "ram/%i", "runtimedirectory": "ram/%i"})
+
+    def logged(self, *flags, is_journal=True):
+        """The standard output and error of a run that warns, and ends at once."""
+        journal, other = (self.enterContext(end) for end in socket.socketpair())
+        named = os.fstat((journal if is_journal else other).fileno())
+        environment = nodes.ENVIRONMENT | {"JOURNAL_STREAM": f"{named.st_dev}:{named.st_ino}"}
+        client, peer = nodes.free_ports(2)
+        with subprocess.Popen([nodes.BINARY, "serve", "--listen", f"127.0.0.1:{client}",
+                               "--cluster-listen", f"127.0.0.1:{peer}", *flags],
+                              env=environment | {"RAM_UNKNOWN": "1"}, stdout=subprocess.PIPE,
+                              stderr=journal, text=True) as node:
+            journal.close()
+            banner = node.stdout.readline()
+            node.terminate()
+            with other.makefile() as log:
+                return banner, log.read()
+
+    def test_each_line_for_the_journal_begins_with_its_priority(self):
+        banner, log = self.logged()
+        self.assertRegex(banner, "^ram ")
+        self.assertEqual({(line[:3], line.split()[2]) for line in log.splitlines()},
+                         {("<6>", "info"), ("<4>", "warning")})
+        self.assertRegex(self.logged("--log-format", "json")[1], r'(?m)^<4>{"time":.*"warning"')
+        self.assertRegex(self.logged("--no-such-flag")[1], "^<3>ram serve: ")
+        self.assertNotRegex(self.logged(is_journal=False)[1], "(?m)^<")
+
+    def test_only_memory_that_asks_for_huge_pages_can_get_them(self):
+        node, = self.nodes.cluster(1)
+        node.ask("SET", "small", "x" * 100_000)
+        if (b"mem_allocator:jemalloc" not in node.ask("INFO", "memory")
+                or not os.path.exists("/sys/kernel/mm/transparent_hugepage")):
+            return  # sanitizers have their own allocator
+
+        def sizes_with(advice):
+            """Of the anonymous mappings that are in use, and can hold a huge page."""
+            maps = pathlib.Path(f"/proc/{node.process.pid}/smaps").read_text()
+            found = re.findall(r"(?s)rw-p 0+ 00:00 0 *\nSize: +(\d+) kB.*?\nRss: +(\d+) kB"
+                               r".*?\nVmFlags:([^\n]*)", maps)
+            return [int(size) << 10 for size, resident, flags in found
+                    if int(resident) and int(size) >= 4 << 10
+                    and {"nh", "hg"} & set(flags.split()) == advice]
+        self.assertTrue(sizes_with({"nh"}))
+        self.assertEqual(sizes_with(set()), [])
+        node.ask("SET", "large", "x" * (8 << 20))
+        self.assertTrue(sizes_with({"hg"}))
 
     def test_reload_rereads_the_files_and_warns_of_a_password_that_is_a_comment(self):
         passwords = self.nodes.directory / "passwords"

@@ -1,10 +1,13 @@
 #include "cli/serve/allocator.h"
 
 #include <malloc.h>
+#include <pthread.h>
 
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+
+#include "base/check.h"
 
 // jemalloc's control function. It is null if the process does not use jemalloc.
 extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_bytes,
@@ -19,10 +22,11 @@ extern "C" __attribute__((weak)) int mallctl(const char* name, void* old_value, 
 // - narenas: free pages serve only their own arena. The default is four arenas for each core.
 // - thp: where transparent huge pages are `always` on, each sparsely used arena would take whole
 //   ones. Large blocks still ask for them (base/large_pages.h). Only Linux has the option.
+// - max_background_threads: later ones would start with large stacks, which take huge pages too.
 extern "C" {
 [[gnu::visibility("default")]] const char* malloc_conf =
 #ifdef __linux__
-    "thp:never,"
+    "thp:never,max_background_threads:1,"
 #endif
     "oversize_threshold:67108864,dirty_decay_ms:5000,muzzy_decay_ms:0,lg_tcache_max:14,narenas:8";
 }
@@ -38,14 +42,31 @@ std::optional<size_t> allocator_figure(const char* name) {
   return value;
 }
 
+// jemalloc's background thread returns freed pages to the system, even while the process is idle.
+// If that thread cannot start, our own threads return them.
+void start_background_thread() {
+#ifdef __GLIBC__
+  // It takes the default stack, which is for this moment too small for a huge page.
+  pthread_attr_t usual;
+  pthread_attr_t small;
+  RAM_CHECK(pthread_getattr_default_np(&usual) == 0 && pthread_attr_init(&small) == 0);
+  (void)pthread_attr_setstacksize(&small, size_t{1} << 20U);
+  (void)pthread_setattr_default_np(&small);
+#endif
+  bool on = true;
+  (void)mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+#ifdef __GLIBC__
+  (void)pthread_setattr_default_np(&usual);
+  (void)pthread_attr_destroy(&small);
+  (void)pthread_attr_destroy(&usual);
+#endif
+}
+
 }  // namespace
 
 std::string settle_allocator() {
   if (mallctl != nullptr) {
-    // jemalloc's background thread returns freed pages to the system, even while the process is
-    // idle. If that thread cannot start, our own threads return them.
-    bool on = true;
-    (void)mallctl("background_thread", nullptr, nullptr, &on, sizeof on);
+    start_background_thread();
     const char* version = "";
     size_t bytes = sizeof(void*);
     (void)mallctl("version", &version, &bytes, nullptr, 0);
