@@ -145,7 +145,7 @@ class Moves(unittest.TestCase):
         (node,) = self.enterContext(shards.Deployment(1)).add_shard("a")
         said = nodes.run("status", address_of(node.wait_ok()))[1]
         self.assertIn("ram shard init", said)
-        self.assertNotIn("in doubt", said)
+        self.assertNotIn("doubt", said + nodes.run("shard", "status", address_of(node))[1])
 
     def test_the_monitoring_user_of_the_manual_sees_all_shards(self):
         deployment = self.deploy(1)

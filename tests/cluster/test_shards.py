@@ -75,7 +75,7 @@ class Shards(clients.Checks, unittest.TestCase):
         nodes.wait_until(lambda: deployment.status()["b"]["state"] == "doubt", "b is in doubt")
         self.assertRaisesRegex(resp.NotApplied, "not served", b.ask, "GET", key)
         self.assert_fails(deployment.run("status"), 1, "slots 5461-6999 are not served")
-        self.assertRegex(nodes.run("status", shards.address_of(b))[1], "shard +b, empty")
+        self.assertRegex(nodes.run("status", shards.address_of(b))[1], "shard +b, doubt")
         repair = ("repair", "--also", shards.address_of(c))
         self.assert_fails(deployment.run(*repair, at=b), 1, "add --accept-loss")
         self.assertEqual(deployment.must(*repair, "--accept-loss", at=b),

@@ -37,7 +37,7 @@ struct ShardSummary {
   std::string name;
   SlotRange range;
   std::string state = "unreachable";
-  bool is_empty = false;  // its state is "doubt", although it is usually just new
+  bool is_empty = false;  // its state is "doubt", although no other shard knows of it
   uint64_t keys = 0;
   uint64_t memory_bytes = 0;
   std::string leader;
@@ -129,7 +129,8 @@ ShardSummary summarize_shard(const ShardClient& client, const FoundShard& found)
     return shard;
   }
   shard.state = shard_state_name(found.served().state);
-  shard.is_empty = !found.report->table.self;
+  shard.is_empty =
+      !found.report->table.self && found.report->callers.empty() && found.report->calls.empty();
   shard.address = leader_address(found.report->own);
   shard.copies = found.report->copies;
   if (std::string advice = shard_advice(*found.report); !advice.empty()) {
