@@ -99,6 +99,9 @@ ram_cluster_test(slow_receiver CASES Voter LABELS more)
 ram_cluster_test(slow_non_voter FILE slow_receiver CASES NonVoter LABELS long)
 set_tests_properties(cluster_slow_non_voter PROPERTIES RUN_SERIAL ON)  # it measures the writes
 ram_cluster_test(light_info)
+ram_cluster_test(stalled_clients LABELS more)
+ram_cluster_test(resize LABELS more)
+ram_cluster_test(shard_balance LABELS more)
 ram_cluster_test(endurance LABELS long)
 ram_cluster_test(embedded NEEDS embedded_server example_leader
   ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)

@@ -18,6 +18,7 @@ namespace {
 // A measurement costs system calls for each stalled connection, so a long one is repeated later.
 constexpr Duration kSocketMeasurePauseMin = std::chrono::milliseconds(10);
 constexpr int kSocketMeasurePauseFactor = 20;
+constexpr Duration kSocketWriterPauseMax = std::chrono::seconds(1);
 
 // They hold without asking the system for the size of the process.
 SocketBounds lowest_socket_bounds(const FrontOptions& options) {
@@ -95,7 +96,7 @@ void SocketBudget::measure() {
 }
 
 // Clients that read nothing come before the others. Among them, large buffers make room for the
-// clients that are blocked in writing, which may still finish.
+// clients that are still writing a pipeline, and will read after that.
 void SocketBudget::close_largest(size_t kept, size_t most) {
   struct Holder {
     bool reads_nothing;
@@ -109,8 +110,9 @@ void SocketBudget::close_largest(size_t kept, size_t most) {
     const size_t bytes = connection->is_held_back() ? 0 : connection->socket_bytes();
     if (bytes == 0) continue;
     const bool reads_nothing = connection->reads_nothing(now);
-    const bool is_first =
-        reads_nothing && !connection->is_blocked_writer() && bytes > 8 * kSocketBytesMin;
+    const bool is_writing = connection->is_blocked_writer() ||
+                            now - connection->client().active_at < kSocketWriterPauseMax;
+    const bool is_first = reads_nothing && !is_writing && bytes > 8 * kSocketBytesMin;
     holders.push_back({reads_nothing, is_first, bytes, connection});
   }
   std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
