@@ -1,10 +1,17 @@
 """The steps of shards.md, and a client that writes during its procedures."""
 
+import base64
+import configparser
+import contextlib
+import http.client
 import itertools
+import pathlib
 import random
 import signal
+import ssl
 import threading
 
+import marks
 import nodes
 import released
 import resp
@@ -15,6 +22,11 @@ from scenes import step
 
 # The slots of the two shards of the scene `running`, by the first letter of their nodes.
 HALVES = {"n": range(shards.SLOTS // 2), "b": range(shards.SLOTS // 2, shards.SLOTS)}
+SHARED_SETTINGS = """\
+cluster-secret-file = "/etc/ram/secret"
+password-file = "/etc/ram/password"
+max-memory = "64MiB"
+"""
 
 
 def _key(number):
@@ -136,8 +148,25 @@ class Scene(scenes.Scene):
         self.terminal.patience = 10 * nodes.PATIENCE
         for name in ("n1", "n2", "n3", "n4"):
             self._certify(name)
-        self.terminal.run("OPTIONS='--cluster-secret-file /etc/ram/secret"
-                          " --password-file /etc/ram/password --max-memory 64MiB'")
+        pathlib.Path("/etc/ram/shared.toml").write_text(SHARED_SETTINGS)
+        unit = configparser.ConfigParser(interpolation=None)
+        unit.read(marks.ROOT / "packaging/debian/ram@.service")
+        start = unit["Service"]["ExecStart"].removeprefix("/usr/bin/").replace("%i", "${3#ram@}")
+        # All machines are this one, and it has no systemd.
+        self.terminal.run('ssh() { eval "${*:2}"; }')
+        self.terminal.run(f"systemctl() {{ if [[ $1 == enable ]]; then {start} & fi; }}")
+
+    @step
+    def has_metrics(self):
+        """Each node has, at its own address, what Prometheus asks for."""
+        context = ssl.create_default_context(cafile="/etc/ram/ca.pem")
+        login = base64.b64encode(f"default:{self._password('$RAM_PASSWORD_FILE')}".encode())
+        for node in self.deployment.nodes():
+            address = node.address.replace("127.", "10.").replace(":64", ":84")
+            with contextlib.closing(http.client.HTTPSConnection(address, context=context)) as web:
+                web.request("GET", "/metrics", headers={"Authorization": b"Basic " + login})
+                if b"ram_shard_slots" not in web.getresponse().read():
+                    raise AssertionError(f"{address} has no metrics")
 
     @step
     def has_nodes(self, *counts):
