@@ -151,7 +151,9 @@ class Scene(scenes.Scene):
         pathlib.Path("/etc/ram/shared.toml").write_text(SHARED_SETTINGS)
         unit = configparser.ConfigParser(interpolation=None)
         unit.read(marks.ROOT / "packaging/debian/ram@.service")
-        start = unit["Service"]["ExecStart"].removeprefix("/usr/bin/").replace("%i", "${3#ram@}")
+        start = (f'mkdir -p /var/lib/{unit["Service"]["StateDirectory"]}; '
+                 + unit["Service"]["ExecStart"].removeprefix("/usr/bin/"))
+        start = start.replace("%i", "${3#ram@}")
         # All machines are this one, and it has no systemd.
         self.terminal.run('ssh() { eval "${*:2}"; }')
         self.terminal.run(f"systemctl() {{ if [[ $1 == enable ]]; then {start} & fi; }}")
