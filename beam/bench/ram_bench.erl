@@ -1,7 +1,7 @@
 %% Benchmarks on three VMs; see beam/bench/run.
 -module(ram_bench).
 
--export([peers/1, gets/1, singletons/1, schedulers/1]).
+-export([peers/1, gets/1, singletons/1, schedulers/1, ets/1, nifs/1]).
 
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2]).
 
@@ -9,7 +9,10 @@
 -define(KEYS, 10000).
 
 with_cluster(Measure) ->
-    Vms = ram_test_vm:start_all([a, b, c], #{}),
+    with_cluster(#{}, Measure).
+
+with_cluster(Settings, Measure) ->
+    Vms = ram_test_vm:start_all([a, b, c], Settings),
     %% mnesia warns of overload, and ram of nodes that stop.
     on_all(Vms, fun() -> logger:set_primary_config(level, error) end),
     ram_test_vm:connect(Vms),
@@ -151,6 +154,31 @@ get_times(Key, Value, Milliseconds) ->
              || _ <- lists:seq(1, 5)],
     [Size | Times] ++ [Ram / Ets, Ram / (2 * Ets + Once)] ++
         [lists:nth(3, lists:sort(Each)) || Each <- tuple_to_list(lists:unzip(Steps))].
+
+%% `Pattern' is a regular expression for the titles of the loads.
+ets(Pattern) ->
+    io:format("| CPU time for a call or a row, ns | ram | ets | ratio | ram, wall time |~n"
+              "|---|---|---|---|---|~n"),
+    Titles = matching(Pattern, ram_bench_reads:titles()),
+    [with_cluster(Settings, fun([Leader, Follower, _]) ->
+         [io:format("| ~s | ~b | ~b | ~.2f | ~b |~n",
+                    [Title, round(Ram), round(Ets), Ratio, round(Wall)])
+          || Title <- Titles, ram_bench_reads:settings(Title) =:= Settings,
+             [Ram, Ets, Ratio, Wall] <-
+                 [call(Follower, ram_bench_reads, measure, [Title, name(Leader)])]]
+     end) || Settings <- lists:usort(lists:map(fun ram_bench_reads:settings/1, Titles))].
+
+nifs(Pattern) ->
+    io:format("| longest NIF call of a read, us | CPU, p50 of runs | CPU, max | wall, max |~n"
+              "|---|---|---|---|~n"),
+    with_cluster(fun([_, Follower, _]) ->
+        [io:format("| ~s | ~b | ~b | ~b |~n",
+                   [Title | call(Follower, ram_bench_nifs, measure, [Title])])
+         || Title <- matching(Pattern, ram_bench_nifs:titles())]
+    end).
+
+matching(Pattern, Titles) ->
+    [Title || Title <- Titles, re:run(Title, Pattern) =/= nomatch].
 
 %% Writes
 
