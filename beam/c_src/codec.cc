@@ -40,6 +40,11 @@ Term decode_term(ErlNifEnv* env, const Term* arguments) {
   return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
 }
 
+Term decode_any_term(ErlNifEnv* env, const Term* arguments) {
+  const std::optional<Term> term = decode_by_vm(env, get_bytes(env, arguments[0]));
+  return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
+}
+
 Term decode_terms(ErlNifEnv* env, const Term* arguments) {
   return make_run(env, decode_run(env, get_bytes(env, arguments[0]),
                                   get_unsigned(env, arguments[1]), arguments[2]));

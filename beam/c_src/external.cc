@@ -4,13 +4,14 @@
 
 #include "beam/c_src/external.h"
 
-#include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
+#include <span>
 #include <string>
 #include <vector>
 
+#include "beam/c_src/atom_cache.h"
 #include "beam/c_src/call.h"
 #include "beam/c_src/external_format.h"
 
@@ -23,98 +24,100 @@ constexpr size_t kInlineDecodeBytesMax = 8192;
 constexpr size_t kTermsOfLongEncodingMax = 256;
 // A run of terms ends with the one that passes this.
 constexpr size_t kRunBytes = 4096;
+// Even with the slowest map keys, the VM decodes this much in 0.2 ms.
+constexpr size_t kAnyTermBytesMax = 2048;
 
-// An atom is never freed, and is the same term in every environment.
-class AtomCache {
+// Estimates how many nanoseconds the VM needs to decode a term.
+class DecodingEstimate {
  public:
-  static constexpr size_t kNameBytesMax = 55;
+  static constexpr size_t kNanosecondsMax = 500'000;
 
-  // Requires a Latin-1 name of at most kNameBytesMax.
-  Term get(ErlNifEnv* env, std::string_view name) {
-    size_t hash = 0;
-    for (const char byte : name) hash = hash * 31 + static_cast<uint8_t>(byte);
-    Slot& slot = slots_[hash % slots_.size()];
-    if (slot.atom == 0 || std::string_view(slot.name.data(), slot.size) != name) {
-      slot.atom = make_atom(env, name);
-      slot.size = static_cast<uint8_t>(name.size());
-      name.copy(slot.name.data(), name.size());
-    }
-    return slot.atom;
-  }
+  // Of the first term of `in`. It stops at an unknown type, and as soon as the term is too slow for
+  // one step.
+  explicit DecodingEstimate(std::string_view in) : in_(in) { is_complete_ = add(1, 0, 0); }
+
+  bool is_complete() const { return is_complete_; }
+  size_t nanoseconds() const { return time_; }
 
  private:
-  struct Slot {
-    Term atom = 0;
-    uint8_t size = 0;
-    std::array<char, kNameBytesMax> name{};
-  };
-  std::array<Slot, 256> slots_{};
+  static constexpr size_t kPerTerm = 12;
+  static constexpr size_t kPerCharacter = 4;
+  static constexpr size_t kPerHashedKey = 200;
+  static constexpr size_t kUnhashedKeysMax = 32;
+  static constexpr size_t kHashesOfKey = 4;
+  static constexpr size_t kBytesPerNanosecond = 2;  // of a hash or a comparison
+  static constexpr int kMapNestingMax = 64;
+
+  // For the VM's tables of atoms, nodes and funs.
+  static size_t time_of_interning(uint64_t tag) {
+    switch (tag) {
+      case kAtomExt:
+      case kSmallAtomExt:
+      case kAtomUtf8Ext:
+      case kSmallAtomUtf8Ext:
+        return 120;
+      case kNewPidExt:
+      case kNewPortExt:
+      case kV4PortExt:
+      case kNewerReferenceExt:
+        return 400;
+      case kExportExt:
+      case kNewFunExt:
+        return 1000;
+      default:
+        return 0;
+    }
+  }
+
+  // NOLINTBEGIN(misc-no-recursion): bounded by kMapNestingMax
+  // `visits` says how often the enclosing maps compare or hash these terms, as parts of their keys.
+  bool add(size_t terms, size_t visits, int depth) {
+    for (; terms > 0; --terms) {
+      const std::optional<TermHead> head = take_head(in_);
+      if (!head) return false;
+      const size_t walk = kPerTerm + (head->tag == kStringExt ? head->bytes * kPerCharacter : 0);
+      time_ += walk + visits * (walk + head->bytes / kBytesPerNanosecond);
+      time_ += time_of_interning(head->tag);
+      if (time_ > kNanosecondsMax) return false;
+      if (head->tag != kMapExt) {
+        terms += head->elements;
+      } else if (depth == kMapNestingMax || !add_map(head->elements / 2, visits, depth + 1)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  // The VM hashes the keys of a large map, and sorts those of a small one by insertion.
+  bool add_map(size_t keys, size_t visits, int depth) {
+    const bool is_hashed = keys > kUnhashedKeysMax;
+    const size_t visits_of_key = visits + (is_hashed ? kHashesOfKey : keys / 2);
+    for (; keys > 0; --keys) {
+      if (is_hashed) time_ += kPerHashedKey;
+      if (!add(1, visits_of_key, depth) || !add(1, visits, depth)) return false;
+    }
+    return true;
+  }
+  // NOLINTEND(misc-no-recursion)
+
+  std::string_view in_;
+  size_t time_ = 0;
+  bool is_complete_ = false;
 };
 
-// About how many nanoseconds the VM needs for these terms. Returns nullopt as soon as that is too
-// long for one step, or at a rare type.
-std::optional<size_t> estimate_decoding(std::string_view in) {
-  constexpr size_t kNanosecondsMax = 500'000;
-  constexpr size_t kPerTerm = 12;
-  constexpr size_t kPerAtom = 120;
-  constexpr size_t kPerHashedKey = 250;
-  constexpr size_t kUnhashedKeysMax = 32;
-  constexpr size_t kPerCharacter = 4;
-  size_t time = 0;
-  while (!in.empty()) {
-    // The most common terms first: this pass must cost much less than the decoding.
-    if (const auto tag = static_cast<uint8_t>(in[0]);
-        in.size() >= 2 && (tag == kSmallIntegerExt || tag == kSmallTupleExt)) {
-      in.remove_prefix(2);
-      time += kPerTerm;
-      continue;
-    }
-    size_t rest = 0;  // of this term's bytes, without its elements
-    switch (const uint64_t tag = take_word(in, 1)) {
-      case kNilExt:
-        break;
-
-      case kIntegerExt:
-      case kListExt:
-      case kLargeTupleExt:
-        rest = 4;
-        break;
-      case kNewFloatExt:
-        rest = 8;
-        break;
-      case kSmallBigExt:
-        rest = 1 + take_word(in, 1);
-        break;
-      case kBinaryExt:
-        rest = take_word(in, 4);
-        break;
-      case kStringExt:
-        rest = take_word(in, 2);
-        time += rest * kPerCharacter;
-        break;
-      case kAtomExt:
-      case kSmallAtomUtf8Ext:
-        rest = take_word(in, tag == kAtomExt ? 2 : 1);
-        time += kPerAtom;
-        break;
-      case kMapExt:
-        if (const size_t keys = take_word(in, 4); keys > kUnhashedKeysMax) {
-          time += keys * kPerHashedKey;
-        }
-        break;
-      default:
-        return std::nullopt;
-    }
-    take_bytes(in, rest);
-    time += kPerTerm;
-    if (time > kNanosecondsMax) break;
-  }
-  return time <= kNanosecondsMax ? std::optional(time) : std::nullopt;
+// Returns nullopt if the term is too slow for one step, or has an unknown type.
+std::optional<size_t> time_of_decoding(std::string_view term) {
+  // Most terms that are far too slow show it in their first part.
+  constexpr size_t kParts = 16;
+  const DecodingEstimate part(term.substr(0, term.size() / kParts));
+  if (part.nanoseconds() * kParts > 2 * DecodingEstimate::kNanosecondsMax) return std::nullopt;
+  const DecodingEstimate whole(term);
+  return whole.is_complete() ? std::optional(whole.nanoseconds()) : std::nullopt;
 }
 
-AtomCache& atom_cache() {
-  static constinit thread_local AtomCache cache;
-  return cache;
+bool may_have_map(std::string_view bytes) {
+  constexpr std::array<char, 3> kStartOfMap{kMapExt, 0, 0};  // with fewer than 65,536 keys
+  return bytes.find({kStartOfMap.data(), kStartOfMap.size()}) != std::string_view::npos;
 }
 
 class SmallTermDecoder {
@@ -124,85 +127,95 @@ class SmallTermDecoder {
 
   std::optional<Term> decode() {
     Term term = 0;
-    return read(term, 0) && in_.empty() ? std::optional(term) : std::nullopt;
+    return read({&term, 1}, 0) && in_.empty() ? std::optional(term) : std::nullopt;
   }
 
   // Decodes the first term, and returns its bytes, or 0 to give up.
   size_t decode_first(Term& term) {
     const size_t before = in_.size();
-    return read(term, 0) ? before - in_.size() : 0;
+    return read({&term, 1}, 0) ? before - in_.size() : 0;
   }
 
  private:
   static constexpr int kNestingMax = 16;
   static constexpr size_t kElementsMax = 32;
-  using Elements = std::array<Term, kElementsMax>;
 
-  // These return false to give up.
   // NOLINTBEGIN(misc-no-recursion,*-member-init): bounded by kNestingMax; read() fills the arrays
-  bool read(Term& term, int depth) {
-    uint64_t word = 0;
-    std::string_view bytes;
-    switch (const uint64_t tag = take_word(in_, 1)) {
-      case kSmallIntegerExt:
-      case kIntegerExt:
-        if (!read_word(word, tag == kIntegerExt ? 4 : 1)) return false;
-        term = enif_make_int(env_, static_cast<int32_t>(word));
-        return true;
-      case kNewFloatExt:
-        if (!read_word(word, 8) || !std::isfinite(std::bit_cast<double>(word))) return false;
-        term = enif_make_double(env_, std::bit_cast<double>(word));
-        return true;
-      case kAtomExt:
-      case kSmallAtomUtf8Ext:
-        if (!read_bytes(bytes, tag == kAtomExt ? 2 : 1)) return false;
-        if (bytes.size() > AtomCache::kNameBytesMax) return false;
-        if (tag != kAtomExt && !is_ascii(bytes)) return false;
-        term = cache_.get(env_, bytes);
-        return true;
-      case kBinaryExt:
-        if (!read_bytes(bytes, 4)) return false;
-        term = make_binary(env_, bytes);
-        return true;
-      case kStringExt:
-        if (!read_bytes(bytes, 2) || !spend(bytes.size())) return false;
-        term = enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1);
-        return true;
-      case kNilExt:
-        term = enif_make_list_from_array(env_, nullptr, 0);
-        return true;
-      case kSmallTupleExt:
-      case kListExt:
-      case kMapExt:
-        if (!read_word(word, tag == kSmallTupleExt ? 1 : 4)) return false;
-        if (word > kElementsMax || depth == kNestingMax || !spend(word)) return false;
-        return tag == kMapExt ? read_map(term, word, depth + 1)
-                              : read_sequence(term, tag, word, depth + 1);
-      default:
-        return false;
+  // Returns false to give up. The loop works on a copy of in_, which can stay in registers.
+  bool read(std::span<Term> terms, int depth) {
+    std::string_view in = in_;
+    for (Term& term : terms) {
+      const uint64_t tag = take_word(in, 1);
+      if (tag == kSmallTupleExt || tag == kListExt || tag == kMapExt) {
+        in_ = in;
+        term = read_container(tag, depth + 1);
+        in = in_;
+      } else {
+        term = read_leaf(tag, in);
+      }
+      if (term == kNoTerm) return false;
     }
+    in_ = in;
+    return true;
   }
 
-  bool read_sequence(Term& term, uint64_t tag, size_t count, int depth) {
-    Elements elements;
-    for (size_t i = 0; i < count; ++i) {
-      if (!read(elements[i], depth)) return false;
+  Term read_container(uint64_t tag, int depth) {
+    uint64_t count = 0;
+    if (!(tag == kSmallTupleExt ? read_word<1>(in_, count) : read_word<4>(in_, count))) {
+      return kNoTerm;
     }
+    if (count > kElementsMax || depth > kNestingMax || !spend(count)) return kNoTerm;
+    std::array<Term, 2 * kElementsMax> elements;
+    if (!read({elements.data(), tag == kMapExt ? 2 * count : count}, depth)) return kNoTerm;
     const auto size = static_cast<unsigned>(count);
-    term = tag == kListExt ? enif_make_list_from_array(env_, elements.data(), size)
-                           : enif_make_tuple_from_array(env_, elements.data(), size);
-    return tag != kListExt || take_word(in_, 1) == kNilExt;
-  }
-
-  bool read_map(Term& term, size_t count, int depth) {
-    Elements keys;
-    Elements values;
-    for (size_t i = 0; i < count; ++i) {
-      if (!read(keys[i], depth) || !read(values[i], depth)) return false;
+    if (tag == kSmallTupleExt) return enif_make_tuple_from_array(env_, elements.data(), size);
+    if (tag == kListExt) {
+      if (take_word(in_, 1) != kNilExt) return kNoTerm;
+      return enif_make_list_from_array(env_, elements.data(), size);
     }
-    return enif_make_map_from_arrays(env_, keys.data(), values.data(), count, &term) != 0;
+    std::array<Term, kElementsMax> values;
+    for (size_t i = 0; i < count; ++i) {
+      values[i] = elements[2 * i + 1];
+      elements[i] = elements[2 * i];
+    }
+    Term map = kNoTerm;
+    const int is_map = enif_make_map_from_arrays(env_, elements.data(), values.data(), count, &map);
+    return is_map != 0 ? map : kNoTerm;
   }
   // NOLINTEND(misc-no-recursion,*-member-init)
+
+  [[gnu::always_inline]] Term read_leaf(uint64_t tag, std::string_view& in) {
+    uint64_t word = 0;
+    std::string_view bytes;
+    switch (tag) {
+      case kSmallIntegerExt:
+      case kIntegerExt:
+        if (!(tag == kIntegerExt ? read_word<4>(in, word) : read_word<1>(in, word))) return kNoTerm;
+        return enif_make_int(env_, static_cast<int32_t>(word));
+      case kSmallBigExt: {
+        const std::optional<int64_t> number = take_small_big(in);
+        return number ? enif_make_int64(env_, *number) : kNoTerm;
+      }
+      case kNewFloatExt:
+        if (!read_word<8>(in, word) || !std::isfinite(std::bit_cast<double>(word))) return kNoTerm;
+        return enif_make_double(env_, std::bit_cast<double>(word));
+      case kAtomExt:
+      case kSmallAtomUtf8Ext:
+        if (!(tag == kAtomExt ? read_bytes<2>(in, bytes) : read_bytes<1>(in, bytes))) {
+          return kNoTerm;
+        }
+        return cache_.get(env_, bytes);
+      case kBinaryExt:
+        return read_bytes<4>(in, bytes) ? make_binary(env_, bytes) : kNoTerm;
+      case kStringExt:
+        if (!read_bytes<2>(in, bytes) || !spend(bytes.size())) return kNoTerm;
+        return enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1);
+      case kNilExt:
+        return enif_make_list_from_array(env_, nullptr, 0);
+      default:
+        return kNoTerm;
+    }
+  }
 
   bool spend(size_t terms) {
     if (terms > terms_left_) return false;
@@ -210,21 +223,19 @@ class SmallTermDecoder {
     return true;
   }
 
-  bool read_word(uint64_t& word, size_t bytes) {
-    if (in_.size() < bytes) return false;
-    word = take_word(in_, bytes);
+  template <size_t kBytes>
+  [[gnu::always_inline]] static bool read_word(std::string_view& in, uint64_t& word) {
+    if (in.size() < kBytes) return false;
+    word = take_word(in, kBytes);
     return true;
   }
 
-  bool read_bytes(std::string_view& bytes, size_t length_bytes) {
+  template <size_t kLengthBytes>
+  [[gnu::always_inline]] static bool read_bytes(std::string_view& in, std::string_view& bytes) {
     uint64_t length = 0;
-    if (!read_word(length, length_bytes) || in_.size() < length) return false;
-    bytes = take_bytes(in_, length);
+    if (!read_word<kLengthBytes>(in, length) || in.size() < length) return false;
+    bytes = take_bytes(in, length);
     return true;
-  }
-
-  static bool is_ascii(std::string_view text) {
-    return std::ranges::all_of(text, [](char byte) { return static_cast<uint8_t>(byte) < 0x80; });
   }
 
   ErlNifEnv* env_;
@@ -236,9 +247,8 @@ class SmallTermDecoder {
 // Reads the elements of a large term, for one step.
 class RunReader {
  public:
-  RunReader(ErlNifEnv* env, std::string_view bytes) : env_(env) {
-    window_.append(bytes.substr(0, kRunBytes + kInlineDecodeBytesMax));
-  }
+  RunReader(ErlNifEnv* env, std::string_view bytes)
+      : env_(env), window_(bytes.substr(0, kRunBytes + kInlineDecodeBytesMax)) {}
 
   size_t used() const { return used_; }
   bool has_time() const { return used_ < kRunBytes; }
@@ -246,45 +256,60 @@ class RunReader {
     charge_codec(env_, bytes == 0 ? window_.size() / 4 : bytes);
   }
 
-  // Returns false at a large or malformed term.
+  // Returns false at a large, slow or malformed term.
   bool read(Term& term) {
-    const std::string_view in = std::string_view(window_).substr(1 + used_);
-    size_t size = SmallTermDecoder(env_, cache_, in, SIZE_MAX).decode_first(term);
-    if (size == 0) {
-      window_[used_] = kExternalMark;
-      const auto* const marked = reinterpret_cast<const unsigned char*>(&window_[used_]);
-      const size_t with_mark = enif_binary_to_term(env_, marked, 1 + in.size(), &term, 0);
-      if (with_mark == 0) return false;
-      size = with_mark - 1;
-    }
+    SmallTermDecoder decoder(env_, cache_, window_.substr(used_, kRunBytes), SIZE_MAX);
+    size_t size = decoder.decode_first(term);
+    if (size == 0) size = read_by_vm(term);
     used_ += size;
-    return true;
+    return size != 0;
   }
 
  private:
+  size_t read_by_vm(Term& term) {
+    std::string_view in = window_.substr(used_);
+    if (marked_.empty()) {
+      marked_.append(1, kExternalMark).append(window_);
+      may_have_map_ = may_have_map(in);
+    }
+    if (may_have_map_ && !DecodingEstimate(in).is_complete()) in = in.substr(0, kAnyTermBytesMax);
+    marked_[used_] = kExternalMark;
+    const auto* const start = reinterpret_cast<const unsigned char*>(&marked_[used_]);
+    const size_t with_mark = enif_binary_to_term(env_, start, 1 + in.size(), &term, 0);
+    return with_mark == 0 ? 0 : with_mark - 1;
+  }
+
   ErlNifEnv* env_;
-  AtomCache& cache_ = atom_cache();
-  // A copy, because the VM needs the mark before each term. It overwrites a byte that is done with.
-  std::string window_ = std::string(1, kExternalMark);
+  AtomCache& cache_ = AtomCache::of_this_thread();
+  std::string_view window_;
   size_t used_ = 0;
+  // A copy of the window, because the VM needs the mark before each term. That overwrites a byte
+  // that is done with. Empty until the VM is needed.
+  std::string marked_;
+  bool may_have_map_ = false;
 };
 
 }  // namespace
 
-std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
+// Not inlined, because fetch() inlines all else that a value needs.
+[[gnu::noinline]] std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
   if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return std::nullopt;
   if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return std::nullopt;
   const bool is_long = bytes.size() > kInlineDecodeBytesMax;
   is_long ? charge(env, bytes.size() / kCopyBytesPerPercent) : charge_codec(env, bytes.size());
-  SmallTermDecoder decoder(env, atom_cache(), bytes.substr(1),
+  SmallTermDecoder decoder(env, AtomCache::of_this_thread(), bytes.substr(1),
                            is_long ? kTermsOfLongEncodingMax : SIZE_MAX);
   if (const auto term = decoder.decode()) return term;
-  if (is_long) {
+  if (is_long || (bytes.size() > kAnyTermBytesMax && may_have_map(bytes))) {
     constexpr size_t kNanosecondsPerPercent = 2000;
-    const std::optional<size_t> time = estimate_decoding(bytes.substr(1));
+    const std::optional<size_t> time = time_of_decoding(bytes.substr(1));
     if (!time) return std::nullopt;
     charge(env, *time / kNanosecondsPerPercent);
   }
+  return decode_by_vm(env, bytes);
+}
+
+std::optional<Term> decode_by_vm(ErlNifEnv* env, std::string_view bytes) {
   const auto* const data = reinterpret_cast<const unsigned char*>(bytes.data());
   Term term = 0;
   if (enif_binary_to_term(env, data, bytes.size(), &term, 0) != bytes.size()) return std::nullopt;

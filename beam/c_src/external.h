@@ -18,6 +18,9 @@ inline constexpr char kExternalMark = static_cast<char>(131);
 // exactly one term, or might take too long for a call that cannot yield.
 std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes);
 
+// The same without a limit on its time. The term must not be compressed.
+std::optional<Term> decode_by_vm(ErlNifEnv* env, std::string_view bytes);
+
 struct DecodedRun {
   size_t count = 0;
   size_t bytes = 0;

@@ -10,35 +10,13 @@
 
 #include "base/limits.h"
 #include "beam/c_src/external_format.h"
+#include "beam/c_src/key_format.h"
 
 namespace ram::beam {
 namespace {
 
-constexpr uint8_t kEscape = 0;
-constexpr uint8_t kKeyVersion = 1;
-constexpr uint8_t kOrderedKeyVersion = 2;
-constexpr uint8_t kEscapedBinary = 255;
-
 constexpr int kDepthMax = 100;
 constexpr size_t kBignumBytesMax = 4000;  // its exponent must fit into 15 bits
-
-enum Tag : uint8_t {
-  kNegative = 0x02,
-  kZero = 0x03,
-  kFraction = 0x04,  // followed by the tags of the exponents 1 to 64
-  kHuge = 0x45,
-  kFloatInMapKey = 0x46,
-  kAtom = 0x50,
-  kReference = 0x51,
-  kFun = 0x52,
-  kPort = 0x53,
-  kPid = 0x54,
-  kTuple = 0x55,
-  kMap = 0x56,
-  kNil = 0x57,
-  kCons = 0x58,
-  kBits = 0x59,
-};
 
 // A closure must not be serialized, because it can be of any size. The NIF interface distinguishes
 // the two kinds of fun only when it prints them: `fun m:f/1`, and `#Fun<...>` without the captured

@@ -30,7 +30,15 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .in_reservation = make_atom(env, "in_reservation"),
            .default_table = make_atom(env, "default_table"),
            .forward = make_atom(env, "forward"),
-           .append = make_atom(env, "append")};
+           .append = make_atom(env, "append"),
+           .yes = make_atom(env, "true"),
+           .no = make_atom(env, "false"),
+           .row = make_atom(env, "row"),
+           .objects = make_atom(env, "objects"),
+           .at_least = make_atom(env, "at_least"),
+           .at_most = make_atom(env, "at_most"),
+           .bag = make_atom(env, "bag"),
+           .duplicate_bag = make_atom(env, "duplicate_bag")};
   const bool has_types = nif::open_watch_type(env) && nif::open_reservation_type(env);
   return has_types ? 0 : 1;
 }
@@ -52,11 +60,14 @@ ErlNifFunc functions[] = {
     {"encode_ordered_key_dirty", 1, enter<nif::encode_ordered_key>, kDirtyCpu},
     {"encode_term_dirty", 1, enter<nif::encode_term>, kDirtyCpu},
     {"decode_term", 1, enter<nif::decode_term>, 0},
+    {"decode_term_dirty", 1, enter<nif::decode_any_term>, kDirtyCpu},
     {"decode_terms", 3, enter<nif::decode_terms>, 0},
     {"decode_pairs", 2, enter<nif::decode_pairs>, 0},
     {"send_dirty", 2, enter<nif::send_term>, kDirtyCpu},
     {"epoch", 0, enter<nif::epoch>, 0},
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
+    {"lookup", 2, enter_without_callbacks<nif::lookup>, 0},
+    {"member", 2, enter_without_callbacks<nif::member>, 0},
     {"read", 3, enter<nif::read>, 0},
     {"ttl", 2, enter<nif::time_to_live>, 0},
     {"scan", 2, enter<nif::scan>, 0},

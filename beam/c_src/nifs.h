@@ -10,19 +10,26 @@ Term encode_key(ErlNifEnv* env, const Term* arguments);
 Term encode_ordered_key(ErlNifEnv* env, const Term* arguments);
 Term encode_term(ErlNifEnv* env, const Term* arguments);
 Term decode_term(ErlNifEnv* env, const Term* arguments);
+Term decode_any_term(ErlNifEnv* env, const Term* arguments);
 Term decode_terms(ErlNifEnv* env, const Term* arguments);
 Term decode_pairs(ErlNifEnv* env, const Term* arguments);
 Term send_term(ErlNifEnv* env, const Term* arguments);
 
-// reads.cc
-Term epoch(ErlNifEnv* env, const Term* arguments);
+// lookups.cc
 Term fetch(ErlNifEnv* env, const Term* arguments);
-Term read(ErlNifEnv* env, const Term* arguments);
-Term time_to_live(ErlNifEnv* env, const Term* arguments);
+Term lookup(ErlNifEnv* env, const Term* arguments);
+Term member(ErlNifEnv* env, const Term* arguments);
+
+// traversals.cc
 Term scan(ErlNifEnv* env, const Term* arguments);
 Term range(ErlNifEnv* env, const Term* arguments);
 Term walk(ErlNifEnv* env, const Term* arguments);
 Term position(ErlNifEnv* env, const Term* arguments);
+
+// reads.cc
+Term epoch(ErlNifEnv* env, const Term* arguments);
+Term read(ErlNifEnv* env, const Term* arguments);
+Term time_to_live(ErlNifEnv* env, const Term* arguments);
 Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);

@@ -17,6 +17,9 @@ namespace ram::beam {
 
 using Term = ERL_NIF_TERM;
 
+// No valid term has this value.
+inline constexpr Term kNoTerm = 0;
+
 struct BadArgument : std::exception {};
 
 inline std::string_view view_of(const ErlNifBinary& binary) {
@@ -84,7 +87,7 @@ inline Term make_list(ErlNifEnv* env, const std::vector<Term>& elements) {
 // The atoms of the hot paths, made once when the library is loaded.
 struct Atoms {
   Term ok, error, none, wait, stored, stopped, lease, bad_key, if_epoch, in_reservation,
-      default_table, forward, append;
+      default_table, forward, append, yes, no, row, objects, at_least, at_most, bag, duplicate_bag;
 };
 inline Atoms atoms;
 

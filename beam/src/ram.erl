@@ -212,14 +212,12 @@ get(Key, Default) ->
 
 %% The fast path for the default table. Any call of another function here is measurable.
 try_fetch(Key) ->
-    (?IS_SIMPLE_KEY(Key) orelse ram_cost:is_small_key(Key)) andalso
-        erlang:get(?TRANSACTION) =:= undefined andalso
-        ram_nif:fetch(default_table, Key, lease).
+    ?MAY_READ_QUICKLY(Key) andalso ram_nif:fetch(default_table, Key, lease).
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
 -spec get(key(), Default, options()) -> value() | Default.
 get(Key, Default, Options) ->
-    case ?REPORTED(Options, ram_keys:fetch(Key, ram_options:parse(Options))) of
+    case ?REPORTED(Options, ram_keys:parse_and_fetch(Key, Options)) of
         {ok, Value} -> Value;
         error -> Default
     end.
@@ -232,7 +230,7 @@ fetch(Key) ->
 %% @doc Returns the value of `Key', or `error' if there is none.
 -spec fetch(key(), options()) -> {ok, value()} | error.
 fetch(Key, Options) ->
-    ?REPORTED(Options, ram_keys:fetch(Key, ram_options:parse(Options))).
+    ?REPORTED(Options, ram_keys:parse_and_fetch(Key, Options)).
 
 %% @equiv put(Key, Value, #{})
 -spec put(key(), value()) -> ok.

@@ -41,9 +41,14 @@
 
 %% Such a key is small, without a look by ram_cost.
 -define(IS_SIMPLE_KEY(Key),
-        (is_atom(Key) orelse (is_binary(Key) andalso byte_size(Key) =< 1024) orelse
+        (?IS_WORD(Key) orelse (is_binary(Key) andalso byte_size(Key) =< 1024) orelse
          (is_tuple(Key) andalso tuple_size(Key) =:= 2 andalso
           is_atom(element(1, Key)) andalso ?IS_WORD(element(2, Key))))).
+
+%% Whether one call of the NIF may encode the key and read its row.
+-define(MAY_READ_QUICKLY(Key),
+        ((?IS_SIMPLE_KEY(Key) orelse ram_cost:is_small_key(Key)) andalso
+         erlang:get(?TRANSACTION) =:= undefined)).
 
 -define(IS_WORD(Term),
         (is_atom(Term) orelse (is_integer(Term) andalso Term < 1 bsl 58 andalso Term > -1 bsl 58))).

@@ -133,8 +133,9 @@ range(Range, Limit, Options) ->
     range(Range, Limit, all, Options).
 
 %% @doc `Added' says which of the keys that the caller's transaction has added are among the rows.
--spec range(ram_range:t(), pos_integer(), ram_transaction:added(), ram_options:t()) ->
-    {[{binary(), binary()}], ram_range:t() | done}.
+%% In a transaction, `Limit' must be a number.
+-spec range(ram_range:t(), ram_nif:selection(), ram_transaction:added(), ram_options:t()) ->
+    {[ram_nif:row()], ram_range:t() | done}.
 range(Range, Limit, Added, #options{table = Table} = Options) ->
     {Rows, Last} =
         case ram_transaction:is_running() of

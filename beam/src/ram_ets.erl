@@ -159,7 +159,15 @@ puts(Objects, #options{table = Name} = Options) ->
 %% @doc Returns the objects with `Key'; those of a bag in the order of their insertion.
 -spec lookup(table(), ram:key()) -> [tuple()].
 lookup(Table, Key) ->
-    ?ON(Table, objects(Key, fetch(Table, Key))).
+    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup(Table, Key) of
+        Objects when is_list(Objects) -> Objects;
+        Tried -> ?ON(Table, objects(Key, finish(Tried, Table, Key)))
+    end.
+
+%% Continues where ram_nif:lookup/2 has stopped.
+finish(Slow, Table, Key) when Slow =:= wait; Slow =:= false -> fetch(Table, Key);
+finish({Bag, Row}, _, _) when Bag =/= stored -> {{stored, Row}, #options{bag = Bag}};
+finish(Found, _, _) -> {Found, #options{}}.
 
 objects(Key, {Found, #options{bag = Bag} = Options}) ->
     case Found of
@@ -215,7 +223,13 @@ lookup_element(Table, Key, Position, Default) ->
     end).
 
 find_elements(Table, Key, Position) ->
-    {_, #options{bag = Bag}} = Fetched = fetch(Table, Key),
+    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup(Table, Key) of
+        [Object] -> {ok, element_of(Object, Position)};
+        [] -> error;
+        Tried -> elements(Key, finish(Tried, Table, Key), Position)
+    end.
+
+elements(Key, {_, #options{bag = Bag}} = Fetched, Position) ->
     case objects(Key, Fetched) of
         [] -> error;
         [Object] when Bag =:= false -> {ok, element_of(Object, Position)};
@@ -231,7 +245,10 @@ element_of(_, Position) ->
 %% @doc Returns whether there is an object with `Key'.
 -spec member(table(), ram:key()) -> boolean().
 member(Table, Key) ->
-    ?ON(Table, element(1, fetch(Table, Key)) =/= error).
+    case ?MAY_READ_QUICKLY(Key) andalso {ram_nif:member(Table, Key)} of
+        {Exists} when is_boolean(Exists) -> Exists;
+        _ -> ?ON(Table, element(1, fetch(Table, Key)) =/= error)
+    end.
 
 %% @doc Deletes the objects with `Key', if there are any.
 -spec delete(table(), ram:key()) -> true.

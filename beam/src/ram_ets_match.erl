@@ -5,7 +5,7 @@
 %% clause matches, and computes numbers and booleans. The result shares its parts with the object.
 -module(ram_ets_match).
 
--export([run/2]).
+-export([run/2, variable/1]).
 
 %% @doc Requires a valid specification.
 -spec run(tuple(), ets:match_spec()) -> [term()].
@@ -35,6 +35,8 @@ bind(Pattern, Map, Bindings) when is_map(Pattern) ->
 bind(_, _, Bindings) ->
     Bindings.
 
+%% @doc The number of a variable such as `'$1''.
+-spec variable(atom()) -> non_neg_integer() | none.
 variable(Atom) ->
     case atom_to_list(Atom) of
         "$0" -> 0;

@@ -35,7 +35,12 @@ encode(_, [Object], #options{keypos = At}) ->
 decode(_, none, _) ->
     [];
 decode(Encoded, Stored, #options{bag = false}) ->
-    [ram_value:decode_object(ram_key:decode(Encoded), Stored)];
+    %% As ram_value:decode_object/2, but it decodes the key only for a pair.
+    case {ram_value:has_key(Stored), ram_value:decode(Stored)} of
+        {true, Object} when is_tuple(Object) -> [Object];
+        {true, _} -> [{ram_key:decode(Encoded), Stored}];
+        {false, Value} -> [{ram_key:decode(Encoded), Value}]
+    end;
 decode(_, Stored, Options) ->
     distinct(ram_value:decode_bag(Stored), Options).
 

@@ -18,6 +18,8 @@
     options :: ram_options:t(),
     %% What is left to read: the keys that the specification binds, or a range.
     source :: {keys, [binary(), ...]} | ram_range:t() | done,
+    %% With `none', the NIF neither filters nor decodes the rows.
+    filter = none :: ram_ets_filter:t() | none,
     added = all :: ram_transaction:added(),
     %% Of the table that a continuation belongs to. Unknown in a transaction, which may create it.
     created = unknown :: ram_nif:revision() | unknown
@@ -45,6 +47,14 @@ new(Spec, Direction, #options{keypos = At} = Options) ->
         error:badarg -> ram_error:badarg("not a match specification", Spec)
     end.
 
+%% Only a range of a `set' or an `ordered_set' can have a filter.
+with_filter(#query{source = Source} = Query) when Source =:= done; element(1, Source) =:= keys ->
+    Query;
+with_filter(#query{spec = Spec, filter = none, options = #options{bag = false}} = Query) ->
+    Query#query{filter = ram_ets_filter:new(Spec)};
+with_filter(Query) ->
+    Query.
+
 %% Unless the table is ordered, the caller cannot tell whether a key that it adds lies ahead. So in
 %% a transaction the traversal meets none of them.
 added(#options{table = Table, ordered = Ordered}) ->
@@ -71,14 +81,26 @@ keys([]) -> done;
 keys(Keys) -> {keys, Keys}.
 
 -spec fold(fun((term(), Acc) -> Acc), Acc, query()) -> Acc.
-fold(_, Acc, #query{source = done}) ->
-    Acc;
 fold(Fun, Acc, Query) ->
-    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, Query),
-    %% Object by object, so that the process yields: decoding counts as work, and matching hardly.
-    Matches = [Match || {_, Stored} = Row <- Rows, Object <- objects(Row, Query),
-                        Match <- match(Object, Stored, Query)],
-    fold(Fun, case Matches of [] -> Acc; _ -> lists:foldl(Fun, Acc, Matches) end, Rest).
+    fold_chunks(Fun, Acc, with_filter(Query)).
+
+fold_chunks(_, Acc, #query{source = done}) ->
+    Acc;
+fold_chunks(Fun, Acc, Query) ->
+    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, objects, Query),
+    Matches = matches(Rows, Query),
+    fold_chunks(Fun, case Matches of [] -> Acc; _ -> lists:foldl(Fun, Acc, Matches) end, Rest).
+
+%% Object by object, so that the process yields: decoding counts as work, and matching hardly.
+matches([], _) ->
+    [];
+matches([{Object} | Rows], #query{spec = [{'_', [], ['$_']}]} = Query) ->
+    [Object | matches(Rows, Query)];
+matches([{Object} | Rows], #query{compiled = Compiled} = Query) ->
+    ets:match_spec_run([Object], Compiled) ++ matches(Rows, Query);
+matches([{_, Stored} = Row | Rows], Query) ->
+    [Match || Object <- objects(Row, Query), Match <- match(Object, Stored, Query)] ++
+        matches(Rows, Query).
 
 %% Pages
 
@@ -116,14 +138,15 @@ next_page({#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, L
 next_page(Other) ->
     ram_error:badarg("not a continuation", Other).
 
-%% A page is `{MatchesReversed, Missing, Limit}'. Chunks grow while too few rows match.
+%% A page is `{MatchesReversed, Missing, Limit}'. Chunks grow while too few rows match. Only then is
+%% a filter worth deriving.
 read_page(#query{source = done} = Query, _, Page) ->
     end_page(Page, Query, none);
 read_page(Query, ChunkRows, Page) ->
-    {Rows, Rest} = next_rows(min(ChunkRows, ?CHUNK_ROWS_MAX), Query),
+    {Rows, Rest} = next_rows(min(ChunkRows, ?CHUNK_ROWS_MAX), rows, Query),
     case take_rows(Rows, Query, Page) of
         {ended, Result} -> Result;
-        Longer -> read_page(Rest, min(4 * ChunkRows, ?CHUNK_ROWS_MAX), Longer)
+        Longer -> read_page(with_filter(Rest), min(4 * ChunkRows, ?CHUNK_ROWS_MAX), Longer)
     end.
 
 take_rows([], _, Page) ->
@@ -163,16 +186,16 @@ end_page({Matches, _, Limit}, Query, Begun) -> {lists:reverse(Matches), {Query, 
 edit(Edit, #query{spec = Spec, source = {keys, [Key]},
                   options = #options{bag = Bag} = Options} = Query) when Bag =/= false ->
     case Edit(true) =:= delete andalso ram_ets_bag:select_delete(Key, Spec, Options) of
-        false -> edit(Edit, Query, 0);
+        false -> edit(Edit, with_filter(Query), 0);
         Count -> Count
     end;
 edit(Edit, Query) ->
-    edit(Edit, Query, 0).
+    edit(Edit, with_filter(Query), 0).
 
 edit(_, #query{source = done}, Count) ->
     Count;
 edit(Edit, #query{options = Options} = Query, Count) ->
-    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, Query),
+    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, rows, Query),
     Keys = [Key || {Key, _, _} <- edit_rows(Edit, Rows, Query)],
     Commit = fun() ->
         ok = ram_catalog:confirm(Options),
@@ -209,17 +232,25 @@ store(Key, Objects, #options{table = Table} = Options) ->
 
 %% Rows
 
-next_rows(Limit, #query{source = Source, added = Added, options = Options} = Query) ->
+%% With `objects', some rows may come decoded: see ram_nif:row().
+next_rows(Limit, Form, #query{source = Source, added = Added, options = Options} = Query) ->
     {Rows, Rest} =
         case Source of
             {keys, Keys} ->
                 Now = lists:sublist(Keys, Limit),
                 {read_rows(Now, Options), keys(lists:nthtail(length(Now), Keys))};
             Range ->
-                ram_data:range(Range, Limit, Added, Options)
+                ram_data:range(Range, selection(Limit, Form, Query), Added, Options)
         end,
     confirm(Query),
     {Rows, Query#query{source = Rest}}.
+
+%% A transaction merges its own writes into the rows, so it needs them all, with their keys.
+selection(Limit, Form, #query{filter = Filter}) ->
+    case Filter =:= none orelse ram_transaction:is_running() of
+        true -> Limit;
+        false -> {Limit, Form, Filter}
+    end.
 
 %% A table that was deleted would pass for an empty one.
 confirm(#query{options = Options, created = Created}) ->

@@ -7,13 +7,16 @@
 
 -export([decode/1]).
 
-%% `binary_to_term/1' takes at most 35 ns a byte.
+%% A smaller term that the NIF has refused is not worth taking apart.
 -define(AT_ONCE_BYTES_MAX, (20 bsl 10)).
+%% Even with the slowest map keys, `binary_to_term/1' takes 0.2 ms for this.
+-define(INLINE_BYTES_MAX, 2048).
 -define(BYTES_PER_REDUCTION, 4).
 %% Each level of large terms costs a failed try of the NIF.
 -define(DEPTH_MAX, 64).
 
 -define(VERSION, 131).
+-define(COMPRESSED_EXT, 80).
 -define(SMALL_TUPLE_EXT, 104).
 -define(LARGE_TUPLE_EXT, 105).
 -define(STRING_EXT, 107).
@@ -38,6 +41,9 @@ decode(Bytes) ->
             Decoded
     end.
 
+at_once(<<?VERSION, Tag, _/binary>> = Bytes)
+  when Tag =/= ?COMPRESSED_EXT, byte_size(Bytes) > ?INLINE_BYTES_MAX ->
+    ram_nif:decode_term_dirty(Bytes);
 at_once(Bytes) ->
     erlang:bump_reductions(1 + byte_size(Bytes) div ?BYTES_PER_REDUCTION),
     try binary_to_term(Bytes, [used]) of

@@ -71,7 +71,7 @@ try_encode_ordered(Key) ->
 %% @doc Whether a match pattern matches only itself.
 -spec is_bound(term()) -> boolean().
 is_bound('_') -> false;
-is_bound(Atom) when is_atom(Atom) -> string:prefix(atom_to_binary(Atom), "$") =:= nomatch;
+is_bound(Atom) when is_atom(Atom) -> not lists:prefix("$", atom_to_list(Atom));
 is_bound([Head | Tail]) -> is_bound(Head) andalso is_bound(Tail);
 is_bound(Tuple) when is_tuple(Tuple) -> is_bound(tuple_to_list(Tuple));
 is_bound(Term) -> not is_map(Term).  % a map pattern also matches larger maps

@@ -2,6 +2,7 @@
 %% @doc The calls of `ram' on keys and tables, which documents them. The options are parsed.
 -module(ram_keys).
 
+-export([parse_and_fetch/2]).
 -export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
 -export([get_and_update/4, expire/3, ttl/2, scan/2, size/1, clear/1, watch/2, watch_table/1]).
 
@@ -11,8 +12,23 @@
 
 %% Only a miss needs the catalog, or what looks like the row of a bag.
 -spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
-fetch(Key, #options{ordered = Ordered} = Options) ->
-    case ram_data:fetch(Key, Options) of
+fetch(Key, Options) ->
+    fetched(ram_data:fetch(Key, Options), Key, Options).
+
+%% @doc If the only option is an atom as the table, a hit needs no parsing.
+-spec parse_and_fetch(ram:key(), ram:options()) -> {ok, ram:value()} | error.
+parse_and_fetch(Key, #{table := Table} = Options)
+  when map_size(Options) =:= 1, is_atom(Table), Table =/= default_table ->
+    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:fetch(Table, Key, lease) of
+        {ok, _} = Found -> Found;
+        Slow when Slow =:= wait; Slow =:= false -> fetch(Key, ram_options:parse(Options));
+        Other -> fetched(Other, Key, ram_options:parse(Options))
+    end;
+parse_and_fetch(Key, Options) ->
+    fetch(Key, ram_options:parse(Options)).
+
+fetched(Fetched, Key, #options{ordered = Ordered} = Options) ->
+    case Fetched of
         {stored, Bytes} ->
             _ = ram_value:is_bag(Bytes) andalso describe(read, Options),
             {ok, ram_options:decode_value(Bytes, Options)};

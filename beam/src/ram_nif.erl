@@ -9,13 +9,15 @@
 -module(ram_nif).
 
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
--export([encode_term_dirty/1, decode_term/1, decode_terms/3, decode_pairs/2, send_dirty/2]).
--export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, walk/4, position/1]).
+-export([encode_term_dirty/1, decode_term/1, decode_term_dirty/1, decode_terms/3, decode_pairs/2]).
+-export([send_dirty/2]).
+-export([epoch/0, fetch/3, lookup/2, member/2, read/3, ttl/2, scan/2, range/4, walk/4, position/1]).
 -export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
 -export([set_join/1, status/1, members/1, evict/3, may_leave/1, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
+-export_type([selection/0, row/0]).
 
 -on_load(load/0).
 
@@ -23,6 +25,11 @@
 -type epoch() :: non_neg_integer().
 -type revision() :: non_neg_integer().
 -type milliseconds() :: non_neg_integer().
+
+%% The most rows to return. A filter leaves out rows that cannot match, and they do not count. With
+%% `objects', small rows are decoded, as those of a `set' or an `ordered_set'.
+-type selection() :: pos_integer() | {Limit :: pos_integer(), rows | objects, ram_ets_filter:t()}.
+-type row() :: {Key :: binary(), Stored :: binary()} | {Object :: tuple()}.
 
 %% The conditions and edits of ram::Batch. The second element is the table, the third the key.
 -type operation() ::
@@ -82,6 +89,10 @@ encode_term_dirty(_Term) -> ?NIF.
 -spec decode_term(binary()) -> {ok, term()} | error.
 decode_term(_Bytes) -> ?NIF.
 
+%% @doc The same for any term that is not compressed.
+-spec decode_term_dirty(binary()) -> {ok, term()} | error.
+decode_term_dirty(_Bytes) -> ?NIF.
+
 %% @doc Decodes at most `Max' terms from the start of `Bytes', which lack the version byte, and puts
 %% each in front of `List'. It stops after a few kilobytes, and before a large or malformed term.
 -spec decode_terms(binary(), pos_integer(), list()) ->
@@ -102,10 +113,22 @@ send_dirty(_Pid, _Message) -> ?NIF.
 epoch() -> ?NIF.
 
 %% @doc The fast path of a read: encodes a small key, and decodes a small value. It answers `wait'
-%% to everything that it cannot finish at once; then use {@link read/3}.
--spec fetch(binary() | default_table, term(), read_mode()) ->
+%% to everything that it cannot finish at once; then use {@link read/3}. An atom other than
+%% `default_table' is the name that the caller has given the table.
+-spec fetch(binary() | atom(), term(), read_mode()) ->
     {ok, term()} | {stored, binary()} | error | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
+
+%% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. It leaves the row of a bag to
+%% Erlang, and one that is large or damaged; that of an `ordered_set' comes with its key. It answers
+%% `wait' to everything else that it cannot finish at once, and to every error.
+-spec lookup(term(), term()) ->
+    [tuple()] | {stored | bag | duplicate_bag, binary()} | {row, binary(), binary()} | wait.
+lookup(_Table, _Key) -> ?NIF.
+
+%% @doc The same for {@link ram_ets:member/2}.
+-spec member(term(), term()) -> boolean() | wait.
+member(_Table, _Key) -> ?NIF.
 
 %% @doc Returns the value, and the revision that last changed the key. After `wait', call
 %% {@link await_key/4} and read with `now'. A key that holds a collection is a failure.
@@ -122,18 +145,18 @@ ttl(_Table, _Key) -> ?NIF.
     {[{binary(), binary()}], non_neg_integer(), revision()} | stopped.
 scan(_Table, _Cursor) -> ?NIF.
 
-%% @doc Returns at most `Limit' rows from the start of the range, the last key that it has examined
+%% @doc Returns the selected rows from the start of the range, the last key that it has examined
 %% (`none' if the range has ended), and the table's last change. After `wait', call {@link fence/2}
 %% and read with `now'.
--spec range(binary(), ram_range:t(), pos_integer(), read_mode()) ->
-    {[{binary(), binary()}], binary() | none, revision()} | wait | stopped | failure().
-range(_Table, _Range, _Limit, _Mode) -> ?NIF.
+-spec range(binary(), ram_range:t(), selection(), read_mode()) ->
+    {[row()], binary() | none, revision()} | wait | stopped | failure().
+range(_Table, _Range, _Selection, _Mode) -> ?NIF.
 
 %% @doc As {@link range/4}, for the rows of any table that follow a key, which need not exist. Their
 %% order is that of `{position(Key), Key}'.
--spec walk(binary(), binary() | none, pos_integer(), read_mode()) ->
-    {[{binary(), binary()}], binary() | none, revision()} | wait | stopped.
-walk(_Table, _After, _Limit, _Mode) -> ?NIF.
+-spec walk(binary(), binary() | none, selection(), read_mode()) ->
+    {[row()], binary() | none, revision()} | wait | stopped.
+walk(_Table, _After, _Selection, _Mode) -> ?NIF.
 
 -spec position(binary()) -> non_neg_integer() | stopped.
 position(_Key) -> ?NIF.

@@ -10,7 +10,7 @@
 -export_type([stored/0]).
 
 -type stored() :: binary() | none.
--type rows() :: {[{binary(), binary()}], Last :: binary() | none, ram_nif:revision()}.
+-type rows() :: {[ram_nif:row()], Last :: binary() | none, ram_nif:revision()}.
 
 %% @doc A linearizable read. Also returns the revision that last changed the key.
 -spec read(binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
@@ -88,7 +88,7 @@ scan(Table, Cursor) ->
     running(ram_nif:scan(Table, Cursor)).
 
 %% @doc A linearizable read of the start of a range. See {@link ram_nif:range/4}.
--spec range(binary(), ram_range:t(), pos_integer(), ram_deadline:t()) -> rows().
+-spec range(binary(), ram_range:t(), ram_nif:selection(), ram_deadline:t()) -> rows().
 range(Table, Range, Limit, Deadline) ->
     case read_range(Table, Range, Limit, lease) of
         {Rows, _, _} = Found when is_list(Rows) ->
@@ -98,7 +98,7 @@ range(Table, Range, Limit, Deadline) ->
             range_now(Table, Range, Limit)
     end.
 
--spec range_now(binary(), ram_range:t(), pos_integer()) -> rows().
+-spec range_now(binary(), ram_range:t(), ram_nif:selection()) -> rows().
 range_now(Table, Range, Limit) ->
     case running(read_range(Table, Range, Limit, now)) of
         {error, Code, Text} -> fail(read, Code, Text);

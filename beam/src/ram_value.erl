@@ -1,6 +1,6 @@
 %% @private
 %% @doc Terms as values: docs/formats/beam-key.md. Binaries and integers are stored as a Redis
-%% client would store them. beam/c_src/reads.cc repeats the quick cases of {@link decode/1}.
+%% client would store them. beam/c_src/row.cc repeats the quick cases of {@link decode/1}.
 -module(ram_value).
 
 -export([encode/1, raw/1, decode/1, encode_object/2, encode_with_key/1, decode_object/2,

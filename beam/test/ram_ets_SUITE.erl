@@ -197,7 +197,8 @@ a_bound_beginning_reads_only_its_range(_) ->
     Match = fun(Key) ->
         fun() -> {ram_ets:match(grouped, {Key}), process_info(self(), reductions)} end
     end,
-    [{Few, {_, InRange}}, {[], {_, InTable}}] = parallel([Match({few, '$1'}), Match({'_', 0})]),
+    %% A list is a pattern by which the NIF rules out no row.
+    [{Few, {_, InRange}}, {[], {_, InTable}}] = parallel([Match({few, '$1'}), Match({'_', [0]})]),
     ?assertEqual([[1], [2]], Few),
     ?assert(20 * InRange < InTable, {InRange, InTable}).
 

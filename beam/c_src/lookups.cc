@@ -1,0 +1,242 @@
+// The fast paths of reads of one key. Each encodes the key, checks the read lease and decodes the
+// row in one call. It answers `wait` to anything unusual, and Erlang then takes the general path.
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <string_view>
+
+#include "api/server_port.h"
+#include "beam/c_src/external.h"
+#include "beam/c_src/external_format.h"
+#include "beam/c_src/instance.h"
+#include "beam/c_src/key.h"
+#include "beam/c_src/nifs.h"
+#include "beam/c_src/row.h"
+#include "ram/view.h"
+#include "value/tables/beam_catalog.h"
+
+namespace ram::beam::nif {
+namespace {
+
+using value::kBeamCatalog;
+
+// A cache. An atom is never freed, and is the same term in every environment.
+class BytesOfAtoms {
+ public:
+  // Empty if the atom is not here. Valid until the next add().
+  std::string_view find(Term atom) const {
+    const Slot& slot = slots_[index_of(atom)];
+    return {slot.bytes.data(), slot.atom == atom ? slot.size : size_t{0}};
+  }
+
+  // Does nothing if the bytes are too many.
+  void add(Term atom, std::string_view bytes) {
+    Slot& slot = slots_[index_of(atom)];
+    if (bytes.size() > slot.bytes.size()) return;
+    slot.atom = atom;
+    slot.size = static_cast<uint8_t>(bytes.copy(slot.bytes.data(), bytes.size()));
+  }
+
+ private:
+  static constexpr unsigned kSlotBits = 6;
+  struct Slot {
+    Term atom = kNoTerm;
+    uint8_t size = 0;
+    std::array<char, 119> bytes{};
+  };
+
+  static size_t index_of(Term atom) {
+    constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+    return atom * kGoldenRatio >> (64 - kSlotBits);
+  }
+
+  std::array<Slot, size_t{1} << kSlotBits> slots_{};
+};
+
+// The name of the atom, if that is also the table's stored name and its key in the catalog. Empty
+// otherwise. Valid until this thread's next call.
+std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
+  if (isolates_tests.load()) return {};  // each test has its own tables
+  static constinit thread_local BytesOfAtoms names;
+  if (const std::string_view known = names.find(atom); !known.empty()) return known;
+  std::array<char, 256> buffer{};
+  const int size = enif_get_atom(env, atom, buffer.data(), buffer.size(), ERL_NIF_LATIN1);
+  if (size == 0) return {};
+  const std::string_view name(buffer.data(), static_cast<size_t>(size - 1));
+  const auto is_ascii = [](char byte) { return static_cast<signed char>(byte) > 0; };
+  if (name.starts_with("ram.") || !std::ranges::all_of(name, is_ascii)) return {};
+  names.add(atom, name);
+  return names.find(atom);
+}
+
+// {ok, Term}, {stored, Bytes}, or nullopt if the value is too large for a normal scheduler.
+[[gnu::flatten]] std::optional<Term> fetch_result(ErlNifEnv* env, std::string_view value) {
+  if (const std::optional<Term> term = decode_value(env, value)) {
+    return make_tuple(env, atoms.ok, *term);
+  }
+  const std::optional<Term> bytes = copy_bytes(env, value);
+  return bytes ? std::optional(make_tuple(env, atoms.stored, *bytes)) : std::nullopt;
+}
+
+Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key, bool needs_lease) {
+  const PinnedNode node;
+  if (!node) return atoms.wait;
+  if (needs_lease) {
+    std::optional<Term> result = atoms.error;
+    const auto decode = [&](std::string_view value) { result = fetch_result(env, value); };
+    if (try_leased_read(*node, table, key, decode) && result) return *result;
+    if (!node->may_read(table, key)) return atoms.wait;
+  }
+  const Moment moment = node->moment();
+  const View found = moment.find(table, key);
+  if (!found.exists()) return atoms.error;
+  if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
+  if (found.bytes() > kInlineCopyBytesMax) return atoms.wait;
+  return fetch_result(env, found.string()).value_or(atoms.wait);
+}
+
+enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
+
+TableType type_of(std::string_view definition) {
+  if (!definition.starts_with(kExternalMark)) {
+    if (parse_integer(definition)) return TableType::kSet;
+    if (!value::defines_bag(definition)) return TableType::kOther;
+    if (!parse_integer(definition.substr(definition.find(' ') + 1))) return TableType::kOther;
+    return definition.starts_with("bag") ? TableType::kBag : TableType::kDuplicateBag;
+  }
+  // {ordered_set, Keypos}, as any release of OTP encodes it
+  std::string_view in = definition.substr(1);
+  if (take_word(in, 1) != kSmallTupleExt || take_word(in, 1) != 2) return TableType::kOther;
+  const uint64_t tag = take_word(in, 1);
+  const bool is_ordered = (tag == kAtomExt || tag == kSmallAtomUtf8Ext) &&
+                          take_bytes(in, take_word(in, tag == kAtomExt ? 2 : 1)) == "ordered_set" &&
+                          in.size() == 2 && in[0] == kSmallIntegerExt;
+  return is_ordered ? TableType::kOrderedSet : TableType::kOther;
+}
+
+// A linearizable read of one row of a table of ram_ets. It reads the table's definition at the
+// same revision, so the key has the right encoding, and a miss is not that of a deleted table.
+class RowRead {
+ public:
+  using Use = FunctionRef<void(std::string_view row)>;
+
+  RowRead(ErlNifEnv* env, Term table, Term key)
+      : env_(env), table_(plain_table_name(env, table)), key_(key), encoder_(env) {}
+
+  // Calls `use` unless the key is absent. Returns false, and has not called it, to give up.
+  bool run(Use use) {
+    if (table_.empty()) return false;
+    const PinnedNode node;
+    if (!node) return false;
+    const DependentKey key{.first_table = kBeamCatalog, .first_key = table_, .table = table_};
+    const auto derive = [this](std::string_view definition) {
+      return encode_for(definition) ? std::optional(encoded_key()) : std::nullopt;
+    };
+    return try_leased_read(*node, key, derive, use) ||
+           (type_ != TableType::kOther && run_in_steps(*node, use));
+  }
+
+  TableType type() const { return type_.value_or(TableType::kOther); }
+  bool is_ordered() const { return type_ == TableType::kOrderedSet; }
+  std::string_view encoded_key() const { return encoder_.key(); }
+
+ private:
+  // For what try_leased_read() declines: LRU, LFU, a near expiry, or a write during the read.
+  bool run_in_steps(const Node& node, Use use) {
+    if (!type_ && !encode_for(definition_at(node.moment()))) return false;
+    if (!node.may_read(kBeamCatalog, table_) || !node.may_read(table_, encoded_key())) return false;
+    const Moment moment = node.moment();
+    if (type_of(definition_at(moment)) != type_) return false;
+    const View row = moment.find(table_, encoded_key());
+    if (row.kind() != Kind::kString || row.bytes() > kInlineCopyBytesMax) return false;
+    if (row.exists()) use(row.string());
+    return true;
+  }
+
+  std::string_view definition_at(const Moment& moment) const {
+    const View definition = moment.peek(kBeamCatalog, table_);
+    return definition.exists() && definition.kind() == Kind::kString ? definition.piece(0) : "";
+  }
+
+  bool encode_for(std::string_view definition) {
+    type_ = type_of(definition);
+    if (type_ == TableType::kOther) return false;
+    if (!(is_ordered() ? encoder_.encode_ordered(key_) : encoder_.encode(key_))) {
+      type_ = TableType::kOther;
+      return false;
+    }
+    charge_codec(env_, encoded_key().size());
+    return true;
+  }
+
+  ErlNifEnv* env_;
+  std::string_view table_;
+  Term key_;
+  KeyEncoder encoder_;
+  std::optional<TableType> type_;  // that the key is encoded for; kOther if it cannot be
+};
+
+// The pair of a set has the caller's key. That of an ordered_set may have 1 where the caller
+// has 1.0.
+Term lookup_result(ErlNifEnv* env, const RowRead& read, Term key, std::string_view row) {
+  Term form = atoms.stored;  // of a row that is left to Erlang
+  std::optional<Term> object;
+  if (read.type() == TableType::kBag || read.type() == TableType::kDuplicateBag) {
+    form = read.type() == TableType::kBag ? atoms.bag : atoms.duplicate_bag;
+  } else if (read.is_ordered() || row.starts_with(kObjectMark)) {
+    object = decode_object(env, read.encoded_key(), row);
+  } else if (const std::optional<Term> value = decode_value(env, row)) {
+    object = make_tuple(env, key, *value);
+  }
+  if (object) return enif_make_list_from_array(env, &*object, 1);
+  const std::optional<Term> bytes = copy_bytes(env, row);
+  if (!bytes) return atoms.wait;
+  if (!read.is_ordered()) return make_tuple(env, form, *bytes);
+  return make_tuple(env, atoms.row, make_binary(env, read.encoded_key()), *bytes);
+}
+
+}  // namespace
+
+Term fetch(ErlNifEnv* env, const Term* arguments) {
+  const bool is_default = arguments[0] == atoms.default_table;
+  if (is_default && isolates_tests.load()) return atoms.wait;  // each test has its own
+  std::string_view table = "0";
+  if (!is_default && enif_is_atom(env, arguments[0]) != 0) {
+    table = plain_table_name(env, arguments[0]);
+    if (table.empty()) return atoms.wait;
+  } else if (!is_default) {
+    table = get_bytes(env, arguments[0]);
+  }
+  const Term key = arguments[1];
+  const bool needs_lease = arguments[2] == atoms.lease;
+  static constinit thread_local BytesOfAtoms encoded_atoms;
+  const bool is_atom = enif_is_atom(env, key) != 0;
+  if (const std::string_view known = is_atom ? encoded_atoms.find(key) : ""; !known.empty()) {
+    return fetch_encoded(env, table, known, needs_lease);
+  }
+  KeyEncoder encoder(env);
+  if (!encoder.encode(key)) return atoms.wait;
+  const std::string_view encoded = encoder.key();
+  if (is_atom) encoded_atoms.add(key, encoded);
+  charge_codec(env, encoded.size());
+  return fetch_encoded(env, table, encoded, needs_lease);
+}
+
+Term lookup(ErlNifEnv* env, const Term* arguments) {
+  RowRead read(env, arguments[0], arguments[1]);
+  Term result = kNoTerm;
+  const auto decode = [&](std::string_view row) {
+    result = lookup_result(env, read, arguments[1], row);
+  };
+  if (!read.run(decode)) return atoms.wait;
+  return result != kNoTerm ? result : enif_make_list_from_array(env, nullptr, 0);
+}
+
+Term member(ErlNifEnv* env, const Term* arguments) {
+  RowRead read(env, arguments[0], arguments[1]);
+  Term result = atoms.no;
+  return read.run([&](std::string_view) { result = atoms.yes; }) ? result : atoms.wait;
+}
+
+}  // namespace ram::beam::nif

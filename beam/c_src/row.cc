@@ -1,0 +1,58 @@
+#include "beam/c_src/row.h"
+
+#include "beam/c_src/call.h"
+#include "beam/c_src/external.h"
+#include "beam/c_src/key_decoder.h"
+
+namespace ram::beam {
+
+std::optional<int64_t> parse_integer(std::string_view text) {
+  constexpr size_t kDigitsMax = 19;  // so many cannot overflow 64 bits without a sign
+  const bool is_negative = text.starts_with('-');
+  const std::string_view digits = text.substr(is_negative ? 1 : 0);
+  if (digits.empty() || digits.size() > kDigitsMax || (digits[0] == '0' && text.size() > 1)) {
+    return std::nullopt;
+  }
+  uint64_t magnitude = 0;
+  for (const char digit : digits) {
+    if (digit < '0' || digit > '9') return std::nullopt;
+    magnitude = 10 * magnitude + static_cast<uint64_t>(digit - '0');
+  }
+  if (magnitude > uint64_t{INT64_MAX} + (is_negative ? 1 : 0)) return std::nullopt;
+  return static_cast<int64_t>(is_negative ? 0 - magnitude : magnitude);
+}
+
+std::optional<Term> copy_string(ErlNifEnv* env, const View& string) {
+  // Before View::string(), which copies a string that is stored in pages.
+  if (string.bytes() > kInlineCopyBytesMax && on_normal_scheduler()) return std::nullopt;
+  return copy_bytes(env, string.string());
+}
+
+std::optional<Term> copy_bytes(ErlNifEnv* env, std::string_view bytes) {
+  if (bytes.size() > kInlineCopyBytesMax && on_normal_scheduler()) return std::nullopt;
+  charge(env, bytes.size() / kCopyBytesPerPercent);
+  return make_binary(env, bytes);
+}
+
+std::optional<Term> decode_value(ErlNifEnv* env, std::string_view row) {
+  if (row.starts_with(kExternalMark)) return decode_quickly(env, row);
+  if (row.starts_with(kObjectMark)) return std::nullopt;
+  if (const std::optional<int64_t> number = parse_integer(row)) {
+    return enif_make_int64(env, *number);
+  }
+  return copy_bytes(env, row);
+}
+
+std::optional<Term> decode_object(ErlNifEnv* env, std::string_view key, std::string_view row) {
+  if (row.starts_with(kObjectMark)) {
+    const std::optional<Term> object = decode_quickly(env, row.substr(1));
+    return object && enif_is_tuple(env, *object) != 0 ? object : std::nullopt;
+  }
+  const std::optional<Term> first = decode_key_quickly(env, key);
+  if (!first) return std::nullopt;
+  const std::optional<Term> second = decode_value(env, row);
+  if (!second) return std::nullopt;
+  return make_tuple(env, *first, *second);
+}
+
+}  // namespace ram::beam
