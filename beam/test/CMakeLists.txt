@@ -20,6 +20,8 @@ file(GLOB suites CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_SUITE.
 list(TRANSFORM suites REPLACE "[.]erl$" "")
 set(needs_of_ram_cluster_SUITE ram broken_sync)
 set(needs_of_ram_ets_cluster_SUITE ram)
+set(labels_of_ram_ets_history_SUITE more)
+set(labels_of_ram_ets_reads_SUITE more)
 set(labels_of_ram_history_SUITE long)
 set(labels_of_ram_large_values_SUITE more)
 set(labels_of_ram_round_trips_SUITE more)

@@ -45,13 +45,25 @@ def all_bugs() -> list[Bug]:
     return [read_bug(path) for path in sorted((mutate.HERE / "beam").glob("*.txt"))]
 
 
+def compile_module(bug: Bug, app: Path) -> None:
+    source = app / Path(bug.source).name
+    source.write_text(bug.mutated)
+    subprocess.run(["erlc", "-W0", "-I", mutate.ROOT / "beam" / "src", source],
+                   cwd=app / "ebin", check=True)
+
+
+def build_library(bug: Bug, app: Path) -> None:
+    files = mutate.mutated_tree([]) | {bug.source: bug.mutated.encode()}
+    mutate.copy_tree(mutate.COPY, files)
+    if mutate.build(["ram_nif"], os.cpu_count() or 1, files):
+        raise mutate.MutationError(f"{bug.name}: the NIF does not compile")
+    shutil.copy(mutate.BUILD / "ram_nif.so", app / "priv")
+
+
 def verdict(bug: Bug, scratch: Path) -> str:
     """Why the bug's test does not catch it. Empty if it does."""
     shutil.copytree(mutate.ROOT / "build" / "beam" / "ram", scratch / "ram")
-    source = scratch / Path(bug.source).name
-    source.write_text(bug.mutated)
-    subprocess.run(["erlc", "-W0", "-I", mutate.ROOT / "beam" / "src", source],
-                   cwd=scratch / "ram" / "ebin", check=True)
+    (build_library if bug.source.endswith(".cc") else compile_module)(bug, scratch / "ram")
     done = subprocess.run([mutate.ROOT / "beam" / "test" / "run", bug.suite, bug.case],
                           env={**os.environ, "RAM_BEAM_DIR": str(scratch)}, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, errors="replace", check=False)

@@ -1,0 +1,264 @@
+%% The fast paths of ram_ets' lookups and traversals give the answers of the general path, which is
+%% the one that a transaction takes.
+-module(ram_ets_reads_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [pick/1]).
+
+%% More than one call of the NIF returns and rules out together.
+-define(ROWS, 3000).
+
+all() ->
+    [random_reads_agree_with_ets, random_reads_of_foreign_rows_agree,
+     a_match_follows_any_number_of_other_rows, the_filter_rules_out_rows,
+     a_key_may_hide_a_float, usual_lookups_take_one_call, tables_with_unusual_names_are_read,
+     slow_map_keys_are_not_decoded_in_the_nif, lookups_agree_under_lru,
+     lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced].
+
+init_per_testcase(Case, Config) ->
+    ram_test:seed(),
+    _ = application:load(ram),
+    ok = application:set_env([{ram, settings(Case)}]),
+    ok = ram:start(),
+    Config.
+
+end_per_testcase(Case, _) ->
+    ram:stop(),
+    [application:unset_env(ram, Name) || {Name, _} <- settings(Case)].
+
+settings(lookups_agree_under_lru) -> [{when_full, allkeys_lru}];
+settings(lookups_count_as_uses) -> [{when_full, allkeys_lru}, {max_memory, 1 bsl 20}];
+settings(_) -> [].
+
+%% $RAM_LONG asks for many more.
+times(Count, Fun) ->
+    Factor = case os:getenv("RAM_LONG") of false -> 1; _ -> 20 end,
+    lists:foreach(fun(_) -> Fun() end, lists:seq(1, Factor * Count)).
+
+%% Calls `Test' with the type of each table, and its share of the reads. The tables of ets and
+%% ram_ets are both named `model'. Small tables allow many reads, and large ones have many chunks.
+with_tables(Sizes, Test) ->
+    [begin
+         Objects = [ram_test_rows:object(At) || _ <- lists:seq(1, Rows)],
+         [model = Module:new(model, [named_table, Type, {keypos, At}]) || Module <- [ets, ram_ets]],
+         [true = ets:insert(model, Object) || Object <- Objects],
+         true = ram_ets:insert(model, Objects),
+         Test(Type, 1 + Reads * Percent div 100),
+         [true = Module:delete(model) || Module <- [ets, ram_ets]]
+     end || {Rows, Reads} <- Sizes,
+            {Type, At, Percent} <- [{set, 1, 35}, {ordered_set, 1, 35}, {set, 2, 13},
+                                    {ordered_set, 2, 13}, {bag, 1, 2}, {duplicate_bag, 2, 2}]].
+
+sizes() ->
+    [{?ROWS, 30} | lists:duplicate(8, {60, 600})].
+
+random_reads_agree_with_ets(_) ->
+    with_tables(sizes(), fun(Type, Reads) ->
+        Object = picker(ets:tab2list(model)),
+        AsEts = fun(Call) ->
+            expect(ram_test_ets:run(ets, Type, Call), ram_test_ets:run(ram_ets, Type, Call), Call)
+        end,
+        Check = fun(Call) -> AsEts(Call), agrees(Call) end,
+        lists:foreach(Check, [{tab2list, []}, {foldr, []}]),
+        times(Reads, fun() -> Check(traversal(Object)), Check(lookup(Object)) end),
+        Spec = [{Head, Guards, [true]} || {Head, Guards, _} <- ram_test_rows:spec(Object)],
+        lists:foreach(AsEts, [{select_delete, [Spec]}, {tab2list, []}])
+    end).
+
+%% A raw table takes any bytes, as from a Redis client.
+random_reads_of_foreign_rows_agree(_) ->
+    with_tables(sizes(), fun(Type, Reads) ->
+        Foreign = [ram_test_rows:foreign_row(Row) || Row <- raw_rows(), rand:uniform(4) > 1],
+        ram:transaction(fun() -> [ok = put_raw(Key, Value) || {Key, Value} <- Foreign] end),
+        Objects = [by_the_vm(Row) || {Key, _} = Row <- raw_rows(),
+                                     Type =/= ordered_set orelse is_ordered_key(Key)],
+        lists:member(Type, [bag, duplicate_bag]) orelse
+            expect(counted(Objects), counted(ram_ets:tab2list(model)), tab2list),
+        Object = picker([Each || Each <- Objects, tuple_size(Each) >= ets:info(model, keypos)]),
+        times(Reads, fun() -> agrees(traversal(Object)), agrees(lookup(Object)) end)
+    end).
+
+lookups_agree_under_lru(_) ->
+    with_tables([{300, 1000}], fun(_, Reads) ->
+        Object = picker(ets:tab2list(model)),
+        times(Reads, fun() -> agrees(lookup(Object)) end)
+    end),
+    usual_lookups_take_one_call([]).
+
+lookups_count_as_uses(_) ->
+    Keys = [lookup, member, unused],
+    true = ram_ets:insert(ram_ets:new(model, [named_table]), [{Key, 1} || Key <- Keys]),
+    [begin
+         ram_test:eventually(fun() ->
+             not lists:member(wait, [ram_nif:Read(model, Read) || Read <- [lookup, member]])
+         end),
+         ok = ram:put(N, <<0:100000/unit:8>>)
+     end || N <- lists:seq(1, 25)],
+    ram_test:eventually(fun() -> map_get(evicted_keys, ram:status()) >= 15 end),
+    expect([lookup, member], [Key || Key <- Keys, ram_ets:member(model, Key)], survivors).
+
+%% The two types encode the key differently. A write during a lookup makes the NIF read in steps.
+no_lookup_misses_while_its_table_is_replaced(_) ->
+    Key = lists:seq(1, 200),  % slow to encode, which is between the reads of definition and row
+    Create = fun(Type) -> ram_ets:insert(ram_ets:new(model, [named_table, Type]), {Key, 1}) end,
+    true = Create(set),
+    Read = fun Read() ->
+        expect(true, ram_ets:member(model, Key), member),
+        receive stop -> ok after 0 -> Read() end
+    end,
+    {Reader, Monitor} = spawn_monitor(Read),
+    times(100, fun() ->
+        [true = ram:transaction(fun() -> ram_ets:delete(model) andalso Create(Type) end)
+         || Type <- [ordered_set, set]]
+    end),
+    Reader ! stop,
+    receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end.
+
+picker(Objects) ->
+    Tuple = list_to_tuple(Objects),
+    fun() -> element(rand:uniform(tuple_size(Tuple)), Tuple) end.
+
+traversal(Object) ->
+    Spec = ram_test_rows:spec(Object),
+    pick([{select, [Spec]}, {select, [Spec]}, {select_reverse, [Spec]},
+          {pages, [pick([select, select_reverse]), [], Spec, pick([3, 40, 700])]}]).
+
+lookup(Object) ->
+    At = ets:info(model, keypos),
+    Key =
+        case element(At, pick([Object(), Object(), ram_test_rows:object(At)])) of
+            N when is_integer(N), abs(N) < 1 bsl 53 -> pick([N, float(N)]);
+            {First, N} when is_integer(N), abs(N) < 1 bsl 53 -> {First, pick([N, float(N)])};
+            Other -> Other
+        end,
+    pick([{lookup, [Key]}, {lookup, [Key]}, {member, [Key]},
+          {lookup_element, [Key, rand:uniform(3)]}]).
+
+%% The order of the results counts too, whatever the table's type.
+agrees(Call) ->
+    Run = fun() -> ram_test_ets:run(ram_ets, ordered_set, Call) end,
+    expect(ram:transaction(Run), Run(), {ets:info(model, type), Call}).
+
+expect(Same, Same, _) ->
+    ok;
+expect(Expected, Got, Call) when is_list(Expected), is_list(Got) ->
+    error({answers_differ, Call, {missing, lists:sublist(Expected -- Got, 3)},
+           {extra, lists:sublist(Got -- Expected, 3)}});
+expect(Expected, Got, Call) ->
+    error({answers_differ, Call, {expected, Expected}, {got, Got}}).
+
+counted(Terms) ->
+    Count = fun(Term, In) -> maps:update_with(Term, fun(N) -> N + 1 end, 1, In) end,
+    lists:foldl(Count, #{}, Terms).
+
+raw_rows() ->
+    ram_data:fold(fun(Row, Rows) -> [Row | Rows] end, [], ram_options:parse(#{table => model})).
+
+put_raw(Key, Value) ->
+    ram:put(Key, Value, #{table => {raw, model}}).
+
+is_ordered_key(Key) ->
+    binary:longest_common_prefix([Key, <<0, 2>>]) =:= 2.
+
+%% The object of a row, without the NIF's decoders.
+by_the_vm({Key, Stored}) ->
+    Term = fun(Bytes) ->
+        try binary_to_term(Bytes, [used]) of
+            {Found, Used} when Used =:= byte_size(Bytes) -> Found;
+            _ -> Stored
+        catch
+            error:badarg -> Stored
+        end
+    end,
+    case Stored of
+        <<130, Bytes/binary>> ->
+            case Term(Bytes) of
+                Object when is_tuple(Object) -> Object;
+                _ -> {ram_key:decode(Key), Stored}
+            end;
+        <<131, _/binary>> -> {ram_key:decode(Key), Term(Stored)};
+        _ -> {ram_key:decode(Key), ram_value:decode(Stored)}
+    end.
+
+a_match_follows_any_number_of_other_rows(_) ->
+    [begin
+         true = ram_ets:insert(ram_ets:new(Type, [named_table, Type]),
+                               [{N, x, N} || N <- lists:seq(1, 3 * ?ROWS)]),
+         [expect([[N]], ram_ets:Select(Type, [{{'$1', '_', N}, [], ['$$']}]), {Type, Select})
+          || Select <- [select, select_reverse], N <- [1, 3 * ?ROWS | lists:seq(2040, 2060)]],
+         Pages = fun Pages({Page, Rest}) -> Page ++ Pages(ram_ets:match(Rest)); Pages(_) -> [] end,
+         expect([[?ROWS]], Pages(ram_ets:match(Type, {'$1', '_', ?ROWS}, 1)), {Type, pages})
+     end || Type <- [set, ordered_set]].
+
+the_filter_rules_out_rows(_) ->
+    model = ram_ets:new(model, [named_table]),
+    {Time, Ref} = {1 bsl 40, make_ref()},
+    [begin
+         true = ram_ets:delete_all_objects(model),
+         true = ram_ets:insert(model, lists:map(Object, lists:seq(1, 3))),
+         Spec = [{Head, Guards, ['$_']}],
+         Selection = {10, objects, ram_ets_filter:new(Spec)},
+         ?assertMatch({[{_}], none, _}, ram_nif:walk(<<"model">>, none, Selection, now), Spec),
+         ?assertEqual([Object(3)], ram_ets:select(model, Spec))
+     end || {Object, Head, Guards} <-
+        [{fun(N) -> {N, self(), #{a => [b]}, N} end, {'_', '_', '_', 3}, []},
+         {fun(N) -> {N, [fun lists:sum/1, fun() -> N end, Ref, hd(erlang:ports()),
+                         <<1:1>>, 1 bsl 2100], N} end, {'_', '_', 3}, []},
+         {fun(N) -> {N, x, {y, lists:nth(N, [a, b, c])}} end, {'_', x, {y, c}}, []},
+         {fun(N) -> {N, x, <<N>>} end, {'_', '_', '$1'}, [{'==', '$1', <<3>>}]},
+         {fun(N) -> {N, x, Time + N} end, {'_', '_', '$1'},
+          [{'andalso', {is_integer, '$1'}, {'<', {const, Time + 2}, '$1'}}]},
+         {fun(N) -> {N, -N} end, {'_', '$1'}, [{'=<', '$1', -3}]},
+         {fun(N) -> {N, lists:nth(N, [a, b, c])} end, {'_', c}, []},
+         {fun(N) -> {N, {state, N}} end, {'_', {state, 3}}, []},
+         {fun(N) -> {N, x} end, {'$1', '_'}, [{'>=', '$1', 3}]},
+         {fun(N) -> {{<<"a">>, {b}, N}, x} end, {{'_', '_', 3}, '_'}, []}]].
+
+%% The end of this key says that its number is a float, which rounds it. Random rows rarely do that.
+a_key_may_hide_a_float(_) ->
+    model = ram_ets:new(model, [named_table]),
+    ok = put_raw(<<(ram_key:encode({1 bsl 53 + 1}))/binary, 4:16>>, <<"1">>),
+    Spec = [{{{'$1'}, '_'}, [{'==', '$1', 1 bsl 53}], ['$1']}],
+    expect([float(1 bsl 53)], ram_ets:select(model, Spec), Spec).
+
+usual_lookups_take_one_call(_) ->
+    [begin
+         Objects = [{1, 2}, {<<"b">>, #{at => 1 bsl 40}}, {{c, 3}, x, self()}],
+         true = ram_ets:insert(ram_ets:new(Type, [named_table, Type]), Objects),
+         %% It answers `wait' until the node has its lease, and has published the insert.
+         Answers = fun(Function, Keys) ->
+             [ram_test:eventually(fun() -> [_] = [ram_nif:Function(Type, Key)] -- [wait] end)
+              || Key <- Keys]
+         end,
+         ?assertEqual([[[Object]] || Object <- Objects] ++ [[[]]],
+                      Answers(lookup, [1, <<"b">>, {c, 3}, absent])),
+         ?assertEqual([[true], [false]], Answers(member, [1, absent]))
+     end || Type <- [set, ordered_set]].
+
+tables_with_unusual_names_are_read(_) ->
+    Names = ['', 'é', 'Ã©', 'α', '\0', default_table, list_to_atom(lists:duplicate(255, $a))],
+    [true = ram_ets:insert(ram_ets:new(Name, [named_table]), {key, Name}) || Name <- Names],
+    [?assertEqual({[{key, Name}], true, Name},
+                  {ram_ets:lookup(Name, key), ram_ets:member(Name, key),
+                   ram:get(key, none, #{table => Name})}) || Name <- Names],
+    ?assertError(badarg, ram:get(<<"default_table">>, none, #{table => 'ram.tables'})),
+    [?assertError(badarg, ram_ets:Read(Name, key))
+     || Read <- [lookup, member], Name <- [absent, 'ram.tables', <<"default_table">>]].
+
+%% Each level hashes all those below it, which takes milliseconds.
+slow_map_keys_are_not_decoded_in_the_nif(_) ->
+    Nest = fun(_, Key) -> maps:from_keys([Key | lists:seq(1, 32)], []) end,
+    Nested = lists:foldl(Nest, [], lists:seq(1, 60)),
+    model = ram_ets:new(model, [named_table]),
+    [begin
+         <<131, Body/binary>> = Bytes = term_to_binary(Term),
+         ?assertEqual(error, ram_nif:decode_term(Bytes)),
+         ?assertMatch({0, _, _}, ram_nif:decode_terms(Body, 1, [])),
+         [begin
+              true = ram_ets:insert(model, {key, Value}),
+              ?assertEqual([{key, Value}], ram_ets:lookup(model, key))
+          end || Value <- [Term, lists:duplicate(4, Term)]]
+     end || Term <- [Nested, {<<1:1>>, fun lists:sum/1, Nest, Nested}]].
