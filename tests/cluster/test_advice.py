@@ -84,6 +84,7 @@ class Rejections(Credentials):
         for node in others:
             found = wait_advice(node, r"voter-unreachable: voter n3 .* n3 is running[^|]*")
             self.assertNotRegex(found[0], ADVICE_FOR_THE_DEAD)
+        self.assertIn("n3 is running", nodes.run("leave", address_of(others[0]))[2])
         restart(odd, *right)
         wait_note(cluster, "voter-unreachable", present=False)
 
@@ -118,6 +119,17 @@ class Rejections(Credentials):
         wait_advice(cluster[1], "no-quorum: .* n1 is running")
         cluster[0].kill()
         wait_advice(cluster[1], "no answer from n1.* run `ram recover`")
+
+    def test_a_rejected_standby_does_not_hide_the_advice_for_dead_voters(self):
+        right = self.secrets("right", SECRET)
+        first, *dead = self.cluster(3, *right)
+        standby = self.nodes.add("n4", *nodes.free_ports(2), [first.peer], ["--non-voting"])
+        self.wait_for_disks(standby.told(*right).start().wait_ok(), 4)
+        self.wait_for_disks(first, 4)
+        restart(standby, *self.secrets("wrong", OTHER_SECRET))
+        for node in dead:
+            node.kill()
+        wait_advice(first, "no answer from n., n.; n4 is running.* start the missing nodes")
 
     def test_a_forced_recovery_works_and_names_its_price(self):
         right = self.secrets("right", SECRET)

@@ -68,6 +68,22 @@ class Names(unittest.TestCase):
                               [f"{NAME}:{self.peer_port}"], flags,
                               nodes.At(host, host))
 
+    def test_a_rejection_at_one_of_two_addresses_is_remembered(self):
+        self.enterContext(self.nodes)
+        HOSTS.say(["127.0.0.11", "127.0.0.12"])
+        secret = self.nodes.directory / "secret"
+        secret.touch(0o600)
+        secret.write_text("the secret of this cluster, which is long enough", "utf-8")
+        first = self.nodes.add("n1", self.client_port, self.peer_port, (),
+                               ("--advertise", f"{NAME}:{self.peer_port}"),
+                               nodes.At("127.0.0.11", "127.0.0.11")).start().wait_ok()
+        second = self.nodes.add("n2", *nodes.free_ports(2), [first.peer],
+                                ("--data-dir", self.nodes.directory / "data")).start().wait_ok()
+        second.kill()
+        second.told("--cluster-secret-file", secret).start()
+        nodes.wait_until(lambda: "n1 is running" in second.status().get("waiting_for", ""),
+                         "n2 knows that n1 rejects it")
+
     def wait_says(self, node, *words):
         """In RAM.STATUS, in `ram status` and in its log."""
         def says():
