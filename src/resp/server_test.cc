@@ -238,7 +238,10 @@ TEST_F(ServerTest, AReservedConnectionThatFitsTheLimitIsNotReplaced) {
   Socket ordinary(port());
   expect_talk(ordinary, "PING\r\n", "+PONG\r\n");
   Socket reserved(port());
-  expect_talk(reserved, "CONFIG SET maxclients 2\r\n", "+OK\r\n");
+  expect_talk(ordinary, "QUIT\r\n", "+OK\r\n");
+  do {
+    ASSERT_TRUE(reserved.send("INFO clients\r\n"));
+  } while (reserved.receive_bulk().find("connected_clients:1\r") == std::string::npos);
   Socket newcomer(port());
   expect_talk(newcomer, "PING\r\n", "+PONG\r\n");
   expect_talk(reserved, "PING\r\n", "+PONG\r\n");

@@ -70,6 +70,10 @@ class Rejections(Credentials):
         *others, odd = cluster
         restart(odd, *wrong)
         running = "n1, n2 are running, but the handshake with each fails: .*" + cause
+        # It first waits for the others without a replica. `ram recover` names them then too.
+        nodes.wait_until(lambda: odd.status().get("waiting_for", "").count(others[0].peer) == 2 or
+                         odd.status().get("state") == "no-quorum", "a handshake has failed")
+        self.assertRegex(nodes.run("recover", address_of(odd))[2], " running, |not in state")
         wait_advice(odd, "no-quorum: [^|]*" + running)
         wait_advice(odd, "voter-unreachable: [^|]*" + running)
         self.assertNotRegex(nodes.run("status", address_of(odd))[1], ADVICE_FOR_THE_DEAD)

@@ -456,15 +456,17 @@ class Crowd(OneLine):
 
     def come(self, node, crowd):
         """Twice as many as there are descriptors; what those were told that may not stay."""
-        told = []
+        told, stayed = [], []
         for _ in range(2 * self.DESCRIPTORS):
             client = node.connect()
             try:
                 client.call("MULTI")  # a newcomer would replace an idle client
-                crowd.callback(client.close)
+                stayed.append(crowd.enter_context(client))
             except (resp.CommandError, resp.Unknown) as error:
                 told.append(str(error))
                 client.close()
+        for client in stayed:
+            client.call("DISCARD")
         return told
 
     def test_a_peer_finds_room_among_as_many_clients_as_a_node_takes(self):

@@ -177,6 +177,17 @@ class ClientLimit(Case):
         self.assertGreaterEqual(node.ask("CLIENT", "KILL", "TYPE", "normal"), 20)
         wait_for_end_of(node, "clients-refused")
 
+    def test_a_burst_does_not_replace_a_connection_whose_request_is_unread(self):
+        node, = self.nodes.cluster(1, ("--max-clients", "1"))
+        self.leak(node, 1)
+        node.pause()
+        burst = [self.enterContext(socket.create_connection(("127.0.0.1", node.client_port)))
+                 for _ in range(12)]
+        for client in burst:
+            client.sendall(b"PING\r\n")
+        node.resume()
+        self.assertEqual(burst[0].recv(100), b"+PONG\r\n")
+
     def test_a_leak_on_this_machine_does_not_keep_the_reserved_connections(self):
         node = self.node_with_password("--max-clients", "20")
         first = self.enterContext(node.connect())

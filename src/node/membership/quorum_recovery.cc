@@ -40,7 +40,9 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
   if (!node_.has_replica() && membership_.restart().lacks_quorum(now) && !membership_.spent()) {
     recover_without_data(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
   } else if (!node_.has_replica() && !awaited.empty()) {
-    done(Status::invalid("this node cannot recover now; it waits for " + awaited));
+    const Rejections running = membership_.restart().rejections(now);
+    done(Status::invalid("this node cannot recover now; it waits for " + awaited +
+                         (running.empty() ? "" : "; " + running.advice())));
   } else if (!node_.has_replica()) {
     done(
         Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
