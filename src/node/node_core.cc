@@ -121,9 +121,9 @@ Status NodeCore::refusal(Instant now) const {
   if (unheard) return no_majority();
   if (!node_.slot().has_data()) return store::no_data();
   if (!node_.is_described()) {
-    return Status::joining(
-        "this node has restarted, and waits for a leader to register that; `ram status` has the "
-        "details");
+    const Rejections running = reporter_.rejecting_voters();
+    return Status::joining("this node has restarted, and waits for a leader to register that; " +
+                           (running.empty() ? "`ram status` has the details" : running.advice()));
   }
   return Status();
 }

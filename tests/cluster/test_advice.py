@@ -74,11 +74,19 @@ class Rejections(Credentials):
         nodes.wait_until(lambda: odd.status().get("waiting_for", "").count(others[0].peer) == 2 or
                          odd.status().get("state") == "no-quorum", "a handshake has failed")
         self.assertRegex(nodes.run("recover", address_of(odd))[2], " running, |not in state")
+
+        def error_names_them():
+            with self.assertRaises(resp.NotApplied) as raised:
+                odd.ask("SET", "key", "value")
+            self.assertNotIn("register that; `ram status`", str(raised.exception))
+            return " running, " in str(raised.exception)
+        nodes.wait_until(error_names_them, "a client learns the cause")
         wait_advice(odd, "no-quorum: [^|]*" + running)
         wait_advice(odd, "voter-unreachable: [^|]*" + running)
         self.assertNotRegex(nodes.run("status", address_of(odd))[1], ADVICE_FOR_THE_DEAD)
         logged = odd.wait_logged("no leader for four election timeouts.*")[0]
         self.assertRegex(logged, running)
+        odd.wait_logged("n1 at .* is unreachable; n1 is running")
         self.assertNotRegex(logged, ADVICE_FOR_THE_DEAD)
         with self.assertRaisesRegex(resp.NotApplied, running):
             odd.ask("SET", "key", "value")
@@ -88,7 +96,9 @@ class Rejections(Credentials):
         for node in others:
             found = wait_advice(node, r"voter-unreachable: voter n3 .* n3 is running[^|]*")
             self.assertNotRegex(found[0], ADVICE_FOR_THE_DEAD)
-        self.assertIn("n3 is running", nodes.run("leave", address_of(others[0]))[2])
+            self.assertIn("begin with n3", found[0])
+        self.assertIn("n3 is unreachable; n3 is running",
+                      nodes.run("leave", address_of(others[0]))[2])
         restart(odd, *right)
         wait_note(cluster, "voter-unreachable", present=False)
 

@@ -104,17 +104,16 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
   }
   std::string reason = undertake(now, request);
   if (reason.empty()) return reason;
-  // The reason may name an unreachable member that needs no start.
+  // A reason is "CAUSE; ADVICE", and its advice takes an unreachable member for dead.
+  const std::string cause = reason.substr(0, reason.find("; "));
   Rejections running;
   for (const Server& server : node_.replica().latest().servers) {
     const auto member = decode_description(server.description);
-    if (member && server.id != node_.id() && node_.leads() &&
-        membership_.admission().silent(now, server.id)) {
+    if (member && (" " + cause).find(" " + member->name + " is unreachable") != std::string::npos) {
       running.add(member->name, node_.peers().rejection(member->address));
     }
   }
-  if (!running.empty())
-    reason = (reason + ". However, " + running.advice()).substr(0, kReasonBytesMax);
+  if (!running.empty()) reason = (cause + "; " + running.advice()).substr(0, kReasonBytesMax);
   refused_.push_back({from, request, now, reason});
   return reason;
 }

@@ -370,7 +370,11 @@ Rejections Reporter::rejecting_voters() const {
   Rejections found;
   if (!node_.has_replica()) return found;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.role != consensus::Role::kVoter || is_reachable(server.id)) continue;
+    // A node that has heard no leader since its start has no verdict on the others yet.
+    const bool is_unheard =
+        !node_.leader() && server.id != node_.id() && !node_.peers().last_heard(server.id);
+    if (server.role != consensus::Role::kVoter || (is_reachable(server.id) && !is_unheard))
+      continue;
     if (const auto description = decode_description(server.description)) {
       found.add(description->name, node_.peers().rejection(description->address));
     }

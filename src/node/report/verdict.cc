@@ -129,6 +129,7 @@ void judge_voters(NodeStatus& status, const node::Rejections& running) {
       if (!running.contains(name)) others.append(others.empty() ? "" : ", ").append(name);
     }
     advice = running.advice() + (others.empty() ? "" : "; check that these run: " + others);
+    if (has_quorum) advice += "; the majority accepts this node, so begin with " + running.names();
   }
   add_health_reason(
       status, HealthCode::kVoterUnreachable,
