@@ -113,7 +113,9 @@ Status NodeCore::refusal(Instant now) const {
                              "; `ram status` says what to do");
     }
     if (!membership_.restart().is_over()) {
-      return Status::joining("this node is starting from its data directory" + advice);
+      const Rejections running = membership_.restart().rejections(now);
+      return Status::joining("this node is starting from its data directory" +
+                             (running.empty() ? advice : "; " + running.advice()));
     }
     return with_reason(Reason::kNotJoined,
                        Status::joining("this node is not part of a cluster yet" + advice));
