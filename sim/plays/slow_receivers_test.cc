@@ -206,11 +206,12 @@ TEST(Obstacles, AMemoryOnlyVoterThatStopsKeepsAcknowledgingUntilTheReceiverCan) 
   Cluster c(tight());
   Place& receiver = c.follower();
   Place& stopper = c.follower(1);
+  Place& leader = c.leader();
   c.begin_transfer(receiver);
   stopper.stop();
   c.pass(2s);
-  ASSERT_TRUE(c.written(c.leader(), "key", "value"));
-  EXPECT_TRUE(receives(receiver)) << "the write has waited for the snapshot";
+  EXPECT_TRUE(c.written(leader, "key", "value") && receives(receiver))
+      << "the write has waited for the snapshot";
   c.limit_links_to(receiver, 0);
   EXPECT_TRUE(c.pass_until([&] { return !stopper.lives(); }));
 }
