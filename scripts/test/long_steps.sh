@@ -22,6 +22,7 @@ clang         4  the server, built with clang
 model         2  the models of read leases and shard splits: small bounds, and injected bugs
 models       10  the model of shard splits, with larger bounds
 packages     20  Debian packages from source, the image, C++, Mix and rebar3 projects, newest OTP
+machine      25  systemd, Docker, memory limits and a power cut, in a virtual machine
 newest-gcc   10  the newest GCC, CMake and libraries
 arm64        15  cross-compiled, and run under an emulator
 musl         10  musl and libc++
@@ -182,6 +183,14 @@ step_packages() {
     run_command beam/test/newest_otp
   fi
   end
+}
+
+step_machine() {
+  if build_preset release ram ram_library; then
+    run_command tests/machine/run build/release
+    grep -E '^(== |  (peak|resident|after))' "$out" || true
+  fi
+  end rehearsals
 }
 
 # The step has the name of its script.

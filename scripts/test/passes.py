@@ -28,6 +28,9 @@ INPUTS = {
                  "mix.exs", "rebar.config", "scripts/lay_out.py", "Dockerfile", ".dockerignore",
                  "compose.yaml", "beam/CMakeLists.txt", "beam/package.exs", "beam/test/new_project",
                  "beam/test/newest_otp"],
+    "machine": [*BUILD, "src", "include", "packaging", "scripts/lay_out.py",
+                "compose.yaml", "compose.durable.yaml", "tests/machine", "tests/package/common.sh",
+                "tests/package/images.sh", "docs/operating/deploy.md", "docs/operating/backup.md"],
     "arm64": [*PLATFORM, "src/value/strings/byte_kernels*"],
     **dict.fromkeys(["newest-gcc", "musl", "page-sizes", "old-kernel", "portable"], PLATFORM),
 }

@@ -1,0 +1,41 @@
+"""A durable cluster under writes, before and after the host cuts the power.
+
+Each round appends its number to one list through each node, and overwrites a large value.
+"""
+
+import itertools
+
+import units
+from client import encode, sets
+from shell import expect, sh
+
+SAVE_EVERY = 30
+
+
+def write():
+    units.use_package()
+    nodes = units.three_nodes()
+    units.systemctl("enable", *nodes)
+    sh("sync")  # the package and its settings; ram must sync all that follows
+    units.systemctl("start", *nodes)
+    clients = [node.connect() for node in nodes]
+    for number in itertools.count(1):
+        if number % SAVE_EVERY == 0:
+            clients[number // SAVE_EVERY % 3].ask("BGSAVE")
+        for lane, client in enumerate(clients):
+            client.send(sets([number % 20], 30_000) + encode("RPUSH", f"lane:{lane}", number))
+        for client in clients:
+            expect([client.read(), client.read()], ["OK", number])
+        print("acknowledged", number)
+
+
+def check(rounds):
+    for port in (6381, 6382, 6383):
+        client = units.connect(port)
+        for lane in range(3):
+            kept = [int(each) for each in client.ask("LRANGE", f"lane:{lane}", 0, -1)]
+            assert len(kept) >= rounds, f"{len(kept)} of {rounds} acknowledged writes are left"
+            expect(kept, list(range(1, len(kept) + 1)))
+        expect(client.ask("SET", "after", "the cut"), "OK")
+    print(f"every node has all {rounds} acknowledged rounds")
+    units.stop_all()
