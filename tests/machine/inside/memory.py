@@ -98,8 +98,11 @@ def at_rest():
         for _ in range(100):
             expect(client.refusals(pipeline, 2000), [])
         promised = 1.2 * client.info("used_memory") + 56 * MIB
-        wait_until(lambda: resident() <= promised, f"it rests in {promised // MIB:.0f} MiB")
-        print(f"resident: {empty // MIB} MiB empty, {resident() // MIB} MiB after 200,000 writes")
+        try:
+            wait_until(lambda: resident() <= promised, f"it rests in {promised // MIB:.0f} MiB")
+        finally:
+            print(f"resident: {empty // MIB} MiB empty; {resident() // MIB} MiB after 200,000 "
+                  f"writes, {resident('AnonHugePages') // MIB} of them in huge pages")
         assert empty <= PROGRAM_SHARE, "the empty node exceeds the program's share"
 
         # Huge pages are what makes a large value fast, so ram must still get those it asks for.
