@@ -104,6 +104,7 @@ def at_rest():
             print(f"resident: {empty // MIB} MiB empty; {resident() // MIB} MiB after 200,000 "
                   f"writes, {resident('AnonHugePages') // MIB} of them in huge pages")
         assert empty <= PROGRAM_SHARE, "the empty node exceeds the program's share"
+        assert resident("AnonHugePages") == 0, "the node has huge pages that it did not ask for"
 
         # Huge pages are what makes a large value fast, so ram must still get those it asks for.
         client.write([0], 16 * MIB)

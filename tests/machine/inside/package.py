@@ -5,12 +5,14 @@ import os
 import units
 from shell import expect, sh
 
+BEGAN = "/root/package-case-began"
 MAIN_PID = "systemctl show --property MainPID --value ram"
 
 
 def install_and_upgrade():
     units.stop_all()
     sh("dpkg --purge ram; apt-get install -y /share/older.deb redis-tools")
+    sh(f"date +%s.%6N >{BEGAN}")
     expect(sh("redis-cli set color red"), "OK")  # the package has started the service
     expect(sh(f"ps -o user= -p $({MAIN_PID})"), "ram")
     sh("sed -i 's/^#data-dir/data-dir/' /etc/ram/ram.toml; systemctl restart ram")
@@ -36,8 +38,9 @@ def check_reboot_and_purge():
     for port in (6381, 6382, 6383):
         expect(units.connect(port).ask("GET", "color"), "blue")
     expect(sh("systemctl --failed --no-legend"), "")
-    expect(sh("journalctl --boot -1 --quiet --output cat --unit 'ram*' _PID=1 --priority warning"),
-           "")  # no unit failed or timed out at the shutdown
+    complaints = sh(f"journalctl --since @$(cat {BEGAN}) --quiet --output cat --unit 'ram*' _PID=1 "
+                    "--priority warning")
+    expect(complaints, "")  # systemd saw no node fail, or time out at the shutdown
 
     files = sh("dpkg --listfiles ram").splitlines()
     sh("apt-get purge -y ram")

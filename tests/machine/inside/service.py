@@ -5,12 +5,13 @@ import re
 import units
 from shell import expect, sh, wait_until
 
+DATA_DIR = "/var/lib/ram/n1/data"  # a node warns if it has to create its directory
 WARNING = "so the cluster is new and empty"
 
 
 def journal():
     units.use_package()
-    node = units.Node(1, durable=True)
+    node = units.Node(1, data_dir=DATA_DIR)
     units.systemctl("start", node)
     node.connect()
     wait_until(lambda: WARNING in node.journal(), "the warning is in the journal")
@@ -21,8 +22,8 @@ def journal():
 
     # The same start, with the log in a file.
     units.stop_all()
-    node = units.Node(1, durable=True)
-    sh("systemd-run --unit ram-to-file --property Type=notify --property StateDirectory=ram "
+    units.Node(1, data_dir=DATA_DIR)
+    sh("systemd-run --unit ram-to-file --property Type=notify --property StateDirectory=ram/n1 "
        "--property StandardError=truncate:/run/ram.log ram serve --config /etc/ram/n1.toml")
     in_file = wait_until(lambda: sh(f"grep '{WARNING}' /run/ram.log || true"), "the warning")
     in_journal = next(line for line in warnings if WARNING in line)
