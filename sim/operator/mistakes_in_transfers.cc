@@ -75,7 +75,8 @@ void Operator::act_during_transfer() {
 
 // False: it has caught up from the log.
 bool Operator::begin_slow_transfer(Place& receiver) {
-  receiver.pause(std::chrono::hours(1));
+  // A paused node would find the entries in its sockets.
+  fleet_.set_firewall(&receiver);
   for (size_t i = 0; i < 2 * kBallastKeys && !fell_behind(receiver, fleet_.places()); ++i) {
     if (Place* const leader = fleet_.leader()) {
       (void)submit(*leader, ballast(value::OperationKind::kPut, i));
@@ -83,7 +84,7 @@ bool Operator::begin_slow_transfer(Place& receiver) {
   }
   const auto election_ms = static_cast<size_t>(fleet_.election() / std::chrono::milliseconds(1));
   fleet_.limit_links_to(receiver, kBytesPerElectionTimeout / election_ms);
-  if (receiver.lives()) receiver.wake();
+  fleet_.set_firewall(nullptr);
   if (!fleet_.wait_until([&] { return receives(receiver); }, 8 * fleet_.election())) return false;
   world_.line("TRANSFER to ", receiver.name());
   wait_up_to(2 * fleet_.election());
