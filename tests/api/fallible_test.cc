@@ -88,7 +88,7 @@ TEST_P(FallibleTransact, AnyOtherResultCommitsAndReturnsTheRevision) {
     ASSERT_TRUE(done.ok()) << done.status().message();
     EXPECT_EQ(node_.table("t").fetch("a").value().value_or(Entry()).revision, *done);
   };
-  const auto returning = [](auto result) {
+  const auto returning = [](const auto& result) {
     return [result](Attempt& attempt) {
       put_whole(attempt);
       return result;
@@ -102,7 +102,7 @@ TEST_P(FallibleTransact, AnyOtherResultCommitsAndReturnsTheRevision) {
 }
 
 TEST_P(FallibleTransact, AnEmptyFunctionIsRefused) {
-  const auto expect_empty = [this](auto program) {
+  const auto expect_empty = [this](const auto& program) {
     EXPECT_THAT(transact(program).status().message(), HasSubstr("function is empty"));
   };
   expect_empty(nullptr);
