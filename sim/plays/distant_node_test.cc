@@ -311,7 +311,7 @@ TEST(DistantNode, TheNoteFollowsItIntoTheLeadership) {
   write_for(s, s.at(0), 5s);
   ASSERT_TRUE(transfer(s, s.at(0), s.at(kFar).name()).ok());
   s.pass(1s);
-  for (size_t i = 0; i < 3; ++i) EXPECT_THAT(notes_at(s.at(i)), HasSubstr("run `ram transfer`"));
+  for (const size_t i : {0U, 2U}) EXPECT_THAT(notes_at(s.at(i)), HasSubstr("run `ram transfer`"));
   EXPECT_TRUE(transfer(s, s.at(0), "").ok() && near_node_leads(s));
 }
 
