@@ -16,7 +16,8 @@ all() ->
      a_match_follows_any_number_of_other_rows, the_filter_rules_out_rows,
      a_key_may_hide_a_float, usual_lookups_take_one_call, tables_with_unusual_names_are_read,
      slow_map_keys_are_not_decoded_in_the_nif, lookups_agree_under_lru,
-     lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced].
+     lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
+     no_lookup_finds_an_expired_row].
 
 init_per_testcase(Case, Config) ->
     ram_test:seed(),
@@ -116,6 +117,25 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
     end),
     Reader ! stop,
     receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end.
+
+%% An expired row is stored until its removal commits, some milliseconds later. A read can hasten
+%% that, so each read gets a new row, and comes right after its TTL.
+no_lookup_finds_an_expired_row(_) ->
+    Ttl = 20,
+    [begin
+         model = ram_ets:new(model, [named_table, Type]),
+         [begin
+              true = ram_ets:insert(model, Object),
+              expect([Object], ram_ets:lookup(model, key), {Type, without_ttl}),
+              true = ram:expire(key, Ttl, #{table => model}),
+              timer:sleep(Ttl + 1),  % cluster time is in whole milliseconds
+              Got = try apply(ram_ets, Read, [model, key | More]) catch error:badarg -> badarg end,
+              expect(Absent, Got, {Type, Read, Object})
+          end || Object <- [{key, 1}, {key, 1, 2}],
+                 {Read, More, Absent} <- [{lookup, [], []}, {member, [], false},
+                                          {lookup_element, [2], badarg}]],
+         true = ram_ets:delete(model)
+     end || Type <- [set, ordered_set, bag, duplicate_bag]].
 
 picker(Objects) ->
     Tuple = list_to_tuple(Objects),
