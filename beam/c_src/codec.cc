@@ -36,13 +36,13 @@ Term encode_term(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term decode_term(ErlNifEnv* env, const Term* arguments) {
-  const std::optional<Term> term = decode_quickly(env, get_bytes(env, arguments[0]));
-  return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
+  const Term term = decode_quickly(env, get_bytes(env, arguments[0]));
+  return term != kNoTerm ? make_tuple(env, atoms.ok, term) : atoms.error;
 }
 
 Term decode_any_term(ErlNifEnv* env, const Term* arguments) {
-  const std::optional<Term> term = decode_by_vm(env, get_bytes(env, arguments[0]));
-  return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
+  const Term term = decode_by_vm(env, get_bytes(env, arguments[0]));
+  return term != kNoTerm ? make_tuple(env, atoms.ok, term) : atoms.error;
 }
 
 Term decode_terms(ErlNifEnv* env, const Term* arguments) {

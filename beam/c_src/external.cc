@@ -7,6 +7,7 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -125,9 +126,9 @@ class SmallTermDecoder {
   SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in, size_t terms_max)
       : env_(env), cache_(cache), in_(in), terms_left_(terms_max) {}
 
-  std::optional<Term> decode() {
+  Term decode() {
     Term term = 0;
-    return read({&term, 1}, 0) && in_.empty() ? std::optional(term) : std::nullopt;
+    return read({&term, 1}, 0) && in_.empty() ? term : kNoTerm;
   }
 
   // Decodes the first term, and returns its bytes, or 0 to give up.
@@ -292,27 +293,27 @@ class RunReader {
 }  // namespace
 
 // Not inlined, because fetch() inlines all else that a value needs.
-[[gnu::noinline]] std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes) {
-  if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return std::nullopt;
-  if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return std::nullopt;
+[[gnu::noinline]] Term decode_quickly(ErlNifEnv* env, std::string_view bytes) {
+  if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return kNoTerm;
+  if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return kNoTerm;
   const bool is_long = bytes.size() > kInlineDecodeBytesMax;
   is_long ? charge(env, bytes.size() / kCopyBytesPerPercent) : charge_codec(env, bytes.size());
   SmallTermDecoder decoder(env, AtomCache::of_this_thread(), bytes.substr(1),
                            is_long ? kTermsOfLongEncodingMax : SIZE_MAX);
-  if (const auto term = decoder.decode()) return term;
+  if (const Term term = decoder.decode(); term != kNoTerm) return term;
   if (is_long || (bytes.size() > kAnyTermBytesMax && may_have_map(bytes))) {
     constexpr size_t kNanosecondsPerPercent = 2000;
     const std::optional<size_t> time = time_of_decoding(bytes.substr(1));
-    if (!time) return std::nullopt;
+    if (!time) return kNoTerm;
     charge(env, *time / kNanosecondsPerPercent);
   }
   return decode_by_vm(env, bytes);
 }
 
-std::optional<Term> decode_by_vm(ErlNifEnv* env, std::string_view bytes) {
+Term decode_by_vm(ErlNifEnv* env, std::string_view bytes) {
   const auto* const data = reinterpret_cast<const unsigned char*>(bytes.data());
   Term term = 0;
-  if (enif_binary_to_term(env, data, bytes.size(), &term, 0) != bytes.size()) return std::nullopt;
+  if (enif_binary_to_term(env, data, bytes.size(), &term, 0) != bytes.size()) return kNoTerm;
   return term;
 }
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
 #include <string_view>
 
 #include "beam/c_src/terms.h"
@@ -14,12 +13,12 @@ namespace ram::beam {
 // The first byte of every encoded term.
 inline constexpr char kExternalMark = static_cast<char>(131);
 
-// As binary_to_term/1, and charges the process for the work. Returns nullopt if `bytes` are not
+// As binary_to_term/1, and charges the process for the work. Returns kNoTerm if `bytes` are not
 // exactly one term, or might take too long for a call that cannot yield.
-std::optional<Term> decode_quickly(ErlNifEnv* env, std::string_view bytes);
+Term decode_quickly(ErlNifEnv* env, std::string_view bytes);
 
 // The same without a limit on its time. The term must not be compressed.
-std::optional<Term> decode_by_vm(ErlNifEnv* env, std::string_view bytes);
+Term decode_by_vm(ErlNifEnv* env, std::string_view bytes);
 
 struct DecodedRun {
   size_t count = 0;

@@ -88,11 +88,11 @@ bool skip_key_terms(std::string_view& in, int64_t count) {
 
 }  // namespace
 
-std::optional<Term> decode_key_quickly(ErlNifEnv* env, std::string_view key) {
-  if (key.size() > kQuickKeyBytesMax) return std::nullopt;
+Term decode_key_quickly(ErlNifEnv* env, std::string_view key) {
+  if (key.size() > kQuickKeyBytesMax) return kNoTerm;
   const Token start = take_key_start(key);
   const Term term = make_key_term(env, start, key, 0);
-  return term != kNoTerm && key.empty() ? std::optional(term) : std::nullopt;
+  return key.empty() ? term : kNoTerm;
 }
 
 Token key_element(std::string_view key, std::string_view path) {

@@ -4,7 +4,6 @@
 // Thread-safe.
 #pragma once
 
-#include <optional>
 #include <string_view>
 
 #include "beam/c_src/terms.h"
@@ -12,8 +11,8 @@
 
 namespace ram::beam {
 
-// Returns nullopt for any other key, and for a large one.
-std::optional<Term> decode_key_quickly(ErlNifEnv* env, std::string_view key);
+// Returns kNoTerm for any other key, and for a large one.
+Term decode_key_quickly(ErlNifEnv* env, std::string_view key);
 
 // The part of the key at `path`, which has a byte for each position in nested tuples, from 1.
 // With an empty path it is exact. Otherwise the rest of the key is not read. Then an integer may

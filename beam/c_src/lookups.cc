@@ -70,22 +70,22 @@ std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
   return names.find(atom);
 }
 
-// {ok, Term}, {stored, Bytes}, or nullopt if the value is too large for a normal scheduler.
-[[gnu::flatten]] std::optional<Term> fetch_result(ErlNifEnv* env, std::string_view value) {
-  if (const std::optional<Term> term = decode_value(env, value)) {
-    return make_tuple(env, atoms.ok, *term);
+// {ok, Term}, {stored, Bytes}, or `wait` if the value is too large for a normal scheduler.
+[[gnu::flatten]] Term fetch_result(ErlNifEnv* env, std::string_view value) {
+  if (const Term term = decode_value(env, value); term != kNoTerm) {
+    return make_tuple(env, atoms.ok, term);
   }
-  const std::optional<Term> bytes = copy_bytes(env, value);
-  return bytes ? std::optional(make_tuple(env, atoms.stored, *bytes)) : std::nullopt;
+  const Term bytes = copy_bytes(env, value);
+  return bytes != kNoTerm ? make_tuple(env, atoms.stored, bytes) : atoms.wait;
 }
 
 Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key, bool needs_lease) {
   const PinnedNode node;
   if (!node) return atoms.wait;
   if (needs_lease) {
-    std::optional<Term> result = atoms.error;
+    Term result = atoms.error;
     const auto decode = [&](std::string_view value) { result = fetch_result(env, value); };
-    if (try_leased_read(*node, table, key, decode) && result) return *result;
+    if (try_leased_read(*node, table, key, decode)) return result;
     if (!node->may_read(table, key)) return atoms.wait;
   }
   const Moment moment = node->moment();
@@ -93,7 +93,7 @@ Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key,
   if (!found.exists()) return atoms.error;
   if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
   if (found.bytes() > kInlineCopyBytesMax) return atoms.wait;
-  return fetch_result(env, found.string()).value_or(atoms.wait);
+  return fetch_result(env, found.string());
 }
 
 enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
@@ -181,19 +181,19 @@ class RowRead {
 // has 1.0.
 Term lookup_result(ErlNifEnv* env, const RowRead& read, Term key, std::string_view row) {
   Term form = atoms.stored;  // of a row that is left to Erlang
-  std::optional<Term> object;
+  Term object = kNoTerm;
   if (read.type() == TableType::kBag || read.type() == TableType::kDuplicateBag) {
     form = read.type() == TableType::kBag ? atoms.bag : atoms.duplicate_bag;
   } else if (read.is_ordered() || row.starts_with(kObjectMark)) {
     object = decode_object(env, read.encoded_key(), row);
-  } else if (const std::optional<Term> value = decode_value(env, row)) {
-    object = make_tuple(env, key, *value);
+  } else if (const Term value = decode_value(env, row); value != kNoTerm) {
+    object = make_tuple(env, key, value);
   }
-  if (object) return enif_make_list_from_array(env, &*object, 1);
-  const std::optional<Term> bytes = copy_bytes(env, row);
-  if (!bytes) return atoms.wait;
-  if (!read.is_ordered()) return make_tuple(env, form, *bytes);
-  return make_tuple(env, atoms.row, make_binary(env, read.encoded_key()), *bytes);
+  if (object != kNoTerm) return enif_make_list_from_array(env, &object, 1);
+  const Term bytes = copy_bytes(env, row);
+  if (bytes == kNoTerm) return atoms.wait;
+  if (!read.is_ordered()) return make_tuple(env, form, bytes);
+  return make_tuple(env, atoms.row, make_binary(env, read.encoded_key()), bytes);
 }
 
 }  // namespace

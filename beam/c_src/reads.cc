@@ -30,10 +30,10 @@ Term read(ErlNifEnv* env, const Term* arguments) {
                         Status::invalid("the key holds a " + std::string(kind_name(found.kind())) +
                                         ", which only a Redis client can read"));
   }
-  const std::optional<Term> value = found.exists() ? copy_string(env, found) : atoms.none;
-  if (!value) return restart_dirty<read>(env, "read", 3, arguments);
+  const Term value = found.exists() ? copy_string(env, found) : atoms.none;
+  if (value == kNoTerm) return restart_dirty<read>(env, "read", 3, arguments);
   charge(env, key.size() / kCopyBytesPerPercent);
-  return make_tuple(env, *value, enif_make_uint64(env, moment.last_change(table, key)));
+  return make_tuple(env, value, enif_make_uint64(env, moment.last_change(table, key)));
 }
 
 Term time_to_live(ErlNifEnv* env, const Term* arguments) {

@@ -22,37 +22,36 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   return static_cast<int64_t>(is_negative ? 0 - magnitude : magnitude);
 }
 
-std::optional<Term> copy_string(ErlNifEnv* env, const View& string) {
+Term copy_string(ErlNifEnv* env, const View& string) {
   // Before View::string(), which copies a string that is stored in pages.
-  if (string.bytes() > kInlineCopyBytesMax && on_normal_scheduler()) return std::nullopt;
+  if (string.bytes() > kInlineCopyBytesMax && on_normal_scheduler()) return kNoTerm;
   return copy_bytes(env, string.string());
 }
 
-std::optional<Term> copy_bytes(ErlNifEnv* env, std::string_view bytes) {
-  if (bytes.size() > kInlineCopyBytesMax && on_normal_scheduler()) return std::nullopt;
+Term copy_bytes(ErlNifEnv* env, std::string_view bytes) {
+  if (bytes.size() > kInlineCopyBytesMax && on_normal_scheduler()) return kNoTerm;
   charge(env, bytes.size() / kCopyBytesPerPercent);
   return make_binary(env, bytes);
 }
 
-std::optional<Term> decode_value(ErlNifEnv* env, std::string_view row) {
+Term decode_value(ErlNifEnv* env, std::string_view row) {
   if (row.starts_with(kExternalMark)) return decode_quickly(env, row);
-  if (row.starts_with(kObjectMark)) return std::nullopt;
+  if (row.starts_with(kObjectMark)) return kNoTerm;
   if (const std::optional<int64_t> number = parse_integer(row)) {
     return enif_make_int64(env, *number);
   }
   return copy_bytes(env, row);
 }
 
-std::optional<Term> decode_object(ErlNifEnv* env, std::string_view key, std::string_view row) {
+Term decode_object(ErlNifEnv* env, std::string_view key, std::string_view row) {
   if (row.starts_with(kObjectMark)) {
-    const std::optional<Term> object = decode_quickly(env, row.substr(1));
-    return object && enif_is_tuple(env, *object) != 0 ? object : std::nullopt;
+    const Term object = decode_quickly(env, row.substr(1));
+    return object != kNoTerm && enif_is_tuple(env, object) != 0 ? object : kNoTerm;
   }
-  const std::optional<Term> first = decode_key_quickly(env, key);
-  if (!first) return std::nullopt;
-  const std::optional<Term> second = decode_value(env, row);
-  if (!second) return std::nullopt;
-  return make_tuple(env, *first, *second);
+  const Term first = decode_key_quickly(env, key);
+  if (first == kNoTerm) return kNoTerm;
+  const Term second = decode_value(env, row);
+  return second != kNoTerm ? make_tuple(env, first, second) : kNoTerm;
 }
 
 }  // namespace ram::beam

@@ -19,18 +19,18 @@ inline constexpr char kObjectMark = static_cast<char>(130);
 // Accepts only the canonical decimal text of a 64-bit integer, as Redis' INCR does.
 std::optional<int64_t> parse_integer(std::string_view text);
 
-// These return nullopt if the bytes are too many for a normal scheduler.
+// These return kNoTerm if the bytes are too many for a normal scheduler.
 //
 // Always a copy. Neither the VM nor the memory limit would count bytes that a binary shares with
 // the store, so old versions would pile up.
-std::optional<Term> copy_string(ErlNifEnv* env, const View& string);
-std::optional<Term> copy_bytes(ErlNifEnv* env, std::string_view bytes);
+Term copy_string(ErlNifEnv* env, const View& string);
+Term copy_bytes(ErlNifEnv* env, std::string_view bytes);
 
-// These return nullopt for a row that is damaged or slow to decode. Erlang then decodes it.
+// These return kNoTerm for a row that is damaged or slow to decode. Erlang then decodes it.
 //
-// Also returns nullopt if the row has kObjectMark.
-std::optional<Term> decode_value(ErlNifEnv* env, std::string_view row);
+// Also returns kNoTerm if the row has kObjectMark.
+Term decode_value(ErlNifEnv* env, std::string_view row);
 // The object of a set or an ordered_set. `key` is encoded, and is read only for a pair.
-std::optional<Term> decode_object(ErlNifEnv* env, std::string_view key, std::string_view row);
+Term decode_object(ErlNifEnv* env, std::string_view key, std::string_view row);
 
 }  // namespace ram::beam

@@ -17,7 +17,8 @@ namespace ram::beam {
 
 using Term = ERL_NIF_TERM;
 
-// No valid term has this value.
+// No valid term has this value. Reads use it in place of an empty std::optional<Term>, which
+// GCC 12 copies through the stack in a way that stalls the CPU.
 inline constexpr Term kNoTerm = 0;
 
 struct BadArgument : std::exception {};

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/server_port.h"
+#include "base/prefetch.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/row.h"
@@ -24,6 +25,8 @@ constexpr size_t kScanRows = 512;
 constexpr size_t kScanStep = 16;
 constexpr size_t kShortKeyBytesMax = 4096;
 constexpr size_t kRowsPerPercent = 4;
+// Of a value that waits to be added. The scan has loaded only its key.
+constexpr size_t kPrefetchBytesMax = 256;
 
 // It also ends when it has ruled out this many rows, or has filtered and decoded for this long. A
 // byte can take 1 ns or 100, so only a clock gives all rows chunks of a good size.
@@ -83,16 +86,16 @@ class Chunk {
     bytes_ += value.bytes();
     if (const size_t size = key.size() + value.bytes();
         selection_.decodes && size <= kDecodedRowBytesMax) {
-      const std::optional<Term> object = decode_object(env_, key, value.string());
+      const Term object = decode_object(env_, key, value.string());
       note_work(size);
-      if (object) {
-        rows_.push_back(make_tuple(env_, *object));
+      if (object != kNoTerm) {
+        rows_.push_back(make_tuple(env_, object));
         return;
       }
     }
-    const std::optional<Term> stored = copy_string(env_, value);
-    if (stored) rows_.push_back(make_tuple(env_, make_binary(env_, key), *stored));
-    needs_dirty_scheduler_ |= !stored;
+    const Term stored = copy_string(env_, value);
+    if (stored != kNoTerm) rows_.push_back(make_tuple(env_, make_binary(env_, key), stored));
+    needs_dirty_scheduler_ |= stored == kNoTerm;
   }
 
   bool is_full() const {
@@ -174,6 +177,9 @@ std::optional<std::string_view> fill_in_walk_order(const Moment& moment, std::st
   const auto gather = [&](std::string_view key, const View& value) {
     longest_key = std::max(longest_key, key.size());
     if (chunk.rules_out(key, value)) return;
+    if (value.kind() == Kind::kString) {
+      prefetch_for_read(value.piece(0).substr(0, kPrefetchBytesMax));
+    }
     rows.emplace_back(WalkPlace(scan_position(moment, key), key), value);
   };
   uint64_t cursor = after ? scan_cursor_at(moment, *after) : 0;

@@ -481,7 +481,7 @@ lazy_pages({Page, Continuation}) -> Page ++ fun() -> lazy_pages(select(Continuat
 %% bound beginning selects. Otherwise the whole table is read.
 -spec select(table(), ets:match_spec()) -> [term()].
 select(Table, Spec) ->
-    ?ON(Table, all_matches(query(Table, Spec, forward))).
+    ?ON(Table, ram_ets_select:all(query(Table, Spec, forward))).
 
 %% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation.
 -spec select(table(), ets:match_spec(), pos_integer()) ->
@@ -492,7 +492,7 @@ select(Table, Spec, Limit) ->
 %% @doc As {@link select/2}, but from the highest key of an `ordered_set' on.
 -spec select_reverse(table(), ets:match_spec()) -> [term()].
 select_reverse(Table, Spec) ->
-    ?ON(Table, all_matches(query(Table, Spec, backward))).
+    ?ON(Table, ram_ets_select:all(query(Table, Spec, backward))).
 
 %% @doc As {@link select/3}, but from the highest key of an `ordered_set' on.
 -spec select_reverse(table(), ets:match_spec(), pos_integer()) ->
@@ -504,9 +504,6 @@ select_reverse(Table, Spec, Limit) ->
 -spec select_reverse(continuation()) -> {[term()], continuation()} | '$end_of_table'.
 select_reverse(Continuation) ->
     select(Continuation).
-
-all_matches(Query) ->
-    lists:reverse(ram_ets_select:fold(fun(Match, Matches) -> [Match | Matches] end, [], Query)).
 
 first_page(Query, Limit) when is_integer(Limit), Limit > 0 ->
     ram_ets_select:page(Query, Limit);

@@ -4,7 +4,7 @@
 %% A continuation keeps only its place, so each page is read when it is asked for.
 -module(ram_ets_select).
 
--export([new/3, fold/3, page/2, next_page/1, edit/2]).
+-export([new/3, fold/3, all/1, page/2, next_page/1, edit/2]).
 -export_type([query/0, continuation/0]).
 
 -include("ram.hrl").
@@ -88,19 +88,39 @@ fold_chunks(_, Acc, #query{source = done}) ->
     Acc;
 fold_chunks(Fun, Acc, Query) ->
     {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, objects, Query),
-    Matches = matches(Rows, Query),
-    fold_chunks(Fun, case Matches of [] -> Acc; _ -> lists:foldl(Fun, Acc, Matches) end, Rest).
+    fold_chunks(Fun, fold_rows(Fun, Acc, Rows, Query), Rest).
+
+%% @doc Returns all matches. They wait in a tuple for each chunk, because a long list is slow to
+%% reverse: each cell is a cache miss that leads to the next.
+-spec all(query()) -> [term()].
+all(Query) ->
+    gather(with_filter(Query), []).
+
+gather(#query{source = done}, Chunks) ->
+    lists:foldl(fun(Chunk, Later) -> prepend(Chunk, 1, Later) end, [], Chunks);
+gather(Query, Chunks) ->
+    {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, objects, Query),
+    Reversed = fold_rows(fun(Match, Matches) -> [Match | Matches] end, [], Rows, Query),
+    gather(Rest, [list_to_tuple(Reversed) | Chunks]).
+
+prepend(Reversed, N, List) when N > tuple_size(Reversed) -> List;
+prepend(Reversed, N, List) -> prepend(Reversed, N + 1, [element(N, Reversed) | List]).
 
 %% Object by object, so that the process yields: decoding counts as work, and matching hardly.
-matches([], _) ->
-    [];
-matches([{Object} | Rows], #query{spec = [{'_', [], ['$_']}]} = Query) ->
-    [Object | matches(Rows, Query)];
-matches([{Object} | Rows], #query{compiled = Compiled} = Query) ->
-    ets:match_spec_run([Object], Compiled) ++ matches(Rows, Query);
-matches([{_, Stored} = Row | Rows], Query) ->
-    [Match || Object <- objects(Row, Query), Match <- match(Object, Stored, Query)] ++
-        matches(Rows, Query).
+fold_rows(_, Acc, [], _) ->
+    Acc;
+fold_rows(Fun, Acc, [{Object} | Rows], #query{spec = [{'_', [], ['$_']}]} = Query) ->
+    fold_rows(Fun, Fun(Object, Acc), Rows, Query);
+fold_rows(Fun, Acc, [Row | Rows], Query) ->
+    case matches(Row, Query) of
+        [] -> fold_rows(Fun, Acc, Rows, Query);
+        Matches -> fold_rows(Fun, lists:foldl(Fun, Acc, Matches), Rows, Query)
+    end.
+
+matches({Object}, #query{compiled = Compiled}) ->
+    ets:match_spec_run([Object], Compiled);
+matches({_, Stored} = Row, Query) ->
+    [Match || Object <- objects(Row, Query), Match <- match(Object, Stored, Query)].
 
 %% Pages
 
