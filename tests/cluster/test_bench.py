@@ -144,7 +144,8 @@ class Bench(unittest.TestCase):
             node, = others.cluster(1, ("--max-clients", "5"))
             code, _, error = nodes.run("bench", "get", f"127.0.0.1:{node.client_port}", "-c", "20")
         self.assertEqual(code, FAILED)
-        self.assertIn("has reached its client limit", error)
+        # An idle connection from the node's machine is replaced, and any other is refused.
+        self.assertRegex(error, "(has|have) reached its client limit")
 
     def test_more_connections_than_files_is_said(self):
         done = subprocess.run(["prlimit", "--nofile=100:100", nodes.BINARY, "bench", "get",

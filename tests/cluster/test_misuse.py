@@ -97,8 +97,8 @@ class CommandLine(OneLine):
         with socket.create_server(("127.0.0.1", 0)) as older:
             def answer():
                 with older.accept()[0] as asking:
-                    asking.recv(1000)
-                    asking.sendall(b"-ERR unknown command 'RAM.RAISE'\r\n")
+                    while asking.recv(1000):
+                        asking.sendall(b"-ERR unknown command 'RAM.RAISE'\r\n")
             thread = threading.Thread(target=answer)
             thread.start()
             code, _, error = nodes.run("raise", f"127.0.0.1:{older.getsockname()[1]}")
