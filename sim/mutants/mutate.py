@@ -28,7 +28,7 @@ BUILD = COPY / "build" / "release"
 # Where ram-sim learns which bugs its build has.
 NAMES_SOURCE, NAMES_LIST = "sim/mistakes.cc", "kBugsOfSources = {"
 # The options of build/release that the copy needs too, if only to share the compiler cache.
-SHARED_OPTIONS = re.compile(r"(?m)^(?:RAM_WERROR|RAM_\w+_SOURCE|RAM_LIBRAFT_ROOT):.*")
+SHARED_OPTIONS = re.compile(r"(?m)^(?:RAM_WERROR|RAM_LAYOUT|RAM_\w+_SOURCE|RAM_LIBRAFT_ROOT):.*")
 
 
 class MutationError(Exception):
@@ -169,7 +169,7 @@ def build(targets: list[str], jobs: int, files: dict[str, bytes]) -> int:
     """Builds inside the copy. With the same relative paths, ccache has all unchanged objects."""
     cache = ROOT / "build" / "release" / "CMakeCache.txt"
     options = SHARED_OPTIONS.findall(cache.read_text()) if cache.is_file() else []
-    options += [f"RAM_DOWNLOAD_DIR={ROOT / 'build' / 'downloads'}", "RAM_LAYOUT=OFF"]
+    options += [f"RAM_DOWNLOAD_DIR={ROOT / 'build' / 'downloads'}"]
     configure = ["cmake", "--preset", "release", *(f"-D{option}" for option in options)]
     make = ["cmake", "--build", "--preset", "release", f"-j{jobs}", "--target", *targets]
     if subprocess.call(configure, cwd=COPY) or subprocess.call(make, cwd=COPY):
