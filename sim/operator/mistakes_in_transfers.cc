@@ -52,6 +52,11 @@ void Operator::act_during_transfer() {
   if (!fleet_.is_durable() && !fleet_.may_lose(Faults::Victims(dead.begin(), dead.end()))) return;
 
   if (begin_slow_transfer(receiver)) {
+    // If the firewall has cost the receiver its vote, these deaths could cost the quorum for good.
+    const Place* const leader = fleet_.leader();
+    const consensus::Server* const server =
+        leader != nullptr ? leader->core().replica()->latest().find(receiver.member()) : nullptr;
+    if (server == nullptr || server->role != consensus::Role::kVoter) dead.clear();
     for (Place* place : dead) fleet_.kill(*place);
     fleet_.wait(4 * fleet_.election());
     check_claims_beside(receiver);

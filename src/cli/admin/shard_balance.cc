@@ -130,13 +130,20 @@ class Balancer {
     Shard shard{.name = found.name, .address = leader_address(found.report->own)};
     const Result<RespValue> members = call(shard.address, {"RAM.MEMBERS"});
     if (!members.ok()) return members.status();
+    const auto votes = [](const RespValue& member) { return member.field("role").text == "voter"; };
+    // A restarted memory-only node has no vote until it has caught up.
+    const auto voters = std::ranges::count_if(members->items, votes);
+    const bool lacks_voter = voters < 3 || voters % 2 == 0;
     for (const RespValue& member : members->items) {
       const Voter voter{member.field("name").text, host_in(member.field("client").text),
                         obstacle_of(found.name, member)};
       if (member.field("leader").integer != 0) shard.leader = voter;
       if (voter.host.empty()) continue;
-      const bool is_candidate =
-          member.field("role").text == "voter" && member.field("avoids_leading").integer == 0;
+      const std::string& state = member.field("state").text;
+      const bool is_coming = state == member_state_name(MemberState::kJoining) ||
+                             state == member_state_name(MemberState::kCatchingUp);
+      const bool is_candidate = (votes(member) || (lacks_voter && is_coming)) &&
+                                member.field("avoids_leading").integer == 0;
       has_candidate_[voter.host] |= is_candidate;
       if (is_candidate) shard.voters.push_back(voter);
     }
