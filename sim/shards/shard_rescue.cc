@@ -223,13 +223,15 @@ Status ShardRescue::follow_advice(bool restores, bool has_moved, ShardTools::Fla
   if (advice == Reason::kNoShardHasData) {
     ++counters_.advice_steps;
     (lost.size() == deployment_.size() ? flags.all_lost : flags.names_all) = true;
-  } else if (advice == Reason::kShardSilent && has_moved) {
+  } else if (advice == Reason::kShardSilent && (has_moved || has_met_late_call_)) {
     ++counters_.advice_steps;
     flags.names_all = true;
     flags.without.clear();
     for (const size_t shard : lost) flags.without.push_back(swarm_.shards[shard].name);
   } else if (advice == Reason::kNotAllLost) {
-    // A late call of a lost shard refuses --all-lost for a while.
+    // A late call of a lost shard refuses --all-lost for a while. A node in doubt remembers the
+    // caller, so the command may then need --without for it.
+    has_met_late_call_ = true;
   } else if (status.code() == Code::kInvalid) {
     world_.fail("a repair or restore gives up: " + status.message());
   }

@@ -66,6 +66,7 @@ class ShardRescue {
   Random random_;
   std::vector<KeyName> keys_;  // two of each shard
   RunCounters counters_;
+  bool has_met_late_call_ = false;
 };
 
 }  // namespace ram::sim
