@@ -311,6 +311,10 @@ void draw_distance(const World& world, Swarm& swarm) {
     if (random.one_in(4) != is_far) swarm.no_read_lease.insert(i);
     if (random.one_in(4) != is_far) swarm.avoid_leading.insert(i);
   }
+  // Like a burst, distance puts a long tail in flight; see the end of draw_swarm().
+  for (node::CoreLimits& limits : swarm.limits) {
+    if (!swarm.ordered) limits.message_entries = node::CoreLimits().message_entries;
+  }
 }
 
 std::string describe(const Swarm& swarm) {
