@@ -5,7 +5,7 @@ import os
 import units
 from shell import expect, sh
 
-BEGAN = "/root/package-case-began"
+BEGAN = "/var/tmp/package-case-began"  # in the guest; it outlasts the reboot
 MAIN_PID = "systemctl show --property MainPID --value ram"
 
 
