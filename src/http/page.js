@@ -233,7 +233,7 @@ function showFigures({status, members, pulse}) {
     ['p50', calls > 0 ? waited(p50) : '–'],
     ['p99', calls > 0 ? waited(p99) : '–'],
     ['clients', amount(status.connected_clients)],
-    [`data, in a room of ${bytes(status.memory_room_bytes)}`, bytes(status.memory_data_bytes)],
+    [`allocated, of ${bytes(status.memory_room_bytes)} RAM`, bytes(status.memory_data_bytes)],
     ['log', bytes(status.memory_log_bytes)],
     ['watch history', bytes(status.memory_history_bytes)],
     ['unread replies', bytes(status.unread_bytes)],
