@@ -73,7 +73,7 @@ create(Table, Type, At) ->
 create_bag(Table, Options) ->
     Level = map_get(level, ram_node:figures()),
     Level >= ?LEVEL_OF_BAGS orelse
-        ram_error:badarg("a bag needs cluster level 5; first deploy ram 0.6.0 or later to all "
+        ram_error:badarg("a bag needs format level 5; first deploy ram 0.6.0 or later to all "
                          "nodes, without hold_level, and create bags afterwards. The level is",
                          Level),
     ram_data:range(ram_range:hashed(), 1, Options) =:= {[], done} orelse

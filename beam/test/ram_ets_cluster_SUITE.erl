@@ -154,7 +154,7 @@ the_golden_dump_has_its_bags(Config) ->
     end).
 
 assert_needs_level(Output) ->
-    ?assertNotEqual(nomatch, string:find(Output, "needs cluster level 5"), Output).
+    ?assertNotEqual(nomatch, string:find(Output, "needs format level 5"), Output).
 
 ram(Arguments) ->
     binary_to_list(unicode:characters_to_binary(

@@ -229,7 +229,7 @@ struct OtherShard {
   uint64_t end_slot = 0;  // the first that it does not have
   bool silent = false;    // HealthCode::kShardSilent
   bool differs = false;   // HealthCode::kShardDiffers
-  // Of a shard below cluster level 4, only the nodes' `client`, `state` and `leader` are known.
+  // Of a shard below format level 4, only the nodes' `client`, `state` and `leader` are known.
   std::vector<Node> nodes;
   uint64_t term = 0;             // 0: not known
   std::optional<Health> health;  // of its leader; nothing: not known now
@@ -272,8 +272,8 @@ struct NodeStatus {
   std::string delayed_by;
   uint64_t delayed_ms = 0;
   std::string version;
-  // What the members may use together: the cluster's level, 0 for that of 0.1, and why it is not
-  // that of this version, one line; empty: it is.
+  // The cluster's format level, which is 0 for ram 0.1. If it is lower than this version supports,
+  // `level_waits_for` says why, in one line.
   uint64_t level = 0;
   std::string level_waits_for;
   uint64_t uptime_ms = 0;

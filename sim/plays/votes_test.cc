@@ -169,7 +169,7 @@ TEST(NonVoting, ANodeWaitsUntilTheClusterHasLevelTwo) {
   s.at(3).start();
   s.pass(3s);
   EXPECT_EQ(status_at(s.leader()).members, 3U);
-  EXPECT_NE(status_at(s.at(3)).waiting_for.find("only at cluster level 2"), std::string::npos);
+  EXPECT_NE(status_at(s.at(3)).waiting_for.find("only at format level 2"), std::string::npos);
 }
 
 TEST(NonVoting, TheOnlySurvivorRecoversAndLeadsUntilAVoterJoins) {

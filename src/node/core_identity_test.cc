@@ -560,7 +560,7 @@ TEST_F(IdentityNames, BelowLevelFourANodeKeepsItsNameAndSaysSo) {
   village.run(500ms);
   EXPECT_EQ(names(1), (List{"n0", "n1", "n2"}));
   EXPECT_EQ(stored_name(0), "n0") << "it is renamed too early";
-  EXPECT_EQ(village.lines_with("keeps the name n0 until the cluster has level 4"), 1U);
+  EXPECT_EQ(village.lines_with("keeps the name n0 until the format level is 4"), 1U);
 
   village.set_level(2, kLevelFour);
   start(2, kThree);

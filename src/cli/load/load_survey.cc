@@ -71,7 +71,7 @@ bool Survey::counts(const CommandPlace& position) const {
 Status check_level_for_bags(uint64_t level) {
   if (level >= static_cast<uint64_t>(kLevelFive)) return {};
   return Status::invalid(
-      "this dump has a bag of ram_ets, which needs cluster level 5, and the cluster has level " +
+      "this dump has a bag of ram_ets, which needs format level 5, and the cluster has level " +
       std::to_string(level) + "; first run ram 0.6 or later on all nodes, without --hold-level");
 }
 

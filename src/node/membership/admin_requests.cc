@@ -18,7 +18,8 @@ std::string what_may_be(const AdminRequests::Pending& pending) {
     case AdminKind::kTransfer:
       return "leadership had not moved, but may still move";
     case AdminKind::kRaise:
-      return "the level had not risen, but may still rise, once no membership change is pending";
+      return "the format level had not risen, but may still rise, once no membership change is "
+             "pending";
     case AdminKind::kLeave:
       break;
   }

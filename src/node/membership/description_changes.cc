@@ -87,7 +87,7 @@ void DescriptionChanges::take_name() {
       node_.set_name(node_.wanted_name());
     } else if (!std::exchange(has_warned_of_name_, true)) {
       node_.log().warning("this node keeps the name " + name +
-                          " until the cluster has level 4; upgrade all nodes, start them without "
+                          " until the format level is 4; upgrade all nodes, start them without "
                           "--hold-level, and run `ram raise`");
     }
   }

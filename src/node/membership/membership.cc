@@ -391,7 +391,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if ((answer.kind == JoinAnswer::Kind::kWait || answer.kind == JoinAnswer::Kind::kFetch) &&
       !may_join(heading.cluster)) {
     const JoinAnswer refusal{JoinAnswer::Kind::kRefused, "",
-                             "a non-voting node can join only at cluster level 2; upgrade all "
+                             "a non-voting node can join only at format level 2; upgrade all "
                              "nodes to ram 0.3, and run `ram raise`"};
     joining_.on_answer(now, heading.cluster, from.address, refusal, node_.log());
     return;

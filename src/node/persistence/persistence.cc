@@ -224,7 +224,7 @@ void Persistence::connect_replica(Instant now) {
     open_log();
   } else if (stage_ == Stage::kUnused && !std::exchange(has_warned_of_level_, true)) {
     node_.log().warning("nothing is saved in " + found_.directory +
-                        " until the cluster has level 3; upgrade all nodes, start them without "
+                        " until the format level is 3; upgrade all nodes, start them without "
                         "--hold-level, and run `ram raise`");
   } else if (stage_ == Stage::kOpening && synced_ >= opened_ && !node_.replica().installing()) {
     stage_ = Stage::kPending;
@@ -275,7 +275,7 @@ void Persistence::record_applied() {
 void Persistence::save(FenceDone done) {
   if (node_.has_replica() && node_.machine().level() < kLevelThree) {
     done(Status::invalid(
-        "persistence needs cluster level 3; upgrade all nodes, and run `ram raise`"));
+        "persistence needs format level 3; upgrade all nodes, and run `ram raise`"));
   } else if (is_logging() || (stage_ == Stage::kOpening && !is_full())) {
     snapshots_.request(std::move(done));
     node_.wake();

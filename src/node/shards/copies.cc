@@ -21,7 +21,7 @@ std::string why_shard_refuses(const machine::Machine& machine, const MemberDescr
                               size_t memory_limit) {
   const ShardTable& table = machine.shards();
   if (!joiner.shard.empty() && machine.level() < kLevelThree) {
-    return "--shard needs cluster level 3; upgrade all nodes, and run `ram raise`";
+    return "--shard needs format level 3; upgrade all nodes, and run `ram raise`";
   }
   if (!joiner.is_copy) return why_wrong_shard(table, joiner.shard);
   if (!table.self) {

@@ -74,7 +74,7 @@ void ShardRequests::run(Instant now, ShardRequest request, Instant deadline, Fen
   if (!log_.leads()) return done(Status::unavailable("this node does not lead its shard"));
   if (node_.machine().level() < kLevelThree) {
     return done(
-        Status::invalid("shards need cluster level 3; upgrade all nodes, and run `ram raise`"));
+        Status::invalid("shards need format level 3; upgrade all nodes, and run `ram raise`"));
   }
   if (request.cluster != node_.cluster()) return done(shard_has_changed());
   if (request.kind != ShardRequest::Kind::kSet) {

@@ -125,10 +125,10 @@ const Command kRows[] = {
         "stops, and the connection closes",
         leave),
     row("ram.raise", "", 1, kByOperators | kAsksOthers, {}, "O(1)",
-        "Raises the cluster level at once after a rolling upgrade, to what all members support. "
+        "Raises the format level at once after a rolling upgrade, to what all members support. "
         "Older versions can then no longer join. This happens automatically after `--evict-after`. "
         "The error names a member that runs an older version or holds the level.",
-        "OK, once the level is raised", raise, "0.2.0"),
+        "OK, once the format level is raised", raise, "0.2.0"),
     row("ram.recover", "[OTHERS-ARE-DEAD]", -1, kByOperators, {}, "O(1)",
         "Recovers from a permanent loss of quorum. Send it to any surviving node. The survivor "
         "with the most recent data then continues as a cluster of one. Without OTHERS-ARE-DEAD "

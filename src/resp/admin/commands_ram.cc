@@ -224,7 +224,7 @@ const Command kRows[] = {
         "`lease_reason` says why another member has no read lease: silent, not-asked, "
         "leader-has-none, lags, readmission (in `readmit_ms`), behind, not-granted or off. "
         "`delayed_ms` is the total time for which committed writes have waited for that member, "
-        "and `delaying_ms` the current wait. `level` is the cluster level that a member supports, "
+        "and `delaying_ms` the current wait. `level` is the format level that a member supports, "
         "0 for version 0.1. `holds_level` means that it reports less than it could "
         "(`--hold-level`). `own_order` means that its scan cursors are valid on no other node "
         "until it restarts. `http` is the address of the member's web page, or empty. "

@@ -145,12 +145,12 @@ const Command kRows[] = {
     row("ram.unwatch", "[key [PREFIX]]", -1, kLoading | kStale | kListening | kUnqueued, "O(1)",
         "Ends the RAM.WATCH of a key or prefix, or all watches if none is given.",
         "integer: how many watches ended", unwatch, "0.2.0"),
-    row("ram.watch", "key [PREFIX] [AFTER place] [PROGRESS]", -2,
+    row("ram.watch", "key [PREFIX] [AFTER position] [PROGRESS]", -2,
         kReadonly | kAsksOthers | kListening, one_key(use::kRead),
         "O(1); with AFTER O(n), n: changes since then",
         "Sends the client every change of a key, once and in order. With PREFIX it covers all keys "
         "with that prefix. Each event is `ram.change`, the key as given here, and an array: "
-        "position (`place`), cause, table, key, and the value if there is one. The cause is `put`, "
+        "position, cause, table, key, and the value if there is one. The cause is `put`, "
         "`erased`, `expired`, `evicted`, `owner-gone`, `edited` for a collection, or `cleared` for "
         "the whole table. A read on "
         "the same node after an event returns that value or a newer one. AFTER resumes after a "

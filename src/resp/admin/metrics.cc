@@ -414,10 +414,10 @@ constexpr Metric kMetrics[] = {
     {.name = "reserved_ms", .measure = Measure::kCount,
      .help = "How long the reservations that this node has granted have held back other writes.",
      .of_node = field<&NodeStatus::reserved_ms>},
-    {.name = "level", .help = "The cluster version: 0 for ram 0.1, up to 5 for ram 0.6.",
+    {.name = "level", .help = "The format level: 0 for ram 0.1, up to 5 for ram 0.6 and 0.7.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
-     .help = "What holds the cluster version back; empty: nothing.",
+     .help = "What holds the format level back; empty: nothing.",
      .of_node = field<&NodeStatus::level_waits_for>},
 
     {.name = "certificate_until", .prometheus = "certificate_until_timestamp_seconds",
