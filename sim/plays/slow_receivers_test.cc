@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "node/report/cluster_view.h"
 #include "sim/plays/test_play.h"
 #include "sim/receivers.h"
 
@@ -93,12 +94,17 @@ class Cluster : public Script {
   Place& source() { return at(source_); }
   size_t transfers() const { return transfers_.size(); }
 
-  // The refusal; empty if there is none.
-  std::string operate(Place& place, node::AdminKind kind, const std::string& name = "") {
-    const auto outcome = std::make_shared<std::optional<Status>>();
+  static std::shared_ptr<std::optional<Status>> begin_operation(Place& place, node::AdminKind kind,
+                                                                const std::string& name = "") {
+    auto outcome = std::make_shared<std::optional<Status>>();
     place.deliver([=](node::NodeCore& core, Instant now) {
       core.operate(now, kind, name, now + 5s, [outcome](const Status& ended) { *outcome = ended; });
     });
+    return outcome;
+  }
+  // The refusal; empty if there is none.
+  std::string operate(Place& place, node::AdminKind kind, const std::string& name = "") {
+    const auto outcome = begin_operation(place, kind, name);
     pass_until([&] { return outcome->has_value(); });
     return std::string(outcome->value_or(Status::unavailable("no answer")).message());
   }
@@ -160,6 +166,24 @@ TEST(Obstacles, ALeaveIsRefusedUntilTheReceiverHasItsSnapshot) {
     EXPECT_EQ(c.failures_survived(), 1U);
     EXPECT_EQ(c.ask_to_leave(healthy), "");
   }
+}
+
+TEST(Obstacles, ALateAnswerOfADeadVoterPermitsNoLeave) {
+  Cluster c(roomy(Script::durable()));
+  Place& leader = c.leader();
+  Place& dead = c.follower();
+  c.keep([&](size_t from, size_t, const node::Frame& frame) {
+    return from == dead.number() && node::answers_leader(frame.message);
+  });
+  ASSERT_TRUE(c.pass_until([&] { return c.kept(); }));
+  dead.crash();
+  const Duration heartbeat = leader.core().node().timeouts().heartbeat;
+  const auto outcome = c.begin_operation(leader, node::AdminKind::kLeave);
+  c.pass(2 * heartbeat);
+  c.give();
+  ASSERT_TRUE(c.pass_until([&] { return outcome->has_value(); }));
+  EXPECT_THAT(std::string((*outcome)->message()), HasSubstr(dead.name() + " is unreachable"))
+      << "the leave is allowed";
 }
 
 TEST(Obstacles, ANewLeaderKnowsTheReceiverToo) {

@@ -5,7 +5,6 @@
 #include "base/limits.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
-#include "node/report/rejections.h"
 
 namespace ram::node {
 
@@ -102,18 +101,8 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
       return earlier.reason;
     }
   }
-  std::string reason = undertake(now, request);
+  std::string reason = undertake(now, request).substr(0, kReasonBytesMax);
   if (reason.empty()) return reason;
-  // A reason is "CAUSE; ADVICE", and its advice takes an unreachable member for dead.
-  const std::string cause = reason.substr(0, reason.find("; "));
-  Rejections running;
-  for (const Server& server : node_.replica().latest().servers) {
-    const auto member = decode_description(server.description);
-    if (member && (" " + cause).find(" " + member->name + " is unreachable") != std::string::npos) {
-      running.add(member->name, node_.peers().rejection(member->address));
-    }
-  }
-  if (!running.empty()) reason = (cause + "; " + running.advice()).substr(0, kReasonBytesMax);
   refused_.push_back({from, request, now, reason});
   return reason;
 }

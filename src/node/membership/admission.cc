@@ -10,6 +10,7 @@
 #include "node/membership/levels.h"
 #include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
+#include "node/report/rejections.h"
 #include "node/report/text.h"
 
 namespace ram::node {
@@ -75,7 +76,7 @@ size_t count_voters(const Configuration& members, Admission::IsUp counts) {
 
 // Completes "because ...". A voter without a known obstacle has not answered lately.
 std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string& name,
-                           bool may_evict) {
+                           const std::string& rejection, bool may_evict) {
   const std::string or_evict = may_evict ? ", or remove it with `ram evict " + name + "`" : "";
   switch (obstacle) {
     case Obstacle::kSnapshot:
@@ -94,7 +95,9 @@ std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string
     case Obstacle::kUnreachable:
       break;
   }
-  return "voter " + name + " is unreachable; start that node" + or_evict;
+  Rejections running;
+  return "voter " + name + " is unreachable; " +
+         (running.add(name, rejection) ? running.advice() : "start that node" + or_evict);
 }
 
 }  // namespace
@@ -206,6 +209,7 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
   return "the cluster would lose its quorum, because " +
          cause_and_cure(rules_.obstacle_of(now, *missing), is_blocked(*missing),
                         described_name(missing->description),
+                        rules_.rejection_at(described_address(missing->description)),
                         /*may_evict=*/how == Going::kLeaves) +
          ", and try again";
 }
@@ -228,7 +232,8 @@ bool Admission::release(Instant now, NodeId voter, const Replica& replica) {
 // It is refused for a voter that is known to have an obstacle, and permitted for those that were up
 // after the question. So a voter that has just died counts for neither.
 std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
-                                                   const Replica& replica) {
+                                                   const Replica& replica,
+                                                   FunctionRef<Instant(NodeId)> echo_of) {
   const Timeouts& timeouts = rules_.timeouts;
   std::erase_if(asks_to_leave_, [&](const auto& asks) {
     return now - asks.second > timeouts.membership_request_lifetime;
@@ -258,6 +263,8 @@ std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
     if (!has_answered(server) || !may_be_up(server)) return false;
     if (!replica.is_leader()) return true;
     if (leaving(server.id)) return false;
+    // A message can arrive long after its sender has died. Only an echo shows when it was sent.
+    if (server.id != replica.id() && echo_of(server.id) < asked) return false;
     if (server.role != Role::kVoter) return keeps_up(server.id, replica);
     // A new leader has not yet measured a voter that lacks its first entry.
     return server.id == replica.id() || replica.match(server.id) >= replica.barrier();

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -42,6 +43,10 @@ class Admission {
         Duration::max();  // a voter that is silent for so long may lose its vote
     size_t disk_voters_kept = kDiskVotersMin;  // --keep-voters
     ObstacleOf obstacle_of = [](Instant, const consensus::Server&) { return Obstacle::kNone; };
+    // Network::rejection()
+    std::function<std::string(const std::string& address)> rejection_at = [](const std::string&) {
+      return std::string();
+    };
   };
 
   explicit Admission(Rules rules) : rules_(std::move(rules)) {}
@@ -117,8 +122,10 @@ class Admission {
   }
   // Why `member` must not begin to leave; empty: it may. Nothing: it has to ask again. A node that
   // does not lead judges by the leader's reports, and waits long enough for them to show a failure.
+  // `echo_of`: the latest of a leader's own times that a member has sent back.
   std::optional<std::string> permit_leave(Instant now, NodeId member,
-                                          const consensus::Replica& replica);
+                                          const consensus::Replica& replica,
+                                          FunctionRef<Instant(NodeId)> echo_of);
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);

@@ -73,7 +73,10 @@ void Membership::enter(const machine::Parameters& parameters) {
                  // The cluster's --max-voters may be below this node's.
                  .disk_voters_kept = std::max(
                      kDiskVotersMin, std::min<size_t>(options.keep_voters, parameters.voters_max)),
-                 .obstacle_of = obstacle_of_});
+                 .obstacle_of = obstacle_of_,
+                 .rejection_at = [this](const std::string& address) {
+                   return node_.peers().rejection(address);
+                 }});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {

@@ -42,7 +42,9 @@ bool Membership::may_leave(Instant now) const {
 
 std::string Membership::decide_leave(Instant now, NodeId member) {
   set_entry_terms();
-  const std::optional<std::string> why = admission_.permit_leave(now, member, node_.replica());
+  const auto echo_of = [this](NodeId other) { return node_.leases().leader().echo(other); };
+  const std::optional<std::string> why =
+      admission_.permit_leave(now, member, node_.replica(), echo_of);
   if (!why || !why->empty()) return why.value_or("");
   if (member == node_.id()) {
     departure_.permit(now, node_.timeouts(), /*as_member=*/false);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/peer/member_description.h"
+#include "node/report/rejections.h"
 
 namespace ram::node {
 namespace {
@@ -37,16 +38,30 @@ bool Succession::needs_proof_of_clock(NodeId member) const {
          !node_.leases().leader().wants_lease(member);
 }
 
-bool Succession::may_lead(Instant now, const consensus::Server& server) const {
-  if (server.role != consensus::Role::kVoter || server.id == node_.id() ||
-      admission_.stalled(now, server.id) || admission_.leaving(server.id) ||
-      !may_vote(server.description) || admission_.is_catching_up(now, server)) {
-    return false;
+// Completes a sentence that begins with the member's name. Null: it may lead.
+const char* Succession::hindrance(Instant now, const consensus::Server& server) const {
+  if (server.id == node_.id()) return "already leads";
+  if (!may_vote(server.description)) return "is non-voting, and cannot lead";
+  if (server.role != consensus::Role::kVoter) {
+    return "has no vote, and cannot lead; `ram status` lists the voters";
+  }
+  if (admission_.silent(now, server.id)) {
+    return "is unreachable: it has not answered for an election timeout";
+  }
+  if (admission_.stalled(now, server.id)) return "receives no log entries";
+  if (admission_.is_catching_up(now, server)) {
+    return "is catching up; try again when `ram status` shows it as up";
+  }
+  if (admission_.leaving(server.id)) return "is leaving";
+  if (!needs_proof_of_clock(server.id)) return nullptr;
+  if (!takes_no_lease(server.description)) {
+    return "has a clock that misbehaved, as the leader's did";
   }
   // A voter with --no-read-lease never gives the proof. It is still the last resort, because a
   // leader with a bad clock waits for a dead lease holder for ever.
-  return !needs_proof_of_clock(server.id) ||
-         (takes_no_lease(server.description) && now >= next_unproven_);
+  if (now >= next_unproven_) return nullptr;
+  return "has --no-read-lease, so its clock cannot be judged, and the leader's clock misbehaved; "
+         "restart the leader";
 }
 
 std::vector<Successor> Succession::successors(Instant now) const {
@@ -66,25 +81,15 @@ std::vector<Successor> Succession::successors(Instant now) const {
 std::string Succession::why_not(Instant now, NodeId member) const {
   const consensus::Server* const server = node_.replica().latest().find(member);
   if (server == nullptr) return "the node is no longer a member";
-  const std::optional<MemberDescription> description = decode_description(server->description);
-  const std::string name = description ? description->name : "the node";
-  if (!may_vote(server->description)) return name + " is non-voting, and cannot lead";
-  if (server->role != consensus::Role::kVoter)
-    return name + " has no vote, and cannot lead; `ram status` lists the voters";
+  const char* const why = hindrance(now, *server);
+  if (why == nullptr) return {};
+  const std::optional<MemberDescription> described = decode_description(server->description);
+  if (!described) return std::string("the node ") + why;
+  Rejections running;
   if (admission_.silent(now, member)) {
-    return name + " is unreachable: it has not answered for an election timeout";
+    running.add(described->name, node_.peers().rejection(described->address));
   }
-  if (admission_.stalled(now, member)) return name + " receives no log entries";
-  if (admission_.is_catching_up(now, *server)) {
-    return name + " is catching up; try again when `ram status` shows it as up";
-  }
-  if (admission_.leaving(member)) return name + " is leaving";
-  if (may_lead(now, *server)) return {};
-  if (takes_no_lease(server->description)) {
-    return "the leader's clock misbehaved, and it cannot judge the clock of " + name +
-           ", which has --no-read-lease; restart the leader";
-  }
-  return name + " has a clock that misbehaved, as the leader's did";
+  return described->name + " " + why + (running.empty() ? "" : "; " + running.advice());
 }
 
 std::string Succession::why_not_by_request(Instant now, NodeId member) const {

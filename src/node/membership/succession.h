@@ -40,7 +40,10 @@ class Succession {
   bool should_yield_to(Instant now, NodeId member) const;
 
  private:
-  bool may_lead(Instant now, const consensus::Server& server) const;
+  const char* hindrance(Instant now, const consensus::Server& server) const;
+  bool may_lead(Instant now, const consensus::Server& server) const {
+    return hindrance(now, server) == nullptr;
+  }
   bool needs_proof_of_clock(NodeId member) const;
 
   const LocalNode& node_;

@@ -3,10 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <string>
-#include <vector>
 
-#include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
 #include "node/report/reporter.h"
 
@@ -34,22 +31,15 @@ Obstacle Reporter::obstacle_of(Instant now, const consensus::Server& member) con
   return is_behind ? Obstacle::kBehind : Obstacle::kNone;
 }
 
-std::vector<std::string> Reporter::voters_with(Instant now, Obstacle obstacle) const {
-  std::vector<std::string> names;
-  for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.role != consensus::Role::kVoter || obstacle_of(now, server) != obstacle) continue;
-    const auto description = decode_description(server.description);
-    names.push_back(description ? description->name : node_.peers().address_of(server.id));
-  }
-  return names;
-}
-
 // The verdict knows only which voters are unreachable.
 void Reporter::report_obstacles(Instant now, NodeStatus& status) const {
-  const size_t majority = node_.replica().latest().majority();
-  const size_t able = voters_with(now, Obstacle::kNone).size();
+  const consensus::Configuration& members = node_.replica().latest();
+  const auto is_able = [&](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter && obstacle_of(now, server) == Obstacle::kNone;
+  };
+  const auto able = static_cast<size_t>(std::ranges::count_if(members.servers, is_able));
   status.failures_survived =
-      std::min<uint64_t>(status.failures_survived, able - std::min(able, majority));
+      std::min<uint64_t>(status.failures_survived, able - std::min(able, members.majority()));
 }
 
 }  // namespace ram::node

@@ -83,7 +83,6 @@ class Reporter {
   NoLease why_no_lease(Instant now, NodeId member) const;
   void report_delays(NodeStatus& status) const;
   void report_health(NodeStatus& status) const;
-  std::vector<std::string> voters_with(Instant now, Obstacle obstacle) const;  // their names
   // Requires: a replica, and a status with its verdict.
   void report_obstacles(Instant now, NodeStatus& status) const;
   bool promotion_is_near(const consensus::Server& member) const;
