@@ -17,6 +17,8 @@ ENTRY = re.compile(r"^  \S.*\n(?: {4}.*\n)*", re.M)
 # The parser's notes on an entry. Wrong usage prints them.
 CONSTRAINT = re.compile(r" REQUIRED| (Needs|Excludes):( --\S+)+|:U?INT in \[.*?\]")
 LEFT_OUT = ("serve", "bench", "version")
+# backup.md and the rules on this page have the closing paragraphs of these subcommands.
+WITHOUT_EPILOGUE = ("ram dump", "ram load")
 # A subcommand that a page of docs/operating explains gets only its usage, and a link to that page.
 EXPLAINED = {
     "ram leave": "maintain.md#add-or-remove-a-node",
@@ -103,6 +105,8 @@ def generate():
         text = text.replace(" [OPTIONS]", "")
         text = ENTRY.sub(lambda entry: shortened(entry[0], described), text)
         paragraphs = [each.strip("\n") for each in text.split("\n\n")]
+        if name in WITHOUT_EPILOGUE:
+            paragraphs[1:] = [each for each in paragraphs[1:] if each.startswith(" ")]
         parts += [f"## {name}\n", block("\n\n".join(filter(None, paragraphs)))]
     parts += ["## Members and shards\n", "".join(rows)]
     return "\n" + "\n".join(parts) + "\n"
