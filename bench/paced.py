@@ -4,6 +4,7 @@ reply. On Valkey, each write has its `WAIT 2` in the same packet."""
 import contextlib
 import dataclasses
 import hashlib
+import itertools
 import socket
 import time
 from typing import Callable, Iterator, Sequence
@@ -110,10 +111,15 @@ class Clients:
 Requests = Iterator[float]
 
 
-def sets(clients: Clients) -> Requests:
-    writer = clients.connect(clients.leader)
-    while True:
+def sets_at(clients: Clients, ports: Sequence[int]) -> Requests:
+    """At each of `ports` in turn. The client of a replica writes at the primary instead."""
+    writers = [clients.connect(clients.leader if clients.waits else port) for port in ports]
+    for writer in itertools.cycle(writers):
         yield writer.write(clients.next_set(), OK)
+
+
+def sets(clients: Clients) -> Requests:
+    return sets_at(clients, [clients.leader])
 
 
 def transactions(clients: Clients) -> Requests:
@@ -165,9 +171,10 @@ def publishes(clients: Clients) -> Requests:
         yield time.perf_counter() - start
 
 
-def sets_beside_reads(clients: Clients) -> Requests:
-    readers = [clients.connect(port) for port in clients.followers]
-    for latency in sets(clients):
+def with_reads(clients: Clients, writes: Requests, ports: Sequence[int]) -> Requests:
+    """Adds a GET of the oldest key after every few writes, at each of `ports` in turn."""
+    readers = [clients.connect(port) for port in ports]
+    for latency in writes:
         reads, rest = divmod(clients.number, SETS_PER_READ)
         if rest == 0:
             old = clients.number + 1 - KEYS
@@ -175,10 +182,17 @@ def sets_beside_reads(clients: Clients) -> Requests:
         yield latency
 
 
+def sets_beside_reads(clients: Clients) -> Requests:
+    return with_reads(clients, sets(clients), clients.followers)
+
+
 def sets_at_follower(clients: Clients) -> Requests:
-    writer = clients.connect(clients.leader if clients.waits else clients.followers[0])
-    while True:
-        yield writer.write(clients.next_set(), OK)
+    return sets_at(clients, clients.followers[:1])
+
+
+def sets_and_reads_everywhere(clients: Clients) -> Requests:
+    ports = [*clients.followers, clients.leader]
+    return with_reads(clients, sets_at(clients, ports), ports)
 
 
 def fresh_reads(clients: Clients) -> Requests:
@@ -192,10 +206,14 @@ class Load:
     title: str
     requests: Callable[[Clients], Requests]
     is_paced: bool = True
+    # How long a new cluster rests first. To its leader, a follower that has just started is one at
+    # which a request has waited. That matters for two seconds, or for a minute if the follower then
+    # serves only reads (src/node/outbox.h).
+    rest_seconds: float = 3
 
 
 # A follower costs more for a minute after its last client, and more still if that has waited for a
-# write. So the loads come in that order.
+# write. Loads that share a cluster must therefore run in this order.
 LOADS = {
     "set": Load("`SET`", sets),
     "lone": Load("`SET`, back to back", sets, is_paced=False),
@@ -203,8 +221,9 @@ LOADS = {
     "pop": Load("`RPUSH`, `BLPOP`", pushes),
     "script": Load("script", scripts),
     "publish": Load("`PUBLISH`", publishes),
-    "read": Load("`SET`, followers read", sets_beside_reads),
+    "read": Load("`SET`, followers read", sets_beside_reads, rest_seconds=61),
     "follower": Load("`SET` at a follower", sets_at_follower),
+    "all": Load("`SET`, all nodes read and write", sets_and_reads_everywhere),
     "fresh": Load("`SET`, then `GET` at a follower", fresh_reads),
 }
 

@@ -4,6 +4,7 @@ import contextlib
 import importlib.machinery
 import importlib.util
 import pathlib
+import re
 import sys
 import tempfile
 import types
@@ -63,19 +64,41 @@ class Measures(unittest.TestCase):
         unhurried.TURN_REQUESTS = 5
         loads = list(paced.LOADS.values())
         with contextlib.ExitStack() as stack:
-            ram = unhurried.Target("ram", nodes.BINARY, stack, counts=False)
+            ram, = unhurried.start(stack, [nodes.BINARY], has_valkey=False, counts=False)
 
             def scenario(*_):
                 ram.fill()
-                return unhurried.measure([ram], loads, rounds=1, paced_rate=2000, counts=False)
+                results = unhurried.Results()
+                for load in loads:
+                    unhurried.measure(results, [ram], load, rounds=1, paced_rate=2000, counts=False)
+                return results
             results = nodes.without_election(ram.system.cluster, scenario)
             connection = paced.Connection(ram.system.ports[0], waits=False)
             with connection.socket, self.assertRaises(paced.WrongReply):
                 connection.read(paced.array(b"GET", b"absent"), paced.bulk(paced.value(1)))
         for load in loads:
             self.assertGreater(results.runs.median("cpu_us", load.title, ram.title), 0)
-        rows = unhurried.summary(results, loads, ram, ram).splitlines()[2:]
+        rows = unhurried.summary(results, loads, ram.title, ram.title).splitlines()[2:]
         self.assertEqual([row.split(" | ")[2:4] for row in rows], [["1.00", "1.00"]] * len(loads))
+
+    def test_unhurried_spreads_the_row_all_evenly_over_the_nodes(self):
+        def calls(node, command):
+            found = re.search(rf"cmdstat_{command}:calls=(\d+)",
+                              node.ask("INFO", "commandstats").decode())
+            return int(found[1]) if found else 0
+
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3)
+
+            def scenario(*_):
+                clients = paced.Clients(waits=False)
+                with clients.at([node.client_port for node in cluster]):
+                    clients.fill()
+                    for node in cluster:
+                        node.ask("CONFIG", "RESETSTAT")
+                    paced.run(paced.LOADS["all"].requests(clients), rate=2000, count=30)
+                return [(calls(node, "set"), calls(node, "get")) for node in cluster]
+            self.assertEqual(nodes.without_election(cluster, scenario), [(10, 2)] * 3)
 
     def test_distance_delays_writes_by_their_round_trips(self):
         distance = script("distance")
