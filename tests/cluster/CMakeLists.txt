@@ -111,23 +111,19 @@ foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
   ram_cluster_test(advice_${case} FILE advice CASES ${case} LABELS more)
 endforeach()
 ram_cluster_test(released)
-# These run an earlier release, which the step `more` builds first.
-ram_cluster_test(security_0_5 FILE security CASES WithRelease LABELS more TIMEOUT 1800)
-ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
-                 LABELS more TIMEOUT 1800)
-foreach(case IN ITEMS MemoryOnly Durable DeadOldNode Sharded SmallRoom)
-  ram_script_test(NAME cluster_upgrade_0_5_${case} TIMEOUT 1800 LABELS process more
-    NEEDS ram check_history
-    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_upgrade_0_5.py ${case})
-  set_property(TEST cluster_upgrade_0_5_${case} APPEND PROPERTY ENVIRONMENT
-    "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>")
+# These run the last release, which the step `more` builds first.
+ram_cluster_test(security_0_6 FILE security CASES WithRelease LABELS more TIMEOUT 1800)
+ram_cluster_test(mistakes_0_6 FILE mistakes CASES WithReleaseMemoryOptions LABELS more TIMEOUT 1800)
+foreach(case IN ITEMS MemoryOnly Durable Sharded)
+  ram_cluster_test(upgrade_0_6_${case} FILE upgrade_0_6 CASES ${case} LABELS more TIMEOUT 1800)
 endforeach()
-ram_script_test(NAME cluster_upgrade_0_5_Backups TIMEOUT 1800 LABELS process more
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_restore.py LastRelease)
 # These build an older version.
-foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_0_6 upgrade_backups)
+foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_0_5 upgrade_backups)
   ram_cluster_test(${part} LABELS long TIMEOUT 3300)
 endforeach()
+ram_cluster_test(restore_0_5 FILE restore CASES WithRelease05 LABELS long TIMEOUT 3300)
+ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
+                 LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.5.0)
 ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
 ram_cluster_test(security_0_1 FILE security CASES WithRelease LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)

@@ -16,7 +16,7 @@ import user_cache  # noqa: E402
 from releases import COMMITS  # noqa: E402
 
 # `./test checks` builds this one. Only `./test long` may use the others.
-LAST = "0.5.0"
+LAST = "0.6.0"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 CACHE = user_cache.FOLDER / "ram-releases"

@@ -1,5 +1,6 @@
 """One restart with other options, or one command beside a dead voter, does no harm."""
 
+import os
 import signal
 import unittest
 import unittest.mock
@@ -209,7 +210,8 @@ class Stop(Mistakes):
 
 class WithReleaseMemoryOptions(Mistakes):
     def test_an_upgrade_does_not_undo_config_set(self):
-        cluster = self.raised_by_config_set(released.binary())
+        cluster = self.raised_by_config_set(
+            released.binary(os.environ.get("RAM_RELEASED", released.LAST)))
         leader = nodes.leader_of(cluster)
         for node in sorted(cluster, key=lambda node: node is leader):
             node.become(nodes.BINARY)
@@ -221,7 +223,7 @@ class WithReleaseLeave(Mistakes):
     DURABLE = False
 
     def test_an_old_node_is_not_told_to_leave_nor_believed_to_have_raised_the_level(self):
-        new, old, dead = cluster = self.cluster(3, program=released.binary())
+        new, old, dead = cluster = self.cluster(3, program=released.binary("0.5.0"))
         new.become(nodes.BINARY)
         restart(new).wait_ok()
         nodes.wait_until(lambda: [m["role"] for m in old.members()] == ["voter"] * 3, "n1 votes")

@@ -255,7 +255,7 @@ class FullNode(Case):
         self.check_dump("refuse", lambda number: number)
 
 
-class LastRelease(Case):
+class WithRelease05(Case):
     def setUp(self):
         super().setUp()
         try:

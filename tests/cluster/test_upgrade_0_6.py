@@ -5,18 +5,15 @@ import unittest
 
 import nodes
 import rolling
+import shard_load
 import upgrade_steps
 
 
-class MemoryOnly(upgrade_steps.ManualSteps, unittest.TestCase):
+class Release(unittest.TestCase):
     RELEASE = "0.6.0"
 
-    def start(self, node, program=nodes.BINARY):
-        node.become(program)
-        node.start()
-        self.must("status", upgrade_steps.address_of(node), "--wait", program=program)
-        self.assertEqual("avoids_leading" in node.members()[0], program != self.old)
 
+class MemoryOnly(upgrade_steps.ManualSteps, Release):
     def test_node_by_node_under_load_and_back(self):
         far, *near = cluster = self.start_released()
         load, waiting = rolling.PacedLoad(cluster, self.seed), rolling.Waiting(cluster)
@@ -59,6 +56,24 @@ class Durable(MemoryOnly):
         """A node that could not read its files would copy the data from the others."""
         super().start(node, program)
         self.assertEqual(node.status()["disk_start"], "resumed")
+
+
+class Sharded(upgrade_steps.ShardSteps, Release):
+    def test_shard_by_shard_under_load(self):
+        deployment, a, b = self.start_released_shards()
+        load = shard_load.Load(self, deployment)
+        for members, is_last in ((a, False), (b, True)):
+            for node in members:
+                load.wait_for_more(100)
+                self.restart(node, members)
+            code, output = upgrade_steps.ram("shard", "each", upgrade_steps.address_of(a[0]), "--",
+                                             "RAM.RAISE")
+            self.assertEqual(code, 0 if is_last else 1, output)
+            self.assertEqual("ram 0.6 runs in b" in output, not is_last, output)
+        deployment.program = nodes.BINARY
+        deployment.add_shard("c", parent="b")
+        deployment.split("c")
+        load.finish()
 
 
 if __name__ == "__main__":

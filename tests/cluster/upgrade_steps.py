@@ -163,14 +163,21 @@ class Deployment(shards.Deployment):
         return node
 
 
-class Sharded(ManualSteps):
-    def test_shard_by_shard_under_load(self):
+class ShardSteps(ManualSteps):
+    def start_released_shards(self):
+        """The deployment, and the nodes of its two shards."""
         deployment = self.enterContext(Deployment())
         deployment.program = self.old
         a, b = deployment.add_shard("a"), deployment.add_shard("b", parent="a")
         self.must("shard", "init", "a", "b", address_of(a[0]), program=self.old)
         deployment.wait_ok()
         self.assertEqual({node.status()["version"] for node in a + b}, {self.RELEASE})
+        return deployment, a, b
+
+
+class Sharded(ShardSteps):
+    def test_shard_by_shard_under_load(self):
+        deployment, a, b = self.start_released_shards()
         load = shard_load.Load(self, deployment)
 
         def restart(members, program=nodes.BINARY):

@@ -86,7 +86,7 @@ if(TARGET ram)
     set(nif ram_nif)
   endif()
   ram_script_test(NAME docs_manual_long
-    COMMAND ${test_manual} --long LABELS process long TIMEOUT 900 NEEDS ram example_leader ${nif})
+    COMMAND ${test_manual} --long LABELS process long TIMEOUT 3300 NEEDS ram example_leader ${nif})
   ram_script_test(NAME docs_migration_long
     COMMAND ${test_manual} --step migrated LABELS process long TIMEOUT 3300)
   set_property(TEST docs_migration_long APPEND PROPERTY ENVIRONMENT RAM_MIGRATION_KEYS=1000000)

@@ -176,7 +176,7 @@ class Scene:
         self._launch(["n1", "n2", "n3"] + ["b1", "b2", "b3"] * (self.mode == "sharded"), flags)
         self._wait_for(["n1", "n2", "n3"], serving=self.mode != "sharded")
         if self.mode == "sharded":
-            # The last release, which also runs this, does not read the variables.
+            # Version 0.5.0, which also runs this, does not read the variables.
             self.terminal.run("ram shard init a b $RAM_ADDRESS --tls-ca $RAM_CA_FILE")
         self.seed()
 
