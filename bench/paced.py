@@ -206,10 +206,6 @@ class Load:
     title: str
     requests: Callable[[Clients], Requests]
     is_paced: bool = True
-    # How long a new cluster rests first. To its leader, a follower that has just started is one at
-    # which a request has waited. That matters for two seconds, or for a minute if the follower then
-    # serves only reads (src/node/outbox.h).
-    rest_seconds: float = 3
 
 
 # A follower costs more for a minute after its last client, and more still if that has waited for a
@@ -221,7 +217,7 @@ LOADS = {
     "pop": Load("`RPUSH`, `BLPOP`", pushes),
     "script": Load("script", scripts),
     "publish": Load("`PUBLISH`", publishes),
-    "read": Load("`SET`, followers read", sets_beside_reads, rest_seconds=61),
+    "read": Load("`SET`, followers read", sets_beside_reads),
     "follower": Load("`SET` at a follower", sets_at_follower),
     "all": Load("`SET`, all nodes read and write", sets_and_reads_everywhere),
     "fresh": Load("`SET`, then `GET` at a follower", fresh_reads),
