@@ -31,12 +31,13 @@ class AtomCache {
   [[gnu::always_inline]] Term get(ErlNifEnv* env, std::string_view name) {
     const Ends ends = ends_of(name);
     constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
-    Slot& slot = slots_[(ends.first + 31 * ends.last + name.size()) * kGoldenRatio >> 56];
-    if (slot.atom != kNoTerm && slot.ends == ends && slot.size == name.size() &&
-        (name.size() <= sizeof(Ends) || name == std::string_view(slot.name.data(), slot.size))) {
+    const size_t index = (ends.first + 2 * ends.last + name.size()) * kGoldenRatio >> 56;
+    const Slot& slot = slots_[index];
+    if (slot.ends == ends && slot.size == name.size() && slot.atom != kNoTerm &&
+        name.size() <= sizeof(Ends)) [[likely]] {
       return slot.atom;
     }
-    return fill(env, slot, name);
+    return get_slowly(env, index, name);
   }
 
  private:
@@ -52,8 +53,7 @@ class AtomCache {
   struct Slot {
     Term atom = kNoTerm;
     Ends ends;
-    uint8_t size = 0;
-    std::array<char, kNameBytesMax> name{};
+    size_t size = 0;
   };
 
   // The first and the last Word of the name, which may overlap.
@@ -73,15 +73,20 @@ class AtomCache {
     return name.empty() ? Ends() : load_ends<uint8_t>(name);
   }
 
-  [[gnu::noinline]] static Term fill(ErlNifEnv* env, Slot& slot, std::string_view name) {
+  // For a long name, or one that is not in its slot.
+  [[gnu::noinline]] Term get_slowly(ErlNifEnv* env, size_t index, std::string_view name) {
+    Slot& slot = slots_[index];
+    char* const known = names_[index].data();
+    if (slot.atom != kNoTerm && name == std::string_view(known, slot.size)) return slot.atom;
     if (!accepts(name)) return kNoTerm;
     slot.atom = make_atom(env, name);
     slot.ends = ends_of(name);
-    slot.size = static_cast<uint8_t>(name.copy(slot.name.data(), name.size()));
+    slot.size = name.copy(known, name.size());
     return slot.atom;
   }
 
   std::array<Slot, 256> slots_{};
+  std::array<std::array<char, kNameBytesMax>, 256> names_{};  // of the slots
 };
 
 }  // namespace ram::beam

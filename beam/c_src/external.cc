@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "beam/c_src/atom_cache.h"
@@ -121,101 +122,125 @@ bool may_have_map(std::string_view bytes) {
   return bytes.find({kStartOfMap.data(), kStartOfMap.size()}) != std::string_view::npos;
 }
 
+// Charges for several short terms at once, because a charge takes 3 % of a lookup. So a process may
+// pay a small part of its time slice for the one that ran before it.
+void charge_in_batches(ErlNifEnv* env, size_t bytes) {
+  constexpr size_t kBatchBytes = 512;
+  static constinit thread_local size_t unpaid = 0;
+  unpaid += bytes;
+  if (unpaid >= kBatchBytes) charge_codec(env, std::exchange(unpaid, 0));
+}
+
 class SmallTermDecoder {
  public:
   SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in, size_t terms_max)
-      : env_(env), cache_(cache), in_(in), terms_left_(terms_max) {}
+      : env_(env),
+        cache_(cache),
+        start_(in.data()),
+        end_(in.data() + in.size()),
+        terms_left_(terms_max) {}
 
   Term decode() {
-    Term term = 0;
-    return read({&term, 1}, 0) && in_.empty() ? term : kNoTerm;
+    const auto [term, next] = read(start_, 0);
+    return next == end_ ? term : kNoTerm;
   }
 
   // Decodes the first term, and returns its bytes, or 0 to give up.
   size_t decode_first(Term& term) {
-    const size_t before = in_.size();
-    return read({&term, 1}, 0) ? before - in_.size() : 0;
+    const Decoded first = read(start_, 0);
+    term = first.term;
+    return term != kNoTerm ? static_cast<size_t>(first.next - start_) : 0;
   }
 
  private:
   static constexpr int kNestingMax = 16;
   static constexpr size_t kElementsMax = 32;
 
-  // NOLINTBEGIN(misc-no-recursion,*-member-init): bounded by kNestingMax; read() fills the arrays
-  // Returns false to give up. The loop works on a copy of in_, which can stay in registers.
-  bool read(std::span<Term> terms, int depth) {
-    std::string_view in = in_;
-    for (Term& term : terms) {
-      const uint64_t tag = take_word(in, 1);
-      if (tag == kSmallTupleExt || tag == kListExt || tag == kMapExt) {
-        in_ = in;
-        term = read_container(tag, depth + 1);
-        in = in_;
-      } else {
-        term = read_leaf(tag, in);
+  // The place in the input is an argument and a result, so that it stays in a register.
+  struct Decoded {
+    Term term = kNoTerm;  // kNoTerm to give up
+    const char* next = nullptr;
+  };
+
+  // NOLINTBEGIN(misc-no-recursion,*-member-init): bounded by kNestingMax; loops fill the arrays
+  [[gnu::always_inline]] Decoded read(const char* at, int depth) {
+    uint64_t tag = 0;
+    uint64_t word = 0;
+    std::string_view bytes;
+    if (!read_word<1>(at, tag)) return {};
+    switch (tag) {
+      case kSmallTupleExt:
+        return read_word<1>(at, word) ? read_sequence(at, tag, word, depth + 1) : Decoded();
+      case kListExt:
+        return read_word<4>(at, word) ? read_sequence(at, tag, word, depth + 1) : Decoded();
+      case kMapExt:
+        return read_word<4>(at, word) ? read_map(at, word, depth + 1) : Decoded();
+      case kSmallIntegerExt:
+      case kIntegerExt:
+        if (!(tag == kIntegerExt ? read_word<4>(at, word) : read_word<1>(at, word))) return {};
+        return {enif_make_int(env_, static_cast<int32_t>(word)), at};
+      case kSmallBigExt: {
+        std::string_view in(at, end_);
+        const std::optional<int64_t> number = take_small_big(in);
+        return {number ? enif_make_int64(env_, *number) : kNoTerm, in.data()};
       }
-      if (term == kNoTerm) return false;
+      case kNewFloatExt:
+        if (!read_word<8>(at, word) || !std::isfinite(std::bit_cast<double>(word))) return {};
+        return {enif_make_double(env_, std::bit_cast<double>(word)), at};
+      case kAtomExt:
+      case kSmallAtomUtf8Ext:
+        if (!(tag == kAtomExt ? read_bytes<2>(at, bytes) : read_bytes<1>(at, bytes))) return {};
+        return {cache_.get(env_, bytes), at};
+      case kBinaryExt:
+        if (!read_bytes<4>(at, bytes)) return {};
+        return {make_binary(env_, bytes), at};
+      case kStringExt:
+        if (!read_bytes<2>(at, bytes) || !spend(bytes.size())) return {};
+        return {enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1), at};
+      case kNilExt:
+        return {enif_make_list_from_array(env_, nullptr, 0), at};
+      default:
+        return {};
     }
-    in_ = in;
-    return true;
   }
 
-  Term read_container(uint64_t tag, int depth) {
-    uint64_t count = 0;
-    if (!(tag == kSmallTupleExt ? read_word<1>(in_, count) : read_word<4>(in_, count))) {
-      return kNoTerm;
+  // A tuple, or a proper list.
+  Decoded read_sequence(const char* at, uint64_t tag, uint64_t count, int depth) {
+    if (!may_enter(count, depth)) return {};
+    std::array<Term, kElementsMax> elements;
+    for (Term& element : std::span(elements).first(count)) {
+      const auto [term, next] = read(at, depth);
+      if (term == kNoTerm) return {};
+      element = term;
+      at = next;
     }
-    if (count > kElementsMax || depth > kNestingMax || !spend(count)) return kNoTerm;
-    std::array<Term, 2 * kElementsMax> elements;
-    if (!read({elements.data(), tag == kMapExt ? 2 * count : count}, depth)) return kNoTerm;
     const auto size = static_cast<unsigned>(count);
-    if (tag == kSmallTupleExt) return enif_make_tuple_from_array(env_, elements.data(), size);
-    if (tag == kListExt) {
-      if (take_word(in_, 1) != kNilExt) return kNoTerm;
-      return enif_make_list_from_array(env_, elements.data(), size);
-    }
+    if (tag != kListExt) return {enif_make_tuple_from_array(env_, elements.data(), size), at};
+    if (uint64_t tail = 0; !read_word<1>(at, tail) || tail != kNilExt) return {};
+    return {enif_make_list_from_array(env_, elements.data(), size), at};
+  }
+
+  Decoded read_map(const char* at, uint64_t count, int depth) {
+    if (!may_enter(count, depth)) return {};
+    std::array<Term, kElementsMax> keys;
     std::array<Term, kElementsMax> values;
     for (size_t i = 0; i < count; ++i) {
-      values[i] = elements[2 * i + 1];
-      elements[i] = elements[2 * i];
+      const Decoded key = read(at, depth);
+      if (key.term == kNoTerm) return {};
+      keys[i] = key.term;
+      const Decoded value = read(key.next, depth);
+      if (value.term == kNoTerm) return {};
+      values[i] = value.term;
+      at = value.next;
     }
     Term map = kNoTerm;
-    const int is_map = enif_make_map_from_arrays(env_, elements.data(), values.data(), count, &map);
-    return is_map != 0 ? map : kNoTerm;
+    if (enif_make_map_from_arrays(env_, keys.data(), values.data(), count, &map) == 0) return {};
+    return {map, at};
   }
   // NOLINTEND(misc-no-recursion,*-member-init)
 
-  [[gnu::always_inline]] Term read_leaf(uint64_t tag, std::string_view& in) {
-    uint64_t word = 0;
-    std::string_view bytes;
-    switch (tag) {
-      case kSmallIntegerExt:
-      case kIntegerExt:
-        if (!(tag == kIntegerExt ? read_word<4>(in, word) : read_word<1>(in, word))) return kNoTerm;
-        return enif_make_int(env_, static_cast<int32_t>(word));
-      case kSmallBigExt: {
-        const std::optional<int64_t> number = take_small_big(in);
-        return number ? enif_make_int64(env_, *number) : kNoTerm;
-      }
-      case kNewFloatExt:
-        if (!read_word<8>(in, word) || !std::isfinite(std::bit_cast<double>(word))) return kNoTerm;
-        return enif_make_double(env_, std::bit_cast<double>(word));
-      case kAtomExt:
-      case kSmallAtomUtf8Ext:
-        if (!(tag == kAtomExt ? read_bytes<2>(in, bytes) : read_bytes<1>(in, bytes))) {
-          return kNoTerm;
-        }
-        return cache_.get(env_, bytes);
-      case kBinaryExt:
-        return read_bytes<4>(in, bytes) ? make_binary(env_, bytes) : kNoTerm;
-      case kStringExt:
-        if (!read_bytes<2>(in, bytes) || !spend(bytes.size())) return kNoTerm;
-        return enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1);
-      case kNilExt:
-        return enif_make_list_from_array(env_, nullptr, 0);
-      default:
-        return kNoTerm;
-    }
+  bool may_enter(uint64_t elements, int depth) {
+    return elements <= kElementsMax && depth <= kNestingMax && spend(elements);
   }
 
   bool spend(size_t terms) {
@@ -224,24 +249,30 @@ class SmallTermDecoder {
     return true;
   }
 
+  size_t bytes_from(const char* at) const { return static_cast<size_t>(end_ - at); }
+
   template <size_t kBytes>
-  [[gnu::always_inline]] static bool read_word(std::string_view& in, uint64_t& word) {
-    if (in.size() < kBytes) return false;
+  [[gnu::always_inline]] bool read_word(const char*& at, uint64_t& word) const {
+    if (bytes_from(at) < kBytes) return false;
+    std::string_view in(at, kBytes);
     word = take_word(in, kBytes);
+    at += kBytes;
     return true;
   }
 
   template <size_t kLengthBytes>
-  [[gnu::always_inline]] static bool read_bytes(std::string_view& in, std::string_view& bytes) {
+  [[gnu::always_inline]] bool read_bytes(const char*& at, std::string_view& bytes) const {
     uint64_t length = 0;
-    if (!read_word<kLengthBytes>(in, length) || in.size() < length) return false;
-    bytes = take_bytes(in, length);
+    if (!read_word<kLengthBytes>(at, length) || bytes_from(at) < length) return false;
+    bytes = {at, length};
+    at += length;
     return true;
   }
 
   ErlNifEnv* env_;
   AtomCache& cache_;
-  std::string_view in_;
+  const char* start_;
+  const char* end_;
   size_t terms_left_;
 };
 
@@ -292,12 +323,12 @@ class RunReader {
 
 }  // namespace
 
-// Not inlined, because fetch() inlines all else that a value needs.
+// Not inlined, because the reads of one key inline all else that a value needs.
 [[gnu::noinline]] Term decode_quickly(ErlNifEnv* env, std::string_view bytes) {
   if (bytes.size() < 2 || bytes.size() > kInlineCopyBytesMax) return kNoTerm;
   if (bytes[0] != kExternalMark || bytes[1] == kCompressedExt) return kNoTerm;
   const bool is_long = bytes.size() > kInlineDecodeBytesMax;
-  is_long ? charge(env, bytes.size() / kCopyBytesPerPercent) : charge_codec(env, bytes.size());
+  is_long ? charge(env, bytes.size() / kCopyBytesPerPercent) : charge_in_batches(env, bytes.size());
   SmallTermDecoder decoder(env, AtomCache::of_this_thread(), bytes.substr(1),
                            is_long ? kTermsOfLongEncodingMax : SIZE_MAX);
   if (const Term term = decoder.decode(); term != kNoTerm) return term;

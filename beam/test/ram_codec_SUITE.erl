@@ -12,7 +12,8 @@ all() ->
      fill_marks_have_their_golden_names, bags_have_their_golden_bytes,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
      random_values_decode, terms_decode_as_the_vm_decodes_them,
-     large_terms_decode_as_the_vm_decodes_them, large_terms_decode_in_many_steps].
+     large_terms_decode_as_the_vm_decodes_them, large_terms_decode_in_many_steps,
+     short_terms_use_up_the_time_slice].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -215,3 +216,11 @@ large_terms_decode_in_many_steps(_) ->
     {ok, _} = ram_value:decode(Bytes),
     {_, After} = process_info(self(), reductions),
     ?assert((After - Before) div 4000 > byte_size(Bytes) div 20000).
+
+%% The calls alone would take a few reductions each.
+short_terms_use_up_the_time_slice(_) ->
+    Bytes = term_to_binary({<<0:100/unit:8>>}),
+    {_, Before} = process_info(self(), reductions),
+    [{ok, _} = ram_nif:decode_term(Bytes) || _ <- lists:seq(1, 1000)],
+    {_, After} = process_info(self(), reductions),
+    ?assert((After - Before) div 4000 > 1000 * byte_size(Bytes) div 20000).
