@@ -49,7 +49,7 @@ bool KeyEncoder::encode(Term term) {
   } else {
     add_byte(kEscape);
     add_byte(kKeyVersion);
-    if (!add_term(term, Place::kValue, 0)) return false;
+    if (!add_integer(term) && !add_term(term, Place::kValue, 0)) return false;
     if (!trailer_.empty()) out_.append(trailer_);
   }
   key_ = out_.view();
@@ -59,7 +59,7 @@ bool KeyEncoder::encode(Term term) {
 bool KeyEncoder::encode_ordered(Term term) {
   add_byte(kEscape);
   add_byte(kOrderedKeyVersion);
-  if (!add_term(term, Place::kValue, 0)) return false;
+  if (!add_integer(term) && !add_term(term, Place::kValue, 0)) return false;
   key_ = out_.view();
   return key_.size() <= kKeyBytesMax;
 }
@@ -71,14 +71,10 @@ bool KeyEncoder::has_room(size_t bytes) const {
 // enif_term_type() aborts the VM on a type that is newer than that function, as native records are
 // in OTP 29. So each known type is tested for, the most common ones first.
 // NOLINTBEGIN(misc-no-recursion): bounded by kDepthMax
-bool KeyEncoder::add_term(Term term, Place place, int depth) {
+[[gnu::noinline]] bool KeyEncoder::add_term(Term term, Place place, int depth) {
   if (depth > kDepthMax || !has_room(1)) return false;
   if (enif_is_atom(env_, term) != 0) return add_atom(term);
-  if (ErlNifSInt64 number = 0; enif_get_int64(env_, term, &number) != 0) {
-    const auto bits = static_cast<uint64_t>(number);
-    add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
-    return true;
-  }
+  if (add_integer(term)) return true;
   int size = 0;
   if (const Term* elements = nullptr; enif_get_tuple(env_, term, &size, &elements) != 0) {
     return add_tuple({elements, static_cast<size_t>(size)}, place, depth);
@@ -149,6 +145,14 @@ bool KeyEncoder::add_map(Term term, Place place, int depth) {
       pairs, [&](const Pair& pair) { return add_term(pair.second, place, depth + 1); });
 }
 // NOLINTEND(misc-no-recursion)
+
+inline bool KeyEncoder::add_integer(Term term) {
+  ErlNifSInt64 number = 0;
+  if (enif_get_int64(env_, term, &number) == 0) return false;
+  const auto bits = static_cast<uint64_t>(number);
+  add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
+  return true;
+}
 
 inline bool KeyEncoder::add_atom(Term term) {
   std::array<char, 256> name;  // NOLINT(*-member-init): filled by the next call
@@ -274,7 +278,8 @@ void KeyEncoder::add_float(double value, Place place) {
 }
 
 // The number is magnitude * 2^scale.
-inline void KeyEncoder::add_number(bool negative, uint64_t magnitude, int scale) {
+[[gnu::always_inline]] inline void KeyEncoder::add_number(bool negative, uint64_t magnitude,
+                                                          int scale) {
   if (magnitude == 0) {
     add_byte(kZero);
     return;

@@ -44,6 +44,8 @@ class KeyEncoder {
   bool add_bignum(std::string_view magnitude, bool negative);
   bool has_room(size_t bytes) const;
 
+  // Returns false, and adds nothing, unless the term is an integer of 64 bits.
+  bool add_integer(Term term);
   void add_float(double value, Place place);
   void add_number(bool negative, uint64_t magnitude, int scale);
   size_t begin_number(bool negative, int exponent);

@@ -79,12 +79,22 @@ std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
   return bytes != kNoTerm ? make_tuple(env, atoms.stored, bytes) : atoms.wait;
 }
 
+// The same, but a binary or an integer comes without a tuple.
+[[gnu::flatten]] Term get_result(ErlNifEnv* env, std::string_view value) {
+  const bool is_term = value.starts_with(kExternalMark) || value.starts_with(kObjectMark);
+  const Term plain = is_term ? kNoTerm : decode_value(env, value);
+  return plain != kNoTerm ? plain : fetch_result(env, value);
+}
+
+using MakeResult = Term (*)(ErlNifEnv* env, std::string_view value);
+
+template <MakeResult kMakeResult>
 Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key, bool needs_lease) {
   const PinnedNode node;
   if (!node) return atoms.wait;
   if (needs_lease) {
     Term result = atoms.error;
-    const auto decode = [&](std::string_view value) { result = fetch_result(env, value); };
+    const auto decode = [&](std::string_view value) { result = kMakeResult(env, value); };
     if (try_leased_read(*node, table, key, decode)) return result;
     if (!node->may_read(table, key)) return atoms.wait;
   }
@@ -93,7 +103,22 @@ Term fetch_encoded(ErlNifEnv* env, std::string_view table, std::string_view key,
   if (!found.exists()) return atoms.error;
   if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
   if (found.bytes() > kInlineCopyBytesMax) return atoms.wait;
-  return fetch_result(env, found.string());
+  return kMakeResult(env, found.string());
+}
+
+template <MakeResult kMakeResult>
+Term fetch_key(ErlNifEnv* env, std::string_view table, Term key, bool needs_lease) {
+  static constinit thread_local BytesOfAtoms encoded_atoms;
+  const bool is_atom = enif_is_atom(env, key) != 0;
+  KeyEncoder encoder(env);
+  std::string_view encoded = is_atom ? encoded_atoms.find(key) : "";
+  if (encoded.empty()) {
+    if (!encoder.encode(key)) return atoms.wait;
+    encoded = encoder.key();
+    if (is_atom) encoded_atoms.add(key, encoded);
+    charge_codec(env, encoded.size());
+  }
+  return fetch_encoded<kMakeResult>(env, table, encoded, needs_lease);
 }
 
 enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
@@ -143,7 +168,7 @@ class RowRead {
 
  private:
   // For what try_leased_read() declines: LRU, LFU, a near expiry, or a write during the read.
-  bool run_in_steps(const Node& node, Use use) {
+  [[gnu::noinline]] bool run_in_steps(const Node& node, Use use) {
     if (!type_ && !encode_for(definition_at(node.moment()))) return false;
     if (!node.may_read(kBeamCatalog, table_) || !node.may_read(table_, encoded_key())) return false;
     const Moment moment = node.moment();
@@ -159,7 +184,7 @@ class RowRead {
     return definition.exists() && definition.kind() == Kind::kString ? definition.piece(0) : "";
   }
 
-  bool encode_for(std::string_view definition) {
+  [[gnu::flatten]] bool encode_for(std::string_view definition) {
     type_ = type_of(definition);
     if (type_ == TableType::kOther) return false;
     if (!(is_ordered() ? encoder_.encode_ordered(key_) : encoder_.encode(key_))) {
@@ -179,7 +204,8 @@ class RowRead {
 
 // The pair of a set has the caller's key. That of an ordered_set may have 1 where the caller
 // has 1.0.
-Term lookup_result(ErlNifEnv* env, const RowRead& read, Term key, std::string_view row) {
+[[gnu::flatten]] Term lookup_result(ErlNifEnv* env, const RowRead& read, Term key,
+                                    std::string_view row) {
   Term form = atoms.stored;  // of a row that is left to Erlang
   Term object = kNoTerm;
   if (read.type() == TableType::kBag || read.type() == TableType::kDuplicateBag) {
@@ -198,32 +224,20 @@ Term lookup_result(ErlNifEnv* env, const RowRead& read, Term key, std::string_vi
 
 }  // namespace
 
-Term fetch(ErlNifEnv* env, const Term* arguments) {
-  const bool is_default = arguments[0] == atoms.default_table;
-  if (is_default && isolates_tests.load()) return atoms.wait;  // each test has its own
-  std::string_view table = "0";
-  if (!is_default && enif_is_atom(env, arguments[0]) != 0) {
-    table = plain_table_name(env, arguments[0]);
-    if (table.empty()) return atoms.wait;
-  } else if (!is_default) {
-    table = get_bytes(env, arguments[0]);
-  }
-  const Term key = arguments[1];
-  const bool needs_lease = arguments[2] == atoms.lease;
-  static constinit thread_local BytesOfAtoms encoded_atoms;
-  const bool is_atom = enif_is_atom(env, key) != 0;
-  if (const std::string_view known = is_atom ? encoded_atoms.find(key) : ""; !known.empty()) {
-    return fetch_encoded(env, table, known, needs_lease);
-  }
-  KeyEncoder encoder(env);
-  if (!encoder.encode(key)) return atoms.wait;
-  const std::string_view encoded = encoder.key();
-  if (is_atom) encoded_atoms.add(key, encoded);
-  charge_codec(env, encoded.size());
-  return fetch_encoded(env, table, encoded, needs_lease);
+[[gnu::flatten]] Term get(ErlNifEnv* env, const Term* arguments) {
+  if (isolates_tests.load()) return atoms.wait;  // each test has its own default table
+  return fetch_key<get_result>(env, "0", arguments[0], /*needs_lease=*/true);
 }
 
-Term lookup(ErlNifEnv* env, const Term* arguments) {
+[[gnu::flatten]] Term fetch(ErlNifEnv* env, const Term* arguments) {
+  const bool is_named = enif_is_atom(env, arguments[0]) != 0;
+  const std::string_view table =
+      is_named ? plain_table_name(env, arguments[0]) : get_bytes(env, arguments[0]);
+  if (is_named && table.empty()) return atoms.wait;
+  return fetch_key<fetch_result>(env, table, arguments[1], arguments[2] == atoms.lease);
+}
+
+[[gnu::flatten]] Term lookup(ErlNifEnv* env, const Term* arguments) {
   RowRead read(env, arguments[0], arguments[1]);
   Term result = kNoTerm;
   const auto decode = [&](std::string_view row) {
@@ -233,7 +247,7 @@ Term lookup(ErlNifEnv* env, const Term* arguments) {
   return result != kNoTerm ? result : enif_make_list_from_array(env, nullptr, 0);
 }
 
-Term member(ErlNifEnv* env, const Term* arguments) {
+[[gnu::flatten]] Term member(ErlNifEnv* env, const Term* arguments) {
   RowRead read(env, arguments[0], arguments[1]);
   Term result = atoms.no;
   return read.run([&](std::string_view) { result = atoms.yes; }) ? result : atoms.wait;

@@ -16,6 +16,7 @@ Term decode_pairs(ErlNifEnv* env, const Term* arguments);
 Term send_term(ErlNifEnv* env, const Term* arguments);
 
 // lookups.cc
+Term get(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
 Term lookup(ErlNifEnv* env, const Term* arguments);
 Term member(ErlNifEnv* env, const Term* arguments);

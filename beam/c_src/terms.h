@@ -87,8 +87,8 @@ inline Term make_list(ErlNifEnv* env, const std::vector<Term>& elements) {
 
 // The atoms of the hot paths, made once when the library is loaded.
 struct Atoms {
-  Term ok, error, none, wait, stored, stopped, lease, bad_key, if_epoch, in_reservation,
-      default_table, forward, append, yes, no, row, objects, at_least, at_most, bag, duplicate_bag;
+  Term ok, error, none, wait, stored, stopped, lease, bad_key, if_epoch, in_reservation, forward,
+      append, yes, no, row, objects, at_least, at_most, bag, duplicate_bag;
 };
 inline Atoms atoms;
 

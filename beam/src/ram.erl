@@ -29,7 +29,6 @@
               ttl/0, cursor/0]).
 
 -compile({no_auto_import, [get/1, put/2, nodes/0, size/1]}).
--compile({inline, [try_fetch/1]}).
 
 -include("ram.hrl").
 
@@ -203,16 +202,14 @@ get(Key) ->
 %% @doc As {@link get/3}, in the default table. The second argument is never taken as options.
 -spec get(key(), Default) -> value() | Default.
 get(Key, Default) ->
-    case try_fetch(Key) of
+    %% Any call of another function here is measurable.
+    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:get(Key) of
+        Plain when is_binary(Plain); is_integer(Plain) -> Plain;
         {ok, Value} -> Value;
         {stored, Bytes} -> ram_value:decode(Bytes);
         error -> Default;
         _ -> get(Key, Default, #{})
     end.
-
-%% The fast path for the default table. Any call of another function here is measurable.
-try_fetch(Key) ->
-    ?MAY_READ_QUICKLY(Key) andalso ram_nif:fetch(default_table, Key, lease).
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
 -spec get(key(), Default, options()) -> value() | Default.

@@ -18,7 +18,7 @@ fetch(Key, Options) ->
 %% @doc If the only option is an atom as the table, a hit needs no parsing.
 -spec parse_and_fetch(ram:key(), ram:options()) -> {ok, ram:value()} | error.
 parse_and_fetch(Key, #{table := Table} = Options)
-  when map_size(Options) =:= 1, is_atom(Table), Table =/= default_table ->
+  when map_size(Options) =:= 1, is_atom(Table) ->
     case ?MAY_READ_QUICKLY(Key) andalso ram_nif:fetch(Table, Key, lease) of
         {ok, _} = Found -> Found;
         Slow when Slow =:= wait; Slow =:= false -> fetch(Key, ram_options:parse(Options));

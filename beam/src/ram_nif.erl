@@ -11,7 +11,8 @@
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
 -export([encode_term_dirty/1, decode_term/1, decode_term_dirty/1, decode_terms/3, decode_pairs/2]).
 -export([send_dirty/2]).
--export([epoch/0, fetch/3, lookup/2, member/2, read/3, ttl/2, scan/2, range/4, walk/4, position/1]).
+-export([epoch/0, fetch/3, get/1, lookup/2, member/2, read/3, ttl/2]).
+-export([scan/2, range/4, walk/4, position/1]).
 -export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
@@ -29,7 +30,8 @@
 %% The most rows to return. A filter leaves out rows that cannot match, and they do not count. With
 %% `objects', small rows are decoded, as those of a `set' or an `ordered_set'.
 -type selection() :: pos_integer() | {Limit :: pos_integer(), rows | objects, ram_ets_filter:t()}.
--type row() :: {Key :: binary(), Stored :: binary()} | {Object :: tuple()}.
+%% Consecutive decoded rows come as one tuple of their objects.
+-type row() :: {Key :: binary(), Stored :: binary()} | {Objects :: tuple()}.
 
 %% The conditions and edits of ram::Batch. The second element is the table, the third the key.
 -type operation() ::
@@ -113,11 +115,16 @@ send_dirty(_Pid, _Message) -> ?NIF.
 epoch() -> ?NIF.
 
 %% @doc The fast path of a read: encodes a small key, and decodes a small value. It answers `wait'
-%% to everything that it cannot finish at once; then use {@link read/3}. An atom other than
-%% `default_table' is the name that the caller has given the table.
+%% to everything that it cannot finish at once; then use {@link read/3}. An atom is the name that the
+%% caller has given the table.
 -spec fetch(binary() | atom(), term(), read_mode()) ->
     {ok, term()} | {stored, binary()} | error | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
+
+%% @doc As {@link fetch/3} of the default table with `lease', but a value that is stored as its
+%% bytes or digits comes without a tuple. That leaves less garbage.
+-spec get(term()) -> binary() | integer() | {ok, term()} | {stored, binary()} | error | wait.
+get(_Key) -> ?NIF.
 
 %% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. It leaves the row of a bag to
 %% Erlang, and one that is large or damaged; that of an `ordered_set' comes with its key. It answers
