@@ -89,10 +89,11 @@ class Chunk {
       const Term object = decode_object(env_, key, value.string());
       note_work(size);
       if (object != kNoTerm) {
-        rows_.push_back(make_tuple(env_, object));
+        objects_.push_back(object);
         return;
       }
     }
+    end_objects();
     const Term stored = copy_string(env_, value);
     if (stored != kNoTerm) rows_.push_back(make_tuple(env_, make_binary(env_, key), stored));
     needs_dirty_scheduler_ |= stored == kNoTerm;
@@ -105,7 +106,8 @@ class Chunk {
   bool needs_dirty_scheduler() const { return needs_dirty_scheduler_; }
 
   // {Rows, Next, the table's last change}
-  Term finish(Term next) const {
+  Term finish(Term next) {
+    end_objects();
     const size_t percent = 1 + keys_ / kRowsPerPercent + ruled_out_ / kRuledOutRowsPerPercent +
                            bytes_ / kCopyBytesPerPercent;
     charge(env_, is_late_ ? 100 : percent);
@@ -115,6 +117,14 @@ class Chunk {
 
  private:
   using Clock = std::chrono::steady_clock;
+
+  // Consecutive objects share one tuple, which leaves Erlang less garbage than a row for each.
+  void end_objects() {
+    if (objects_.empty()) return;
+    const auto size = static_cast<unsigned>(objects_.size());
+    rows_.push_back(make_tuple(env_, enif_make_tuple_from_array(env_, objects_.data(), size)));
+    objects_.clear();
+  }
 
   void note_work(size_t bytes) {
     untimed_bytes_ += bytes;
@@ -129,6 +139,7 @@ class Chunk {
   Selection selection_;
   Clock::time_point start_ = Clock::now();
   std::vector<Term> rows_;
+  std::vector<Term> objects_;  // that follow rows_
   size_t keys_ = 0;
   size_t bytes_ = 0;
   size_t ruled_out_ = 0;

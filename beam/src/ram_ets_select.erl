@@ -11,6 +11,7 @@
 
 %% The VM may copy an object of this size, as the result of a match, in one step.
 -define(COPY_BYTES_MAX, 8192).
+-define(EVERY_OBJECT, [{'_', [], ['$_']}]).
 
 -record(query, {
     spec :: ets:match_spec(),
@@ -97,28 +98,30 @@ all(Query) ->
     gather(with_filter(Query), []).
 
 gather(#query{source = done}, Chunks) ->
-    lists:foldl(fun(Chunk, Later) -> prepend(Chunk, 1, Later) end, [], Chunks);
+    lists:foldl(fun(Chunk, Later) -> prepend(Chunk, tuple_size(Chunk), Later) end, [], Chunks);
 gather(Query, Chunks) ->
     {Rows, Rest} = next_rows(?CHUNK_ROWS_MAX, objects, Query),
-    Reversed = fold_rows(fun(Match, Matches) -> [Match | Matches] end, [], Rows, Query),
-    gather(Rest, [list_to_tuple(Reversed) | Chunks]).
+    gather(Rest, [matches_of_chunk(Rows, Query) | Chunks]).
 
-prepend(Reversed, N, List) when N > tuple_size(Reversed) -> List;
-prepend(Reversed, N, List) -> prepend(Reversed, N + 1, [element(N, Reversed) | List]).
+matches_of_chunk([{Objects}], #query{spec = ?EVERY_OBJECT}) ->
+    Objects;
+matches_of_chunk(Rows, Query) ->
+    Reversed = fold_rows(fun(Match, Matches) -> [Match | Matches] end, [], Rows, Query),
+    list_to_tuple(lists:reverse(Reversed)).
+
+prepend(_, 0, List) -> List;
+prepend(Chunk, N, List) -> prepend(Chunk, N - 1, [element(N, Chunk) | List]).
 
 %% Object by object, so that the process yields: decoding counts as work, and matching hardly.
 fold_rows(_, Acc, [], _) ->
     Acc;
-fold_rows(Fun, Acc, [{Object} | Rows], #query{spec = [{'_', [], ['$_']}]} = Query) ->
-    fold_rows(Fun, Fun(Object, Acc), Rows, Query);
+fold_rows(Fun, Acc, [{Objects} | Rows], #query{spec = ?EVERY_OBJECT} = Query) ->
+    fold_rows(Fun, lists:foldl(Fun, Acc, tuple_to_list(Objects)), Rows, Query);
 fold_rows(Fun, Acc, [Row | Rows], Query) ->
-    case matches(Row, Query) of
-        [] -> fold_rows(Fun, Acc, Rows, Query);
-        Matches -> fold_rows(Fun, lists:foldl(Fun, Acc, Matches), Rows, Query)
-    end.
+    fold_rows(Fun, lists:foldl(Fun, Acc, matches(Row, Query)), Rows, Query).
 
-matches({Object}, #query{compiled = Compiled}) ->
-    ets:match_spec_run([Object], Compiled);
+matches({Objects}, #query{compiled = Compiled}) ->
+    [Match || Object <- tuple_to_list(Objects), Match <- ets:match_spec_run([Object], Compiled)];
 matches({_, Stored} = Row, Query) ->
     [Match || Object <- objects(Row, Query), Match <- match(Object, Stored, Query)].
 

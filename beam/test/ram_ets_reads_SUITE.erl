@@ -221,7 +221,7 @@ the_filter_rules_out_rows(_) ->
          true = ram_ets:insert(model, lists:map(Object, lists:seq(1, 3))),
          Spec = [{Head, Guards, ['$_']}],
          Selection = {10, objects, ram_ets_filter:new(Spec)},
-         ?assertMatch({[{_}], none, _}, ram_nif:walk(<<"model">>, none, Selection, now), Spec),
+         ?assertMatch({[{{_}}], none, _}, ram_nif:walk(<<"model">>, none, Selection, now), Spec),
          ?assertEqual([Object(3)], ram_ets:select(model, Spec))
      end || {Object, Head, Guards} <-
         [{fun(N) -> {N, self(), #{a => [b]}, N} end, {'_', '_', '_', 3}, []},
