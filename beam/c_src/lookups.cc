@@ -79,7 +79,7 @@ std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
   return bytes != kNoTerm ? make_tuple(env, atoms.stored, bytes) : atoms.wait;
 }
 
-// The same, but a binary or an integer comes without a tuple.
+// The same, but a value that is stored as its bytes or digits comes without a tuple.
 [[gnu::flatten]] Term get_result(ErlNifEnv* env, std::string_view value) {
   const bool is_term = value.starts_with(kExternalMark) || value.starts_with(kObjectMark);
   const Term plain = is_term ? kNoTerm : decode_value(env, value);

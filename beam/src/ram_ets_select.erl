@@ -117,11 +117,14 @@ fold_rows(_, Acc, [], _) ->
     Acc;
 fold_rows(Fun, Acc, [{Objects} | Rows], #query{spec = ?EVERY_OBJECT} = Query) ->
     fold_rows(Fun, lists:foldl(Fun, Acc, tuple_to_list(Objects)), Rows, Query);
+fold_rows(Fun, Acc, [{Objects} | Rows], #query{compiled = Compiled} = Query) ->
+    FoldMatches = fun(Object, In) ->
+                      lists:foldl(Fun, In, ets:match_spec_run([Object], Compiled))
+                  end,
+    fold_rows(Fun, lists:foldl(FoldMatches, Acc, tuple_to_list(Objects)), Rows, Query);
 fold_rows(Fun, Acc, [Row | Rows], Query) ->
     fold_rows(Fun, lists:foldl(Fun, Acc, matches(Row, Query)), Rows, Query).
 
-matches({Objects}, #query{compiled = Compiled}) ->
-    [Match || Object <- tuple_to_list(Objects), Match <- ets:match_spec_run([Object], Compiled)];
 matches({_, Stored} = Row, Query) ->
     [Match || Object <- objects(Row, Query), Match <- match(Object, Stored, Query)].
 

@@ -115,8 +115,8 @@ send_dirty(_Pid, _Message) -> ?NIF.
 epoch() -> ?NIF.
 
 %% @doc The fast path of a read: encodes a small key, and decodes a small value. It answers `wait'
-%% to everything that it cannot finish at once; then use {@link read/3}. An atom is the name that the
-%% caller has given the table.
+%% to everything that it cannot finish at once; then use {@link read/3}. An atom is the name that
+%% the caller has given the table.
 -spec fetch(binary() | atom(), term(), read_mode()) ->
     {ok, term()} | {stored, binary()} | error | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
