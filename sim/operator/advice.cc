@@ -225,7 +225,17 @@ bool Advice::separate_clusters() {
     if (evict_dead_members(*stranger)) return true;
   }
   Place* const leader = fleet_.leader();
-  return leader != nullptr && evict_dead_members(*leader);
+  return (leader != nullptr && evict_dead_members(*leader)) || stop_strangers_without_quorum();
+}
+
+// Such a cluster cannot evict the servers that it has had as members, so the real one is kept.
+bool Advice::stop_strangers_without_quorum() {
+  Fleet::Group stuck = fleet_.all(Purpose::kStranger);
+  std::erase_if(stuck, [](const Place* place) {
+    return !place->lives() || place->status().state != NodeState::kNoQuorum;
+  });
+  for (Place* stranger : stuck) fleet_.kill(*stranger);
+  return !stuck.empty();
 }
 
 // The unrelated cluster goes too, if a server has joined it.

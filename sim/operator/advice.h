@@ -34,6 +34,7 @@ class Advice {
   bool recover(Place& place);
   bool evict_dead_members(Place& at);
   bool separate_clusters();
+  bool stop_strangers_without_quorum();
   bool empty_other_clusters();
   bool correct_list(Place& place);
   bool correct_any_list();

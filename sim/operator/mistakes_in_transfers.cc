@@ -114,11 +114,16 @@ void Operator::check_claims_beside(const Place& receiver) {
     return static_cast<int>(place->status().failures_survived) <=
            std::max(spare_voters(receiver), 0);
   };
-  fleet_.expect(
-      [&] {
-        return !receives(receiver) || std::ranges::all_of(fleet_.running_servers(), is_right);
-      },
-      2 * fleet_.election(), "failures_survived counts on a voter that receives a snapshot");
+  const auto find_wrong = [&]() -> const Place* {
+    const Fleet::Group servers = fleet_.running_servers();
+    const auto wrong = std::ranges::find_if_not(servers, is_right);
+    return receives(receiver) && wrong != servers.end() ? *wrong : nullptr;
+  };
+  if (fleet_.wait_until([&] { return find_wrong() == nullptr; }, 2 * fleet_.election())) return;
+  if (const Place* const wrong = find_wrong()) {
+    fleet_.fail("failures_survived at " + wrong->name() +
+                " counts on a voter that receives a snapshot");
+  }
 }
 
 void Operator::leave_beside(const Place& receiver, Place& leaver) {

@@ -200,8 +200,10 @@ TEST(Obstacles, OfFiveVotersOneMayLeaveBesideAReceiverButNotBesideADeadVoterToo)
   Cluster c(tight(Script::swarm(5)));
   Place& dead = c.follower(1);
   Place& leaver = c.follower(2);
-  c.begin_transfer(c.follower());
+  Place& receiver = c.follower();
+  c.begin_transfer(receiver);
   EXPECT_EQ(c.failures_survived(), 1U);
+  EXPECT_EQ(receiver.status().failures_survived, 0U) << "it relies on old reports";
   EXPECT_EQ(c.ask_to_leave(leaver), "");
   dead.crash();
   c.pass(3s);

@@ -33,6 +33,11 @@ Obstacle Reporter::obstacle_of(Instant now, const consensus::Server& member) con
 
 // The verdict knows only which voters are unreachable.
 void Reporter::report_obstacles(Instant now, NodeStatus& status) const {
+  // The leader's reports can be seconds old on a link that a snapshot fills.
+  if (node_.replica().installing()) {
+    status.failures_survived = 0;
+    return;
+  }
   const consensus::Configuration& members = node_.replica().latest();
   const auto is_able = [&](const consensus::Server& server) {
     return server.role == consensus::Role::kVoter && obstacle_of(now, server) == Obstacle::kNone;
