@@ -89,6 +89,11 @@ class Resize(unittest.TestCase):
         self.resize(100 * MIB)
         self.assertEqual(len(re.findall(WARNING, self.node.log())), 1)
 
+    def test_it_advises_no_lower_limit_if_none_would_fit(self):
+        self.start(4 * LIMIT)
+        self.resize(60 * MIB)
+        self.node.wait_logged(r"only 0 MiB of data fit.* give it \d+ MiB, or " + WARNING)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -6,6 +6,7 @@
 
 #include "api/server_port.h"
 #include "base/check.h"
+#include "base/limits.h"
 #include "resp/exec/loop_link.h"
 #include "resp/exec/script_runner.h"
 #include "resp/push/tracking.h"
@@ -311,6 +312,18 @@ void Front::publish_misses() {
 
 namespace {
 
+std::string does_not_fit(uint64_t limit, uint64_t room, bool is_resized) {
+  const auto mebibytes = [](uint64_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; };
+  std::string line = (is_resized ? "--max-memory is " : "maxmemory is ") + mebibytes(limit) +
+                     ", but only " + mebibytes(largest_limit(room)) +
+                     " of data fit into this node's memory, which is " + mebibytes(room) +
+                     "; give it " + mebibytes(least_room(limit) + (1U << 20U) - 1);
+  if (largest_limit(room) >= kMemoryBytesMin) {
+    line += ", or lower the limit at all nodes with CONFIG SET maxmemory and in their options";
+  }
+  return line + ", or the kernel may kill it";
+}
+
 // Divides the room anew if it, or the node's memory limit, has changed.
 void follow_room(Front& front) {
   const FrontOptions& old = front.options();
@@ -318,17 +331,7 @@ void follow_room(Front& front) {
   const uint64_t room = old.current_room != nullptr ? old.current_room->load() : old.memory_room;
   if (room == old.memory_room && limit == old.memory_shared_for) return;
   if (limit != 0 && least_room(limit) > room) {
-    const auto mebibytes = [](uint64_t bytes) { return std::to_string(bytes >> 20U) + " MiB"; };
-    const std::string fault = " is " + mebibytes(limit) + ", but only " +
-                              mebibytes(largest_limit(room)) +
-                              " of data fit into this node's memory";
-    front.server().log().warning((room == old.memory_room
-                                      ? "maxmemory" + fault + "; lower maxmemory"
-                                      : "--max-memory" + fault + ", which is now " +
-                                            mebibytes(room) + "; give it " +
-                                            mebibytes(least_room(limit) + (1U << 20U) - 1) +
-                                            ", or lower the limit with CONFIG SET maxmemory") +
-                                 ", or the kernel may kill it");
+    front.server().log().warning(does_not_fit(limit, room, /*is_resized=*/room != old.memory_room));
   }
   front.change_options([room, limit](FrontOptions& options) {
     options.memory_room = room;
