@@ -22,6 +22,12 @@ def folder_of(process):
     return pathlib.Path(f"/sys/fs/cgroup{path}")
 
 
+def pinned(stat):
+    """What the kernel cannot drop at once to make room, of a cgroup with this memory.stat."""
+    return (stat["anon"] + stat["sock"] + stat["kernel"] - stat["slab_reclaimable"]
+            + stat["file_dirty"] + stat["file_writeback"])
+
+
 def uncache_program():
     """A cgroup pays for the file pages that it reads first, so let the next node read its code."""
     sh("sync /usr/bin/ram; dd if=/usr/bin/ram iflag=nocache count=0")
@@ -36,27 +42,31 @@ class Group:
         self.folder = folder_of(self.process)
         self.code = numbers(f"/proc/{self.process}/status")["RssFile"] << 10
         self.peak = self.pinned_peak = self.sockets_peak = self.reread = 0
+        self.left_least = float("inf")
         self.refaults_before = None
 
     def number(self, name):
+        """None stands for `max`."""
         text = (self.folder / name).read_text("ascii").strip()
-        return float("inf") if text == "max" else int(text)
+        return None if text == "max" else int(text)
+
+    def stat(self):
+        return numbers(self.folder / "memory.stat")
 
     def require_resident_code(self):
         """For a node without a disk, whose only files are its program and libraries."""
-        self.refaults_before = numbers(self.folder / "memory.stat")["workingset_refault_file"]
+        self.refaults_before = self.stat()["workingset_refault_file"]
 
     def sample(self):
         assert os.path.exists(f"/proc/{self.process}/exe"), (
             f"{self.node.name} has ended:\n{sh('dmesg | tail -n 3')}")
-        stat = numbers(self.folder / "memory.stat")
-        # What the kernel cannot drop at once to make room.
-        pinned = (stat["anon"] + stat["sock"] + stat["kernel"] - stat["slab_reclaimable"]
-                  + stat["file_dirty"] + stat["file_writeback"])
+        stat, limit = self.stat(), self.number("memory.max")
         self.peak = self.number("memory.peak")
-        self.pinned_peak = max(self.pinned_peak, pinned)
+        self.pinned_peak = max(self.pinned_peak, pinned(stat))
         self.sockets_peak = max(self.sockets_peak, stat["sock"])
-        assert pinned + self.code <= self.number("memory.max"), (
+        left = limit - pinned(stat) if limit else numbers("/proc/meminfo")["MemAvailable"] << 10
+        self.left_least = min(self.left_least, left)
+        assert left >= self.code, (
             f"{self.node.name} has no room left for its {self.code // MIB} MiB of code")
         if self.refaults_before is not None:
             self.reread = (stat["workingset_refault_file"] - self.refaults_before) * 4096
@@ -64,7 +74,8 @@ class Group:
 
     def __str__(self):
         return (f"peak of {self.node.name}: {self.peak // MIB} MiB; {self.pinned_peak // MIB} not "
-                f"reclaimable, {self.sockets_peak // MIB} in sockets")
+                f"reclaimable, {self.sockets_peak // MIB} in sockets; "
+                f"{self.left_least // MIB} left for {self.code // MIB} of code")
 
 
 class Watch:

@@ -76,6 +76,16 @@ def take_a_free_address():
     sh("docker run --detach --network ram_default --entrypoint sleep ram:local infinity")
 
 
+@contextlib.contextmanager
+def at_new_addresses():
+    """Stops all nodes. The block must start them again."""
+    before = addresses()
+    sh(printed("backup.md", r"`(docker compose stop)`"))
+    take_a_free_address()
+    yield
+    assert set(addresses()) != set(before), "the nodes have kept their addresses"
+
+
 def write_under_a_cpu_quota(clients):
     sh(f"docker update --cpus 0.2 {CONTAINERS}")
     groups = [folder_of(process) for process in processes()]
@@ -122,13 +132,10 @@ def set_environment(variables):
 def restore():
     """Follows the numbered steps of "In containers"."""
     sh(printed("backup.md", r"^ *(for .* docker compose exec .*)"))
-    before = addresses()
-    sh(printed("backup.md", r"`(docker compose stop)`"))
-    take_a_free_address()
     folder = "RAM_DATA_DIR: " + printed("backup.md", r"a new folder, such as `(.*?)`")
     dump = "RAM_BOOTSTRAP_FROM: " + printed("backup.md", r"`RAM_BOOTSTRAP_FROM=(.*?)`")
-    set_environment(f"{folder}, {dump}")
-    assert set(addresses()) != set(before), "the nodes have kept their addresses"
+    with at_new_addresses():
+        set_environment(f"{folder}, {dump}")
     connect("green")
     set_environment(folder)
     for node in NODES:
@@ -154,4 +161,8 @@ def durable():
 
         expect(client.ask("SET", "color", "blue"), "OK")
         kill(processes())
+        connect("blue")
+
+        with at_new_addresses():
+            sh("docker compose up --wait")
         connect("blue")

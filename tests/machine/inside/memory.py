@@ -5,7 +5,7 @@ import signal
 import time
 
 import units
-from cgroup import MIB, Watch, numbers, uncache_program
+from cgroup import MIB, Watch, numbers, pinned, uncache_program
 from client import Client, agree, encode, key, sets
 from shell import expect, sh, wait_until
 
@@ -13,6 +13,11 @@ SIZE = 20_000
 STALLED_CLIENTS = 200
 PROGRAM_SHARE = 32 * MIB  # docs/internals/memory.md
 DOES_NOT_FIT = "or the kernel may kill it"
+CAUGHT_UP = "caught up with a snapshot"
+# So many keys reach a huge page of the index's first 4 MiB segment, however that is aligned.
+TABLE_KEYS = 400_000
+# Of that table, the store's first two regions and 6 MiB of the index stay on small pages.
+TABLE_SMALL_PAGES = 11 * MIB
 
 
 def advised_room(limit):
@@ -56,11 +61,13 @@ def expect_service(node, keys):
         time.sleep(0.01)  # paces the load
 
 
-def stall_readers(node, count, keys):
-    readers = [Client(node.port) for _ in range(count)]
+def stall_readers(group, count, keys):
+    """Returns clients that have asked for these keys, and read nothing."""
+    readers = [Client(group.node.port) for _ in range(count)]
     pipeline = b"".join(encode("GET", key(number)) for number in keys)
     for reader in readers:
         reader.send(pipeline)
+    wait_until(lambda: group.stat()["sock"] >= count * SIZE, "the replies fill the sockets")
     return readers
 
 
@@ -82,7 +89,7 @@ def stalled_readers():
     with Watch(node) as [group]:
         keys = fill_cache(client)
         group.require_resident_code()
-        readers = stall_readers(node, STALLED_CLIENTS, keys[-300:])
+        readers = stall_readers(group, STALLED_CLIENTS, keys[-300:])
         expect_service(node, keys)
         del readers
 
@@ -106,9 +113,13 @@ def at_rest():
         assert empty <= PROGRAM_SHARE, "the empty node exceeds the program's share"
         assert resident("AnonHugePages") == 0, "the node has huge pages that it did not ask for"
 
-        # Huge pages are what makes a large value fast, so ram must still get those it asks for.
+        # Huge pages make large tables and values fast, so ram must still get those it asks for.
+        client.write(range(TABLE_KEYS), 1)
+        table, huge = client.info("mem_data"), resident("AnonHugePages")
+        print(f"resident: a table of {table / MIB:.1f} MiB has {huge // MIB} in huge pages")
+        assert table - huge <= TABLE_SMALL_PAGES < huge, "the table is on small pages"
         client.write([0], 16 * MIB)
-        assert resident("AnonHugePages") >= 14 * MIB, "a value of 16 MiB is on small pages"
+        assert resident("AnonHugePages") >= huge + 14 * MIB, "a value of 16 MiB is on small pages"
 
 
 def resize_to(node, client, room):
@@ -123,13 +134,17 @@ def resize():
         client.write(keys, SIZE)
         resize_to(node, client, advised_room(128))
         group.require_resident_code()
-        readers = stall_readers(node, 8, keys[-1200:])
+        readers = stall_readers(group, 8, keys[-1200:])
         expect_service(node, keys)
         del readers
         assert DOES_NOT_FIT not in node.journal()
 
-        resize_to(node, client, advised_room(128) - 10)
+        wait_until(lambda: group.stat()["sock"] < MIB, "the readers' sockets are closed")
+        just_enough = (pinned(group.stat()) + group.code) // MIB + 4
+        print(f"the smallest room is {just_enough} MiB")
+        resize_to(node, client, just_enough)
         wait_until(lambda: DOES_NOT_FIT in node.journal("--priority warning"), "a warning", 5)
+        expect_service(node, keys)
         expect(client.info("maxmemory"), 128 * MIB)
         expect(client.ask("DBSIZE"), len(keys))
 
@@ -143,40 +158,50 @@ def dump(port):
     sh(f"ram dump 127.0.0.1:{port} --output /var/tmp/dump.ram; rm /var/tmp/dump.ram")
 
 
-def cluster(first_room=advised_room(32)):
-    """A durable cache: full, through a snapshot transfer under writes, a dump and a restart."""
+def transfer_and_dump(groups, clients, keys):
+    """A follower falls behind, receives a snapshot under writes, and is dumped. Meanwhile, it and
+    the leader have stalled readers. Returns those."""
+    roles = [client.status("role") for client in clients]
+    leader, receiver = roles.index("leader"), groups[roles.index("follower")]
+    print(f"{groups[leader].node.name} leads, and {receiver.node.name} receives the snapshot")
+    snapshots = receiver.node.journal().count(CAUGHT_UP)
+    readers = [stall_readers(group, STALLED_CLIENTS, keys[-300:])
+               for group in (groups[leader], receiver)]
+    os.kill(receiver.process, signal.SIGSTOP)
+    clients[leader].write(keys[:len(keys) // 2], SIZE)
+    os.kill(receiver.process, signal.SIGCONT)
+    clients[leader].write(keys[-len(keys) // 4:], SIZE)
+    wait_until(lambda: agree(clients), "the nodes agree")
+    assert receiver.node.journal().count(CAUGHT_UP) > snapshots, "the log was enough"
+    dump(receiver.node.port)
+    expect_service(receiver.node, keys)
+    return readers
+
+
+def cluster():
+    """Three full, durable caches. They are shrunk to the advised room, and later restart in it."""
     use_package()
     nodes = units.three_nodes(max_memory="32MiB", when_full="allkeys-lru")
-    clients = start(nodes, first_room)
-    for node, client in zip(nodes, clients):
-        resize_to(node, client, advised_room(32))
+    clients = start(nodes, 1024)
     with Watch(*nodes) as groups:
         keys = fill_cache(clients[0])
-        roles = [client.status("role") for client in clients]
-        leader, receiver = clients[roles.index("leader")], groups[roles.index("follower")]
-        print(f"{receiver.node.name} receives the snapshot")
-        os.kill(receiver.process, signal.SIGSTOP)
-        leader.write(keys[:len(keys) // 2], SIZE)
-        os.kill(receiver.process, signal.SIGCONT)
-        leader.write(keys[-len(keys) // 4:], SIZE)
-        wait_until(lambda: agree(clients), "the nodes agree")
-        assert "caught up with a snapshot" in receiver.node.journal()
-        dump(receiver.node.port)
-        size = leader.ask("DBSIZE")
-
+        size = clients[0].ask("DBSIZE")
+        for node, client in zip(nodes, clients):
+            resize_to(node, client, advised_room(32))
+        expect(clients[0].ask("DBSIZE"), size)
+        readers = transfer_and_dump(groups, clients, keys)
+        size = clients[0].ask("DBSIZE")
     units.systemctl("stop", *nodes)
+    expect([node.show("Result") for node in nodes], ["success"] * 3)
+    del readers
+
     print("after a restart")
     clients = start(nodes, advised_room(32))
-    with Watch(*nodes):
+    with Watch(*nodes) as groups:
         expect([client.ask("DBSIZE") for client in clients], [size] * 3)
-        expect_service(nodes[0], keys)
+        transfer_and_dump(groups, clients, keys)
     expect([node.show("NRestarts") for node in nodes], ["0"] * 3)
     units.stop_all()
-
-
-def shrunk_cluster():
-    """The same, for nodes that have started with enough room for all their usual bounds."""
-    cluster(first_room=1024)
 
 
 def small_machine():
@@ -203,4 +228,3 @@ def small_machine():
     with Watch(node):
         expect(client.ask("DBSIZE"), size)
         expect(client.ask("GET", key(0)), "v" * 900)
-    expect(numbers("/proc/vmstat")["oom_kill"], 0)

@@ -32,6 +32,12 @@ def install_and_upgrade():
     units.systemctl("enable --now", *nodes)
     expect(nodes[0].connect().ask("SET", "color", "blue"), "OK")
 
+    # The older package may lack the template, so its instances need an upgrade of their own.
+    processes = [node.show("MainPID") for node in nodes]
+    sh(f"{units.INSTALL} --reinstall")
+    expect([node.show("MainPID") for node in nodes], processes)
+    expect(os.readlink(f"/proc/{processes[0]}/exe"), "/usr/bin/ram (deleted)")
+
 
 def check_reboot_and_purge():
     expect(units.connect(6379).ask("GET", "color"), "green")
