@@ -53,6 +53,9 @@ class Group:
     def stat(self):
         return numbers(self.folder / "memory.stat")
 
+    def needs(self):
+        return pinned(self.stat()) + self.code
+
     def require_resident_code(self):
         """For a node without a disk, whose only files are its program and libraries."""
         self.refaults_before = self.stat()["workingset_refault_file"]
@@ -67,7 +70,7 @@ class Group:
         left = limit - pinned(stat) if limit else numbers("/proc/meminfo")["MemAvailable"] << 10
         self.left_least = min(self.left_least, left)
         assert left >= self.code, (
-            f"{self.node.name} has no room left for its {self.code // MIB} MiB of code")
+            f"{self.node.name} has no room left for its {self.code // MIB} MiB of code: {stat}")
         if self.refaults_before is not None:
             self.reread = (stat["workingset_refault_file"] - self.refaults_before) * 4096
             assert self.reread < MIB, f"the kernel has evicted the code of {self.node.name}"

@@ -5,7 +5,7 @@ import signal
 import time
 
 import units
-from cgroup import MIB, Watch, numbers, pinned, uncache_program
+from cgroup import MIB, Watch, numbers, uncache_program
 from client import Client, agree, encode, key, sets
 from shell import expect, sh, wait_until
 
@@ -140,7 +140,7 @@ def resize():
         assert DOES_NOT_FIT not in node.journal()
 
         wait_until(lambda: group.stat()["sock"] < MIB, "the readers' sockets are closed")
-        just_enough = (pinned(group.stat()) + group.code) // MIB + 4
+        just_enough = group.needs() // MIB + 4
         print(f"the smallest room is {just_enough} MiB")
         resize_to(node, client, just_enough)
         wait_until(lambda: DOES_NOT_FIT in node.journal("--priority warning"), "a warning", 5)
@@ -158,6 +158,14 @@ def dump(port):
     sh(f"ram dump 127.0.0.1:{port} --output /var/tmp/dump.ram; rm /var/tmp/dump.ram")
 
 
+def size_after_evictions(clients):
+    """Each node evicts shortly after the writes that exceed the limit."""
+    for client in clients:
+        wait_until(lambda: client.info("used_memory") <= client.info("maxmemory"), "the data fits")
+        expect(client.ask("DEL", "missing"), 0)  # commits after this node's last eviction
+    return clients[0].ask("DBSIZE")
+
+
 def transfer_and_dump(groups, clients, keys):
     """A follower falls behind, receives a snapshot under writes, and is dumped. Meanwhile, it and
     the leader have stalled readers. Returns those."""
@@ -168,9 +176,9 @@ def transfer_and_dump(groups, clients, keys):
     readers = [stall_readers(group, STALLED_CLIENTS, keys[-300:])
                for group in (groups[leader], receiver)]
     os.kill(receiver.process, signal.SIGSTOP)
-    clients[leader].write(keys[:len(keys) // 2], SIZE)
+    clients[leader].write(keys[:1200], SIZE)
     os.kill(receiver.process, signal.SIGCONT)
-    clients[leader].write(keys[-len(keys) // 4:], SIZE)
+    clients[leader].write(keys[-1200:], SIZE)
     wait_until(lambda: agree(clients), "the nodes agree")
     assert receiver.node.journal().count(CAUGHT_UP) > snapshots, "the log was enough"
     dump(receiver.node.port)
@@ -181,22 +189,24 @@ def transfer_and_dump(groups, clients, keys):
 def cluster():
     """Three full, durable caches. They are shrunk to the advised room, and later restart in it."""
     use_package()
-    nodes = units.three_nodes(max_memory="32MiB", when_full="allkeys-lru")
-    clients = start(nodes, 1024)
+    nodes = units.three_nodes(max_memory="128MiB", when_full="allkeys-lru")
+    clients = start(nodes, 3072)
     with Watch(*nodes) as groups:
         keys = fill_cache(clients[0])
-        size = clients[0].ask("DBSIZE")
+        size = size_after_evictions(clients)
+        wait_until(lambda: max(group.needs() for group in groups) < advised_room(128) * MIB,
+                   "the nodes fit into the advised room")
         for node, client in zip(nodes, clients):
-            resize_to(node, client, advised_room(32))
+            resize_to(node, client, advised_room(128))
         expect(clients[0].ask("DBSIZE"), size)
         readers = transfer_and_dump(groups, clients, keys)
-        size = clients[0].ask("DBSIZE")
+        size = size_after_evictions(clients)
     units.systemctl("stop", *nodes)
     expect([node.show("Result") for node in nodes], ["success"] * 3)
     del readers
 
     print("after a restart")
-    clients = start(nodes, advised_room(32))
+    clients = start(nodes, advised_room(128))
     with Watch(*nodes) as groups:
         expect([client.ask("DBSIZE") for client in clients], [size] * 3)
         transfer_and_dump(groups, clients, keys)
