@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/memory_shares.h"
 #include "base/table_name.h"
 #include "value/tables/once_table.h"
 #include "value/tables/owned_rows.h"
@@ -17,6 +18,12 @@ namespace {
 bool has_definitions(std::string_view table) {
   return is_system_table(table) && table != value::kOnceTable && table != value::kStagedTable &&
          !value::is_owned_table(table);
+}
+
+// The sockets of stalled clients have no share, and take what the others leave unused. So the old
+// data stays in the shares of the log and the writes only in a room that is meant for two copies.
+size_t bytes_before_drop(const MemoryShares& shares) {
+  return shares.fits_two_copies() ? shares.store_while_loading() : shares.store();
 }
 
 }  // namespace
@@ -49,7 +56,7 @@ bool LoadingRoom::must_drop(size_t loaded_bytes) const {
       !(node_.replica().installing() && node_.applied() < node_.replica().log().offset())) {
     return false;
   }
-  return store.held_bytes() + loaded_bytes > node_.shares().store_while_loading();
+  return store.held_bytes() + loaded_bytes > bytes_before_drop(node_.shares());
 }
 
 bool LoadingRoom::must_wait(Instant now, size_t loaded_bytes) {
