@@ -309,6 +309,9 @@ class Failover(ExamplesTest):
         self.wait_until_all(lambda program: program.events("written"), "writes")
         leader = nodes.leader_of(self.cluster)
         leader.kill()
+        self.assert_all_go_on_without(leader)
+
+    def assert_all_go_on_without(self, leader):
         other = next(node for node in self.cluster if node is not leader)
         for program in self.programs:
             before = int(ask_until_answered(other, "GET", program.name))
@@ -320,6 +323,20 @@ class Failover(ExamplesTest):
     def test_sentinel(self):
         self.start("sentinel")
         self.kill_the_leader()
+
+    def test_sentinel_when_the_leader_freezes_after_the_followers_have_restarted(self):
+        """ioredis renews a lost subscription only after a minute, so it misses +switch-master."""
+        with mock.patch.object(nodes, "DURABLE", True):
+            self.start("sentinel")
+        self.wait_until_all(lambda program: program.events("written"), "writes")
+        leader = nodes.leader_of(self.cluster)
+        for node in self.cluster:
+            if node is not leader:
+                self.assertEqual(node.kill(signal.SIGTERM), 0)
+                node.start().wait_ok()
+        leader.pause()
+        self.assert_all_go_on_without(leader)
+        leader.resume()
 
     def test_cluster_mode(self):
         self.start_cluster(flags=["--redis-cluster"])

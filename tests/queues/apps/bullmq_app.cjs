@@ -9,6 +9,7 @@ const { Queue, Worker } = require('bullmq');
 const nodes = process.env.QUEUE_PORTS.split(',').map((port) => ({ host: '127.0.0.1', port: +port }));
 const connection = nodes.length === 1 ? nodes[0] : {
   sentinels: nodes, name: 'mymaster', failoverDetector: true, sentinelCommandTimeout: 2000,
+  socketTimeout: 15000,
 };
 const ledger = fs.openSync(process.env.QUEUE_LEDGER, 'a');
 const record = (line) => fs.writeSync(ledger, `${line}\n`);

@@ -18,7 +18,7 @@ console.error = () => {};
 
 function connect() {
   const client = new Redis({ sentinels, name: 'mymaster', failoverDetector: true,
-                             sentinelCommandTimeout: 2000 });
+                             sentinelCommandTimeout: 2000, socketTimeout: 7000 });
   client.on('error', () => {});
   client.on('end', () => {
     console.log('a client has given up');

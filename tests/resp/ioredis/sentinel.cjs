@@ -3,7 +3,8 @@
 //
 //   NODE_PATH=.../node_modules node sentinel.cjs ioredis|node-redis PORT PORT PORT
 //
-// RAM_TEST_SIGNAL is what the node gets. The options are those of docs/programming/clients.md.
+// RAM_TEST_SIGNAL is what the node gets. The options are those of docs/programming/clients.md,
+// except ioredis' socketTimeout, which would hide a missing +switch-master.
 
 'use strict';
 
