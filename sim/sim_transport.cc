@@ -147,7 +147,27 @@ void SimNetwork::transmit(size_t from, size_t to, size_t lane, NodeId source,
   if (between.bytes_per_ms == 0) return carry();
   stream.busy_until = std::max(stream.busy_until, world_.now()) +
                       microseconds(frame.size() * 1000 / between.bytes_per_ms);
-  world_.at(stream.busy_until, carry);
+  stream.queued.emplace_back(carry);
+  world_.at(stream.busy_until, [&stream, count = stream.dequeued + stream.queued.size()] {
+    carry_queued(stream, count);
+  });
+}
+
+// Carries frames until `count` have left the queue in all.
+void SimNetwork::carry_queued(Stream& stream, uint64_t count) {
+  for (; stream.dequeued < count; ++stream.dequeued) {
+    stream.queued.front()();
+    stream.queued.pop_front();
+  }
+}
+
+void SimNetwork::limit(size_t from, size_t to, uint64_t bytes_per_ms) {
+  pair(from, to).bytes_per_ms = bytes_per_ms;
+  if (bytes_per_ms != 0) return;
+  for (Stream& stream : pair(from, to).streams) {
+    stream.busy_until = {};
+    carry_queued(stream, stream.dequeued + stream.queued.size());
+  }
 }
 
 std::optional<uint64_t> SimNetwork::bytes_received(size_t place, NodeId source, Lane lane) const {

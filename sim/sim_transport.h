@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -77,10 +78,8 @@ class SimNetwork {
   void cut(size_t from, size_t to) { pair(from, to).cut = true; }
   // An MTU mismatch: a larger frame blocks its lane until the pair is mended.
   void narrow(size_t from, size_t to, size_t bytes) { pair(from, to).frame_bytes_max = bytes; }
-  // A slow link: each lane carries one frame after the other.
-  void limit(size_t from, size_t to, uint64_t bytes_per_ms) {
-    pair(from, to).bytes_per_ms = bytes_per_ms;
-  }
+  // A slow link: each lane carries one frame after the other. 0 ends that, also for queued frames.
+  void limit(size_t from, size_t to, uint64_t bytes_per_ms);
   // Each frame takes that much longer, whatever the weather.
   void set_distance(size_t from, size_t to, Duration delay) { pair(from, to).distance = delay; }
   // See node::Network.
@@ -119,6 +118,8 @@ class SimNetwork {
     NodeId source;
     uint64_t bytes = 0;  // that have arrived, or will have by busy_until
     WorldTime busy_until{};
+    std::deque<std::function<void()>> queued;  // each carries a frame that waits for a slow link
+    uint64_t dequeued = 0;
     WorldTime last_arrival{};
     std::vector<Waiting> waiting;  // for the cut to end
   };
@@ -137,6 +138,7 @@ class SimNetwork {
   bool admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame);
   void send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame);
   Duration delay(size_t from, size_t to, size_t bytes);
+  static void carry_queued(Stream& stream, uint64_t count);
   void transmit(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void send_loose(size_t from, size_t to, size_t lane, NodeId source, const SharedBytes& frame);
   void deliver_at(WorldTime time, size_t from, size_t to, size_t lane, NodeId source,

@@ -132,7 +132,8 @@ bool Advice::act(Place& place, const HealthReason& reason) {
       return correct_memory_options();
     case HealthCode::kDiskFull:
     case HealthCode::kDiskLow:
-      return enlarge_disks();
+      // Nothing can be freed on a frozen volume, so the attempt finds that fault too.
+      return enlarge_disks() || (place.disk().is_hung() && repair_disks());
     case HealthCode::kDiskSlow:
       return repair_disks();
     case HealthCode::kLoading:
