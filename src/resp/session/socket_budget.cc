@@ -25,6 +25,18 @@ SocketBounds lowest_socket_bounds(const FrontOptions& options) {
   return SocketBounds::of(options.memory_room, options.memory_room, options.all_unread_bytes_max);
 }
 
+// A node that is being filled, or loads a snapshot, grows faster than its sockets are measured. So
+// memory that the data may still take is lent only to clients that cannot go on without it.
+SocketBounds current_socket_bounds(const FrontOptions& options) {
+  const auto bounds_beside = [&](uint64_t process) {
+    return SocketBounds::of(options.memory_room, process, options.all_unread_bytes_max);
+  };
+  const uint64_t limit = std::min(options.memory_shared_for, options.memory_room);
+  SocketBounds bounds = bounds_beside(resident_bytes());
+  bounds.granted = std::min(bounds.granted, bounds_beside(limit + limit / 4).granted);
+  return bounds;
+}
+
 }  // namespace
 
 // A sixteenth of the room stays free for what else the kernel counts: sockets to peers, unsynced
@@ -83,7 +95,7 @@ size_t SocketBudget::count_all(bool is_short) {
 
 void SocketBudget::measure() {
   const Instant began = server_.clock().now();
-  bounds_ = SocketBounds::of(options_.memory_room, resident_bytes(), options_.all_unread_bytes_max);
+  bounds_ = current_socket_bounds(options_);
   all_.refresh();
   const size_t kept = all_.allowance(bounds_.kept, server_.front_count());
   const size_t most = all_.allowance(bounds_.most, server_.front_count());

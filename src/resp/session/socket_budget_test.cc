@@ -57,7 +57,9 @@ struct StalledClient {
 // The room is used up, so the sockets have their lowest bounds.
 class SocketBudgetTest : public FrontTest {
  protected:
-  SocketBudgetTest() : FrontTest({.all_unread_bytes_max = kReplies, .memory_room = 1}) {
+  explicit SocketBudgetTest(uint64_t room = 1, uint64_t limit = 0)
+      : FrontTest(
+            {.all_unread_bytes_max = kReplies, .memory_room = room, .memory_shared_for = limit}) {
     fake_node().lease = true;
     ask(connect(), request({"SET", "a", std::string(kValueBytes, 'a')}));
   }
@@ -123,6 +125,19 @@ TEST_F(SocketBudgetTest, ACrowdGetsTheSmallestBuffersAndIsNotClosed) {
   EXPECT_EQ(
       ask(connect(), request({"GET", "a"}) + request({"GET", "a"}) + request({"GET", "a"})).size(),
       3 * (kValueBytes + 10));
+}
+
+// Nearly all of its room is free, but the data may take that.
+class SocketBudgetOfAnEmptyNode : public SocketBudgetTest {
+ protected:
+  SocketBudgetOfAnEmptyNode() : SocketBudgetTest(65'536 * kMiB, 46'000 * kMiB) {}
+};
+
+TEST_F(SocketBudgetOfAnEmptyNode, ACrowdDoesNotGetTheMemoryOfTheData) {
+  constexpr size_t kClients = 50;
+  for (size_t i = 0; i < kClients; ++i) stall(150);
+  sweep();
+  EXPECT_LE(kernel_bytes(), kReplies + kClients * kSocketBytesMin);
 }
 
 TEST_F(SocketBudgetTest, WithoutSpareMemoryLittleInputIsReadAhead) {
