@@ -42,6 +42,11 @@ bool free_unused_space(FileSystem& files, IoErrors& errors, std::vector<Segment>
   return true;
 }
 
+// With so little room, a short segment is better than none.
+bool is_room_low(uint64_t room, const Sizes& sizes) {
+  return room <= sizes.segment_bytes / 4 * 3;
+}
+
 // A file of somebody else may have the name that is next.
 uint64_t next_free_number(FileSystem& files, uint64_t number) {
   uint64_t bytes = 0;
@@ -162,7 +167,7 @@ uint64_t LogWriter::choose_segment_bytes() {
   const uint64_t room = summary().room;
   uint64_t unsaved = 0;
   for (const Segment& segment : log_.segments) unsaved += segment.used - segment.begin;
-  if (room > 0 && room <= sizes_.segment_bytes / 4 * 3 && unsaved <= sizes_.reserve_bytes) {
+  if (room > 0 && is_room_low(room, sizes_) && unsaved <= sizes_.reserve_bytes) {
     const uint64_t missing = sizes_.segment_bytes - room;
     if (usable >= missing + log_.snapshot_bytes) return missing - missing % sizes_.page_bytes;
   }
@@ -495,6 +500,10 @@ LogWriter::Summary LogWriter::summary() const {
     result.has_spare = result.room > 0;
     result.room += segment.room();
   }
+  // A shortened spare must not hide a full disk until the room for deletes is gone. If a whole
+  // segment fits, the log takes it only on demand, because a snapshot may count on that space.
+  const bool can_grow = free_bytes_ >= sizes_.segment_bytes + sizes_.reserve_bytes;
+  if (!can_grow && is_room_low(result.room, sizes_)) result.has_spare = false;
   return result;
 }
 
