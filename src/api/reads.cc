@@ -381,6 +381,10 @@ Result<bool> await_removal(const Node& node, std::string_view table, std::string
   return TableAccess::inside(node).await_removal(table, key, fields, age);
 }
 
+bool has_removals_under_way(const Node& node) {
+  return TableAccess::inside(node).removals_under_way > 0;
+}
+
 bool Node::may_read(std::string_view table, std::string_view key, ReadOptions options) const {
   return inside_->passage(options.reads, table, key).open();
 }

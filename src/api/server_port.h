@@ -90,6 +90,9 @@ RAM_EXPORT Result<bool> await_removal(const Node& node, std::string_view table,
                                       std::string_view key,
                                       std::optional<std::span<const std::string_view>> fields,
                                       Duration age);
+// Whether reads have started removals of expired keys that have not ended. Only a Node::fence()
+// that is asked for now waits for those.
+RAM_EXPORT bool has_removals_under_way(const Node& node);
 
 // The numbers of the records that this node has yet to apply. None, if `first` is above `last`.
 struct PendingRange {

@@ -65,7 +65,16 @@ class Deadlines(unittest.TestCase):
             self.assertGreaterEqual(time.monotonic() - begun, ttl / 1000)
 
     def test_commands_do_not_see_a_key_that_waits_behind_a_backlog(self):
-        client = self.connect(self.follower)
+        self.check_backlog(self.follower)
+
+    def test_nor_do_they_after_the_check_of_a_user_has_asked_the_leader(self):
+        cluster = self.enterContext(nodes.Nodes()).cluster(3, ("--no-read-lease",))
+        leader = nodes.leader_of(cluster)
+        leader.ask("ACL", "SETUSER", "app", "on")
+        self.check_backlog(next(node for node in cluster if node is not leader))
+
+    def check_backlog(self, node):
+        client = self.connect(node)
         absent = [
             (("GET", "a"), None),
             (("MGET", "clock", "b"), [b"0", None]),

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/server_port.h"
 #include "base/check.h"
 #include "base/large_pages.h"
 #include "base/limits.h"
@@ -297,9 +298,12 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
   return true;
 }
 
-// At a node without a lease, the check of the user's rights has taken a round trip already.
+// At a node without a lease, the check of the user's rights has taken a round trip already. That
+// does not cover the removal of an expired key, which the read itself may just have started.
 uint64_t Pipeline::barrier_for(uint64_t position) {
-  if (connection_.login().has_passed_barrier(position)) return NodeCalls::kPassedFence;
+  if (connection_.login().has_passed_barrier(position) && !has_removals_under_way(front_.node())) {
+    return NodeCalls::kPassedFence;
+  }
   return front_.calls().join_fence(connection_.caller(), client_.reads);
 }
 

@@ -224,6 +224,10 @@ Result<bool> await_removal(const Node&, std::string_view, std::string_view,
   return false;
 }
 
+bool has_removals_under_way(const Node& /*node*/) {
+  return false;
+}
+
 uint64_t readable_keys(const Node& node, std::string_view table,
                        std::span<const std::string_view> keys, Reads reads) {
   RAM_CHECK(keys.size() <= kReadableKeysMax);
