@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/memory_shares.h"
+#include "node/snapshots/data_drop.h"
 #include "node/testing/test_village.h"
 
 namespace ram::node {
@@ -33,6 +34,14 @@ class Room : public ::testing::Test {
     }
   }
   store::StoreSlot& slot(size_t at) { return village.core(at).node().slot(); }
+  void expect_drop_beyond(size_t bytes) {
+    write_keys(100, 1'000);
+    village.live(follower);
+    const LoadingRoom room(village.core(follower).node());
+    const size_t fitting = bytes - slot(follower).current().held_bytes();
+    EXPECT_FALSE(room.must_drop(fitting));
+    EXPECT_TRUE(room.must_drop(fitting + 1));
+  }
 
   Village village{3, {.state_piece_bytes = 2'000}};
   size_t leader = 0;
@@ -72,6 +81,20 @@ TEST_F(Room, ANewIncarnationDropsTheDataOfItsPredecessor) {
   EXPECT_TRUE(slot(follower).has_data());
   EXPECT_EQ(village.read(follower, "k7"), std::string(1'000, 'v'));
   EXPECT_EQ(village.lines_with("dropped its old data"), 1U);
+}
+
+TEST_F(Room, InASmallRoomOldDataIsDroppedBeforeItUsesTheSharesOfLogAndWrites) {
+  const MemoryShares shares = MemoryShares::divide(/*data=*/10'000'000, /*spare=*/4'000'000);
+  ASSERT_FALSE(shares.fits_two_copies());
+  begin(shares);
+  expect_drop_beyond(shares.store());
+}
+
+TEST_F(Room, InARoomForTwoCopiesOldDataMayUseTheSharesOfLogAndWrites) {
+  const MemoryShares shares = MemoryShares::divide(/*data=*/10'000'000, /*spare=*/40'000'000);
+  ASSERT_TRUE(shares.fits_two_copies());
+  begin(shares);
+  expect_drop_beyond(shares.store_while_loading());
 }
 
 TEST_F(Room, ADumpOfAFullNodeEndsOnlyForTheOldVersionsThatItKeeps) {

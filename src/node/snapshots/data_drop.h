@@ -24,7 +24,7 @@ void keep_definitions(const store::Store& old, store::Store& kept);
 // Decides when to drop, and paces the load so that it does not get ahead of the freeing.
 class LoadingRoom {
  public:
-  explicit LoadingRoom(LocalNode& node) : node_(node) {}
+  explicit LoadingRoom(const LocalNode& node) : node_(node) {}
 
   // Both take the current size of the store that is being loaded. Requires: the room is tight.
   bool must_drop(size_t loaded_bytes) const;
@@ -32,7 +32,7 @@ class LoadingRoom {
   bool must_wait(Instant now, size_t loaded_bytes);
 
  private:
-  LocalNode& node_;
+  const LocalNode& node_;
   size_t given_up_bytes_ = 0;  // in stores that are still to be freed
   Instant changed_at_{};       // when that last changed
   bool has_warned_ = false;    // of this load
