@@ -68,12 +68,6 @@ Configuration with_pending_disks(Configuration members) {
   return members;
 }
 
-size_t count_voters(const Configuration& members, Admission::IsUp counts) {
-  return static_cast<size_t>(std::ranges::count_if(members.servers, [&](const Server& server) {
-    return server.role == Role::kVoter && counts(server);
-  }));
-}
-
 // Completes "because ...". A voter without a known obstacle has not answered lately.
 std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string& name,
                            const std::string& rejection, bool may_evict) {
@@ -95,9 +89,8 @@ std::string cause_and_cure(Obstacle obstacle, bool is_blocked, const std::string
     case Obstacle::kUnreachable:
       break;
   }
-  Rejections running;
   return "voter " + name + " is unreachable; " +
-         (running.add(name, rejection) ? running.advice() : "start that node" + or_evict);
+         advice_for_silent_node(name, rejection, "start that node" + or_evict);
 }
 
 }  // namespace

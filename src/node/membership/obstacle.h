@@ -4,10 +4,13 @@
 // Values.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "consensus/configuration.h"
 
 namespace ram::node {
@@ -23,5 +26,13 @@ enum class Obstacle : uint8_t {
 };
 
 using ObstacleOf = std::function<Obstacle(Instant now, const consensus::Server& member)>;
+
+inline size_t count_voters(const consensus::Configuration& members,
+                           FunctionRef<bool(const consensus::Server&)> counts) {
+  const auto is_counted = [&](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter && counts(server);
+  };
+  return static_cast<size_t>(std::ranges::count_if(members.servers, is_counted));
+}
 
 }  // namespace ram::node

@@ -85,11 +85,11 @@ std::string Succession::why_not(Instant now, NodeId member) const {
   if (why == nullptr) return {};
   const std::optional<MemberDescription> described = decode_description(server->description);
   if (!described) return std::string("the node ") + why;
-  Rejections running;
-  if (admission_.silent(now, member)) {
-    running.add(described->name, node_.peers().rejection(described->address));
-  }
-  return described->name + " " + why + (running.empty() ? "" : "; " + running.advice());
+  std::string cause = described->name + " " + why;
+  if (!admission_.silent(now, member)) return cause;
+  const std::string advice =
+      advice_for_silent_node(described->name, node_.peers().rejection(described->address), "");
+  return advice.empty() ? cause : cause + "; " + advice;
 }
 
 std::string Succession::why_not_by_request(Instant now, NodeId member) const {

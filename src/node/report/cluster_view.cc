@@ -137,12 +137,12 @@ void ClusterView::warn_of_absences(const Context& context) {
     // The members stop talking to a node that has left.
     const bool is_member = latest.find(context.replica.id()) != nullptr;
     if (!described || !is_member || known.stopped_as == incarnation_of(server)) continue;
-    Rejections running;
-    running.add(described->name, context.peers.rejection(described->address));
+    const std::string advice =
+        advice_for_silent_node(described->name, context.peers.rejection(described->address), "");
     context.log.warning(described->name + " at " + described->address + " is unreachable" +
-                        (running.empty()
+                        (advice.empty()
                              ? ", and did not announce a stop; check that node and the network"
-                             : "; " + running.advice()));
+                             : "; " + advice));
   }
 }
 

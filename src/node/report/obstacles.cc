@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "node/membership/obstacle.h"
 #include "node/persistence/disk_reports.h"
 #include "node/report/reporter.h"
 
@@ -39,10 +40,9 @@ void Reporter::report_obstacles(Instant now, NodeStatus& status) const {
     return;
   }
   const consensus::Configuration& members = node_.replica().latest();
-  const auto is_able = [&](const consensus::Server& server) {
-    return server.role == consensus::Role::kVoter && obstacle_of(now, server) == Obstacle::kNone;
-  };
-  const auto able = static_cast<size_t>(std::ranges::count_if(members.servers, is_able));
+  const size_t able = count_voters(members, [&](const consensus::Server& voter) {
+    return obstacle_of(now, voter) == Obstacle::kNone;
+  });
   status.failures_survived =
       std::min<uint64_t>(status.failures_survived, able - std::min(able, members.majority()));
 }

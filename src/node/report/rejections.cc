@@ -29,4 +29,10 @@ std::string Rejections::advice() const {
          "options";
 }
 
+std::string advice_for_silent_node(const std::string& name, const std::string& rejection,
+                                   const std::string& if_dead) {
+  Rejections running;
+  return running.add(name, rejection) ? running.advice() : if_dead;
+}
+
 }  // namespace ram::node

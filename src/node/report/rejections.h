@@ -26,4 +26,8 @@ class Rejections {
   std::map<std::string, std::string> why_;  // by name
 };
 
+// The advice for one silent node: that of Rejections, or `if_dead` if `rejection` is empty.
+std::string advice_for_silent_node(const std::string& name, const std::string& rejection,
+                                   const std::string& if_dead);
+
 }  // namespace ram::node

@@ -135,12 +135,10 @@ void Reporter::add_server_notes(Instant now, const NodeStatus& status,
     const auto described = decode_description(server.description);
     if (!described) continue;
     if (is_lost) {
-      Rejections running;
-      running.add(described->name, node_.peers().rejection(described->address));
-      found.push_back({HealthCode::kStandbyUnreachable,
-                       "standby " + described->name + " is unreachable",
-                       running.empty() ? "start it again, or remove it with `ram evict NAME`"
-                                       : running.advice()});
+      found.push_back(
+          {HealthCode::kStandbyUnreachable, "standby " + described->name + " is unreachable",
+           advice_for_silent_node(described->name, node_.peers().rejection(described->address),
+                                  "start it again, or remove it with `ram evict NAME`")});
     } else {
       found.push_back({HealthCode::kWritesDelayed,
                        "writes have waited for " + described->name + " more than " +
