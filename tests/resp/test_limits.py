@@ -252,4 +252,4 @@ class Tables(OneNode):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

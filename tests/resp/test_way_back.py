@@ -99,4 +99,4 @@ class WayBack(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)
