@@ -24,7 +24,7 @@ FOLDER = user_cache.FOLDER / "ram-servers"
 def program(name: str) -> str | None:
     """The path of "redis8" or "valkey9". Without micromamba, says so and returns None. A failed
     installation raises."""
-    title, _, version = conda.SERVERS[name]
+    _, _, version = conda.SERVERS[name]
     folder = FOLDER / f"{name}-{version}"
     complete = folder / "installed"  # written last, so an interrupted installation starts again
     FOLDER.mkdir(parents=True, exist_ok=True)
@@ -35,8 +35,8 @@ def program(name: str) -> str | None:
         if server := conda.server(name, folder):
             complete.touch()
             return str(server.path)
-    # The test report looks for these words at the start of a line.
-    print(f"\nSKIPPED IN PART: {title} {version} needs micromamba", flush=True)
+    # The test report looks for these words at the start of a line. It prints equal reasons once.
+    print(f"\nSKIPPED IN PART: {name} needs micromamba", flush=True)
     return None
 
 
