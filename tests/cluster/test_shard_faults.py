@@ -68,14 +68,26 @@ class Case(clients.Checks, unittest.TestCase):
         nodes.wait_until(is_stopped, "a is stopped")
         return copies
 
-    def grant(self):
-        """Returns the only nodes of a and b. The child is frozen before it hears of its grant.
-        It tries again if a has cancelled first."""
+    def grant(self, durable=False):
+        """Deploys a with the key MOVING, and returns the only nodes of a and b. The child is
+        frozen before it hears of its grant.
+
+        a replies to the request before it tells b of STOP. If a is frozen in between, b cannot
+        fork, and a cancels. This then starts again with new nodes, because after a cancellation
+        a counts b as ready until b has restarted."""
+        def has_forked_or_lost_its_leader(node):
+            status = node.status()
+            states = status.get("shard_state"), status.get("state")
+            return states in (("waiting", "ok"), ("copy", "no-quorum"))
+
         def attempt():
-            [a], [b] = self.deployment["a"], self.stop_parent()
+            self.doCleanups()
+            [a] = self.deploy("a", size=1, durable=durable)["a"]
+            self.call("SET", MOVING, 1)
+            [b] = self.stop_parent()
             a.pause()
             b.resume()
-            nodes.wait_until(lambda: state_of(b) == "waiting" and b.is_ok(), "b has forked")
+            nodes.wait_until(lambda: has_forked_or_lost_its_leader(b), "b has read what a sent")
             b.pause()
             a.resume()
             nodes.wait_until(lambda: state_of(a) in ("granted", "serving"), "a has decided")
@@ -165,11 +177,9 @@ class Splits(Case):
         self.split_with(lambda *_: each(self.deployment.all, "pause", "kill", "start"), True)
 
     def test_a_granted_split_finishes_after_a_restart_from_disk(self):
-        deployment = self.deploy("a", size=1, durable=True)
-        self.call("SET", MOVING, 1)
-        each(self.grant(), "kill", "start")
-        deployment.wait_ok().must("status")
-        self.assertEqual(deployment["b"][0].ask("GET", MOVING), b"1")
+        each(self.grant(durable=True), "kill", "start")
+        self.deployment.wait_ok().must("status")
+        self.assertEqual(self.deployment["b"][0].ask("GET", MOVING), b"1")
 
     def test_a_busy_list_of_100_mb_moves(self):
         deployment = self.deploy("a")
@@ -262,9 +272,8 @@ class Repairs(Case):
         self.deployment.wait_ok().must("status")
 
     def test_a_parent_takes_its_slots_back_from_a_dead_child(self):
-        deployment = self.deploy("a", size=1)
-        self.call("SET", MOVING, 1)
         a, b = self.grant()
+        deployment = self.deployment
         b.kill()
         advice = re.search("run ram (shard repair .*)", deployment.run("status")[1])[1]
         self.assertEqual(nodes.run(*advice.split())[1], "shard a serves slots 0-16383\n")
