@@ -72,22 +72,24 @@ class Case(clients.Checks, unittest.TestCase):
         """Deploys a with the key MOVING, and returns the only nodes of a and b. The child is
         frozen before it hears of its grant.
 
-        a replies to the request before it tells b of STOP. If a is frozen in between, b cannot
-        fork, and a cancels. This then starts again with new nodes, because after a cancellation
-        a counts b as ready until b has restarted."""
-        def has_forked_or_lost_its_leader(node):
+        a replies to the request before it tells b that STOP is committed. If a is frozen in
+        between, b cannot fork, and a cancels. The next attempt has new nodes: a cancelled b
+        discards its data and joins again, and a may briefly still count the old b as ready."""
+        def has_forked_or_missed(node, commit):
             status = node.status()
             states = status.get("shard_state"), status.get("state")
-            return states in (("waiting", "ok"), ("copy", "no-quorum"))
+            return states == ("waiting", "ok") or (states == ("copy", "no-quorum")
+                                                   and status["commit"] < commit)
 
         def attempt():
             self.doCleanups()
             [a] = self.deploy("a", size=1, durable=durable)["a"]
             self.call("SET", MOVING, 1)
             [b] = self.stop_parent()
+            commit = a.status()["commit"]
             a.pause()
             b.resume()
-            nodes.wait_until(lambda: has_forked_or_lost_its_leader(b), "b has read what a sent")
+            nodes.wait_until(lambda: has_forked_or_missed(b, commit), "b has forked or missed STOP")
             b.pause()
             a.resume()
             nodes.wait_until(lambda: state_of(a) in ("granted", "serving"), "a has decided")
