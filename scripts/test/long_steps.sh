@@ -26,7 +26,7 @@ machine      25  systemd, Docker, memory limits and a power cut, in a virtual ma
 newest-gcc   10  the newest GCC, CMake and libraries
 arm64        15  cross-compiled, and run under an emulator
 musl         10  musl and libc++
-page-sizes    2  pages of 16 and 64 KiB
+page-sizes    5  pages of 16 and 64 KiB
 old-kernel    2  Linux before 5.11
 portable      8  the fallbacks of other systems'
 mapfile -t long_steps < <(awk 'NF { print $1 }' <<<"$long_table")

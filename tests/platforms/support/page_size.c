@@ -6,7 +6,9 @@
 // start with a larger one.
 
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <link.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -105,6 +107,18 @@ int mincore(void* at, size_t bytes, unsigned char* resident) {
     resident[page] = 0;
     for (size_t part = 0; part < sizeof parts; ++part) resident[page] |= parts[part] & 1;
   }
+  return 0;
+}
+
+// glibc maps stacks with the real pages, so the program gets the simulated pages that lie within.
+int pthread_attr_getstack(const pthread_attr_t* attributes, void** bottom, size_t* bytes) {
+  __typeof__(&pthread_attr_getstack) const real = dlsym(RTLD_NEXT, "pthread_attr_getstack");
+  const int error = real(attributes, bottom, bytes);
+  if (error != 0 || !CALLED_BY_PROGRAM()) return error;
+  const size_t skipped = round_up((uintptr_t)*bottom) - (uintptr_t)*bottom;
+  if (*bytes < skipped) return 0;
+  *bottom = (char*)*bottom + skipped;
+  *bytes = (*bytes - skipped) / kPage * kPage;
   return 0;
 }
 
