@@ -115,6 +115,7 @@ int main(int count, char** arguments) {
   checked(other.call({"SETBIT", "filter", std::to_string(8 * bytes - 1), "0"}));
   Counts counts;
   std::vector<std::thread> clients;
+  clients.reserve(kClients);
   for (size_t number = 0; number < kClients; ++number) {
     clients.emplace_back(add_items, connect(number), number, bytes, std::ref(counts));
   }

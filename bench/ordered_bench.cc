@@ -52,6 +52,7 @@ class Replica {
   // Each put is a transaction of its own.
   std::string puts_from(uint64_t first) {
     std::vector<std::string> puts;
+    puts.reserve(kWritesPerRecord);
     for (uint64_t i = 0; i < kWritesPerRecord; ++i) {
       puts.push_back(Transaction().put(key_of(first + i), kValue).bytes());
     }

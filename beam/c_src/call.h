@@ -91,7 +91,7 @@ class Reply {
 
   // A callback for a Result<T>. It replies with the failure, or with make(env, value).
   template <class Make>
-  auto with(Make make) const {
+  auto with(const Make& make) const {
     return [reply = *this, make](const auto& result) {
       result.ok() ? reply.send(make(reply.env(), *result)) : reply.send(result.status());
     };

@@ -36,6 +36,7 @@ class Messages final : public Workload {
 
   std::vector<KeyName> keys() const override {
     std::vector<KeyName> keys;
+    keys.reserve(published_.size());
     for (const std::string& token : published_) keys.push_back({"tokens", token});
     return keys;
   }

@@ -38,6 +38,7 @@ class Watching final : public Workload {
 
   std::vector<KeyName> keys() const override {
     std::vector<KeyName> keys;
+    keys.reserve(written_.size());
     for (const std::string& token : written_) keys.push_back({"tokens", token});
     return keys;
   }

@@ -85,6 +85,7 @@ TEST(Rules, CommandsThatOnlyRedisHasMayBeNamed) {
 TEST(Rules, AreBounded) {
   Rules rules;
   std::vector<std::string> names;
+  names.reserve(kRulesMax);
   for (size_t i = 0; i < kRulesMax; ++i) names.push_back("~" + std::to_string(i));
   const std::vector<string_view> words(names.begin(), names.end());
   EXPECT_EQ(change(rules, words).message().substr(0, 29), "a user has at most 1024 rules");

@@ -121,7 +121,7 @@ using CommitEnd = Result<T> (*)(Result<BatchResult>&&);
 
 template <class T>
 Callback<Result<BatchResult>> then(CommitEnd<T> end, Callback<Result<T>> callback) {
-  return [end, callback = std::move(callback)](Result<BatchResult> done) {
+  return [end, callback = std::move(callback)](Result<BatchResult>&& done) {
     callback(end(std::move(done)));
   };
 }

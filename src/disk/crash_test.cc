@@ -198,7 +198,7 @@ TEST(Crashes, WhileFilesAreRemovedFromAFullDiskLeaveNoDamage) {
 TEST(Crashes, DuringARemovalDoNotHideTheLossOfALaterManifest) {
   CrashModel model(1);
   model.live(".vea.s.e.");
-  model.files.rename("manifest", "manifest.removed");
+  ASSERT_FALSE(model.files.rename("manifest", "manifest.removed"));
   EXPECT_EQ(*stored_name(model.files), "");
   TestDirectory directory(model.files);
   EXPECT_EQ(directory.load_all().contents.damage, "");

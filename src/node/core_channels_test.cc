@@ -77,6 +77,7 @@ TEST_F(Messages, WhatHasNoEffectSaysNothing) {
 TEST_F(Messages, EventsOfKeysAreToldEverywhereInTheirPlace) {
   std::string events[3];
   std::vector<Subscription> all;
+  all.reserve(3);
   for (size_t at = 0; at < 3; ++at) {
     all.push_back(*village.audience(at).subscribe(
         {ChannelKind::kPattern, "*"}, [&events, at](const Result<Message>& message) {
@@ -223,7 +224,7 @@ TEST_F(CountedMessages, ManyPatternsAreCountedAndUncountedWhenThatIsConfirmed) {
   std::vector<Subscription> all;
   while (all.size() < 5'000) {
     const std::string pattern = prefix + std::to_string(all.size()) + ":*";
-    all.push_back(*village.audience(0).subscribe({ChannelKind::kPattern, pattern}, [](auto) {}));
+    all.push_back(*village.audience(0).subscribe({ChannelKind::kPattern, pattern}, [](auto&&) {}));
   }
   EXPECT_EQ(patterns_when_confirmed(), std::pair(all.size(), all.size()));
   EXPECT_EQ(village.audience(2).reached_by({ChannelKind::kPlain, prefix + "4999:a"}), 1U);
@@ -253,7 +254,7 @@ TEST(MessagesOfMixedVersions, AreCountedBeforeDuringAndAfterTheRaise) {
   const auto subscribe_and_confirm = [&](size_t names) {
     while (all.size() < names) {
       const std::string name = std::string(200, 'p') + std::to_string(all.size());
-      all.push_back(*village.audience(1).subscribe({ChannelKind::kPattern, name}, [](auto) {}));
+      all.push_back(*village.audience(1).subscribe({ChannelKind::kPattern, name}, [](auto&&) {}));
     }
     const auto counted = std::make_shared<std::optional<size_t>>();
     all.back().when_counted([&village, counted] {

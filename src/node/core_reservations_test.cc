@@ -141,6 +141,7 @@ TEST(CoreReservations, NodesTakeTurnsAndAWriteWaitsForOneReservation) {
   const Cluster::Reserved same_node = cluster.ask(cluster.first);
   const Cluster::Reserved other_node = cluster.ask(cluster.second);
   std::vector<Ended> writes;
+  writes.reserve(3);
   for (size_t at = 0; at < 3; ++at) writes.push_back(cluster.village.write(at, put("k", "v")));
   cluster.village.run(5ms);
   cluster.release(holds);

@@ -84,6 +84,7 @@ TEST_F(StoreCeiling, DoesNotRepeatAPassThatCouldNotEmptyItsSlabs) {
   write(10'000, kLimitBytes / 2);
   std::vector<SharedBytes> replies;
   for (size_t left = keys.size() / 2; keys.size() > left;) evict();
+  replies.reserve(keys.size());
   for (const uint64_t key : keys) {
     replies.push_back(s.store().find(*s.table, s.store().key(std::to_string(key)))->large()->bytes);
   }

@@ -347,6 +347,7 @@ TEST(Transact, IsSerializableOnEveryNode) {
   TestCluster cluster(3);
   ASSERT_TRUE(cluster[0].commit(Batch().put("a", "x", "500").put("b", "x", "500")).ok());
   std::vector<std::thread> threads;
+  threads.reserve(3);
   for (size_t n = 0; n < 3; ++n) {
     threads.emplace_back([&cluster, n] {
       Node& node = cluster[n];

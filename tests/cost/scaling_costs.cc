@@ -82,7 +82,7 @@ TEST_F(ScalingCosts, OfClientsAndPatterns) {
       connect();
       const std::string pattern = "user:" + std::to_string(patterns.size()) + ":*";
       patterns.push_back(*node_->subscribe(
-          pattern, [](auto) {}, ChannelKind::kPattern));
+          pattern, [](auto&&) {}, ChannelKind::kPattern));
     }
     const auto count = [&](const std::string& command, std::string_view begins) {
       cost::count((command + " " + std::to_string(times) + "x").c_str(), kCounted, 1,

@@ -72,6 +72,7 @@ Result<Members> connect(const BenchPlan& plan, const BenchShards& shards, KeyOrd
 Result<Tally> carry(Load& load, Members& members, uint64_t seed,
                     const std::function<void(uint64_t answers)>& tell) {
   std::vector<std::unique_ptr<LoadWorker>> crews;
+  crews.reserve(members.size());
   for (size_t i = 0; i < members.size(); ++i) {
     crews.push_back(std::make_unique<LoadWorker>(load, members[i], i, mix64(seed + i)));
   }
@@ -80,6 +81,7 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
   load.begin = steady_clock::now();
   load.end = load.begin + std::min<std::chrono::nanoseconds>(load.duration, 24h * 365);
   std::vector<SizedThread> threads;
+  threads.reserve(crews.size());
   for (size_t i = 0; i < crews.size(); ++i) {
     threads.push_back(named_thread("ram-bench", [&, i] {
       ended[i] = crews[i]->run();

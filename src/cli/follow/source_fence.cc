@@ -169,6 +169,7 @@ Status SourceFence::probe_replicas(std::chrono::milliseconds timeout) {
   discover(state_.replicas);
   std::string problems;
   for (size_t i = 0; i < addresses.size(); ++i) {
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): discover() grows the vector
     const std::string address = addresses[i];
     if (i == fencing::kReplicasMax)
       return fencing::replicas_failed("there are too many replicas; ");

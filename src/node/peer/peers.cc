@@ -286,6 +286,7 @@ std::vector<std::string> Peers::addresses_of_members() const {
 
 std::vector<std::string> Peers::addresses_of_strangers() const {
   std::vector<std::string> addresses;
+  addresses.reserve(strangers_.size());
   for (const auto& [id, stranger] : strangers_) addresses.push_back(stranger.address);
   return addresses;
 }

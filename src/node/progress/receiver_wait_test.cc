@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 // A member without data whose link carries `link_`, beside writers that offer `writes_`. Both are
 // bytes per sample. While the writers wait, they get a twentieth of the link.
-class ReceiverWaitTest : public testing::Test {
+class ReceiverWaitTest : public ::testing::Test {
  protected:
   // Returns for how long the writers have waited.
   Duration pass(Duration span) {

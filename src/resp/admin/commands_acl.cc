@@ -33,7 +33,7 @@ constexpr size_t kScanned = 1'024;
 
 // Calls `write` on the front's thread after a read barrier, so it sees every acknowledged write.
 template <class Write>
-void reply_when_current(ControlCall& call, Write write) {
+void reply_when_current(ControlCall& call, const Write& write) {
   const Finish finish = call.later();
   Front* const front = &call.front();  // outlives the reply, which is made on its thread
   call.node().fence(call.read_options(), [front, finish, write](const Status& status) {

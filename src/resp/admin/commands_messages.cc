@@ -52,7 +52,7 @@ bool counts_only_this_node(const ControlCall& call) {
 // Replies with `write(answers, reply)`, where each front has answered `ask(channels)`. Unlike
 // ask_every_front(), it also works in a script.
 template <class Ask, class Write>
-void ask_channels(ControlCall& call, Ask ask, Write write) {
+void ask_channels(ControlCall& call, const Ask& ask, const Write& write) {
   Front* const own = &call.front();
   using Answer = decltype(ask(own->channels()));
   call.server().fronts()->ask<Answer>(

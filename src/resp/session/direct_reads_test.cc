@@ -96,6 +96,7 @@ TEST_F(DirectReadsTest, RepliesAndCountsAreThoseOfTheQueue) {
       settle();
     }
     std::vector<std::string> seen;
+    seen.reserve(clients_.size());
     for (const auto& client : clients_) seen.push_back(client->replies());
     const FrontStats& stats = front_->stats();
     for (const uint64_t count :

@@ -14,7 +14,7 @@ namespace ram::resp {
 // the call. With a single front the reply is immediate. Neither function may refer to `call` or its
 // words. Requires: the call is not from a script.
 template <class Ask, class Write>
-void ask_every_front(ControlCall& call, Reply& reply, Ask ask, Write write) {
+void ask_every_front(ControlCall& call, Reply& reply, Ask ask, const Write& write) {
   using Answer = decltype(ask(call.front()));
   Answer own = ask(call.front());
   if (call.server().front_count() == 1) {
