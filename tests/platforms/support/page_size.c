@@ -110,7 +110,8 @@ int mincore(void* at, size_t bytes, unsigned char* resident) {
   return 0;
 }
 
-// glibc maps stacks with the real pages, so the program gets the simulated pages that lie within.
+// glibc aligns a stack to the real page size. With larger pages it would align it to those, so this
+// rounds the bottom up.
 int pthread_attr_getstack(const pthread_attr_t* attributes, void** bottom, size_t* bytes) {
   __typeof__(&pthread_attr_getstack) const real = dlsym(RTLD_NEXT, "pthread_attr_getstack");
   const int error = real(attributes, bottom, bytes);
@@ -118,7 +119,7 @@ int pthread_attr_getstack(const pthread_attr_t* attributes, void** bottom, size_
   const size_t skipped = round_up((uintptr_t)*bottom) - (uintptr_t)*bottom;
   if (*bytes < skipped) return 0;
   *bottom = (char*)*bottom + skipped;
-  *bytes = (*bytes - skipped) / kPage * kPage;
+  *bytes -= skipped;
   return 0;
 }
 
