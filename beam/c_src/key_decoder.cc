@@ -99,8 +99,9 @@ Token key_element(std::string_view key, std::string_view path) {
   if (key.size() > kQuickKeyBytesMax) return {};
   Token token = take_key_start(key);
   if (path.empty()) {
-    // The name of an atom may be no UTF-8, or too long. Then the key is a binary.
-    const bool is_exact = token.type != Token::Type::kAtom || AtomCache::accepts(token.bytes);
+    // The key is a binary if a tuple lacks its elements, or an atom's name is no UTF-8 or too long.
+    const bool is_exact = token.type != Token::Type::kTuple &&
+                          (token.type != Token::Type::kAtom || AtomCache::accepts(token.bytes));
     return key.empty() && is_exact ? token : Token();
   }
   for (const char byte : path) {
