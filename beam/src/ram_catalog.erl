@@ -6,7 +6,7 @@
 -module(ram_catalog).
 
 -export([find/1, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
--export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1]).
+-export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, retry_read/2]).
 
 -include("ram.hrl").
 
@@ -171,4 +171,28 @@ retry(Write) ->
         Write()
     catch
         throw:?START_AGAIN -> retry(Write)
+    end.
+
+%% @doc Runs a read of the definition and of rows again if the table was replaced meanwhile. The
+%% type decides how a key is encoded, so the read could miss a key that both tables have.
+-spec retry_read(ram_options:t(), fun(() -> Result)) -> Result.
+retry_read(#options{table = Table, raw = Raw} = Options, Read) ->
+    case Raw orelse Table =:= ?DEFAULT_TABLE orelse ram_transaction:is_running() of
+        true ->
+            Read();
+        false ->
+            Key = ram_key:encode(Table),
+            Before = version(Key),
+            Result = Read(),
+            case version(Key) of
+                Before -> Result;
+                _ -> retry_read(Options, Read)
+            end
+    end.
+
+%% Of what this node has applied. It does not fail, because the read waits for a node that starts.
+version(Key) ->
+    case ram_nif:ttl(?CATALOG, Key) of
+        {Left, Change} when Left =/= none -> {ram_nif:epoch(), Change};
+        _ -> absent
     end.

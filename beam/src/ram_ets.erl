@@ -179,23 +179,13 @@ objects(Key, {Found, #options{bag = Bag} = Options}) ->
         error -> []
     end.
 
-%% After a miss, or a row of another type, the table may have been replaced since it was opened.
 fetch(Table, Key) ->
-    #options{bag = Bag} = Options = open(Table),
-    Found =
+    ram_ets_table:read(Table, fun(Options) ->
         case ram_data:fetch_quickly(Key, Options) of
-            wait -> read(ram_ets_row:try_key(Key, Options), Options);
-            Quickly -> Quickly
-        end,
-    case (Found =/= error andalso is_bag(Found) =:= (Bag =/= false)) orelse
-         open(Table) =:= Options of
-        true -> {Found, Options};
-        false -> fetch(Table, Key)
-    end.
-
-is_bag({ok, _}) -> false;
-is_bag({stored, Row}) -> ram_value:is_bag(Row);
-is_bag({row, _, Row}) -> ram_value:is_bag(Row).
+            wait -> {read(ram_ets_row:try_key(Key, Options), Options), Options};
+            Found -> {Found, Options}
+        end
+    end).
 
 read(bad_key, _) ->
     error;

@@ -259,7 +259,10 @@ store(Key, Objects, #options{table = Table} = Options) ->
 %% Rows
 
 %% With `objects', some rows may come decoded: see ram_nif:row().
-next_rows(Limit, Form, #query{source = Source, added = Added, options = Options} = Query) ->
+next_rows(Limit, Form, #query{options = Options} = Query) ->
+    ram_catalog:retry_read(Options, fun() -> read_chunk(Limit, Form, Query) end).
+
+read_chunk(Limit, Form, #query{source = Source, added = Added, options = Options} = Query) ->
     {Rows, Rest} =
         case Source of
             {keys, Keys} ->

@@ -2,7 +2,7 @@
 %% @doc Creates, opens and describes the tables of `ram_ets'.
 -module(ram_ets_table).
 
--export([new/2, create/3, find/1, open/1, write/2, info/2, item/3]).
+-export([new/2, create/3, find/1, open/1, read/2, write/2, info/2, item/3]).
 
 -include("ram.hrl").
 
@@ -91,6 +91,13 @@ find(Table) ->
 -spec open(ram_ets:table()) -> ram_options:t().
 open(Table) ->
     existing(find(Table), Table).
+
+%% @doc Calls `Read' with the open table, and again if the table was replaced meanwhile.
+-spec read(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
+read(Table, Read) ->
+    Name = stored_name(Table),
+    ram_catalog:retry_read(#options{table = Name},
+                           fun() -> Read(existing(ram_catalog:find(Name), Table)) end).
 
 %% @doc Calls `Write' with the open table, and again if its commit finds that the table has changed.
 -spec write(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.

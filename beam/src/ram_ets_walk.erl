@@ -41,9 +41,12 @@ added(#options{table = Name} = Options) ->
 first_in(done, _, _, _) ->
     '$end_of_table';
 first_in(Range, Limit, Form, Options) ->
-    Chunk = ram_data:range(Range, Limit, added(Options), Options),
-    ok = ram_catalog:confirm(Options),
-    case {Chunk, Form} of
+    Read = fun() ->
+        Chunk = ram_data:range(Range, Limit, added(Options), Options),
+        ok = ram_catalog:confirm(Options),
+        Chunk
+    end,
+    case {ram_catalog:retry_read(Options, Read), Form} of
         {{[], Rest}, _} ->
             first_in(Rest, min(8 * Limit, ?CHUNK_ROWS_MAX), Form, Options);
         {{[{Key, Row} | _], _}, key} ->

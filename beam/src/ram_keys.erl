@@ -27,19 +27,23 @@ parse_and_fetch(Key, #{table := Table} = Options)
 parse_and_fetch(Key, Options) ->
     fetch(Key, ram_options:parse(Options)).
 
-fetched(Fetched, Key, #options{ordered = Ordered} = Options) ->
-    case Fetched of
-        {stored, Bytes} ->
-            _ = ram_value:is_bag(Bytes) andalso describe(read, Options),
-            {ok, ram_options:decode_value(Bytes, Options)};
-        error when not Ordered ->
-            case describe(read, Options) of
-                #options{ordered = true} = Described -> fetch(Key, Described);
-                _ -> error
-            end;
-        Found ->
-            Found
-    end.
+fetched(error, Key, #options{table = Table, raw = false, ordered = false} = Options)
+  when Table =/= ?DEFAULT_TABLE ->
+    ram_catalog:retry_read(Options, fun() ->
+        case describe(read, Options) of
+            #options{ordered = true} = Described -> fetch(Key, Described);
+            %% The miss may be that of an earlier table. It has waited for the writes of this key.
+            _ -> decoded(ram_data:fetch(Key, Options#options{reads = now}), Options)
+        end
+    end);
+fetched(Fetched, _, Options) ->
+    decoded(Fetched, Options).
+
+decoded({stored, Bytes}, Options) ->
+    _ = ram_value:is_bag(Bytes) andalso describe(read, Options),
+    {ok, ram_options:decode_value(Bytes, Options)};
+decoded(Found, _) ->
+    Found.
 
 describe(Kind, Options) ->
     ram_catalog:refuse_bag(ram_catalog:describe(Kind, Options)).
@@ -158,11 +162,13 @@ expire(Key, Ttl, #options{table = Table} = Options) ->
 
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    {Bytes, Described} = ram_catalog:locate(read, Key, Options),
-    case ram_data:ttl(Bytes, Described) of
-        none -> error;
-        Left -> {ok, Left}
-    end.
+    ram_catalog:retry_read(Options, fun() ->
+        {Bytes, Described} = ram_catalog:locate(read, Key, Options),
+        case ram_data:ttl(Bytes, Described) of
+            none -> error;
+            Left -> {ok, Left}
+        end
+    end).
 
 -spec scan(ram_data:cursor(), ram_options:t()) ->
     {[{ram:key(), ram:value()}], ram_data:cursor() | done}.

@@ -14,12 +14,19 @@
 all() ->
     [random_reads_agree_with_ets, random_reads_of_foreign_rows_agree,
      a_match_follows_any_number_of_other_rows, the_filter_rules_out_rows,
-     a_key_may_hide_a_float, usual_lookups_take_one_call, tables_with_unusual_names_are_read,
-     slow_map_keys_are_not_decoded_in_the_nif, lookups_agree_under_lru,
-     lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
-     no_lookup_finds_an_expired_row].
+     a_key_may_hide_a_float, a_truncated_key_is_a_binary, usual_lookups_take_one_call,
+     tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
+     lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
+     no_lookup_misses_without_a_lease, no_lookup_finds_an_expired_row].
 
+init_per_testcase(Case, Config) when Case =:= usual_lookups_take_one_call;
+                                     Case =:= lookups_agree_under_lru;
+                                     Case =:= lookups_count_as_uses ->
+    ram_test:if_leases(fun() -> start(Case, Config) end);
 init_per_testcase(Case, Config) ->
+    start(Case, Config).
+
+start(Case, Config) ->
     ram_test:seed(),
     _ = application:load(ram),
     ok = application:set_env([{ram, settings(Case)}]),
@@ -32,6 +39,7 @@ end_per_testcase(Case, _) ->
 
 settings(lookups_agree_under_lru) -> [{when_full, allkeys_lru}];
 settings(lookups_count_as_uses) -> [{when_full, allkeys_lru}, {max_memory, 1 bsl 20}];
+settings(no_lookup_misses_without_a_lease) -> [{leases, false}];
 settings(_) -> [].
 
 %% $RAM_LONG asks for many more.
@@ -106,17 +114,32 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
     Key = lists:seq(1, 200),  % slow to encode, which is between the reads of definition and row
     Create = fun(Type) -> ram_ets:insert(ram_ets:new(model, [named_table, Type]), {Key, 1}) end,
     true = Create(set),
-    Read = fun Read() ->
-        expect(true, ram_ets:member(model, Key), member),
-        receive stop -> ok after 0 -> Read() end
+    Read = fun Read(Check) -> Check(), receive stop -> ok after 0 -> Read(Check) end end,
+    %% A traversal may raise instead.
+    Traverses = fun(Expected, Function, More) ->
+        try apply(ram_ets, Function, [model | More]) of
+            Got -> expect(Expected, Got, Function)
+        catch
+            error:badarg -> ok
+        end
     end,
-    {Reader, Monitor} = spawn_monitor(Read),
+    Readers = [spawn_monitor(fun() -> Read(Check) end) || Check <-
+        [fun() -> expect(true, ram_ets:member(model, Key), member) end,
+         fun() -> expect(1, ram:get(Key, none, #{table => model}), get) end,
+         fun() -> expect({ok, infinity}, ram:ttl(Key, #{table => model}), ttl) end,
+         fun() -> Traverses([{Key, 1}], match_object, [{Key, '_'}]) end,
+         fun() -> Traverses(Key, first, []) end]],
     times(100, fun() ->
         [true = ram:transaction(fun() -> ram_ets:delete(model) andalso Create(Type) end)
          || Type <- [ordered_set, set]]
     end),
-    Reader ! stop,
-    receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end.
+    [Reader ! stop || {Reader, _} <- Readers],
+    [receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end
+     || {_, Monitor} <- Readers].
+
+%% Each read waits for a barrier, so the table can be replaced twice during one lookup.
+no_lookup_misses_without_a_lease(Config) ->
+    no_lookup_misses_while_its_table_is_replaced(Config).
 
 %% An expired row is stored until its removal commits, some milliseconds later. A read can hasten
 %% that, so each read gets a new row, and comes right after its TTL.
@@ -243,6 +266,17 @@ a_key_may_hide_a_float(_) ->
     ok = put_raw(<<(ram_key:encode({1 bsl 53 + 1}))/binary, 4:16>>, <<"1">>),
     Spec = [{{{'$1'}, '_'}, [{'==', '$1', 1 bsl 53}], ['$1']}],
     expect([float(1 bsl 53)], ram_ets:select(model, Spec), Spec).
+
+%% The second clause makes it a traversal.
+a_truncated_key_is_a_binary(_) ->
+    model = ram_ets:new(model, [named_table]),
+    Keys = lists:usort([binary:part(Whole, 0, Size)
+                        || Term <- [{}, {{a, 1}, <<"b">>}, atom, 1000],
+                           Whole <- [ram_key:encode(Term), ram_key:encode_ordered(Term)],
+                           Size <- lists:seq(1, byte_size(Whole) - 1)]),
+    [ok = put_raw(Key, <<"1">>) || Key <- Keys],
+    [expect([Key], ram_ets:select(model, [{{Key, '_'}, [], [Key]}, {{'_', 2}, [], [2]}]), Key)
+     || Key <- Keys].
 
 usual_lookups_take_one_call(_) ->
     [begin

@@ -2,12 +2,19 @@
 -module(ram_test).
 
 -export([seed/0, eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
--export([use_room_of_caches/0, pick/1, term/1]).
+-export([if_leases/1, use_room_of_caches/0, pick/1, term/1]).
 
 -define(PATIENCE_MS, 30000).
 
 seed() ->
     rand:seed(exsss, list_to_integer(os:getenv("RAM_SEED", "1"))).
+
+%% For the setup of a test that needs a read lease. tests/platforms/portable sets the variable.
+if_leases(SetUp) ->
+    case os:getenv("RAM_PORTABLE") of
+        false -> SetUp();
+        _ -> {skip, "a portable node holds no lease"}
+    end.
 
 %% Polls until `Fun' neither returns false nor raises, and returns its result.
 eventually(Fun) ->
