@@ -20,11 +20,13 @@ all() ->
      an_earlier_deletion_outdates_an_offer, a_barrier_that_fails_ends_the_transaction].
 
 init_per_suite(Config) ->
+    ram_test:if_leases(fun() -> start_cluster(), Config end).
+
+start_cluster() ->
     Settings = #{max_memory => 1 bsl 20, failover_after => 1000},  % tidy: timing: a slow link
     ram_test_cluster:start(?ROUND_TRIP_MS, Settings),
     await_members(vms()),
-    [call(hd(vms()), ram_ets, new, [Type, [Type, named_table]]) || Type <- [set, ordered_set, bag]],
-    Config.
+    [call(hd(vms()), ram_ets, new, [Type, [Type, named_table]]) || Type <- [set, ordered_set, bag]].
 
 end_per_suite(_) ->
     ram_test_cluster:stop().
