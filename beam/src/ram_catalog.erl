@@ -5,7 +5,7 @@
 %% carry a `guard', which {@link ram_data} commits with it. If that fails, the write starts again.
 -module(ram_catalog).
 
--export([find/1, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
+-export([find/1, find/2, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
 -export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, retry_read/2]).
 
 -include("ram.hrl").
@@ -15,9 +15,13 @@
 
 -spec find(binary()) -> ram_options:t() | undefined.
 find(Name) ->
-    case ram_data:fetch(Name, #options{table = ?CATALOG}) of
+    find(Name, lease).
+
+-spec find(binary(), ram_nif:read_mode()) -> ram_options:t() | undefined.
+find(Name, Mode) ->
+    case ram_data:fetch(Name, #options{table = ?CATALOG, reads = Mode}) of
         error -> undefined;
-        Found -> defined_as(Found, #options{table = Name})
+        Found -> defined_as(Found, #options{table = Name, reads = Mode})
     end.
 
 %% @doc Requires {@link retry/1} around it and the write.
@@ -31,9 +35,9 @@ find_for_write(Name) ->
 
 %% @doc Raises `badarg' unless the table still has this definition.
 -spec confirm(ram_options:t()) -> ok.
-confirm(#options{table = Name} = Options) ->
+confirm(#options{table = Name, reads = Mode} = Options) ->
     Definition = definition(Options),
-    case find(Name) of
+    case find(Name, Mode) of
         #options{} = Now ->
             definition(Now) =:= Definition orelse
                 ram_error:badarg("the table was deleted, and another has its name", Name),
@@ -175,24 +179,30 @@ retry(Write) ->
 
 %% @doc Runs a read of the definition and of rows again if the table was replaced meanwhile. The
 %% type decides how a key is encoded, so the read could miss a key that both tables have.
--spec retry_read(ram_options:t(), fun(() -> Result)) -> Result.
+%%
+%% `Read' gets the options to read with. Only its first run waits. A later one either reads keys
+%% that the first has waited for, or finds a definition that is newer than the call.
+-spec retry_read(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
 retry_read(#options{table = Table, raw = Raw} = Options, Read) ->
     case Raw orelse Table =:= ?DEFAULT_TABLE orelse ram_transaction:is_running() of
-        true ->
-            Read();
-        false ->
-            Key = ram_key:encode(Table),
-            Before = version(Key),
-            Result = Read(),
-            case version(Key) of
-                Before -> Result;
-                _ -> retry_read(Options, Read)
-            end
+        true -> Read(Options);
+        false -> retry_read(ram_key:encode(Table), Options#options.reads, Options, Read)
     end.
 
-%% Of what this node has applied. It does not fail, because the read waits for a node that starts.
+retry_read(Key, Mode, Options, Read) ->
+    {Epoch, _} = Before = version(Key),
+    Result = Read(Options#options{reads = Mode}),
+    case version(Key) of
+        Before -> Result;
+        {Epoch, _} -> retry_read(Key, now, Options, Read);
+        _ -> retry_read(Options, Read)
+    end.
+
+%% The last change of a definition that this node has applied. This does not raise if the node is
+%% stopped, because a read waits for a node that starts.
 version(Key) ->
+    Epoch = ram_nif:epoch(),
     case ram_nif:ttl(?CATALOG, Key) of
-        {Left, Change} when Left =/= none -> {ram_nif:epoch(), Change};
-        _ -> absent
+        {_, Change} -> {Epoch, Change};
+        stopped -> {stopped, 0}
     end.

@@ -136,12 +136,14 @@ range(Range, Limit, Options) ->
 %% In a transaction, `Limit' must be a number.
 -spec range(ram_range:t(), ram_nif:selection(), ram_transaction:added(), ram_options:t()) ->
     {[ram_nif:row()], ram_range:t() | done}.
-range(Range, Limit, Added, #options{table = Table} = Options) ->
+range(Range, Limit, Added, #options{table = Table, reads = Mode} = Options) ->
     {Rows, Last} =
-        case ram_transaction:is_running() of
-            true ->
+        case {ram_transaction:is_running(), Mode} of
+            {true, _} ->
                 ram_transaction:range(Table, Range, Limit, Added);
-            false ->
+            {false, now} ->
+                erlang:delete_element(3, ram_node:range_now(Table, Range, Limit));
+            {false, lease} ->
                 erlang:delete_element(3, ram_node:range(Table, Range, Limit, deadline(Options)))
         end,
     {Rows, case Last of none -> done; _ -> ram_range:beyond(Last, Range) end}.

@@ -260,10 +260,12 @@ store(Key, Objects, #options{table = Table} = Options) ->
 
 %% With `objects', some rows may come decoded: see ram_nif:row().
 next_rows(Limit, Form, #query{options = Options} = Query) ->
-    ram_catalog:retry_read(Options, fun() -> read_chunk(Limit, Form, Query) end).
+    Read = fun(With) -> read_chunk(Limit, Form, Query#query{options = With}) end,
+    {Rows, Rest} = ram_catalog:retry_read(Options, Read),
+    {Rows, Query#query{source = Rest}}.
 
 read_chunk(Limit, Form, #query{source = Source, added = Added, options = Options} = Query) ->
-    {Rows, Rest} =
+    Chunk =
         case Source of
             {keys, Keys} ->
                 Now = lists:sublist(Keys, Limit),
@@ -272,7 +274,7 @@ read_chunk(Limit, Form, #query{source = Source, added = Added, options = Options
                 ram_data:range(Range, selection(Limit, Form, Query), Added, Options)
         end,
     confirm(Query),
-    {Rows, Query#query{source = Rest}}.
+    Chunk.
 
 %% A transaction merges its own writes into the rows, so it needs them all, with their keys.
 selection(Limit, Form, #query{filter = Filter}) ->

@@ -96,8 +96,9 @@ open(Table) ->
 -spec read(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
 read(Table, Read) ->
     Name = stored_name(Table),
-    ram_catalog:retry_read(#options{table = Name},
-                           fun() -> Read(existing(ram_catalog:find(Name), Table)) end).
+    ram_catalog:retry_read(#options{table = Name}, fun(#options{reads = Mode}) ->
+        Read(existing(ram_catalog:find(Name, Mode), Table))
+    end).
 
 %% @doc Calls `Write' with the open table, and again if its commit finds that the table has changed.
 -spec write(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.

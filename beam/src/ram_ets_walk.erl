@@ -41,9 +41,9 @@ added(#options{table = Name} = Options) ->
 first_in(done, _, _, _) ->
     '$end_of_table';
 first_in(Range, Limit, Form, Options) ->
-    Read = fun() ->
-        Chunk = ram_data:range(Range, Limit, added(Options), Options),
-        ok = ram_catalog:confirm(Options),
+    Read = fun(With) ->
+        Chunk = ram_data:range(Range, Limit, added(With), With),
+        ok = ram_catalog:confirm(With),
         Chunk
     end,
     case {ram_catalog:retry_read(Options, Read), Form} of

@@ -27,23 +27,27 @@ parse_and_fetch(Key, #{table := Table} = Options)
 parse_and_fetch(Key, Options) ->
     fetch(Key, ram_options:parse(Options)).
 
-fetched(error, Key, #options{table = Table, raw = false, ordered = false} = Options)
-  when Table =/= ?DEFAULT_TABLE ->
-    ram_catalog:retry_read(Options, fun() ->
-        case describe(read, Options) of
-            #options{ordered = true} = Described -> fetch(Key, Described);
-            %% The miss may be that of an earlier table. It has waited for the writes of this key.
-            _ -> decoded(ram_data:fetch(Key, Options#options{reads = now}), Options)
-        end
-    end);
-fetched(Fetched, _, Options) ->
-    decoded(Fetched, Options).
+fetched(Fetched, Key, #options{table = Table, raw = Raw, ordered = Ordered} = Options) ->
+    IsDescribed = Raw orelse Ordered orelse Table =:= ?DEFAULT_TABLE,
+    case IsDescribed orelse is_value(Fetched) of
+        true -> decoded(Fetched, Options);
+        false -> ram_catalog:retry_read(Options, fun(With) -> fetch_as_defined(Key, With) end)
+    end.
 
-decoded({stored, Bytes}, Options) ->
-    _ = ram_value:is_bag(Bytes) andalso describe(read, Options),
-    {ok, ram_options:decode_value(Bytes, Options)};
-decoded(Found, _) ->
-    Found.
+is_value({ok, _}) -> true;
+is_value({stored, Bytes}) -> not ram_value:is_bag(Bytes);
+is_value(error) -> false.
+
+%% The first read may have been of an earlier table. That read has waited for the writes of the key
+%% as a set encodes it, so the second need not.
+fetch_as_defined(Key, Options) ->
+    case describe(read, Options) of
+        #options{ordered = true} = Described -> fetch(Key, Described);
+        _ -> decoded(ram_data:fetch(Key, Options#options{reads = now}), Options)
+    end.
+
+decoded({stored, Bytes}, Options) -> {ok, ram_options:decode_value(Bytes, Options)};
+decoded(Found, _) -> Found.
 
 describe(Kind, Options) ->
     ram_catalog:refuse_bag(ram_catalog:describe(Kind, Options)).
@@ -162,8 +166,8 @@ expire(Key, Ttl, #options{table = Table} = Options) ->
 
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    ram_catalog:retry_read(Options, fun() ->
-        {Bytes, Described} = ram_catalog:locate(read, Key, Options),
+    ram_catalog:retry_read(Options, fun(With) ->
+        {Bytes, Described} = ram_catalog:locate(read, Key, With),
         case ram_data:ttl(Bytes, Described) of
             none -> error;
             Left -> {ok, Left}

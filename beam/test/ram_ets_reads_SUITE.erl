@@ -109,37 +109,46 @@ lookups_count_as_uses(_) ->
     ram_test:eventually(fun() -> map_get(evicted_keys, ram:status()) >= 15 end),
     expect([lookup, member], [Key || Key <- Keys, ram_ets:member(model, Key)], survivors).
 
-%% The two types encode the key differently. A write during a lookup makes the NIF read in steps.
+%% The types encode the key or its row differently. A write during a lookup makes the NIF read in
+%% steps.
 no_lookup_misses_while_its_table_is_replaced(_) ->
     Key = lists:seq(1, 200),  % slow to encode, which is between the reads of definition and row
-    Create = fun(Type) -> ram_ets:insert(ram_ets:new(model, [named_table, Type]), {Key, 1}) end,
-    true = Create(set),
-    Read = fun Read(Check) -> Check(), receive stop -> ok after 0 -> Read(Check) end end,
-    %% A traversal may raise instead.
-    Traverses = fun(Expected, Function, More) ->
-        try apply(ram_ets, Function, [model | More]) of
-            Got -> expect(Expected, Got, Function)
-        catch
-            error:badarg -> ok
-        end
-    end,
-    Readers = [spawn_monitor(fun() -> Read(Check) end) || Check <-
-        [fun() -> expect(true, ram_ets:member(model, Key), member) end,
-         fun() -> expect(1, ram:get(Key, none, #{table => model}), get) end,
-         fun() -> expect({ok, infinity}, ram:ttl(Key, #{table => model}), ttl) end,
-         fun() -> Traverses([{Key, 1}], match_object, [{Key, '_'}]) end,
-         fun() -> Traverses(Key, first, []) end]],
-    times(100, fun() ->
-        [true = ram:transaction(fun() -> ram_ets:delete(model) andalso Create(Type) end)
-         || Type <- [ordered_set, set]]
-    end),
-    [Reader ! stop || {Reader, _} <- Readers],
-    [receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason) end
-     || {_, Monitor} <- Readers].
+    Member = fun() -> expect(true, ram_ets:member(model, Key), member) end,
+    Get = fun() -> expect(1, ram:get(Key, none, #{table => model}), get) end,
+    Ttl = fun() -> expect({ok, infinity}, ram:ttl(Key, #{table => model}), ttl) end,
+    Match = fun() -> expect([{Key, 1}], ram_ets:match_object(model, {Key, '_'}), match) end,
+    Next = fun() -> expect('$end_of_table', ram_ets:next(model, Key), next) end,
+    while_replaced(Key, [set, ordered_set], [Member, Get, Ttl, or_badarg(Match), or_badarg(Next)]),
+    while_replaced(Key, [undefined, ordered_set], [or_badarg(Member), Get, Ttl]),
+    while_replaced(Key, [set, bag], [Member, or_badarg(Get), Ttl]).
 
 %% Each read waits for a barrier, so the table can be replaced twice during one lookup.
 no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
+
+%% Repeats each check while transactions give the table these types in turn. It always has `Key'.
+while_replaced(Key, Types, Checks) ->
+    replace_table(Key, hd(Types)),
+    Repeat = fun Repeat(Check) -> Check(), receive stop -> ok after 0 -> Repeat(Check) end end,
+    Readers = [spawn_monitor(fun() -> Repeat(Check) end) || Check <- Checks],
+    times(300, fun() -> [replace_table(Key, Type) || Type <- Types] end),
+    [Reader ! stop || {Reader, _} <- Readers],
+    [receive {'DOWN', Monitor, _, _, Reason} -> ?assertEqual(normal, Reason, Types) end
+     || {_, Monitor} <- Readers].
+
+replace_table(Key, Type) ->
+    ram:transaction(fun() ->
+        ram_ets:info(model, type) =:= undefined orelse ram_ets:delete(model),
+        ok = ram:clear(#{table => model}),
+        case Type of
+            undefined -> ok = ram:put(Key, 1, #{table => model});
+            _ -> true = ram_ets:insert(ram_ets:new(model, [named_table, Type]), {Key, 1})
+        end
+    end).
+
+%% For a call that raises if the table is deleted, or has a type that it does not work on.
+or_badarg(Check) ->
+    fun() -> try Check() catch error:badarg -> ok end end.
 
 %% An expired row is stored until its removal commits, some milliseconds later. A read can hasten
 %% that, so each read gets a new row, and comes right after its TTL.
