@@ -186,23 +186,22 @@ retry(Write) ->
 retry_read(#options{table = Table, raw = Raw} = Options, Read) ->
     case Raw orelse Table =:= ?DEFAULT_TABLE orelse ram_transaction:is_running() of
         true -> Read(Options);
-        false -> retry_read(ram_key:encode(Table), Options#options.reads, Options, Read)
+        false -> retry_read(Options#options.reads, Options, Read)
     end.
 
-retry_read(Key, Mode, Options, Read) ->
-    {Epoch, _} = Before = version(Key),
+%% The node may be stopped at first, because a read waits for a node that starts.
+retry_read(Mode, #options{table = Table} = Options, Read) ->
+    Epoch = ram_nif:epoch(),
+    Revision = ram_nif:revision(),
     Result = Read(Options#options{reads = Mode}),
-    case version(Key) of
-        Before -> Result;
-        {Epoch, _} -> retry_read(Key, now, Options, Read);
+    IsReplaced = Revision =:= stopped orelse has_changed_since(Revision, Table),
+    case ram_nif:epoch() of
+        Epoch when IsReplaced -> retry_read(now, Options, Read);
+        Epoch -> Result;
         _ -> retry_read(Options, Read)
     end.
 
-%% The last change of a definition that this node has applied. This does not raise if the node is
-%% stopped, because a read waits for a node that starts.
-version(Key) ->
-    Epoch = ram_nif:epoch(),
-    case ram_nif:ttl(?CATALOG, Key) of
-        {_, Change} -> {Epoch, Change};
-        stopped -> {stopped, 0}
-    end.
+%% For a table without a definition, other keys can also make this true. They share its last change.
+has_changed_since(Revision, Table) ->
+    ram_nif:revision() =/= Revision andalso
+        element(2, ram_node:ttl_now(?CATALOG, ram_key:encode(Table))) > Revision.
