@@ -183,22 +183,29 @@ retry(Write) ->
 %% `Read' gets the options to read with. Only its first run waits. A later one either reads keys
 %% that the first has waited for, or finds a definition that is newer than the call.
 -spec retry_read(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
-retry_read(#options{table = Table, raw = Raw} = Options, Read) ->
-    case Raw orelse Table =:= ?DEFAULT_TABLE orelse ram_transaction:is_running() of
+retry_read(Options, Read) ->
+    case ram_transaction:is_running() of
         true -> Read(Options);
-        false -> retry_read(Options#options.reads, Options, Read)
+        false -> retry_read(Options, Options, Read, none)
     end.
 
 %% The node may be stopped at first, because a read waits for a node that starts.
-retry_read(Mode, #options{table = Table} = Options, Read) ->
+retry_read(With, #options{table = Table, timeout = Timeout} = Options, Read, Deadline) ->
     Epoch = ram_nif:epoch(),
     Revision = ram_nif:revision(),
-    Result = Read(Options#options{reads = Mode}),
+    Result = Read(With),
     IsReplaced = Revision =:= stopped orelse has_changed_since(Revision, Table),
     case ram_nif:epoch() of
-        Epoch when IsReplaced -> retry_read(now, Options, Read);
-        Epoch -> Result;
-        _ -> retry_read(Options, Read)
+        Epoch when not IsReplaced ->
+            Result;
+        Epoch when Deadline =:= none ->
+            retry_read(Options#options{reads = now}, Options, Read, ram_deadline:in(Timeout));
+        Epoch ->
+            ram_deadline:passed(Deadline) andalso
+                ram_error:raise({timeout, {ram, node()}}, "the table changed during every try"),
+            retry_read(With, Options, Read, Deadline);
+        _ ->
+            retry_read(Options, Read)
     end.
 
 %% For a table without a definition, other keys can also make this true. They share its last change.

@@ -27,12 +27,15 @@ parse_and_fetch(Key, #{table := Table} = Options)
 parse_and_fetch(Key, Options) ->
     fetch(Key, ram_options:parse(Options)).
 
-fetched(Fetched, Key, #options{table = Table, raw = Raw, ordered = Ordered} = Options) ->
-    IsDescribed = Raw orelse Ordered orelse Table =:= ?DEFAULT_TABLE,
-    case IsDescribed orelse is_value(Fetched) of
+fetched(Fetched, Key, Options) ->
+    case is_value(Fetched) orelse is_described(Options) of
         true -> decoded(Fetched, Options);
         false -> ram_catalog:retry_read(Options, fun(With) -> fetch_as_defined(Key, With) end)
     end.
+
+%% Whether the options already say how a key is encoded.
+is_described(#options{table = Table, raw = Raw, ordered = Ordered}) ->
+    Raw orelse Ordered orelse Table =:= ?DEFAULT_TABLE.
 
 is_value({ok, _}) -> true;
 is_value({stored, Bytes}) -> not ram_value:is_bag(Bytes);
@@ -166,13 +169,17 @@ expire(Key, Ttl, #options{table = Table} = Options) ->
 
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    ram_catalog:retry_read(Options, fun(With) ->
-        {Bytes, Described} = ram_catalog:locate(read, Key, With),
-        case ram_data:ttl(Bytes, Described) of
-            none -> error;
-            Left -> {ok, Left}
-        end
-    end).
+    case is_described(Options) of
+        true -> read_ttl(Key, Options);
+        false -> ram_catalog:retry_read(Options, fun(With) -> read_ttl(Key, With) end)
+    end.
+
+read_ttl(Key, Options) ->
+    {Bytes, Described} = ram_catalog:locate(read, Key, Options),
+    case ram_data:ttl(Bytes, Described) of
+        none -> error;
+        Left -> {ok, Left}
+    end.
 
 -spec scan(ram_data:cursor(), ram_options:t()) ->
     {[{ram:key(), ram:value()}], ram_data:cursor() | done}.
