@@ -109,6 +109,32 @@ TEST_F(Endings, RemovalsKeepUpWithWrites) {
   EXPECT_TRUE(village.until([&] { return all_gone(); }));
 }
 
+// The loop thread may stall after its reply, for longer than the TTL.
+TEST_F(Endings, ReadersCheckATtlOnceItsWriteIsAcknowledged) {
+  const size_t at = follower();
+  std::optional<bool> is_checked;
+  village.core(at).submit(village.now(), Transaction().put_for("k", "v", 5).bytes(),
+                          village.now() + 2s, [&](const Status&, const value::Reply*) {
+                            is_checked = village.slot(at).is_expiry_near();
+                          });
+  ASSERT_TRUE(village.until([&] { return is_checked.has_value(); }));
+  EXPECT_TRUE(*is_checked);
+}
+
+TEST(EndingsOfANewCluster, ReadersCountATtlFromItsFirstMillisecond) {
+  Village village(1);
+  NodeCore& core = village.core(0);
+  for (int i = 0; i < 100 && village.leader() != 0; ++i) core.turn(village.now());
+  const auto ended = village.write(0, Transaction().put_for("k", "v", 5).bytes());
+  for (int i = 0; i < 100 && !ended->has_value(); ++i) core.turn(village.now());
+  ASSERT_TRUE(ended->has_value() && (*ended)->ok());
+  const store::StoreSlot& slot = village.slot(0);
+  const ElapsedMs deadline = slot.current().next_deadline();
+  village.slow_down(village.visible(0), 1s);
+  village.run(6ms);
+  EXPECT_GT(slot.time_now(), deadline);
+}
+
 TEST(EndingsInAQueue, ARemovalGoesBeforeTheWritesThatWait) {
   Village village(3, {.transactions_in_flight = 1});
   ASSERT_TRUE(village.until([&] { return village.all_ok(); }));

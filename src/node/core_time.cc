@@ -32,7 +32,8 @@ ElapsedMs NodeCore::count_time() {
   if (const Term term = node_.replica().term(); !cluster_clock_.leads_in(term)) {
     const Term last = node_.replica().term_at(node_.replica().barrier().previous());
     const ElapsedMs stamped = stamp_in_log();
-    cluster_clock_.lead(term, last, stamped, raw);
+    // TimeEstimate starts at 0 and ignores an unchanged time, so readers would not count on from 0.
+    cluster_clock_.lead(term, last, std::max(stamped, ElapsedMs(1)), raw);
     if (const milliseconds gap = count_downtime(); gap.count() > 0) {
       const auto counted = static_cast<int64_t>(stamped) + gap.count();
       cluster_clock_.lead(term, last, ElapsedMs(counted), raw);

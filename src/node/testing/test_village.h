@@ -309,6 +309,7 @@ class Village {
     return {};
   }
   NoLease why_no_lease(size_t at) { return houses_[at].core->status(now_).lease_reason; }
+  const store::StoreSlot& slot(size_t at) const { return *houses_[at].slot; }
   NodeCore& core(size_t at) { return *houses_[at].core; }
   channels::Subscriptions& audience(size_t at) { return *houses_[at].audience; }
   changes::Watches& watches(size_t at) { return *houses_[at].watches; }
