@@ -17,7 +17,8 @@ all() ->
      a_key_may_hide_a_float, a_truncated_key_is_a_binary, usual_lookups_take_one_call,
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
-     no_lookup_misses_without_a_lease, no_lookup_finds_an_expired_row].
+     no_lookup_misses_without_a_lease, a_read_repeats_only_until_its_timeout,
+     no_lookup_finds_an_expired_row].
 
 init_per_testcase(Case, Config) when Case =:= usual_lookups_take_one_call;
                                      Case =:= lookups_agree_under_lru;
@@ -125,6 +126,11 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
 %% Each read waits for a barrier, so the table can be replaced twice during one lookup.
 no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
+
+a_read_repeats_only_until_its_timeout(_) ->
+    Options = ram_options:parse(#{table => model, timeout => 100}),
+    Overtaken = fun(_) -> replace_table(key, set) end,
+    ?assertError({timeout, {ram, _}}, ram_catalog:retry_read(Options, Overtaken)).
 
 %% Repeats each check while transactions give the table these types in turn. It always has `Key'.
 while_replaced(Key, Types, Checks) ->
