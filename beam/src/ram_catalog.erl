@@ -7,11 +7,18 @@
 
 -export([find/1, find/2, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
 -export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, retry_read/2]).
+-export([mark/0, is_replaced_since/2]).
 
 -include("ram.hrl").
 
 %% Maps the name of each table to its definition: docs/formats/beam-key.md.
 -define(CATALOG, <<"ram.tables">>).
+
+%% A read repeats for this long even if its timeout is shorter, because a busy key of another table
+%% can cause a few repeats.
+-define(REPEAT_MS_MIN, 100).
+
+-type mark() :: {ram_nif:epoch(), ram_nif:revision() | stopped}.
 
 -spec find(binary()) -> ram_options:t() | undefined.
 find(Name) ->
@@ -191,15 +198,15 @@ retry_read(Options, Read) ->
 
 %% The node may be stopped at first, because a read waits for a node that starts.
 retry_read(With, #options{table = Table, timeout = Timeout} = Options, Read, Deadline) ->
-    Epoch = ram_nif:epoch(),
-    Revision = ram_nif:revision(),
+    {Epoch, _} = Mark = mark(),
     Result = Read(With),
-    IsReplaced = Revision =:= stopped orelse has_changed_since(Revision, Table),
+    IsReplaced = is_replaced_since(Mark, Table),
     case ram_nif:epoch() of
         Epoch when not IsReplaced ->
             Result;
         Epoch when Deadline =:= none ->
-            retry_read(Options#options{reads = now}, Options, Read, ram_deadline:in(Timeout));
+            Until = ram_deadline:in(max(Timeout, ?REPEAT_MS_MIN)),
+            retry_read(Options#options{reads = now}, Options, Read, Until);
         Epoch ->
             ram_deadline:passed(Deadline) andalso
                 ram_error:raise({timeout, {ram, node()}}, "the table changed during every try"),
@@ -208,7 +215,18 @@ retry_read(With, #options{table = Table, timeout = Timeout} = Options, Read, Dea
             retry_read(Options, Read)
     end.
 
-%% For a table without a definition, other keys can also make this true. They share its last change.
+%% @doc How far this node has applied the log.
+-spec mark() -> mark().
+mark() ->
+    Epoch = ram_nif:epoch(),
+    {Epoch, ram_nif:revision()}.
+
+%% @doc Whether the table may have been deleted or created since then. For a table without a
+%% definition, other keys can also make this true. They share its last change.
+-spec is_replaced_since(mark(), binary()) -> boolean().
+is_replaced_since({Epoch, Revision}, Table) ->
+    Revision =:= stopped orelse has_changed_since(Revision, Table) orelse ram_nif:epoch() =/= Epoch.
+
 has_changed_since(Revision, Table) ->
     ram_nif:revision() =/= Revision andalso
         element(2, ram_node:ttl_now(?CATALOG, ram_key:encode(Table))) > Revision.

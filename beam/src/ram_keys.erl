@@ -184,13 +184,21 @@ read_ttl(Key, Options) ->
 -spec scan(ram_data:cursor(), ram_options:t()) ->
     {[{ram:key(), ram:value()}], ram_data:cursor() | done}.
 scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(element(2, Cursor)) ->
+    Mark = ram_catalog:mark(),
     Described = describe(read, Options),
     {Rows, Next} = ram_data:scan(Cursor, Options),
+    _ = is_described(Options) orelse refuse_new_bag(Rows, Mark, Options),
     {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
       || {Key, Value} <- Rows],
      Next};
 scan(Other, _) ->
     ram_error:badarg("not a cursor", Other).
+
+%% A Redis client can also write what looks like the row of a bag.
+refuse_new_bag(Rows, Mark, #options{table = Table}) ->
+    lists:any(fun({_, Value}) -> ram_value:is_bag(Value) end, Rows) andalso
+        ram_catalog:is_replaced_since(Mark, Table) andalso
+        ram_error:badarg("the table became a bag during the scan, so use ram_ets", Table).
 
 -spec size(ram_options:t()) -> non_neg_integer().
 size(Options) ->

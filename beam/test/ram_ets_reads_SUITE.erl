@@ -18,7 +18,7 @@ all() ->
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
      no_lookup_misses_without_a_lease, a_read_repeats_only_until_its_timeout,
-     no_lookup_finds_an_expired_row].
+     no_scan_returns_the_row_of_a_bag, no_lookup_finds_an_expired_row].
 
 init_per_testcase(Case, Config) when Case =:= usual_lookups_take_one_call;
                                      Case =:= lookups_agree_under_lru;
@@ -41,6 +41,7 @@ end_per_testcase(Case, _) ->
 settings(lookups_agree_under_lru) -> [{when_full, allkeys_lru}];
 settings(lookups_count_as_uses) -> [{when_full, allkeys_lru}, {max_memory, 1 bsl 20}];
 settings(no_lookup_misses_without_a_lease) -> [{leases, false}];
+settings(no_scan_returns_the_row_of_a_bag) -> [{leases, false}];  % for a long wait in each scan
 settings(_) -> [].
 
 %% $RAM_LONG asks for many more.
@@ -128,9 +129,21 @@ no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
 
 a_read_repeats_only_until_its_timeout(_) ->
-    Options = ram_options:parse(#{table => model, timeout => 100}),
+    ct:timetrap({minutes, 1}),
     Overtaken = fun(_) -> replace_table(key, set) end,
-    ?assertError({timeout, {ram, _}}, ram_catalog:retry_read(Options, Overtaken)).
+    [begin
+         Options = ram_options:parse(#{table => model, timeout => Timeout}),
+         Earliest = ram_deadline:in(RepeatsFor),
+         ?assertError({timeout, {ram, _}}, ram_catalog:retry_read(Options, Overtaken)),
+         ?assert(ram_deadline:passed(Earliest), Timeout)
+     end || {Timeout, RepeatsFor} <- [{0, 100}, {300, 300}]].
+
+no_scan_returns_the_row_of_a_bag(_) ->
+    Scan = fun() ->
+        {Rows, _} = ram:scan(start, #{table => model}),
+        expect([], Rows -- [{key, 1}], scan)
+    end,
+    [while_replaced(key, [Type, bag], [or_badarg(Scan)]) || Type <- [set, undefined]].
 
 %% Repeats each check while transactions give the table these types in turn. It always has `Key'.
 while_replaced(Key, Types, Checks) ->
