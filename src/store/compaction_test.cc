@@ -120,6 +120,18 @@ TEST(StoreCompaction, AStoreOfSmallValuesThatWasGivenUpShrinksWithEachTick) {
   EXPECT_FALSE(s.slot.has_given_up());
 }
 
+// As when a node stops just after it has installed a snapshot. ~Blocks() checks that none is left.
+TEST(StoreCompaction, AStoreCanBeDestroyedWhileItIsGivenUp) {
+  for (int ticks = 1; ticks <= 4; ++ticks) {
+    Subject s;
+    for (size_t i = 0; i < 10'000; ++i) s.put(key_of(1'000, i), value_of(1'000, i));
+    s.drain();
+    s.slot.replace(std::make_unique<Store>(1));
+    for (int i = 0; i < ticks; ++i) s.slot.tick(64);
+    EXPECT_TRUE(s.slot.has_given_up());
+  }
+}
+
 TEST(StoreCompaction, TakesNoNewSlabAndEndsInOnePassUnderWrites) {
   constexpr size_t kBytes = 500;
   Subject s;

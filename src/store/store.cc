@@ -22,7 +22,8 @@ void Store::set_hash_seed(uint64_t seed) {
 
 Store::~Store() {
   size_t budget = std::numeric_limits<size_t>::max();
-  RAM_CHECK(!dismantle(budget));
+  // Once give_up() has begun to drop the slabs, dismantle() no longer finds their blocks.
+  RAM_CHECK(!(blocks_.is_dropped() ? give_up(budget) : dismantle(budget)));
 }
 
 // ---- writes ----
