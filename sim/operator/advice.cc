@@ -153,7 +153,9 @@ bool Advice::help_to_join(Place& place, const std::string& text) {
   if (mentions(text, "--max-memory")) return correct_memory_options();
   if (mentions(text, "room in")) return enlarge_disks();
   if (mentions(text, "a write to")) return repair_disks();
-  return start_missing() || correct_list(place);
+  if (start_missing() || correct_list(place)) return true;
+  // The only survivor may be a joiner that has the data. It never reports no-quorum.
+  return mentions(text, "run `ram recover`") && recover(place);
 }
 
 // ---- nodes ----
