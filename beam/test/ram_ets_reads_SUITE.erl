@@ -17,7 +17,7 @@ all() ->
      a_key_may_hide_a_float, a_truncated_key_is_a_binary, usual_lookups_take_one_call,
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
-     no_lookup_misses_without_a_lease, a_read_repeats_only_until_its_timeout,
+     no_lookup_misses_without_a_lease, a_read_that_always_repeats_times_out,
      no_scan_returns_the_row_of_a_bag, no_lookup_finds_an_expired_row].
 
 init_per_testcase(Case, Config) when Case =:= usual_lookups_take_one_call;
@@ -128,7 +128,7 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
 no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
 
-a_read_repeats_only_until_its_timeout(_) ->
+a_read_that_always_repeats_times_out(_) ->
     ct:timetrap({minutes, 1}),
     Overtaken = fun(_) -> replace_table(key, set) end,
     [begin
