@@ -198,9 +198,9 @@ retry_read(Options, Read) ->
 
 %% The node may be stopped at first, because a read waits for a node that starts.
 retry_read(With, #options{table = Table, timeout = Timeout} = Options, Read, Deadline) ->
-    {Epoch, _} = Mark = mark(),
+    {Epoch, Revision} = mark(),
     Result = Read(With),
-    IsReplaced = is_replaced_since(Mark, Table),
+    IsReplaced = has_changed_since(Revision, Table),
     case ram_nif:epoch() of
         Epoch when not IsReplaced ->
             Result;
@@ -225,8 +225,10 @@ mark() ->
 %% definition, other keys can also make this true. They share its last change.
 -spec is_replaced_since(mark(), binary()) -> boolean().
 is_replaced_since({Epoch, Revision}, Table) ->
-    Revision =:= stopped orelse has_changed_since(Revision, Table) orelse ram_nif:epoch() =/= Epoch.
+    has_changed_since(Revision, Table) orelse ram_nif:epoch() =/= Epoch.
 
+has_changed_since(stopped, _) ->
+    true;
 has_changed_since(Revision, Table) ->
     ram_nif:revision() =/= Revision andalso
         element(2, ram_node:ttl_now(?CATALOG, ram_key:encode(Table))) > Revision.
