@@ -322,6 +322,13 @@ struct NodeStatus {
   // This new member of a durable cluster cannot vote until its data directory has a first snapshot
   // and the leader has registered that. Its state is kJoining, although it may already serve.
   bool waits_for_disk = false;
+  // At a leader: how long reservations have held back writes in the last minute, and the name of
+  // the member that held them longest.
+  uint64_t recently_reserved_ms = 0;
+  std::string reserved_by;
+  // This node's clock has misbehaved. Until the node restarts, it has no read lease, and it refuses
+  // ephemeral keys and locks.
+  bool clock_distrusted = false;
 };
 
 // Adds a reason to `status`, and lowers its health to match. For a server around a node, which has
@@ -363,6 +370,8 @@ struct Member {
   uint64_t disk_free_bytes = 0;
   std::string copy_for;  // the shard that it will found by a split; empty: an ordinary member
   bool avoids_leading = false;  // NodeOptions::avoid_leading, of a node that may vote
+  // Known at the leader: its part of NodeStatus::recently_reserved_ms.
+  uint64_t recently_reserved_ms = 0;
 };
 
 struct Digest {
@@ -376,6 +385,7 @@ struct TableInfo {
   uint64_t size = 0;    // how many keys it has,
   uint64_t ending = 0;  // and how many of them have an end
   uint64_t hashes_with_field_ttls = 0;
+  uint64_t bytes = 0;  // the memory of its keys, values and index
 };
 
 struct TableOptions {
@@ -549,7 +559,7 @@ class RAM_EXPORT Node {
   // One that keys can belong to, from now on (owner.h). `lost` is called at most once, when it has
   // lost what it had, on the node's thread, and must not block; then take another.
   //
-  // Does not block. Errors: kUnavailable, the node is not here.
+  // Does not block. Errors: kUnavailable, the node is not here, or distrusts its clock.
   Result<Owner> owner(std::function<void()> lost = nullptr);
 
   // Publishes `text` on `channel`: Batch::publish() alone. Returns how many subscribers it reaches.

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -41,6 +42,11 @@ RAM_EXPORT Status no_data_status();
 // The row of the users' table that a login goes by. After a restart it can be newer than `moment`
 // (store/logged_users.h); its revision is then UINT64_MAX. Requires: `moment` is no Attempt.
 RAM_EXPORT std::optional<Found> find_user_row(const Moment& moment, std::string_view name);
+
+// A read barrier for a login at a node without a lease. A login must also work during an outage, so
+// `done` is called at once unless the node hears a leader, and after `patience` at the latest. It
+// is called on any thread.
+RAM_EXPORT void catch_up_for_login(Node& node, Duration patience, std::function<void()> done);
 
 // A linearizable read of one string in a single step. Node::may_read() and a Moment give the same
 // result, but each hashes the key and looks up the table.
@@ -152,6 +158,17 @@ RAM_EXPORT Status read_changes(const Node& node, ChangePage& page, size_t skippe
 // A write that grows the data by fewer bytes would be neither refused nor held, if the node has a
 // quorum. 0: that is not known of any write. It reflects `moment`, or a later state.
 RAM_EXPORT size_t write_room(const Node& node, const Moment& moment);
+
+// Names the command and the client for the log line that the node writes if this empties a table.
+class RAM_EXPORT FlushedBy {
+ public:
+  // `fields`: words of the form key=value. Those of several calls are joined.
+  static void add(Batch& batch, std::string fields);
+  static void add(Attempt& attempt, std::string fields);
+};
+
+// Why Node::owner() fails; OK if it does not.
+RAM_EXPORT Status owner_refusal(const Node& node);
 
 // A CommitSink that also derives from this gets a long first answer without a copy.
 class SharedAnswerSink {

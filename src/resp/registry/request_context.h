@@ -30,6 +30,8 @@ struct RequestContext {
   bool is_redis_cluster = false;  // the node has --redis-cluster or --shard
   value::KeyEvents events = {};   // the keyspace notifications that are on
   std::string user_name = {};
+  std::string client_address = {};
+  std::string client_name = {};
   // Of the connection's ephemeral keys. Weak, so that a slow script does not keep them after a
   // disconnect. The route of a command with kOwns holds it until the write is applied.
   std::weak_ptr<const Owner> owner = {};
