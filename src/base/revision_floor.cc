@@ -19,13 +19,13 @@ constexpr uint64_t kRestoreJumpMin = uint64_t{1} << 24U;
 // No cluster gets this far. A record cannot carry a much higher floor.
 constexpr uint64_t kDumpedRevisionMax = uint64_t{1} << 60U;
 
+}  // namespace
+
 uint64_t clock_floor(WallMs time) {
   const int64_t ms = std::clamp(static_cast<int64_t>(time), kClockFloorStartMs,
                                 kClockFloorStartMs + kClockFloorSpanMs);
   return static_cast<uint64_t>((ms - kClockFloorStartMs) * kRevisionsPerMs);
 }
-
-}  // namespace
 
 Revision restored_revision_floor(DumpAge dump, WallMs now) {
   const uint64_t dumped = std::min(dump.revision.value, kDumpedRevisionMax);

@@ -1,5 +1,5 @@
-// The revision above which a cluster continues after it is restored from a dump, so that fencing
-// tokens keep rising and no old revision matches a restored key.
+// The revision above which a cluster continues after it is restored from a dump, or starts with
+// --revisions-from-clock, so that fencing tokens keep rising and no old revision matches a new key.
 //
 // Pure functions.
 #pragma once
@@ -13,6 +13,9 @@ namespace ram {
 
 // Lua prints a number with 14 digits, so a script would round a higher revision.
 inline constexpr uint64_t kPrintableRevisionsEnd = 100'000'000'000'000;
+
+// Rises by 50,000 each second.
+uint64_t clock_floor(WallMs time);
 
 struct DumpAge {
   Revision revision;  // 0: the dump has none

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "base/ascii.h"
+
 namespace ram {
 namespace {
 
@@ -92,6 +94,18 @@ bool is_several_addresses(std::string_view typed) {
     typed.remove_prefix(std::min(item.size() + 1, typed.size()));
   }
   return count > 1;
+}
+
+bool is_socket_path(std::string_view typed) {
+  const std::string text = to_lower(trimmed(typed));
+  return (text.starts_with('/') && !text.starts_with("//")) || text.ends_with(".sock") ||
+         text.ends_with(".socket") || text.find("unix:/") != std::string::npos ||
+         text.find("socket:/") != std::string::npos;
+}
+
+std::string advice_for_socket_path(std::string_view usual_port) {
+  return " is a path, and ram has no Unix sockets; use the loopback address, 127.0.0.1:" +
+         std::string(usual_port);
 }
 
 std::string normalize_typed_address(std::string_view typed, std::string_view usual_port) {

@@ -13,6 +13,11 @@ namespace ram {
 // True if `typed` has several addresses in it: a:1,b:2 or a:1 b:2.
 bool is_several_addresses(std::string_view typed);
 
+// True if `typed` names a Unix socket: /run/redis.sock, redis.sock or unix:///run/redis.
+bool is_socket_path(std::string_view typed);
+// Completes a sentence that begins with such a path.
+std::string advice_for_socket_path(std::string_view usual_port);
+
 // Returns the HOST:PORT that was probably meant. It removes quotes, spaces and all parts of a URL
 // except host and port, converts lookalike characters to ASCII, and adds `usual_port` if the port
 // is missing. It leaves anything else unchanged, so the caller must validate the result.

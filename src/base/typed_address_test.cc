@@ -69,5 +69,15 @@ TEST(TypedAddress, SeveralAreToldFromOne) {
   }
 }
 
+TEST(TypedAddress, KnowsThePathOfAUnixSocket) {
+  for (const char* path : {"/run/redis.sock", "/tmp/redis", "./redis.sock", "'redis.socket'",
+                           "unix:///run/redis?db=0", "UNIX:/run/redis", "redis+socket:///r"}) {
+    EXPECT_TRUE(is_socket_path(path)) << path;
+  }
+  for (const char* other : {"", "unix:6379", "redis://a:1/0", "//a:1", "a.sock:6379"}) {
+    EXPECT_FALSE(is_socket_path(other)) << other;
+  }
+}
+
 }  // namespace
 }  // namespace ram

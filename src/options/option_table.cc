@@ -192,6 +192,16 @@ constexpr OptionRow kRows[] = {
      "or append-only file before it serves clients. Give it to\n"
      "all initial members. Ignored if the cluster already exists",
      ""},
+    {"check-before-bootstrap", kCluster, &NodeOptions::check_before_bootstrap, "NAME:PORT",
+     "A DNS name for all nodes, such as a headless Service. While\n"
+     "one of them is a member of a cluster, this node joins that\n"
+     "cluster and does not bootstrap another",
+     ""},
+    {"revisions-from-clock", kCluster, &NodeOptions::revisions_from_clock, "",
+     "A new cluster starts its revisions from the wall clock, so\n"
+     "that fencing tokens keep rising when a whole memory-only\n"
+     "cluster restarts. Use it on all nodes",
+     ""},
     {"non-voting", kCluster, &NodeOptions::non_voting, "",
      "Hold all data and serve clients, but never vote, lead or\n"
      "bootstrap. Without --max-memory, the node adopts the\n"
@@ -247,6 +257,10 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.leave_timeout >= 0ns && options.leave_timeout <= 10min;
      }},
+    {"stay-while-needed", kCluster, &NodeOptions::stay_while_needed, "",
+     "After SIGTERM, a voter with --data-dir keeps voting while\n"
+     "the others need it for their quorum, up to --leave-timeout",
+     ""},
     {"evict-after", kCluster, &NodeOptions::evict_after, "",
      "The leader removes a member that is unreachable for this\n"
      "long. The member can rejoin by itself",

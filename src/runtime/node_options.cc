@@ -45,6 +45,9 @@ Result<net::Address> parse_address(const std::string& text, const std::string& w
                                    std::string_view usual_port) {
   Result<net::Address> address = net::Address::parse(text);
   if (address.ok()) return address;
+  if (is_socket_path(text)) {
+    return Status::invalid(what + ": " + net::in_quotes(text) + advice_for_socket_path(usual_port));
+  }
   if (is_several_addresses(text)) {
     return Status::invalid(what + ": " + net::in_quotes(text) + " is more than one address" +
                            (what == "join" ? "; give each an item of its own (--join A:1,B:2)"
@@ -211,6 +214,9 @@ Status check_options(const NodeOptions& options) {
   }
   if (Status status = check_join(options.join); !status.ok()) return status;
   if (Status status = check_expect(options); !status.ok()) return status;
+  if (const std::string& name = options.check_before_bootstrap; !name.empty()) {
+    if (Status bad = check_destination(name, "check-before-bootstrap"); !bad.ok()) return bad;
+  }
   if (Status status = check_ranges(ServeOptions{{options}}); !status.ok()) return status;
   if (Status status = check_non_voting(options); !status.ok()) return status;
   if (Status status = check_choices(options); !status.ok()) return status;

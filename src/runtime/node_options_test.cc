@@ -48,6 +48,9 @@ TEST(NodeOptions, BadAddressesAreNamedWithTheirOption) {
   EXPECT_THAT(refusal({.advertise_client = "x:y:z"}), HasSubstr("advertise-client"));
   EXPECT_THAT(refusal({.join = {"127.0.0.1:7371", "127.0.0.1"}}), HasSubstr("join"));
   EXPECT_THAT(refusal({.join = {"127.0.0.1:0"}}), HasSubstr("port 0"));
+  EXPECT_EQ(refusal({.check_before_bootstrap = "ram"}),
+            "check-before-bootstrap: \"ram\" is not HOST:PORT; write ram:7379");
+  EXPECT_THAT(refusal({.cluster_listen = "/run/ram.sock"}), HasSubstr("no Unix sockets"));
 }
 
 TEST(NodeOptions, AnAddressThatWasMeantIsSaid) {
