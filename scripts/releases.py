@@ -3,7 +3,7 @@
 import subprocess
 
 COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4", "0.4.0": "9bf50448",
-           "0.5.0": "1430283e", "0.6.0": "f124d524"}
+           "0.5.0": "1430283e", "0.6.0": "f124d524", "0.7.0": "93cbd6c3"}
 
 
 def unchanged_files(root: str) -> set[str]:
