@@ -16,7 +16,8 @@
 // edit until all of them take effect, atomically.
 //
 // A range that was read conflicts with any write to a key in it, also to a new one, so there are no
-// phantoms. It counts only as far as it was iterated.
+// phantoms. It counts only as far as it was iterated. A loop over a range of an unordered table
+// that has keys makes the attempt fail, unless the program asks RangeCursor::status().
 //
 // The expiry time of a TTL set here is computed when the attempt commits. Until then, the key's
 // ending() has a `cluster_time` of 0 or less. Passing that Ending to another key gives it the TTL
@@ -115,7 +116,10 @@ class RAM_EXPORT Attempt : public Moment {
  private:
   friend class AttemptPortions;
   friend class Detail;
+  friend class FlushedBy;
+  friend class Moment;
   friend class Node;
+  friend class RangeCursor;
   friend class StagedParts;
   friend class Table;
   struct Edits;

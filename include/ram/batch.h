@@ -23,6 +23,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -136,6 +137,11 @@ class RAM_EXPORT Batch {
     bool is_sharded = false;
     std::string channel;
   };
+  enum class Misuse : uint8_t {
+    kNone,
+    kMisplaced,   // a condition of the whole batch stands in a step
+    kHiddenKeys,  // its Attempt took a failed range for an empty one
+  };
   // Encoded as they are added (src/value/transaction_codec.h): a batch is bytes from the start.
   std::string condition_bytes_;
   std::string edit_bytes_;
@@ -147,8 +153,9 @@ class RAM_EXPORT Batch {
   uint32_t element_parts_ = 0;     // what the elements in its edits count towards the limit
   uint8_t level_ = 0;              // that all members need, to understand it
   bool too_large_ = false;         // a key, value or table name was beyond its limit
-  bool misplaced_ = false;         // a condition of the whole batch stands in a step
+  Misuse misuse_ = Misuse::kNone;
   bool allows_oom_ = false;
+  std::shared_ptr<const std::string> flushed_by_;  // for the log; shared to keep a Batch small
 };
 
 enum class Outcome : uint8_t {

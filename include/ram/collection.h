@@ -7,7 +7,7 @@
 // if the key holds another kind, or while a member of the cluster is older than version 0.3. Writes
 // take the TTL and the owner of their WriteOptions; without them, the key keeps its TTL.
 //
-// Thread-safe. A handle is valid while its Node lives.
+// Thread-safe. A handle may outlive its Node: calls then fail with kUnavailable.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +35,13 @@ class RAM_EXPORT Collection {
   // several lookups in one state, and iteration without a copy. Keep it short, like a Moment.
   // If `look` returns an error (a Status or a Result<T>), so does this call.
   Status read(const Fallible<const View&>& look, ReadOptions options = {}) const;
+#ifdef RAM_0_6_MEMBER_POINTERS
+  // The signature of 0.6.0. It is a template, so that lambdas still choose the function above.
+  template <int = 0>
+  Status read(const std::function<void(const View&)>& look, ReadOptions options) const {
+    return read(Fallible<const View&>(look), options);
+  }
+#endif
 
   const Table& table() const { return table_; }
   const std::string& key() const { return key_; }

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <type_traits>
 #include <utility>
 
@@ -43,11 +44,20 @@ concept ConvertsTo = std::is_convertible_v<From, To>;
 // It converts implicitly from everything that std::function<void(Argument)> converts from.
 template <class Argument>
 struct Fallible {
+  using Plain = std::function<void(Argument)>;
+
   Fallible() = default;
   Fallible(std::nullptr_t) {}  // NOLINT: implicit on purpose
 
-  template <detail::ConvertsTo<std::function<void(Argument)>> Function>
-  Fallible(Function&& given) {  // NOLINT: implicit on purpose; it does not hide the copy
+  // The default argument `loan` lives until the end of the caller's statement.
+  template <detail::ConvertsTo<Plain> Function>
+  // NOLINTNEXTLINE: implicit on purpose; it does not hide the copy
+  Fallible(Function&& given, std::shared_ptr<const Plain>&& loan = nullptr) {
+    if constexpr (std::is_lvalue_reference_v<Function> &&
+                  std::is_base_of_v<Plain, std::decay_t<Function>>) {
+      loan.reset(static_cast<const Plain*>(std::addressof(given)), [](const Plain*) {});
+      variable = loan;
+    }
     // In a std::function, a null pointer and another empty std::function can both be recognized.
     if constexpr (detail::ReturnsStatus<Function, Argument>) {
       using Return = detail::ReturnOf<Function, Argument>;
@@ -58,7 +68,7 @@ struct Fallible {
         return detail::status_at(&returned);
       };
     } else {
-      std::function<void(Argument)> plain = std::forward<Function>(given);
+      Plain plain = std::forward<Function>(given);
       if (!plain) return;
       function = [call = std::move(plain)](Argument argument) {
         call(argument);
@@ -68,6 +78,9 @@ struct Fallible {
   }
 
   std::function<Status(Argument)> function;  // empty if the given one is
+  // The caller's own std::function, of which `function` has a copy. It expires with the statement
+  // that made this Fallible.
+  std::weak_ptr<const Plain> variable;
 };
 
 }  // namespace ram

@@ -93,6 +93,10 @@ class RAM_EXPORT Hash : public Collection {
   void time_to_live(std::string_view field, ReadOptions options,
                     Callback<Result<std::optional<std::chrono::nanoseconds>>> callback) const;
 
+  // For several fields, use read() and Batch::hash().
+  void get(detail::TwoLiterals, ReadOptions = {}) const = delete;
+  void erase(detail::TwoLiterals, WriteOptions = {}, Callback<Result<bool>> = {}) = delete;
+
  private:
   friend class Table;
   Hash(Table table, std::string_view key) : Collection(std::move(table), key, Kind::kHash) {}

@@ -49,6 +49,7 @@ class RAM_EXPORT Lock {
   static Result<Lock> acquire(const Table& table, std::string_view key, std::string_view holder,
                               const WaitOptions& options = {});
   // Takes the lock if it is free; returns nullopt if it is held. Blocks and fails as a write does.
+  // If a holder at this node has been destroyed, it first waits until that holder's key is removed.
   static Result<std::optional<Lock>> try_acquire(const Table& table, std::string_view key,
                                                  std::string_view holder);
 
@@ -85,7 +86,8 @@ class RAM_EXPORT Lock {
  private:
   Lock(Table table, std::string_view key) : table_(std::move(table)), key_(key) {}
   // Starts the write that takes the lock. `done` gets the token, or nullopt if the lock is held.
-  void request(std::string_view holder, Callback<Result<std::optional<uint64_t>>> done);
+  void request(std::string_view holder, std::optional<std::chrono::nanoseconds> timeout,
+               Callback<Result<std::optional<uint64_t>>> done);
 
   Table table_;
   std::string key_;

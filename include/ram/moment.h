@@ -80,6 +80,10 @@ class RAM_EXPORT Moment {
   // The same for keys of every kind.
   uint64_t scan_all(std::string_view table, uint64_t cursor, size_t count,
                     const std::function<void(std::string_view key, const View& view)>& each) const;
+  // Calls `each` for every key of `table`, of every kind, in no particular order. It stops at the
+  // first error, and returns it. In an Attempt, the keys that `each` adds to the table may follow.
+  Status for_each(std::string_view table,
+                  const std::function<Status(std::string_view key, const View& view)>& each) const;
 
   // Whether `table` keeps its keys in order (Node::create_table). If it does not, the calls of this
   // group fail with kInvalid. Costs are for a table of n keys.

@@ -1,8 +1,8 @@
 // RangeCursor: the rows of a range of an ordered table, in order. Moment::range() returns one.
 //
-//   for (const ram::RangeRow& row : moment.range("users", ram::KeyRange().with_prefix("b"))) {
-//     print(row.key, row.value.string());
-//   }
+//   ram::RangeCursor rows = moment.range("users", ram::KeyRange().with_prefix("b"));
+//   if (!rows.status().ok()) return rows.status();
+//   for (const ram::RangeRow& row : rows) print(row.key, row.value.string());
 //
 // It reads rows as the loop asks for them, so leaving the loop early costs nothing. It can be
 // iterated once. In an Attempt the loop may edit the table, and sees its edits of later keys.
@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <iterator>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,10 +49,17 @@ class RAM_EXPORT RangeCursor {
     RangeCursor* cursor_;
   };
 
-  // kInvalid: the table is not ordered. There are no rows then.
-  const Status& status() const { return status_; }
+  // kInvalid: the table is not ordered. There are no rows then. If such a table has keys, a loop
+  // over it makes an Attempt fail, unless the program asks this or Moment::is_ordered().
+  const Status& status() const {
+    if (is_error_known_ != nullptr) *is_error_known_ = true;
+    return status_;
+  }
 
-  Iterator begin() { return Iterator(this); }
+  Iterator begin() {
+    if (is_error_known_ != nullptr && !*is_error_known_) note_hidden_keys();
+    return Iterator(this);
+  }
   static std::default_sentinel_t end() { return {}; }
 
  private:
@@ -59,6 +67,7 @@ class RAM_EXPORT RangeCursor {
   RangeCursor(const Moment& moment, std::string_view table, KeyRange keys, RangeOptions options);
 
   void read_more();
+  void note_hidden_keys() const;
 
   const Moment* moment_;
   std::string table_;
@@ -67,6 +76,7 @@ class RAM_EXPORT RangeCursor {
   std::vector<RangeRow> rows_;
   size_t next_ = 0;
   Status status_;
+  std::shared_ptr<bool> is_error_known_;  // shared with the Attempt; null unless it failed in one
 };
 
 }  // namespace ram

@@ -40,6 +40,10 @@ class RAM_EXPORT Set : public Collection {
   Result<std::optional<std::string>> pop(WriteOptions options = {});
   void pop(WriteOptions options, Callback<Result<std::optional<std::string>>> callback);
 
+  // For several members, use Batch::set().
+  void add(detail::TwoLiterals, WriteOptions = {}, Callback<Result<bool>> = {}) = delete;
+  void erase(detail::TwoLiterals, WriteOptions = {}, Callback<Result<bool>> = {}) = delete;
+
  private:
   friend class Table;
   Set(Table table, std::string_view key) : Collection(std::move(table), key, Kind::kSet) {}

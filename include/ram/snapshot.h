@@ -59,7 +59,7 @@ class [[nodiscard]] Snapshot {
 };
 
 // The callbacks of Table::follow. They are called one at a time, from different threads. They may
-// block and call the node, but must not throw, stop the node, or destroy their SnapshotWatch.
+// block and call the node, but must not throw or stop the node.
 struct SnapshotListener {
   // Receives a snapshot that replaces all earlier data. Called first, and again after each
   // interruption. Required.
@@ -80,8 +80,8 @@ class RAM_EXPORT SnapshotWatch {
   SnapshotWatch();  // watches nothing
   SnapshotWatch(SnapshotWatch&& other) noexcept;
   SnapshotWatch& operator=(SnapshotWatch&& other) noexcept;
-  // Waits for a running callback, so do not hold a lock that the callback takes. Must not be called
-  // from a callback.
+  // Waits for a running callback, so do not hold a lock that the callback takes. In one of its own
+  // callbacks it returns at once, and no further callback follows.
   ~SnapshotWatch();
 
   // The position up to which the listener has been called, for WatchOptions::after.

@@ -74,6 +74,9 @@ class RAM_EXPORT SortedSet : public Collection {
   Members pop(ScoreEnd end, uint64_t count = 1, WriteOptions options = {});
   void pop(ScoreEnd end, uint64_t count, WriteOptions options, Callback<Members> callback);
 
+  // For several members, use Batch::sorted_set().
+  void erase(detail::TwoLiterals, WriteOptions = {}, Callback<Result<bool>> = {}) = delete;
+
  private:
   friend class Table;
   SortedSet(Table table, std::string_view key)

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <iosfwd>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -68,9 +69,22 @@ class [[nodiscard]] Status {
   const std::string& message() const { return message_; }
   // True if a write that ended so may have taken effect, now or later.
   bool perhaps_applied() const { return code_ == Code::kUnknownOutcome; }
+  // "ok", or the code's name and the message, as in "invalid: sold out". operator<< prints this.
+  std::string text() const { return ok() ? "ok" : std::string(code_name(code_)) + ": " + message_; }
 
  private:
   friend struct detail::ReasonAccess;
+
+  // The conversion makes this operator lose against any that a program has defined itself.
+  struct Printed {
+    Printed(const Status& status) : text(status.text()) {}  // NOLINT: implicit on purpose
+    std::string text;
+  };
+  template <class Traits>
+  friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out,
+                                                      const Printed& status) {
+    return out << status.text;
+  }
 
   Code code_ = Code::kOk;
   detail::Reason reason_{};

@@ -29,6 +29,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -57,6 +58,15 @@ class SortedSet;
 
 template <class T>
 using Callback = std::function<void(T)>;
+
+namespace detail {
+// Matches {"a", "b"}, which C++ would turn into one invalid string_view, from the first pointer to
+// the second. Calls for one key delete their overload for this type.
+struct TwoLiterals {
+  template <size_t N, size_t M>
+  TwoLiterals(const char (&)[N], const char (&)[M]);  // NOLINT: literals are arrays
+};
+}  // namespace detail
 
 // A value and the revision that last changed its key.
 struct Entry {
@@ -210,6 +220,10 @@ class RAM_EXPORT Table {
   Set set(std::string_view key) const;
   SortedSet sorted_set(std::string_view key) const;
   List list(std::string_view key) const;
+
+  // To get several keys, pass an array of string_view. To erase several, use a Batch.
+  void get(detail::TwoLiterals, ReadOptions = {}) const = delete;
+  void erase(detail::TwoLiterals, WriteOptions = {}, Callback<Result<bool>> = {}) = delete;
 
   const std::string& name() const { return name_; }
   // A Table can stand for its name in the calls of Batch, Attempt and Moment.

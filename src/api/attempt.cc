@@ -138,6 +138,7 @@ void Attempt::undo() {
   edits_->attempt.wrong_kind.reset();
   edits_->too_large = false;
   edits_->writers.clear();
+  edits_->flushed_by.reset();
 }
 
 void Attempt::begin_portion() {
@@ -185,12 +186,15 @@ std::optional<Batch> Attempt::prepare(CallTime& call) {
 
 bool Attempt::changes() const {
   const machine::Attempt& attempt = edits_->attempt;
-  return edits_->too_large || attempt.is_broken() || attempt.wrong_kind || !attempt.edits().empty();
+  return !attempt.edits().empty() || edits_->too_large || attempt.is_broken() ||
+         attempt.wrong_kind || edits_->overlooked_table() != nullptr;
 }
 
 Batch Attempt::batch() const {
   Batch batch;
   if (edits_->too_large || edits_->attempt.is_broken()) BatchAccess::refuse(batch);
+  if (edits_->overlooked_table() != nullptr) BatchAccess::refuse_for_hidden_keys(batch);
+  BatchAccess::flushed_by(batch) = edits_->flushed_by;
   edits_->attempt.for_each_guard(
       [&batch](const value::Condition& guard) { BatchAccess::condition(batch, guard); });
   const std::vector<value::Operation>& edits = edits_->attempt.edits();

@@ -161,7 +161,7 @@ Batch& BatchAccess::step_condition(Batch& batch, const Condition& part) {
     case ConditionKind::kUnchanged:
     case ConditionKind::kTableUnchanged:
     case ConditionKind::kRangeIs:
-      batch.misplaced_ = true;
+      batch.misuse_ = Batch::Misuse::kMisplaced;
       return batch;
   }
   if (add_to_step(batch, condition)) ++batch.steps_.back().conditions;
@@ -359,16 +359,19 @@ void BatchAccess::clear(Batch& batch, size_t kept_max) {
   }
   // The binding stops compiling when Batch gets another member.
   auto& [condition_bytes, edit_bytes, conditions, edits, steps, published, writers, element_parts,
-         level, too_large, misplaced, allows_oom] = batch;
+         level, too_large, misuse, allows_oom, flushed_by] = batch;
   condition_bytes.clear();
   edit_bytes.clear();
   writers.clear();
+  if (flushed_by != nullptr) flushed_by.reset();
   conditions = edits = element_parts = level = 0;
-  too_large = misplaced = allows_oom = false;
+  too_large = allows_oom = false;
+  misuse = Batch::Misuse::kNone;
 }
 
 [[gnu::noinline]] Status BatchAccess::why_invalid(const Batch& batch) {
-  if (batch.misplaced_) {
+  if (batch.misuse_ == Batch::Misuse::kHiddenKeys) return range_hid_keys("a table");
+  if (batch.misuse_ == Batch::Misuse::kMisplaced) {
     return Status::invalid(
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");
   }

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -35,6 +36,13 @@ inline bool is_for_ever(const Until& end) {
   return end.time() == Until(kForever).time() || end.time() == std::chrono::milliseconds::max();
 }
 
+inline Status range_hid_keys(const std::string& table) {
+  return Status::invalid("the transaction read a range of " + table +
+                         ", which has keys but is not ordered, so the range looked empty; not "
+                         "applied; declare the table with Node::create_table() before its first "
+                         "write");
+}
+
 class BatchAccess {
  public:
   // One more part, at the end of its sort.
@@ -45,10 +53,14 @@ class BatchAccess {
   static value::EndRule logged(EndRule rule);
   // Something in it is beyond a limit.
   static void refuse(Batch& batch) { batch.too_large_ = true; }
+  static void refuse_for_hidden_keys(Batch& batch) { batch.misuse_ = Batch::Misuse::kHiddenKeys; }
   static bool allows_oom(const Batch& batch) { return batch.allows_oom_; }
 
   // As owners::Writers.
   static std::vector<uint64_t>& writers_of(Batch& batch) { return batch.writers_; }
+
+  // As in FlushedBy; usually null.
+  static std::shared_ptr<const std::string>& flushed_by(Batch& batch) { return batch.flushed_by_; }
 
   // What is known of the answers to a batch before it is committed.
   struct Expected {
@@ -83,7 +95,8 @@ class BatchAccess {
     return {batch.conditions_, batch.condition_bytes_, batch.edits_, edits, Level{batch.level_}};
   }
   static bool is_valid(const Batch& batch) {
-    return !batch.misplaced_ && !batch.too_large_ && parts_of(batch) <= kTransactionParts &&
+    return batch.misuse_ == Batch::Misuse::kNone && !batch.too_large_ &&
+           parts_of(batch) <= kTransactionParts &&
            sections_of(batch).size() <= kTransactionBytesMax;
   }
   // Requires: !is_valid().

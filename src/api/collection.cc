@@ -109,7 +109,12 @@ Status Collection::read(const Fallible<const View&>& look, ReadOptions options) 
   if (!look.function) return Status::invalid("the function is empty; pass one");
   Status returned;
   const auto call = [&](const View& view) {
-    returned = look.function(view);
+    // A copy would lose the changes that the function makes to its own state.
+    if (const auto variable = look.variable.lock()) {
+      (*variable)(view);
+    } else {
+      returned = look.function(view);
+    }
     return true;
   };
   const Result<bool> done = read_collection<bool>(*this, options, call);

@@ -15,6 +15,8 @@
 #include "api/table_access.h"
 #include "api/table_inside.h"
 #include "base/stoppable_waiter.h"
+#include "node/node_core.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram {
 namespace {
@@ -34,6 +36,59 @@ Result<Watch> watch_for_release(const Table& table, std::string_view key,
   return table.watch(key, [released](const Result<Change>& change) {
     if (!change.ok() || !change->value) released.set(true);
   });
+}
+
+// The revision of `key` in this node's memory, or 0 if it is absent.
+uint64_t local_revision(const Table& table, std::string_view key) {
+  const Moment moment = TableAccess::node(table).moment();
+  const View view = moment.peek(table, key);
+  return view.exists() ? view.revision() : 0;
+}
+
+// Whether `key`, as written at `revision`, belongs to an owner at this node that has ended.
+Result<bool> has_ended_owner(const Table& table, std::string_view key, uint64_t revision) {
+  if (table.name().size() + key.size() > value::kOwnedNamesBytesMax) return false;
+  const auto& node = TableAccess::inside(table);
+  const std::string name = value::owned_row(table, key);
+  return node.wait_for<Result<bool>>([&](Callback<Result<bool>> done) {
+    node.runtime->look([&, done](const Status& status, const node::NodeCore* core, Instant) {
+      if (!status.ok()) return done(status);
+      bool has_ended = false;
+      {
+        const Moment moment = node.twin.moment();
+        const View row = moment.peek(value::owned_table(core->node().id()), name);
+        has_ended = row.exists() && row.revision() == revision &&
+                    !node.runtime->owners().has(value::owned_key(name, row.string()).owner);
+      }
+      done(has_ended);
+    });
+  });
+}
+
+// The key of a destroyed Lock is removed in the background, and does not count as held meanwhile.
+// Erasing it here would be faster, but all keys of an Owner must go at once.
+Status await_background_release(const Table& table, std::string_view key, Instant deadline) {
+  const uint64_t revision = local_revision(table, key);
+  if (revision == 0) return {};
+  const Result<bool> has_ended = has_ended_owner(table, key, revision);
+  if (!has_ended.ok() || !*has_ended) return has_ended.status();
+
+  // The watch only shortens the pauses. A node may have no history, or this may be its listener.
+  constexpr Duration kPause = std::chrono::milliseconds(10);
+  const StoppableWaiter<bool> released;
+  const Result<Watch> watch = watch_for_release(table, key, released);
+  const auto& node = TableAccess::inside(table);
+  while (local_revision(table, key) == revision) {
+    const Duration left = deadline - node.runtime->now();
+    if (left <= Duration::zero()) {
+      return Status::unavailable(
+          "this node could not release the lock for its last holder in time; not applied");
+    }
+    released.wait({}, std::min(kPause, left));
+    // This fails if the node has stopped.
+    if (const auto runs = has_ended_owner(table, key, revision); !runs.ok()) return runs.status();
+  }
+  return {};
 }
 
 Status wait_ended(std::string_view key, const WaitOptions& options, const std::string& obstacle) {
@@ -93,21 +148,27 @@ class LockTurn {
 
 // ---- Lock ----
 
-void Lock::request(std::string_view holder, Callback<LockAnswer> done) {
+void Lock::request(std::string_view holder, std::optional<Duration> timeout,
+                   Callback<LockAnswer> done) {
   Result<Owner> owner =
       TableAccess::node(table_).owner([lost = lost_]() mutable { lost.request_stop(); });
   if (!owner.ok()) return done(owner.status());
   // Another thread of this program that deletes the key takes the lock away like anybody else.
   owner->require_written_by();
   owner_ = std::move(*owner);
-  table_.compare_and_set(key_, 0, holder, {.owner = &*owner_}, std::move(done));
+  table_.compare_and_set(key_, 0, holder, {.timeout = timeout, .owner = &*owner_}, std::move(done));
 }
 
 Result<std::optional<Lock>> Lock::try_acquire(const Table& table, std::string_view key,
                                               std::string_view holder) {
+  const auto& node = TableAccess::inside(table);
+  if (Status refused = node.may_block(); !refused.ok()) return refused;
+  const Instant deadline = node.deadline(std::nullopt);
+  if (Status status = await_background_release(table, key, deadline); !status.ok()) return status;
   Lock lock(table, key);
-  const auto answer = TableAccess::inside(table).wait_for<LockAnswer>(
-      [&](Callback<LockAnswer> done) { lock.request(holder, std::move(done)); });
+  const auto answer = node.wait_for<LockAnswer>([&](Callback<LockAnswer> done) {
+    lock.request(holder, deadline - node.runtime->now(), std::move(done));
+  });
   if (!answer.ok()) {
     if (answer.status().code() != Code::kInvalid || !lock.lost_.stop_requested()) {
       return answer.status();
@@ -154,7 +215,8 @@ Result<Lock> Lock::acquire(const Table& table, std::string_view key, std::string
 
     Lock lock(table, key);
     const StoppableWaiter<LockAnswer> answered;
-    lock.request(holder, [answered](LockAnswer answer) { answered.set(std::move(answer)); });
+    lock.request(holder, std::nullopt,
+                 [answered](LockAnswer answer) { answered.set(std::move(answer)); });
     const std::optional<LockAnswer> answer = answered.wait(options.stop, time_left());
     if (!answer) {
       if (obstacle.empty()) obstacle = "the cluster has not answered";

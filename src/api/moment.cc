@@ -236,6 +236,21 @@ uint64_t Moment::scan_all(
   });
 }
 
+Status Moment::for_each(
+    std::string_view table,
+    const std::function<Status(std::string_view key, const View& view)>& each) const {
+  if (!each) return Status::invalid("the function is empty; pass one");
+  constexpr size_t kKeysPerScan = 256;
+  Status status;
+  uint64_t cursor = 0;
+  do {
+    cursor = scan_all(table, cursor, kKeysPerScan, [&](std::string_view key, const View& view) {
+      if (status.ok()) status = each(key, view);
+    });
+  } while (cursor != 0 && status.ok());
+  return status;
+}
+
 void Moment::tables(const std::function<void(std::string_view name)>& each) const {
   Inside::of(*this).reading->tables([&each](const store::Table& table) { each(table.name()); });
 }

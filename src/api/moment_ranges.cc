@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "api/attempt_inside.h"
 #include "api/moment_inside.h"
 #include "machine/key_order.h"
 #include "ram/attempt.h"
@@ -33,13 +34,31 @@ Result<std::optional<RangeRow>> first_row_of(const Moment& moment, std::string_v
   return rows.begin() == rows.end() ? std::nullopt : std::optional(*rows.begin());
 }
 
+bool is_ordered_in(const auto& inside, std::string_view table) {
+  if (inside.attempt != nullptr) return inside.attempt->is_ordered(table);
+  return machine::KeyOrder::of(*inside.reading, table).has_value();
+}
+
+// Requires: `moment` is an Attempt.
+const Attempt& as_attempt(const Moment& moment) {
+  return static_cast<const Attempt&>(moment);  // NOLINT: only an Attempt sets Inside::attempt
+}
+
 }  // namespace
 
 RangeCursor::RangeCursor(const Moment& moment, std::string_view table, KeyRange keys,
                          RangeOptions options)
     : moment_(&moment), table_(table), rest_(std::move(keys)), options_(options) {
-  if (options.limit == 0 && !moment.is_ordered(table)) status_ = table_is_not_ordered();
+  if (options.limit == 0 && !is_ordered_in(Moment::Inside::of(moment), table)) {
+    status_ = table_is_not_ordered();
+  }
   read_more();
+}
+
+void RangeCursor::note_hidden_keys() const {
+  Attempt::Edits& edits = *as_attempt(*moment_).edits_;
+  bool& hid_keys = edits.unordered_table(table_).hid_keys;
+  hid_keys = hid_keys || edits.attempt.size(table_) != 0;
 }
 
 void RangeCursor::read_more() {
@@ -60,6 +79,7 @@ void RangeCursor::read_more() {
     };
     if (!inside.attempt->range(table_, bounds_of(rest_), options_.direction, add)) {
       status_ = table_is_not_ordered();
+      is_error_known_ = as_attempt(*moment_).edits_->unordered_table(table_).is_known;
     }
   } else if (const auto order = machine::KeyOrder::of(*inside.reading, table_)) {
     std::array<std::string_view, kRowsAtOnce> storage;
@@ -84,8 +104,9 @@ void RangeCursor::read_more() {
 
 bool Moment::is_ordered(std::string_view table) const {
   const Inside& inside = Inside::of(*this);
-  if (inside.attempt != nullptr) return inside.attempt->is_ordered(table);
-  return machine::KeyOrder::of(*inside.reading, table).has_value();
+  if (is_ordered_in(inside, table)) return true;
+  if (inside.attempt != nullptr) *as_attempt(*this).edits_->unordered_table(table).is_known = true;
+  return false;
 }
 
 RangeCursor Moment::range(std::string_view table, KeyRange keys, RangeOptions options) const& {

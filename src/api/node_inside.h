@@ -116,6 +116,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   static void let_go(Attempt & attempt);
   // The kind of the collection that Attempt::get() has met, if it has met one.
   static std::optional<Kind> wrong_kind_of(const Attempt& attempt);
+  // The error of an attempt that took a failed range for an empty one. The attempt forgets it.
+  static Status take_range_error(Attempt & attempt);
   // Whether a Moment taken now shows what `attempt` saw.
   bool still_holds(const Attempt& attempt) const;
 

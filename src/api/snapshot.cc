@@ -76,6 +76,9 @@ class ListenerScope {
 
 // Changes arrive on the node's watch thread. Restarts after an interruption run on a separate
 // thread, because they block for as long as the node has no quorum.
+//
+// If a callback destroys its own SnapshotWatch, its thread deletes this object when it has
+// returned.
 struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   Inside(Table of, TableAccess::Followed what) : table(std::move(of)), followed(std::move(what)) {}
 
@@ -90,7 +93,11 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
       listening_thread = std::this_thread::get_id();
       change.ok() ? followed.on_change(*change) : report(change.status());
       listening_thread = std::thread::id();
-      if (!change.ok()) interrupted.set(true);
+      if (deleting_thread == std::this_thread::get_id()) {
+        delete this;
+      } else if (!change.ok()) {
+        interrupted.set(true);
+      }
     };
     Result<Watch> started =
         TableAccess::inside(table).watch(followed.topic, listener, {place, timeout});
@@ -102,7 +109,9 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
 
   // Requires: a read barrier has passed.
   Status load_and_watch() {
-    Status status = watch_after(followed.load(), std::nullopt);
+    const Place place = followed.load();
+    if (deleting_thread == std::this_thread::get_id()) return {};
+    Status status = watch_after(place, std::nullopt);
     if (status.code() != Code::kInvalid) return status;
     return Status::overloaded(
         "the changes since the snapshot left the node's history while the snapshot was being "
@@ -130,6 +139,11 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
       for (;; pause_before_retry(stop)) {
         const std::optional<Status> status =
             stop.stop_requested() ? std::nullopt : start_over(stop);
+        if (deleting_thread == std::this_thread::get_id()) {
+          thread.disown();
+          delete this;
+          return;
+        }
         if (!status) return;
         if (status->ok()) break;
       }
@@ -141,6 +155,7 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   const TableAccess::Followed followed;
   const StoppableWaiter<bool> interrupted;
   std::atomic<std::thread::id> listening_thread;  // the watch thread, while it is in a callback
+  std::atomic<std::thread::id> deleting_thread;   // whose callback has destroyed the SnapshotWatch
   // These come last: the thread ends first, then the watch, and then what they both use.
   mutable std::mutex mutex;
   Watch watch;  // under mutex
@@ -165,10 +180,7 @@ SnapshotWatch::~SnapshotWatch() {
   }
   const std::thread::id caller = std::this_thread::get_id();
   if (inside_->thread.is_current() || caller == inside_->listening_thread.load()) {
-    detail::abort_with(
-        "a SnapshotWatch was destroyed in one of its own callbacks, and would wait for that "
-        "callback for ever; destroy it in another thread",
-        {});
+    inside_.release()->deleting_thread = caller;
   }
 }
 

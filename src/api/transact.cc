@@ -95,6 +95,8 @@ class Trials {
       reservation_.reset();
       return End(thrown_);
     }
+    // It also replaces the program's own error, which may be a result of the missing rows.
+    if (Status range = inside_.take_range_error(*attempt); !range.ok()) returned_ = range;
     if (!returned_.ok()) {
       attempt->undo();
       // An error that depends on no read needs no quorum.
@@ -252,6 +254,14 @@ void Node::Inside::let_go(Attempt& attempt) {
 std::optional<Kind> Node::Inside::wrong_kind_of(const Attempt& attempt) {
   const auto& wrong = attempt.edits_->attempt.wrong_kind;
   return wrong ? std::optional(attempt.find(wrong->table, wrong->key).kind()) : std::nullopt;
+}
+
+Status Node::Inside::take_range_error(Attempt& attempt) {
+  const std::string* const table = attempt.edits_->overlooked_table();
+  if (table == nullptr) return {};
+  Status error = range_hid_keys("the table '" + printable(*table) + "'");
+  attempt.edits_->unordered.clear();
+  return error;
 }
 
 bool Node::Inside::still_holds(const Attempt& attempt) const {

@@ -26,6 +26,8 @@ class StoppableThread {
     return {};
   }
   bool is_current() const { return thread_.is_current(); }
+  // Lets the thread destroy this object, after which it must end. Requires: is_current().
+  void disown() { thread_.detach(); }  // tidy: detach: a thread cannot join itself
 
  private:
   std::stop_source stop_;

@@ -9,9 +9,11 @@
 #include <functional>
 #include <future>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "tests/api/test_cluster.h"
 
@@ -179,6 +181,56 @@ TEST(FallibleFunctions, ReadingACollectionReturnsTheError) {
   EXPECT_TRUE(bob.read([](const View&) { return Status(); }).ok());
   EXPECT_TRUE(bob.read([](const View&) { return false; }).ok());
   EXPECT_THAT(bob.read({}).message(), HasSubstr("function is empty"));
+}
+
+TEST(FallibleFunctions, ReadingACollectionCallsTheVariableItself) {
+  testing::TestCluster cluster(1);
+  const Hash bob = cluster[0].table("t").hash("bob");
+  int seen = 0;
+  std::function<void(const View&)> count = [&seen, calls = 0](const View&) mutable {
+    seen = ++calls;
+  };
+  EXPECT_TRUE(bob.read(count).ok());
+  EXPECT_TRUE(bob.read(std::as_const(count)).ok());
+  EXPECT_EQ(seen, 2);
+
+  // A Fallible that outlives its statement is a copy.
+  const Fallible<const View&> kept = count;
+  count = nullptr;
+  EXPECT_TRUE(bob.read(kept).ok());
+  EXPECT_EQ(seen, 3);
+  EXPECT_THAT(bob.read(count).message(), HasSubstr("function is empty"));
+}
+
+TEST(FallibleFunctions, ForEachVisitsEveryKeyOnceAndStopsAtTheFirstError) {
+  testing::TestCluster cluster(1);
+  Node& node = cluster[0];
+  constexpr size_t kKeys = 1'000;
+  Batch fill;
+  for (size_t i = 1; i < kKeys; ++i) fill.put("t", std::to_string(i), "old");
+  ASSERT_TRUE(node.commit(std::move(fill.hash("t", "hash").set("f", "v"))).ok());
+
+  std::vector<std::string> keys;
+  const Status all = node.moment().for_each("t", [&](std::string_view key, const View&) {
+    keys.emplace_back(key);
+    return Status();
+  });
+  EXPECT_TRUE(all.ok());
+  EXPECT_EQ(keys.size(), kKeys);
+  EXPECT_EQ(std::set(keys.begin(), keys.end()).size(), kKeys);
+
+  size_t visited = 0;
+  const auto done = node.transact([&](Attempt& attempt) {
+    visited = 0;
+    return attempt.for_each("t", [&](std::string_view key, const View&) {
+      attempt.put("t", key, "new");
+      return ++visited == 300 ? refusal() : Status();
+    });
+  });
+  EXPECT_EQ(done.status().message(), refusal().message());
+  EXPECT_EQ(visited, 300U);
+  for (const auto& [key, value] : node.table("t").snapshot()) EXPECT_EQ(value, "old") << key;
+  EXPECT_THAT(node.moment().for_each("t", {}).message(), HasSubstr("function is empty"));
 }
 
 TEST(FallibleFunctions, CallsThroughMemberPointersAndBracesCompile) {

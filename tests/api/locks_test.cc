@@ -44,6 +44,55 @@ class Locks : public ::testing::Test {
   Table table_ = node_.table("t");
 };
 
+void expect_retaken_after_its_scope(const Table& table) {
+  for (int i = 0; i < 20; ++i) {
+    const auto lock = Lock::try_acquire(table, "k", "me");
+    ASSERT_TRUE(lock.ok()) << lock.status();
+    ASSERT_TRUE(*lock) << "round " << i;
+    EXPECT_FALSE(*Lock::try_acquire(table, "k", "me again"));
+  }
+}
+
+TEST(LocksRetaken, AThreadTakesALockAgainAsSoonAsItHasDestroyedIt) {
+  TestCluster cluster(3);
+  expect_retaken_after_its_scope(cluster[(cluster.leader() + 1) % 3].table("t"));
+}
+
+TEST(LocksRetaken, ThatNeedsNoWatch) {
+  TestCluster without_history(1, [](NodeOptions& options) { options.watch_history_bytes = 0; });
+  expect_retaken_after_its_scope(without_history[0].table("t"));
+
+  TestCluster cluster(1);
+  std::promise<void> done;
+  const auto watch = cluster[0].table("start").watch("now", [&](const Result<Change>&) {
+    expect_retaken_after_its_scope(cluster[0].table("t"));
+    done.set_value();
+  });
+  ASSERT_TRUE(cluster[0].table("start").put("now", "").ok());
+  done.get_future().wait();
+}
+
+TEST(LocksRetaken, WithoutAQuorumTheWaitForTheReleaseFails) {
+  TestCluster cluster(2, [](NodeOptions& options) {
+    stop_without_leaving(options);
+    options.request_timeout = 2s;  // tidy: timing: the test waits for it
+  });
+  const Table table = cluster[0].table("t");
+  std::optional<Lock> lock = *Lock::acquire(table, "k", "me");
+  cluster.kill(1);
+  lock.reset();
+  EXPECT_EQ(Lock::try_acquire(table, "k", "me").status().code(), Code::kUnavailable);
+}
+
+TEST_F(Locks, AKeyWithoutAnOwnerIsNotWaitedFor) {
+  {
+    const Owner owner = *node_.owner();
+    ASSERT_TRUE(table_.put("k", "owned", {.owner = &owner}).ok());
+    ASSERT_TRUE(table_.put("k", "plain").ok());
+  }
+  EXPECT_FALSE(*Lock::try_acquire(table_, "k", "me"));
+}
+
 TEST_F(Locks, AWaiterGetsTheLockWhenItIsReleasedOrDestroyed) {
   Lock first = *Lock::acquire(table_, "k", "first");
   EXPECT_EQ(*table_.get("k"), "first");

@@ -1,5 +1,6 @@
 // Ordered tables through the public interface: on a Table, in a Moment and in a transaction.
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <future>
@@ -116,6 +117,64 @@ TEST_F(OrderedTable, OtherTablesHaveNoRanges) {
   EXPECT_EQ(table_.erase_range({}).status().code(), Code::kInvalid);
   EXPECT_EQ(node_.create_table(table_, {.ordered = true}).status().code(), Code::kInvalid);
   EXPECT_EQ(*table_.size(), 1U);
+}
+
+// Books the room unless a range shows a booking, and never asks whether the range has failed.
+Status book_unchecked(Attempt& attempt, std::string_view guest) {
+  for (const RangeRow& row : attempt.range("bookings", KeyRange().with_prefix("blue"))) {
+    return Status::invalid("taken by " + std::string(row.key));
+  }
+  attempt.put("bookings", "blue:" + std::string(guest), "");
+  return {};
+}
+
+TEST_F(OrderedTable, AnUncheckedRangeThatHidesKeysFailsItsTransaction) {
+  const auto hid_keys = ::testing::HasSubstr("which has keys but is not ordered");
+  // Nothing is hidden while the table is empty.
+  ASSERT_TRUE(node_.transact([](Attempt& attempt) { return book_unchecked(attempt, "ann"); }).ok());
+
+  const auto book = [](Attempt& attempt) { return book_unchecked(attempt, "bob"); };
+  const Status second = node_.transact(book).status();
+  EXPECT_EQ(second.code(), Code::kInvalid);
+  EXPECT_THAT(second.message(), ::testing::AllOf(hid_keys, ::testing::HasSubstr("'bookings'")));
+  EXPECT_THAT(async(node_).transact(book).get().status().message(), hid_keys);
+  const auto only_reads = [](Attempt& attempt) {
+    (void)attempt.range("bookings", {}, {.limit = 0});
+    (void)keys_of(attempt.range("bookings"));
+  };
+  EXPECT_THAT(node_.transact(only_reads).status().message(), hid_keys);
+
+  Attempt by_hand = node_.attempt();
+  ASSERT_TRUE(book(by_hand).ok());
+  EXPECT_THAT(node_.commit(by_hand.batch()).status().message(), hid_keys);
+  EXPECT_EQ(*node_.table("bookings").size(), 1U);
+}
+
+TEST_F(OrderedTable, AnUncheckedRangeNoticesAConcurrentFirstKey) {
+  const auto done = node_.transact([this](Attempt& attempt) {
+    const Status booked = book_unchecked(attempt, "bob");
+    return booked.ok() ? node_.table("bookings").insert("blue:ann", "").status() : booked;
+  });
+  EXPECT_EQ(done.status().code(), Code::kInvalid);
+  EXPECT_FALSE(*node_.table("bookings").contains("blue:bob"));
+}
+
+TEST_F(OrderedTable, AProgramThatKnowsOfTheFailedRangeStillCommits) {
+  ASSERT_TRUE(node_.table("bookings").put("blue:ann", "").ok());
+  const auto commits = [this](void (*ask)(Attempt&), bool asks_first) {
+    const auto done = node_.transact([&](Attempt& attempt) {
+      if (asks_first) ask(attempt);
+      const Status booked = book_unchecked(attempt, "bob");
+      if (!asks_first) ask(attempt);
+      return booked;
+    });
+    return done.ok();
+  };
+  for (const bool asks_first : {true, false}) {
+    EXPECT_TRUE(commits([](Attempt& a) { (void)a.range("bookings").status(); }, asks_first));
+    EXPECT_TRUE(commits([](Attempt& a) { (void)a.is_ordered("bookings"); }, asks_first));
+    EXPECT_FALSE(commits([](Attempt& a) { (void)a.is_ordered("another"); }, asks_first));
+  }
 }
 
 TEST_F(OrderedTable, OneCallErasesAtMostTenThousandRows) {

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <future>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -189,22 +190,41 @@ TEST_F(Snapshots, BadArgumentsAreRefused) {
   EXPECT_EQ(table_.follow("k", {}).status().code(), Code::kInvalid);
 }
 
-TEST(SnapshotsDeathTest, AWatchThatItsOwnCallbackDestroysEndsTheProcessWithItsReason) {
-  const auto destroy_in_callback = [](bool on_change) {
-    TestCluster cluster(1);
-    Table table = cluster[0].table("t");
+// The idiom of a listener that locks a weak_ptr, and so becomes the last owner of its watch.
+TEST_F(Snapshots, EachCallbackMayDestroyItsOwnWatch) {
+  for (const std::string_view last : {"change", "interrupted", "snapshot"}) {
+    SCOPED_TRACE(last);
+    std::promise<void> may_continue;
+    std::atomic<bool> is_armed = false;
+    std::atomic<bool> is_destroyed = false;
     SnapshotWatch watch;
-    watch = *table.follow("k", {.on_snapshot = [](const Snapshot&) {},
-                                .on_change = [&watch](const Change&) { watch = {}; },
-                                .on_interrupted = [&watch](const Status&) { watch = {}; }});
-    if (on_change) {
-      (void)table.put("k", "1");
-      eventually([] { return false; });
+    auto capture = std::make_shared<int>();
+    const std::weak_ptr<int> captured = capture;
+    {
+      const auto called = [&, kept = std::move(capture)](std::string_view name) {
+        EXPECT_FALSE(is_destroyed) << name;
+        if (!is_armed || name != last) return;
+        watch = {};
+        is_destroyed = *kept == 0;  // the listener still exists
+      };
+      const std::shared_future<void> continues = may_continue.get_future();
+      watch = *table_.follow(
+          "k", {.on_snapshot = [called](const Snapshot&) { called("snapshot"); },
+                .on_change =
+                    [called, continues](const Change&) {
+                      continues.wait();
+                      called("change");
+                    },
+                .on_interrupted = [called](const Status&) { called("interrupted"); }});
     }
-    cluster.destroy(0);
-  };
-  EXPECT_DEATH(destroy_in_callback(true), "destroyed in one of its own callbacks");
-  EXPECT_DEATH(destroy_in_callback(false), "destroyed in one of its own callbacks");
+    is_armed = true;
+    ASSERT_TRUE(table_.put("k", "1").ok());
+    ASSERT_TRUE(table_.put("k", "2").ok());
+    overrun_history();
+    may_continue.set_value();
+    ASSERT_TRUE(eventually([&] { return is_destroyed && captured.expired(); }));
+    EXPECT_TRUE(table_.put("k", "3").ok());
+  }
 }
 
 TEST(SnapshotsDeathTest, ANodeThatOnSnapshotDestroysEndsTheProcessWithItsReason) {
