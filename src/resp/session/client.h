@@ -32,6 +32,7 @@ struct Client : SubscriberState {
   Instant connected_at{};
   Instant active_at{};
   const Command* last_command = nullptr;
+  uint64_t commands = 0;  // that it has sent so far
 
   std::string table = "0";
   Reads reads = Reads::kLocal;

@@ -159,6 +159,7 @@ size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   reader.commands_left -= next - reader.begin;
   reader.bytes_left -= std::min(reader.bytes_left, output.size() - output_begin);
   front_.stats().commands_processed += next - reader.begin;
+  client.commands += next - reader.begin;
   client.last_command = reads_[next - 1].command;
   if (!reader.has_slow) log_if_slow(reader);
   connection.skip_answered(input_bytes);

@@ -58,6 +58,8 @@ void Pipeline::skip_answered(size_t bytes) {
   context_.is_shard = is_shard_ && !client_.is_restoring;  // a restore needs no served slot
   context_.is_redis_cluster = options.redis_cluster;
   context_.user_name = connection_.login().claimed().name;
+  context_.client_address = client_.address;
+  context_.client_name = client_.name;
   context_.owner = connection_.owner();
   context_.reply_bytes_max = options.reply_bytes_max;
   context_.keys_per_turn = options.keys_per_turn;

@@ -237,6 +237,7 @@ void Pipeline::answer_followers() {
     client_.last_command = follower.is_block ? &exec : &commands[follower.begin].command();
     if (follower.is_block || has_failed) count(*client_.last_command, has_failed);
     front_.stats().commands_processed += follower.is_block ? 2 : 1;
+    client_.commands += follower.end - follower.begin + (follower.is_block ? 2 : 0);
     reply([&](Reply& to) {
       if (has_failed) {
         to.error(group->error);

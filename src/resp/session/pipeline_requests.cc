@@ -90,6 +90,7 @@ bool Pipeline::parse() {
     // A command that was not queued has written its reply.
     if (number_ == last_queued) is_output_full = connection_.is_output_full();
     --budget_;
+    ++client_.commands;
     taken = true;
     parsed_ += parser_.size();
     parser_.accept();
