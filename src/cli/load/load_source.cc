@@ -99,6 +99,12 @@ Status check_head(std::string_view head, std::string_view path) {
       return Status::invalid("this is compressed; unpack it first, with " + std::string(tool));
     }
   }
+  if (head.starts_with("VCS")) {
+    return Status::invalid(
+        "this RDB file is compressed as a whole, by Valkey's `rdbcompression lz4`; run CONFIG SET "
+        "rdbcompression yes and SAVE there, or copy from the running server, with ram load "
+        "redis://HOST:PORT");
+  }
   if (is_utf16(head)) {
     return Status::invalid("this is text in UTF-16; save it as UTF-8");
   }

@@ -135,6 +135,7 @@ TEST_F(LoadSurvey, NamesTheWayForWhatIsNoStreamOfCommands) {
   EXPECT_NE(why(part).find("a.aof.manifest is not beside it"), std::string::npos);
   EXPECT_NE(why(directory_).find("without a manifest; restore it"), std::string::npos);
   EXPECT_NE(why(write("dump.gz", "\x1F\x8B")).find("gunzip"), std::string::npos);
+  EXPECT_NE(why(write("backup", "VCS\1\1")).find("rdbcompression lz4"), std::string::npos);
   EXPECT_NE(why(write("text", "\xFF\xFEs")).find("UTF-16"), std::string::npos);
   EXPECT_NE(why("no such file").find("No such file"), std::string::npos);
 }

@@ -77,6 +77,9 @@ class FileReader {
         return input_.skip_lengths(3);
       case kIdleTime:
         return input_.skip_lengths(1);
+      case kEnterpriseIdleTime:
+      case kEnterpriseSlot:
+        return vendor_ == Vendor::kValkey ? refuse_type(code) : input_.skip_lengths(1);
       case kFrequency:
         (void)input_.byte();
         return;

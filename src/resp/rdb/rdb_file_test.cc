@@ -39,6 +39,11 @@ TEST(RdbFile, ReadsTheTypesAndOpcodesOfOldServers) {
   EXPECT_EQ(read_all("REDIS0004\0\1k\1v\xff"s), "SET k v\n") << "no checksum yet";
 }
 
+TEST(RdbFile, SkipsTheOpcodesOfRedisEnterprise) {
+  EXPECT_EQ(read_all(file_of("\x79\x7f\xff\xfd\x02\0\0\0\x6b\x80\1\2\3\4\0\1k\1v"s, "REDIS0011")),
+            "SET k v PXAT 2000\n");
+}
+
 TEST(RdbFile, TellsVendorsApart) {
   const std::string import = "\xf3\3job\1\2\3\0\1k\1v"s;
   EXPECT_EQ(read_all(file_of(import, "VALKEY080")),

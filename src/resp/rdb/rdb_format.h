@@ -48,6 +48,8 @@ enum Type : uint8_t {
 };
 
 enum Opcode : uint8_t {
+  kEnterpriseIdleTime = 107,  // this and the next: Redis Enterprise
+  kEnterpriseSlot = 121,
   kHashTemplate = 242,             // Redis 8.10
   kKeyMetadataOrSlotImport = 243,  // the first in Redis 8.6, the second in Valkey 9.0
   kSlotInfo = 244,
