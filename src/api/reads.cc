@@ -481,6 +481,15 @@ void mark_in_use(const Node& node) {
   runtime.look([](const Status&, const node::NodeCore*, Instant) {});  // wakes the loop
 }
 
+void catch_up_for_login(Node& node, Duration patience, std::function<void()> done) {
+  TableAccess::inside(node).runtime->look(
+      [&node, patience, done = std::move(done)](const Status& status, const node::NodeCore* core,
+                                                Instant now) {
+        if (!status.ok() || !core->node().follows_log(now)) return done();
+        node.fence({.timeout = patience}, [done](const Status&) { done(); });
+      });
+}
+
 Status Node::fence(ReadOptions options) {
   return inside_->pass(inside_->passage_of_fence(options.reads), options);
 }

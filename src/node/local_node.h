@@ -102,6 +102,10 @@ class LocalNode {
     return replica_ && leader_watch_.observed_silence(now, *replica_, timeouts_.own_pause) >=
                            timeouts_.no_quorum;
   }
+  // This node leads, or gets its entries from a leader that it hears.
+  bool follows_log(Instant now) const {
+    return replica_ && leader() && !replica_->installing() && silence(now) < timeouts_.silence;
+  }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
   // The message is of this node's cluster, and addressed to this member.
   bool accepts(const Heading& heading) const {

@@ -1,10 +1,12 @@
 #include "resp/session/login.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "api/server_port.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/client_line.h"
@@ -21,6 +23,9 @@ constexpr std::string_view kLocalOnly =
     "DENIED this node has no password, so it only serves clients at 127.0.0.1 or ::1: start it "
     "with --password-file, or give a user a password with ACL SETUSER; on a trusted network, start "
     "it with --insecure";
+
+// Shorter than the timeout of `ram status`, which must be able to log in at a node that lags.
+constexpr Duration kLoginBarrierTimeout = std::chrono::seconds(2);
 
 std::string_view denial_name(access::Denial denial) {
   switch (denial) {
@@ -75,6 +80,13 @@ bool needs_loaded_data(const Command& command, Words words, Reads reads, const C
   return login && !(*login == cached.name && has_rights_unseen(cached));
 }
 
+// Whether the command logs in, or starts a stream of messages. Its effect outlasts the request.
+bool grants_access(const Command& command, Words words) {
+  if (command.has(kNoAuth)) return command.needs(words).login.has_value();
+  if (command.has(kSubscribes)) return !command.name.ends_with("unsubscribe");
+  return command.name == "ram.watch" || command.name == "monitor";
+}
+
 }  // namespace
 
 Login::Login(Front& front, Connection& connection, const Client& client)
@@ -86,6 +98,7 @@ Login::Login(Front& front, Connection& connection, const Client& client)
 
 Login::~Login() {
   if (fence_ != 0) front_.calls().leave_fence(fence_);
+  if (catch_up_call_) front_.calls().release(*catch_up_call_);
 }
 
 void Login::follow_user() {
@@ -203,9 +216,28 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   // Without a lease, only other nodes know which changes this node has missed. A command waits for
   // them only if it needs them anyway, and the cluster has users.
   const bool goes_by_what_is_known = !asks_others(command) || !acl_.has_users();
-  if (goes_by_what_is_known && !acl_.has_lease() && !needs_barrier) return Admission::kTaken;
+  if (goes_by_what_is_known && !acl_.has_lease() && !needs_barrier) {
+    return grants_access(command, words) ? catch_up(position) : Admission::kTaken;
+  }
   fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);
   fence_covers_ = position.received;
+  return Admission::kWaits;
+}
+
+// Waits for the current users, unless there is no leader to ask. An operator must still be able to
+// log in then, and a Sentinel client to subscribe.
+Login::Admission Login::catch_up(Position position) {
+  NodeCalls& calls = front_.calls();
+  if (catch_up_call_) {
+    if (!calls.is_done(*catch_up_call_)) return Admission::kWaits;
+    calls.release(*catch_up_call_);
+    catch_up_call_.reset();
+  }
+  if (position.request < caught_up_to_) return Admission::kTaken;
+  caught_up_to_ = position.received;
+  const uint32_t call = catch_up_call_.emplace(calls.begin_call(connection_.caller()));
+  catch_up_for_login(front_.node(), kLoginBarrierTimeout,
+                     [finish = calls.finish_of(call)] { finish([](Reply&) {}); });
   return Admission::kWaits;
 }
 

@@ -96,6 +96,7 @@ class Login {
   void become(std::shared_ptr<CachedUser> cached);
   bool is_unrestricted(const Command& command);
   Admission look_up(const Command& command, Words words, Position position, Refuse refuse);
+  Admission catch_up(Position position);
   Admission check(const Command& command, Words words, Refuse refuse);
   std::string_view name_in_question(const Command& command, Words words) const;
   bool asks_others(const Command& command) const;
@@ -114,6 +115,9 @@ class Login {
   uint64_t fence_covers_ = 0;
   uint64_t looked_up_to_ = 0;
   std::optional<Reads> passed_as_;  // the read mode of the last barrier
+  // The same for the barrier of a login or a subscription, which may fail.
+  std::optional<uint32_t> catch_up_call_;
+  uint64_t caught_up_to_ = 0;
 };
 
 }  // namespace ram::resp

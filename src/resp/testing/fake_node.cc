@@ -199,6 +199,15 @@ CompactionFigures compaction_figures(const Node&) {
 
 void request_compaction(const Node&) {}
 
+void catch_up_for_login(Node& node, Duration patience, std::function<void()> done) {
+  if (!fake_node().hears_leader) return done();
+  node.fence({.timeout = patience}, [done = std::move(done)](const Status&) { done(); });
+}
+
+Status owner_refusal(const Node& /*node*/) {
+  return {};
+}
+
 void mark_in_use(const Node&) {
   ++FakeNode::use_marks;
 }

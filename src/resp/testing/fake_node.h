@@ -64,9 +64,10 @@ class FakeNode {
   std::function<Status()> reservation_status;
   std::atomic<bool> is_reserved = false;  // from the grant until its commit has been applied
   NodeStatus status;
-  std::string client = "127.0.0.1:6379";  // address of the leader's front
-  std::atomic<bool> lease = false;        // reads may be answered at once,
-  std::atomic<bool> key_lease = false;    // or those that name their keys
+  std::string client = "127.0.0.1:6379";   // address of the leader's front
+  std::atomic<bool> lease = false;         // reads may be answered at once,
+  std::atomic<bool> key_lease = false;     // or those that name their keys
+  std::atomic<bool> hears_leader = false;  // so a login without a lease waits for a fence
   std::atomic<size_t> write_room = SIZE_MAX;
   std::optional<std::string> pending_key;  // a read of only this key waits in spite of the lease
   // The keys of table 0 that the records which are not applied yet change, one for each record.
