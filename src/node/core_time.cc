@@ -39,7 +39,17 @@ ElapsedMs NodeCore::count_time() {
       cluster_clock_.lead(term, last, ElapsedMs(counted), raw);
     }
   }
+  if (node_.options().count_downtime) count_freeze(raw);
   return cluster_clock_.now(raw, node_.timeouts().silence);
+}
+
+// A leader that was frozen or suspended may continue in its term. It does not ask the wall clock,
+// since a step of that clock must expire nothing.
+void NodeCore::count_freeze(Duration raw) {
+  const Duration gap = cluster_clock_.count_freeze(raw, node_.clock().now());
+  if (gap == Duration::zero() || !node_.slot().current().has_deadlines()) return;
+  node_.log().info("this node did not run for " + std::to_string(gap / std::chrono::seconds(1)) +
+                   " s; TTLs count that time, because of --count-downtime");
 }
 
 // How far a new leader moves cluster time past the log's last stamp.

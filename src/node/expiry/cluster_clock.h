@@ -23,6 +23,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/cluster_time.h"
@@ -49,6 +51,7 @@ class ClusterClock {
     led_in_ = term;
     from_ = last_term && last_term == told_in_ ? std::max(stamped, told_) : stamped;
     since_ = asked_ = raw;
+    boot_asked_.reset();
   }
   bool leads_in(Term term) const { return term == led_in_; }
   // Requires: this node leads in the term last passed to lead(). If two calls are more than
@@ -58,6 +61,16 @@ class ClusterClock {
     asked_ = std::max(asked_, raw);
     const auto passed = std::chrono::floor<std::chrono::milliseconds>(asked_ - since_).count();
     return ElapsedMs(static_cast<int64_t>(from_) + std::max<int64_t>(passed, 0));
+  }
+  // For --count-downtime; call it before each now(). `boot` is a reading of the clock that also
+  // runs in suspend. If the previous call of this term was more than kDowntimeMin earlier by that
+  // clock, the whole gap counts, and is returned. Otherwise the result is 0.
+  Duration count_freeze(Duration raw, Instant boot) {
+    const Duration gap = boot - std::exchange(boot_asked_, boot).value_or(boot);
+    if (gap <= kDowntimeMin) return {};
+    since_ += raw - asked_ - gap;
+    asked_ = raw;
+    return gap;
   }
   // The latest time that a leader has announced.
   ElapsedMs told() const { return told_; }
@@ -70,6 +83,7 @@ class ClusterClock {
   ElapsedMs from_{};
   Duration since_{};
   Duration asked_{};
+  std::optional<Instant> boot_asked_;
 };
 
 }  // namespace ram::node
