@@ -129,7 +129,7 @@ groups:
         annotations:
           health_codes: memory-full
           summary: "{{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }} is degraded: memory is full, and writes are refused"
-          description: "Delete keys, or raise the memory limit (docs/operating/plan.md)."
+          description: "Delete keys, or raise the memory limit (docs/operating/plan.md). `ram status` names the largest tables."
 
       - alert: RamDiskFull
         expr: (ram_disk_state{state="full"} or ram_disk_state{exported_state="full"}) == 1
@@ -359,6 +359,24 @@ groups:
           health_codes: writes-delayed
           summary: "Writes wait for {{ or $labels.exported_member $labels.member }}, {{ $value | humanizePercentage }} of the time"
           description: "It is slower or further away than the others. `ram status` at the leader says what to do."
+
+      # These two have no health code. `ram status` shows them in its rows `writes` and `clock`.
+      - alert: RamReservationsDelayWrites
+        expr: max by (job, shard) (rate(ram_reserved_seconds_total[5m])) > 0.05
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Reservations hold back the writes of {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}, {{ $value | humanizePercentage }} of the time"
+          description: >-
+            A slow script or transaction keeps conflicting on a busy key. `ram status` names its
+            node, and SLOWLOG GET there names the key (docs/operating/monitor.md).
+
+      - alert: RamClockDistrusted
+        expr: max by (job, shard, instance) (ram_clock_distrusted) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} distrusts its clock: it has no read lease, and refuses locks"
+          description: "Its log says what the clock did. Correct the clock, and restart the node."
 
       # A restart transfers the leadership, which does not count; before version 0.6 it does.
       # increase() extrapolates, so three elections can appear as a little more.

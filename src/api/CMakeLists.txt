@@ -3,7 +3,7 @@ ram_layer(NAME api
           lock.cc memory_limit.cc moment.cc node.cc reads.cc
           reservation.cc snapshot.cc table.cc table_expiry.cc table_update.cc transact.cc
           set.cc shard_calls.cc sorted_set.cc watch.cc
-          collection.cc commit_queue.cc frozen_keys.cc detail.cc hash.cc
+          collection.cc commit_queue.cc flushed_by.cc frozen_keys.cc detail.cc hash.cc
           moment_ranges.cc table_ranges.cc write_grouper.cc staged_parts.cc
   DEPENDS runtime options node machine value store changes channels owners base)
 # Alone, its helpers have one caller each and are inlined: tests/cost, "encode a SET".

@@ -93,14 +93,19 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   const BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
   owners::Writers writers = std::move(BatchAccess::writers_of(batch));
+  auto flushed_by = std::move(BatchAccess::flushed_by(batch));
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
   Waiter<Result<BatchResult>> waiter;
-  runtime->submit({std::move(*transaction), deadline,
+  runtime->submit({std::move(*transaction),
+                   deadline,
                    [&waiter, &expected](const Status& status, const value::Reply* reply) {
                      waiter.set(result_of(status, reply, expected));
                    },
-                   allow_oom, std::move(writers)});
+                   allow_oom,
+                   std::move(writers),
+                   {},
+                   std::move(flushed_by)});
   return worded(waiter.wait());
 }
 
@@ -109,11 +114,12 @@ void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchRe
   BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
   owners::Writers writers = std::move(BatchAccess::writers_of(batch));
+  auto flushed_by = std::move(BatchAccess::flushed_by(batch));
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return callback(transaction.status());
   runtime->submit({std::move(*transaction), deadline,
                    write_done(*this, std::move(expected), std::move(callback)), allow_oom,
-                   std::move(writers), queueing});
+                   std::move(writers), queueing, std::move(flushed_by)});
 }
 
 // ---- life ----
@@ -269,14 +275,19 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
         BatchAccess::expected_of(call.batch, inside_->runtime->audience());
     const bool allow_oom = BatchAccess::allows_oom(call.batch);
     owners::Writers writers = std::move(BatchAccess::writers_of(call.batch));
+    auto flushed_by = std::move(BatchAccess::flushed_by(call.batch));
     Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(call.batch));
     if (!transaction.ok()) {
       call.callback(transaction.status());
       continue;
     }
-    writes.push_back({std::move(*transaction), deadline,
+    writes.push_back({std::move(*transaction),
+                      deadline,
                       write_done(*inside_, std::move(expected), std::move(call.callback)),
-                      allow_oom, std::move(writers)});
+                      allow_oom,
+                      std::move(writers),
+                      {},
+                      std::move(flushed_by)});
     if (call.restarts_timeout) {
       writes.back().queueing.patience = options.timeout.value_or(inside_->request_timeout);
     }
@@ -288,7 +299,15 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
 
 Result<Owner> Node::owner(std::function<void()> lost) {
   if (Status here = inside_->is_here(); !here.ok()) return here;
+  if (Status refusal = owner_refusal(*this); !refusal.ok()) return refusal;
   return inside_->runtime->owners().begin(std::move(lost));
+}
+
+Status owner_refusal(const Node& node) {
+  if (!TableAccess::inside(node).runtime->owners().is_clock_distrusted()) return {};
+  return Status::unavailable(
+      "this node's clock has misbehaved, so it refuses ephemeral keys and locks; use another node, "
+      "and restart this one when its clock is correct");
 }
 
 // ---- messages ----

@@ -70,7 +70,8 @@ WriteGrouper::~WriteGrouper() = default;
   if (!BatchAccess::is_valid(batch)) return refuse(batch, tag, BatchAccess::why_invalid(batch));
   const value::TransactionSections sections = BatchAccess::sections_of(batch);
   const size_t size = sections.size();
-  const bool is_alone = size > kCopiedBytesMax || BatchAccess::has_expectations(batch);
+  const bool is_alone = size > kCopiedBytesMax || BatchAccess::has_expectations(batch) ||
+                        BatchAccess::flushed_by(batch) != nullptr;
   const bool joins = open_ != nullptr && !is_alone &&
                      used_ + kVarintBytesMax + size <= buffer_.size() &&
                      open_->allow_oom == BatchAccess::allows_oom(batch) &&
@@ -106,6 +107,7 @@ WriteGrouper::Groups& WriteGrouper::finish() {
   open_ = std::make_shared<Group>(sink_);
   open_->allow_oom = BatchAccess::allows_oom(batch);
   open_->writers = BatchAccess::writers_of(batch);
+  open_->flushed_by = BatchAccess::flushed_by(batch);
   if (BatchAccess::has_expectations(batch)) {
     open_->expected = BatchAccess::expected_of(batch, subscriptions_);
   }

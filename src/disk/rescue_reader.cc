@@ -242,17 +242,18 @@ void RescueReader::search_snapshot(TakePiece take) {
 }
 
 void RescueReader::read_log(TakeEntry take) {
-  LogIndex last = head_.index;
-  LogReader log(files_, manifest_, last);
+  committed_ = head_.index;
+  LogReader log(files_, manifest_, committed_);
   while (!log.is_done()) {
     for (const Entry& entry : log.read(kRescueBlockBytes)) {
-      last = entry.index;
+      committed_ = entry.index;
       take(entry, false);
     }
   }
   if (const std::optional<Damage>& damage = log.damage()) {
     note(*damage);
-    for (const auto& found : LogSearch(*this, last).run()) take(found.entry, found.follows_damage);
+    for (const auto& found : LogSearch(*this, committed_).run())
+      take(found.entry, found.follows_damage);
   } else {
     for (const Entry& entry : log.unapplied()) take(entry, false);
   }

@@ -39,6 +39,8 @@ class RescueReader {
   const Manifest& manifest() const { return manifest_; }
   // Empty if there is none, or it is unreadable.
   const SnapshotHead& snapshot_head() const { return head_; }
+  // The entries up to this one were committed, and precede all damage of the log.
+  LogIndex committed() const { return committed_; }
   // The first damage of each file.
   const std::vector<Damage>& damage() const { return damage_; }
   // Without a manifest: the files that belong to another member, or to another snapshot.
@@ -55,6 +57,7 @@ class RescueReader {
   FileSystem& files_;
   Manifest manifest_;
   SnapshotHead head_;
+  LogIndex committed_;
   std::vector<Damage> damage_;
   std::vector<std::string> unused_;
 };

@@ -80,10 +80,11 @@ async function showTables(page) {
   page.content.append(
       make('p', 'where', total === 0 ? 'There are no keys.' : tables.length < total
           ? `The ${amount(tables.length)} largest of ${amount(total)} tables.` : ''),
-      table('', [['table'], ['keys'], ['with a TTL']], tables.map((each) => make('tr', '',
+      table('', [['table'], ['keys'], ['with a TTL'], ['memory']], tables.map((each) => make('tr', '',
           cell('text', link(`table=${each.name}`, named(each.name)),
                each.ordered ? make('span', 'where', ' (ordered)') : ''),
-          cell('', whole.format(each.keys)), cell('', whole.format(each.expires))))));
+          cell('', whole.format(each.keys)), cell('', whole.format(each.expires)),
+          cell('', bytes(each.bytes))))));
 }
 
 async function showKeys(page, {table: name, prefix = ''}) {

@@ -132,13 +132,14 @@ class DataRequest {
     add_empty_ordered_tables(moment, *all);
     std::erase_if(
         *all, [this](const TableInfo& table) { return !user_.rights.may_use_table(table.name); });
-    std::ranges::stable_sort(*all, std::ranges::greater(), &TableInfo::size);
+    std::ranges::stable_sort(*all, std::ranges::greater(), &TableInfo::bytes);
     return json_of([&](JsonWriter& json) {
       json.key("total").value(uint64_t{all->size()}).key("tables").array([&] {
         for (const TableInfo& table : std::span(*all).first(std::min(all->size(), kTablesListed))) {
           json.object([&] {
             json.key("name").value(percent_encoded(table.name));
             json.key("keys").value(table.size).key("expires").value(table.ending);
+            json.key("bytes").value(table.bytes);
             if (moment.is_ordered(table.name)) json.key("ordered").value(uint64_t{1});
           });
         }

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <initializer_list>
 #include <iterator>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -162,6 +163,24 @@ void write_members(const StatusSnapshot& snapshot, Writer& out) {
   each(families::kMemberLag, [](const Member& member) { return member.lag; });
   each(families::kMemberDelay,
        [](const Member& member) { return static_cast<double>(member.delayed_ms) / 1000; });
+  each(families::kMemberReserved, [](const Member& member) {
+    return static_cast<double>(member.recently_reserved_ms) / 1000;
+  });
+}
+
+void write_tables(const StatusSnapshot& snapshot, const access::Rights& rights, Writer& out) {
+  const auto each = [&](const resp::MetricFamily& family, uint64_t TableInfo::*figure) {
+    out.family(family);
+    // An escaped name can equal another table's, and Prometheus rejects a repeated series.
+    std::set<std::string> labels;
+    for (const TableInfo& table : snapshot.largest_tables) {
+      if (!rights.may_use_table(table.name) || !labels.insert(printable(table.name)).second)
+        continue;
+      out.sample({{"table", table.name}}, table.*figure);
+    }
+  };
+  each(families::kTableBytes, &TableInfo::bytes);
+  each(families::kTableKeys, &TableInfo::size);
 }
 
 void write_disk(const DiskInfo& disk, Writer& out) {
@@ -214,7 +233,7 @@ void write_commands(const StatusSnapshot& snapshot, Writer& out) {
 
 }  // namespace
 
-std::string metrics_text(const StatusSnapshot& snapshot) {
+std::string metrics_text(const StatusSnapshot& snapshot, const access::Rights& rights) {
   std::string text;
   const resp::ShardView& shard = snapshot.shard;
   Writer out(text, shard.name());
@@ -230,6 +249,7 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   out.sample({}, snapshot.keys);
   out.family(families::kTables);
   out.sample({}, snapshot.tables);
+  write_tables(snapshot, rights, out);
   write_disk(disk, out);
   out.family(families::kShardState);
   out.sample({{"shard", shard.name()}, {"state", shard.state_name(snapshot.node)}},

@@ -149,6 +149,7 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
         json.object([&] {
           json.key("name").value(table.name);
           json.key("keys").value(table.size).key("expires").value(table.ending);
+          json.key("bytes").value(table.bytes);
         });
       }
     });

@@ -5,6 +5,7 @@
 const kEveryMs = 1000;
 const kGoneAfterMs = 3500;
 const kWindowMs = 60000;
+const kReservedMsNoted = 600;  // of a minute
 
 const $ = (id) => document.getElementById(id);
 // Only what changes is touched: so that what somebody has selected, or is being read, stays.
@@ -194,7 +195,8 @@ function showNodes({status, members}) {
     put(version, member.version || '?');
   });
   put($('nodes-note'), members.length === 0 ? 'This node is not in a cluster yet.'
-      : 'Lag is in log entries. Delay is the total time that writes have waited for a node under this leader.');
+      : 'Lag is in log entries. Delay is the total time that writes have waited for a node under this leader.' +
+        (status.role === 'leader' ? '' : " The leader's page says if reservations hold back writes."));
 }
 
 function showResources({members}) {
@@ -283,9 +285,10 @@ function showTables({status, tables}) {
       : tables.length < status.tables ? `The ${tables.length} largest of ${amount(status.tables)} tables.`
       : 'Every node holds every table.');
   each($('tables'), tables, (table) => table.name,
-      (table) => make('tr', '', rowHead(table.name), make('td'), make('td')), (row, table) => {
+      (table) => make('tr', '', rowHead(table.name), make('td'), make('td'), make('td')), (row, table) => {
         put(row.children[1], amount(table.keys));
         put(row.children[2], amount(table.expires));
+        put(row.children[3], bytes(table.bytes));
       });
 }
 
@@ -314,13 +317,28 @@ function say(mood, headline, detail, reasons = []) {
   document.title = `${headline} – ram`;
 }
 
+// What needs attention although it has no health code, in the form of reasons.
+function notesOf({status}) {
+  const notes = [];
+  if (status.clock_distrusted) {
+    notes.push({code: 'clock', severity: 'note', text: `${status.name} distrusts its clock, so it has no read ` +
+        'lease and refuses ephemeral keys and locks; its log says why. Correct the clock, and restart the node'});
+  }
+  if (status.recently_reserved_ms >= kReservedMsNoted) {
+    notes.push({code: 'reservations', severity: 'note', text: `reservations have held back writes for ${
+      waited(1000 * status.recently_reserved_ms)} of the last minute, mostly from ${
+      status.reserved_by}; \`SLOWLOG GET\` at that node shows the script or transaction`});
+  }
+  return notes;
+}
+
 function show(data) {
   latest = data;
   // A node of a shard may be current, and still serve no keys.
   for (const event of data.events) {
     if (data.status.shard && event.kind === 'current') event.kind = 'caught-up';
   }
-  say(...newsOf(data), data.reasons);
+  say(...newsOf(data), [...data.reasons, ...notesOf(data)]);
   put($('name'), data.status.name);
   showFigures(data);
   chart.show(data.at_ms, data.pulse, data.events);

@@ -123,10 +123,10 @@ Answer Site::data(const Visit& visit) {
   return view_data(node_, *current.user, users_->catalogue(), visit.request.query, !barrier.ok());
 }
 
-Answer Site::metrics(const Visit&) {
+Answer Site::metrics(const Visit& visit) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, snapshot.status().message());
-  return {.type = kMetricsType, .body = metrics_text(**snapshot)};
+  return {.type = kMetricsType, .body = metrics_text(**snapshot, visit.user->rights)};
 }
 
 std::optional<Answer> Site::metrics_without_login() {

@@ -219,10 +219,14 @@ TEST_F(SiteTest, RunsNothingThatIsNotThePagesOwn) {
   EXPECT_NE(get("/").headers, page.headers);
 }
 
+std::string metrics_of(const StatusSnapshot& snapshot) {
+  return metrics_text(snapshot, access::Rights(access::Rules(), resp::catalogue()));
+}
+
 TEST(Metrics, KeepNamesInTheirQuotes) {
   StatusSnapshot snapshot;
   snapshot.node.name = "a\"b\\c\n\xff";
-  const std::string text = metrics_text(snapshot);
+  const std::string text = metrics_of(snapshot);
   EXPECT_THAT(text, HasSubstr("\nram_info{name=\"a\\\"b\\\\c\\\\x0a\\\\xff\","));
 }
 
@@ -232,7 +236,7 @@ TEST(Metrics, TellTimesToTheMillisecond) {
   const auto metric = std::ranges::find(metrics, "certificate_until", &resp::Metric::name);
   ASSERT_NE(metric, metrics.end());
   snapshot.metrics.push_back({&*metric, uint64_t{1'797'894'123'456}});
-  EXPECT_THAT(metrics_text(snapshot),
+  EXPECT_THAT(metrics_of(snapshot),
               HasSubstr("\nram_certificate_until_timestamp_seconds 1797894123.456\n"));
 }
 
@@ -240,7 +244,7 @@ TEST(Metrics, CountCommandsUpToEachLimit) {
   StatusSnapshot snapshot;
   snapshot.commands.push_back({resp::find_command("get"), {}});
   snapshot.commands.back().counts.latencies.add(std::chrono::milliseconds(1), 3);
-  const std::string text = metrics_text(snapshot);
+  const std::string text = metrics_of(snapshot);
   const std::string begin = "\nram_command_duration_seconds";
   EXPECT_THAT(text, HasSubstr(begin + "_bucket{command=\"get\",le=\"0.000512\"} 0\n"));
   EXPECT_THAT(text, HasSubstr(begin + "_bucket{command=\"get\",le=\"0.001024\"} 3\n"));

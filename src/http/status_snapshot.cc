@@ -78,7 +78,8 @@ void StatusCollector::ask_tables() {
     largest_tables_.resize(std::min<size_t>(tables_, kLargestTables));
     std::partial_sort_copy(tables->begin(), tables->end(), largest_tables_.begin(),
                            largest_tables_.end(), [](const TableInfo& a, const TableInfo& b) {
-                             return std::tie(b.size, a.name) < std::tie(a.size, b.name);
+                             if ((a.size == 0) != (b.size == 0)) return b.size == 0;
+                             return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
                            });
     tables_due_ = clock_.now() + kPauseForEachTable * static_cast<int64_t>(tables->size());
     ask_front();

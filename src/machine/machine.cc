@@ -82,6 +82,11 @@ void Machine::apply_barrier(LogIndex index) {
   publish(index);
 }
 
+std::vector<Flush> Machine::take_flushes() {
+  for (Flush& flush : tables_.flushes()) flush.time = stamps_.last;
+  return std::exchange(tables_.flushes(), {});
+}
+
 void Machine::found_anew(ClusterId cluster) {
   recovering_from_ = parameters_.cluster;
   parameters_.found_anew(cluster);
@@ -145,7 +150,8 @@ void Machine::apply_transactions(LogIndex index, const RecordReader& record, Rep
       .stamp = header.elapsed, .wall = header.time, .elapsed = elapsed_, .level = level()};
   size_t work_left = kRecordWorkBytesMax;
   const Sequence last = header.last();
-  for (Sequence sequence = header.first; sequence <= last; ++sequence) {
+  for (Sequence sequence = header.first; sequence <= last && revision_ < last_revision_;
+       ++sequence) {
     parts_.next_transaction();
     if (session.judge(sequence) == Session::Verdict::kRepeat) continue;
     value::Reply& reply = session.next_reply();
@@ -198,13 +204,13 @@ void Machine::send_replies(const Session& session, Sequence first, ReplySink& si
 
 [[gnu::noinline]] void Machine::apply_portions(const value::Now& now, NodeId origin,
                                                value::Reply& reply, ChangeSink* changes) {
-  if (!staging_.needs_second_run()) {
+  if (!staging_.needs_second_run() && last_revision_ == Revision(UINT64_MAX)) {
     const Revision before = revision_;
     staging_.apply_portions(revision_, changes);
     if (revision_ != before) reply.revision = revision_;
   } else {
     portions_.start_portions(parts_.transaction());
-    for (uint32_t number = 0; portions_.next_portion(); ++number) {
+    for (uint32_t number = 0; revision_ < last_revision_ && portions_.next_portion(); ++number) {
       size_t paid_for = kTransactionBytesMax;
       value::Reply answered;
       staging_.run(portions_, now, origin, paid_for, answered);

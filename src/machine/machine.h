@@ -72,6 +72,12 @@ class Machine {
   // The same for one that check_record() has found good.
   void apply_checked(LogIndex index, std::string_view record, ReplySink* sink, NodeId mine,
                      ChangeSink* changes);
+  // No write after `last` takes effect, not even within a record or a transaction. This is for
+  // reading old data: the sessions are incomplete afterwards.
+  void stop_at(Revision last) { last_revision_ = last; }
+  // The flushes since the last call, which should follow each record. They are not part of the
+  // state.
+  std::vector<Flush> take_flushes();
   // The entry at `index` is none of ours (a barrier, a configuration). Requires: as apply().
   void apply_barrier(LogIndex index);
 
@@ -173,6 +179,7 @@ class Machine {
   Parameters parameters_;
   Sessions sessions_;
   Revision revision_;
+  Revision last_revision_{UINT64_MAX};
   LogIndex applied_;
   WallStamps stamps_;
   ElapsedMs elapsed_{0};

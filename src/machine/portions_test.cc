@@ -36,6 +36,28 @@ TEST(MachinePortions, EachHasARevisionAndIsTold) {
   EXPECT_EQ(node.changes(), told);
 }
 
+TEST(MachinePortions, AMachineCanStopAtTheRevisionOfAnyOfThem) {
+  const auto put = [](int number) {
+    return Transaction().put("k", std::to_string(number)).bytes();
+  };
+  const std::string shared = Transaction()
+                                 .put("k", "2")
+                                 .step(Step::kPortion)
+                                 .put("k", "3")
+                                 .step(Step::kPortion)
+                                 .put("k", "4")
+                                 .bytes();
+  for (uint64_t last = 1; last <= 5; ++last) {
+    Node node;
+    node.machine().stop_at(Revision(last));
+    ASSERT_TRUE(node.machine().apply(
+        node.machine().applied().next(),
+        testing::record_of(NodeId(7), 1, 0, {put(1), shared, put(5)}, 1, 1), nullptr, NodeId()));
+    EXPECT_EQ(node.machine().revision(), Revision(last));
+    EXPECT_EQ(node.value("k"), std::to_string(last));
+  }
+}
+
 TEST(MachinePortions, AKeyThatCameAndWentHasChanged) {
   Node node;
   node.run(Transaction().put("k", "v").step(Step::kPortion).erase("k"));

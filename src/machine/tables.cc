@@ -195,6 +195,13 @@ void Tables::restore(Table& table, const store::Key& key, tree::Draft& draft, Re
 }
 
 void Tables::clear(Table& table, Revision revision) {
+  if (!is_internal(table.name)) {
+    if (flushes_.empty() || flushes_.back().revision != revision) {
+      flushes_.push_back({.revision = revision, .table = table.name});
+    }
+    ++flushes_.back().tables;
+    flushes_.back().keys += size(table);
+  }
   entries_sum_ -= table.sum;
   table.sum = 0;
   bytes_ -= table.bytes;

@@ -22,6 +22,7 @@
 
 #include "base/ids.h"
 #include "base/level.h"
+#include "machine/flush.h"
 #include "store/same_bytes.h"
 #include "store/store.h"
 #include "tree/draft.h"
@@ -80,6 +81,9 @@ class Tables {
                uint8_t type, const std::optional<End>& end);
   void erase(Table& table, const store::Key& key, const store::Entry& old, Revision revision);
   void clear(Table& table, Revision revision);
+  // What clear() has done to the tables of clients, until the caller empties this list.
+  std::vector<Flush>& flushes() { return flushes_; }
+  const std::vector<Flush>& flushes() const { return flushes_; }
 
   // Ordered tables. One that has no keys is not among all(), and is still ordered.
   //
@@ -182,6 +186,7 @@ class Tables {
   Table* imports_ = nullptr;  // value::kImportsTable
   tree::Drafts drafts_;
   std::vector<Table*> reordered_;  // those that have a draft
+  std::vector<Flush> flushes_;
   bool empty_stay_ = true;
   size_t internal_count_ = 0;
   uint64_t entries_ = 0;

@@ -30,7 +30,7 @@ ram_layer(NAME node
           reads/pending_records.cc reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
-          report/rejections.cc report/verdict.cc
+          report/flush_log.cc report/rejections.cc report/verdict.cc
           report/obstacles.cc progress/receiver_wait.cc
           shards/repair_plan.cc
           shards/restore_plan.cc

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <vector>
 
 #include "base/check.h"
 #include "consensus/entry_log.h"
@@ -137,6 +138,8 @@ void NodeCore::apply_up_to(LogIndex visible) {
           index, record.view(), this, node_.incarnation(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
+      if (!node_.machine().tables().flushes().empty()) [[unlikely]]
+        on_flushes(header.origin);
       outbox_.answer_origin(node_.peers().incarnations().member_of(header.origin));
       ephemeral_.losses().end();
       if (header.kind == machine::RecordKind::kSetShard) {
@@ -158,6 +161,15 @@ void NodeCore::apply_up_to(LogIndex visible) {
   }
   listeners_.ring();
   reads_.on_applied(node_.applied());
+}
+
+void NodeCore::on_flushes(NodeId origin) {
+  const std::vector<machine::Flush> flushes = node_.machine().take_flushes();
+  const Instant now = node_.clock().now();
+  if (!is_replaying_) flush_log_.add(now, origin, flushes);
+  if (!persistence_) return;
+  SnapshotSchedule& schedule = persistence_->snapshots().schedule();
+  is_replaying_ ? schedule.on_replayed_flush(flushes.front().time) : schedule.on_flush(now);
 }
 
 }  // namespace ram::node

@@ -31,7 +31,9 @@ void NodeCore::start_from_disk(Instant now) {
   node_.replica().restart(now, std::move(loaded.raft),
                           persistence_->is_logging() ? persistence_.get() : nullptr);
   listeners_.set_replaying(true);
+  is_replaying_ = true;
   apply_up_to(node_.stable());
+  is_replaying_ = false;
   listeners_.set_replaying(false);
   node_.log().info("loaded " + persistence_->found().directory + " up to log index " +
                    std::to_string(node_.log_end().last.value));

@@ -131,14 +131,15 @@ Status NodeCore::refusal(Instant now) const {
 }
 
 void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-                      bool allow_oom, owners::Writers writers, InReservation in,
-                      Queueing queueing) {
+                      bool allow_oom, owners::Writers writers, InReservation in, Queueing queueing,
+                      std::shared_ptr<const std::string> flushed_by) {
   if (in.is_prepared) done = own_reservations_.follow_commit(now, in.id, std::move(done));
   const auto write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
   write->queueing = queueing;
   write->writers = std::move(writers);
+  write->flushed_by = std::move(flushed_by);
   submit(now, write, in);
 }
 
@@ -208,6 +209,7 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
   if (!node_.has_replica()) return;
   const lease::ClockFinding found = node_.leases().look_at_clocks(reading);
   if (found.kind == lease::ClockFinding::Kind::kNone) return;
+  if (found.distrust() && node_.options().owners) node_.options().owners->distrust_clock();
   if (found.doubt()) ephemeral_.on_uncounted_time(reading.after, found.uncounted);
   node_.wake();
   const Duration lease = std::min(node_.leases().times().lease, node_.pace().lease);
@@ -236,7 +238,11 @@ void NodeCore::on_install(const consensus::SnapshotToken& token, NodeId from) {
 }
 
 void NodeCore::on_reply(Sequence sequence, const value::Reply& reply) {
-  ephemeral_.losses().on_reply(reply.revision, own_.writers_of(sequence));
+  const WriteGroup& group = own_.group_of(sequence);
+  ephemeral_.losses().on_reply(reply.revision, group.writers);
+  if (!node_.machine().tables().flushes().empty()) [[unlikely]] {
+    flush_log_.on_own_write(reply.revision, group.flushed_by.get());
+  }
   if (listeners_.has_messages()) {
     held_replies_.emplace_back(sequence, reply);
   } else {
@@ -274,6 +280,7 @@ void NodeCore::on_time(Instant now) {
   if (now >= next_heartbeat_) {
     next_heartbeat_ = now + node_.timeouts().heartbeat;
     if (runs) heartbeat(now);
+    flush_log_.end_minute_if_over(now);
   }
   if (now >= compactor_.next_deadline()) compactor_.on_time(now);
   node_.wake();
@@ -333,7 +340,7 @@ std::vector<TableInfo> NodeCore::tables() const {
   store.for_each_table([&](const store::Table& table) {
     if (is_system_table(table.name())) return;
     tables.push_back({std::string(table.name()), store.size(table), store.ending(table),
-                      store.hashes_with_field_ttls(table)});
+                      store.hashes_with_field_ttls(table), store.bytes(table)});
   });
   std::sort(tables.begin(), tables.end(),
             [](const TableInfo& a, const TableInfo& b) { return a.name < b.name; });

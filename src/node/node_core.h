@@ -55,6 +55,7 @@
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
+#include "node/report/flush_log.h"
 #include "node/report/reporter.h"
 #include "node/shards/contacts.h"
 #include "node/shards/hints.h"
@@ -101,7 +102,7 @@ class NodeCore final : consensus::Transport,
   // `allow_oom`: see Batch::allow_oom().
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
               bool allow_oom = false, owners::Writers writers = {}, InReservation in = {},
-              Queueing queueing = {});
+              Queueing queueing = {}, std::shared_ptr<const std::string> flushed_by = nullptr);
   // Several transactions, each as by the function above (writes/write_group.h).
   void submit(Instant now, const std::shared_ptr<WriteGroup>& group, InReservation in = {});
   void reserve(Instant now, ReserveCall call);
@@ -274,6 +275,7 @@ class NodeCore final : consensus::Transport,
   void send_before_applying(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
+  void on_flushes(NodeId origin);
 
   // ---- elections and heartbeats (core_lead.cc) ----
   void report_quorum(Instant now);
@@ -321,6 +323,7 @@ class NodeCore final : consensus::Transport,
   ElapsedMs stamp_in_log() const;
   ElapsedMs count_time();
   std::chrono::milliseconds count_downtime();
+  void count_freeze(Duration raw);
   bool is_telling_downtime() const;
   bool may_have_missed_downtime() const;
   bool is_ending_outage() const;
@@ -451,6 +454,8 @@ class NodeCore final : consensus::Transport,
   bool must_fork_ = false;
 
   ClockReport clock_report_;
+  FlushLog flush_log_{node_};
+  bool is_replaying_ = false;  // entries that an earlier incarnation has applied
   Instant next_heartbeat_{};
   Instant next_call_deadline_ = kNever;
 };

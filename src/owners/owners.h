@@ -39,7 +39,12 @@ class Owners : public std::enable_shared_from_this<Owners> {
   // The owner's ID in the log, which is unique in this process; 0: no owner.
   static uint64_t number_of(const Owner& owner);
 
+  // The node ends every owner at once, until its process restarts.
+  bool is_clock_distrusted() const { return is_clock_distrusted_.load(); }
+
   // ---- the node's thread ----
+
+  void distrust_clock() { is_clock_distrusted_ = true; }
 
   // Whether there are no live owners.
   bool is_empty() const { return is_empty_.load(); }
@@ -71,6 +76,7 @@ class Owners : public std::enable_shared_from_this<Owners> {
   // Every pass of the node asks for these, so they need no lock. Set under mutex_.
   std::atomic<bool> is_empty_{true};  // mirrors there_.empty()
   std::atomic<bool> ended_{false};
+  std::atomic<bool> is_clock_distrusted_{false};
 
   mutable std::mutex mutex_;
   // Under mutex_. It is also held while wake_ runs, so that wake_ is never called after close().

@@ -609,7 +609,8 @@ void Runtime::feed(Instant now, Call& call) {
   }
   auto& write = std::get<Write>(call);
   core_->submit(now, std::move(write.transaction), write.deadline, std::move(write.done),
-                write.allow_oom, std::move(write.writers), write.in, write.queueing);
+                write.allow_oom, std::move(write.writers), write.in, write.queueing,
+                std::move(write.flushed_by));
 }
 
 void Runtime::turn_ok_waits(Instant now) {

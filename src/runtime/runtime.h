@@ -69,7 +69,8 @@ class Runtime {
     bool allow_oom = false;
     owners::Writers writers = {};
     Queueing queueing = {};
-    InReservation in = {};  // set by submit()
+    std::shared_ptr<const std::string> flushed_by = nullptr;  // as in WriteGroup
+    InReservation in = {};                                    // set by submit()
   };
   // While this exists, the writes that its thread submits to `runtime` belong to a reservation.
   class ReservedWrites {

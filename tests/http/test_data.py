@@ -75,7 +75,7 @@ class Json(WithData):
         self.node.ask("RAM.CREATE", "sorted", "ORDERED")
         self.addCleanup(self.node.ask, "RAM.DROP", "sorted")
         self.assertEqual([table for table in self.get()[1]["tables"] if "ordered" in table],
-                         [{"name": "sorted", "keys": 0, "expires": 0, "ordered": 1}])
+                         [{"name": "sorted", "keys": 0, "expires": 0, "bytes": 0, "ordered": 1}])
         with self.node.connect() as client:
             client.call("SELECT", "sorted")
             client.call("MSET", *(word for key in (b"a", *keys, b"z") for word in (key, "v")))

@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 import unittest
+import unittest.mock
 
 import redis
 
@@ -135,11 +136,12 @@ class Health(unittest.TestCase):
 
     def test_named_tables_are_listed(self):
         (node,) = self.nodes.cluster(1, support.FLAGS)
-        node.ask("MSET", "a", "1", "b", "2")
+        node.ask("MSET", "a", "1", "b", "2" * 10_000)
         node.ask("RAM.IN", "a:b=c", "SET", "sky", "blue", "EX", "100")
-        self.assertRegex(status(node)[1], r"(?m)^tables +0 \(2 keys\), a:b=c \(1 key\)$")
-        tables = [{"name": "0", "keys": 2, "expires": 0},
-                  {"name": "a:b=c", "keys": 1, "expires": 1}]
+        self.assertRegex(status(node)[1],
+                         r"(?m)^tables +0 \(2 keys, [^)]+B\), a:b=c \(1 key, [^)]+B\)$")
+        tables = [{"name": "0", "keys": 2, "expires": 0, "bytes": unittest.mock.ANY},
+                  {"name": "a:b=c", "keys": 1, "expires": 1, "bytes": unittest.mock.ANY}]
         self.assertEqual(json.loads(status(node, "--json")[1])["tables"], tables)
         self.assertEqual(overview(node)["tables"], tables)
         with redis.Redis(port=node.client_port, host="127.0.0.1") as client:

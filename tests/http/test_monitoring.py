@@ -166,6 +166,13 @@ class Rules(unittest.TestCase):
         self.assert_fires(cluster(0, "ok", "off", "off"), RamNotDurable="warning")
         self.assert_fires(cluster(1, "ok", "ok", "full"), RamDiskFull="critical")
 
+    def test_reservations_and_a_distrusted_clock_alert(self):
+        self.assert_fires([series("ram_reserved_seconds_total", "0+1x5"),
+                           series("ram_clock_distrusted", "0x5")])
+        self.assert_fires([series("ram_reserved_seconds_total", "0+20x5")],
+                          RamReservationsDelayWrites="warning")
+        self.assert_fires([series("ram_clock_distrusted", "0 1x4")], RamClockDistrusted="warning")
+
     def test_health_codes_alert(self):
         def reported(code, values="1x5"):
             return [series("ram_health_code", values, instance=1, code=code, severity="note")]

@@ -20,8 +20,10 @@ OK, FAILED, WRONG_USAGE, DEGRADED, DOWN = range(5)
 
 # No node can report these: none answers, or none remembers the earlier cluster.
 ALERTS_WITHOUT_A_WITNESS = {"RamClusterDown", "RamClusterReplaced"}
+# Released probes know every health code, so these have a row of `ram status` instead.
+ALERTS_WITHOUT_A_CODE = {"RamReservationsDelayWrites", "RamClockDistrusted"}
 # Each row of `ram status` either states facts, or can warn of what these codes report.
-FACTS = "node health state shard cluster after data tables members"
+FACTS = "node health clock state shard cluster after data tables members"
 WARNINGS = {
     "migration": "migration-stalled", "import": "import-mode", "level": "upgrade-pending",
     "scans": "upgrade-pending", "memory": "memory-low memory-full", "disk": "disk-full not-durable",
@@ -82,7 +84,7 @@ class Lists(Case):
         known = self.known_codes()
         rules = yaml.safe_load((ROOT / "monitoring/alerts.yml").read_text("utf-8"))
         for rule in (rule for group in rules["groups"] for rule in group["rules"]):
-            if rule["alert"] not in ALERTS_WITHOUT_A_WITNESS:
+            if rule["alert"] not in ALERTS_WITHOUT_A_WITNESS | ALERTS_WITHOUT_A_CODE:
                 named = rule["annotations"].get("health_codes", "").split(",")
                 self.assertLessEqual(set(named), known, rule["alert"])
 

@@ -88,7 +88,7 @@ Result<StatusReport> ask_node(const StatusFlags& flags, const Credentials& crede
   // A node that has dropped its data would list no table.
   if (!is_check &&
       std::ranges::count(report.codes(), health_code_name(HealthCode::kDataDropped)) == 0) {
-    const Result<RespValue> keyspace = client->call({"INFO", "keyspace"});
+    const Result<RespValue> keyspace = client->call({"INFO", "keyspace", "tables"});
     if (keyspace.ok()) report.set_tables(TableSizes(keyspace->text));
   }
   if (const auto leader = report.leader()) {

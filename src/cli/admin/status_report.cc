@@ -127,6 +127,13 @@ void StatusReport::Fields::set(std::string_view name, std::string_view text) {
   found->second = {.kind = RespValue::Kind::kText, .text = std::string(text)};
 }
 
+void StatusReport::Fields::copy(std::string_view name, const Fields& from) {
+  const auto by_name = &std::pair<std::string, RespValue>::first;
+  const auto source = std::ranges::find(from.fields_, name, by_name);
+  const auto target = std::ranges::find(fields_, name, by_name);
+  if (source != from.fields_.end() && target != fields_.end()) *target = *source;
+}
+
 void StatusReport::Fields::write(JsonWriter& json) const {
   const auto fields = [&] {
     for (const auto& [field, value] : fields_) {
@@ -251,6 +258,10 @@ Status StatusReport::set_leaders_answer(const RespValue& status, const RespValue
   }
   if (its.text("role") != "leader") return Status::unavailable("it no longer leads");
   leaders_name_ = wanted->name;
+  // Only the leader knows these.
+  for (const std::string_view field : {"recently_reserved_ms", "reserved_by"}) {
+    status_.copy(field, its);
+  }
   members_.clear();
   for (const RespValue& member : members.items) members_.emplace_back(member);
   complete_health();
@@ -309,6 +320,11 @@ std::string StatusReport::summary() const {
     row(one.is_note ? "note" : "reason", one.code + ": " + one.text);
     for (const std::string& step : one.steps) row("", step);
   }
+  if (status_.number("clock_distrusted") != 0) {
+    row("clock",
+        "this node distrusts its clock, so it has no read lease and refuses ephemeral keys and "
+        "locks; its log says why. Correct the clock, and restart the node");
+  }
   // A node that joins does so in both.
   const std::string state = status_.text("state");
   const std::string role = status_.text("role");
@@ -355,6 +371,7 @@ std::string StatusReport::summary() const {
   if (const std::string delayed = status_.text("delayed_by"); !delayed.empty()) {
     row("writes", "waiting for " + delayed);
   }
+  if (const std::string held = reservations_line(); !held.empty()) row("writes", held);
   if (const std::string ends = status_.text("certificate_trouble"); !ends.empty()) {
     row("tls-cert", ends);
   }
@@ -383,6 +400,14 @@ std::string StatusReport::import_line() const {
   const bool has_loader = migration == "following" || migration == "fencing";
   return "eviction is off, and these tables refuse writes: " + status_.text("import_table_names") +
          (has_loader ? "" : "; no migration needs this, so end it with RAM.IMPORT END");
+}
+
+std::string StatusReport::reservations_line() const {
+  const std::string holder = status_.text("reserved_by");
+  if (holder.empty()) return "";
+  return "held back by reservations for " + duration_of(status_.number("recently_reserved_ms")) +
+         " of the last minute, mostly from " + holder + "; SLOWLOG GET at " + holder +
+         " shows the script or transaction";
 }
 
 std::string StatusReport::memory_taken() const {

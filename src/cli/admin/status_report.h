@@ -86,6 +86,8 @@ class StatusReport {
     std::string text(std::string_view name) const;
     int64_t number(std::string_view name) const;
     void set(std::string_view name, std::string_view text);
+    // Does nothing unless both have the field.
+    void copy(std::string_view name, const Fields& from);
     void write(JsonWriter& json) const;
 
    private:
@@ -97,6 +99,8 @@ class StatusReport {
   // Those that have a place in this line of the summary, with `before` in front; empty: none.
   std::string counts_of(std::string_view line, std::string_view before) const;
   std::string import_line() const;
+  // Empty: reservations have delayed no write of late.
+  std::string reservations_line() const;
   std::string memory_taken() const;
   bool uses_disks() const;
   std::string disk_line() const;

@@ -5,6 +5,8 @@
 
 #include "resp/admin/metrics.h"
 
+#include "options/units.h"
+
 namespace ram::cli {
 namespace {
 
@@ -363,6 +365,16 @@ TEST(TableSizes, AreReadFromInfoKeyspace) {
   EXPECT_EQ(TableSizes(info).line(), "a:b% (9 keys), 0 (1 key)");
   EXPECT_EQ(TableSizes(info + "tables_other:keys=4,expires=0,avg_ttl=0\r\n").line(),
             "a:b% (9 keys), 0 (1 key), and 4 keys in other tables (RAM.TABLES)");
+}
+
+TEST(TableSizes, AreSortedByMemoryWhereTheNodeReportsIt) {
+  const TableSizes sizes(
+      "db0:keys=9,expires=0,avg_ttl=0\r\ntables_other:keys=4,expires=0,avg_ttl=0\r\n"
+      "memory_of_jobs:bytes=2097152,entries=1,expires=0\r\n"
+      "memory_of_0:bytes=2048,entries=9,expires=0\r\n");
+  EXPECT_EQ(sizes.line(), "jobs (1 key, " + format_size(2 << 20) + "), 0 (9 keys, " +
+                              format_size(2048) + "), and 3 keys in other tables (RAM.TABLES)");
+  EXPECT_EQ(sizes.keys(), 13U);
 }
 
 TEST(StatusReport, MalformedRepliesAreLeftOut) {

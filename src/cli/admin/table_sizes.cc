@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <charconv>
 #include <functional>
+#include <utility>
 
+#include "options/units.h"
 #include "resp/admin/metrics.h"
 
 namespace ram::cli {
@@ -48,13 +50,28 @@ TableSizes::TableSizes(std::string_view info) {
     const std::string_view counts = line.substr(field.size());
     const uint64_t keys = labelled_count(counts, "keys=");
     if (field == resp::kOtherTablesField) unlisted_keys_ = keys;
+    if (field.starts_with(resp::kTableMemoryPrefix)) {
+      add_memory(percent_decoded(field.substr(resp::kTableMemoryPrefix.size())), counts);
+    }
     for (const std::string_view prefix : {std::string_view("db"), resp::kNamedTablePrefix}) {
       if (!field.starts_with(prefix)) continue;
       tables_.push_back(
           {percent_decoded(field.substr(prefix.size())), keys, labelled_count(counts, "expires=")});
     }
   }
-  std::ranges::stable_sort(tables_, std::greater<>(), &Table::keys);
+  std::ranges::stable_sort(tables_, std::greater<>(),
+                           [](const Table& table) { return std::pair(table.bytes, table.keys); });
+}
+
+// The keyspace comes first, and may have left out a large table that has few keys.
+void TableSizes::add_memory(const std::string& name, std::string_view counts) {
+  auto table = std::ranges::find(tables_, name, &Table::name);
+  if (table == tables_.end()) {
+    table = tables_.insert(
+        table, {name, labelled_count(counts, "entries="), labelled_count(counts, "expires=")});
+    unlisted_keys_ -= std::min(unlisted_keys_, table->keys);
+  }
+  table->bytes = labelled_count(counts, "bytes=");
 }
 
 uint64_t TableSizes::keys() const {
@@ -72,7 +89,8 @@ std::string TableSizes::line() const {
       other_keys += tables_[i].keys;
       continue;
     }
-    line += (i == 0 ? "" : ", ") + tables_[i].name + " (" + key_count_text(tables_[i].keys) + ")";
+    line += (i == 0 ? "" : ", ") + tables_[i].name + " (" + key_count_text(tables_[i].keys) +
+            (tables_[i].bytes > 0 ? ", " + format_size(tables_[i].bytes) : "") + ")";
   }
   if (other_keys == 0) return line;
   return line + ", and " + key_count_text(other_keys) + " in other tables (RAM.TABLES)";
@@ -84,6 +102,7 @@ void TableSizes::write(JsonWriter& json) const {
       const auto fields = [&] {
         json.key("name").value(table.name);
         json.key("keys").value(table.keys).key("expires").value(table.expires);
+        if (table.bytes > 0) json.key("bytes").value(table.bytes);
       };
       json.object(fields, JsonWriter::Layout::kSpaced);
     }

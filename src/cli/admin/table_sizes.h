@@ -1,4 +1,4 @@
-// The tables of a node and their sizes, read from INFO keyspace.
+// The tables of a node and their sizes, read from INFO keyspace and INFO tables.
 //
 // A value.
 #pragma once
@@ -28,7 +28,10 @@ class TableSizes {
     std::string name;
     uint64_t keys = 0;
     uint64_t expires = 0;  // keys with a TTL
+    uint64_t bytes = 0;    // 0: not known
   };
+
+  void add_memory(const std::string& name, std::string_view counts);
 
   std::vector<Table> tables_;
   uint64_t unlisted_keys_ = 0;

@@ -13,6 +13,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,7 @@
 #include "cli/load/load_shards.h"
 #include "options/units.h"
 #include "resp/protocol/dump_format.h"
+#include "resp/protocol/numbers.h"
 
 namespace ram::cli {
 namespace {
@@ -46,6 +48,7 @@ struct DumpFlags {
   bool stale = false;
   std::string data_dir;  // empty: ask the node at `address`
   bool damaged = false;
+  std::string before;  // a revision; empty: the end of the log
   std::string format = "ram";
   std::string target;  // empty: any
   CredentialFlags credentials;
@@ -245,8 +248,13 @@ Status dump(RespClient& node, const DumpFlags& flags, const Credentials& credent
 
 // Fails after damage, but only when the file has its name.
 Status dump_files(const DumpFlags& flags) {
-  Result<node::Rescued> data = read_directory(flags.data_dir, flags.damaged);
+  std::optional<Revision> before;
+  if (const auto number = resp::parse_u64(flags.before)) before = Revision(*number);
+  Result<node::Rescued> data = read_directory(flags.data_dir, flags.damaged, before);
   if (!data.ok()) return data.status();
+  if (!before) {
+    for (const std::string& line : data->flushes) note("dump", line);
+  }
   Status written =
       write_dump(flags, [&](const DumpOutput& output) { return dump_directory(*data, output); });
   for (const std::string& problem : data->problems) note("dump", problem);
@@ -267,6 +275,13 @@ bool has_login_flags(const CredentialFlags& flags) {
          is_typed(flags.tls.authorities, kCaVariable) || !flags.tls.certificate.empty();
 }
 
+std::string check_revision(const std::string& word) {
+  return resp::parse_u64(word).value_or(0) > 0
+             ? ""
+             : "'" + word +
+                   "' is not a revision; write the number that the log gives for the flush";
+}
+
 int end_dump(const Status& done) {
   if (interrupt_signal() != 0) exit_by_interrupt();
   return done.ok() ? kDone : fail(kFailed, "dump", done.message());
@@ -279,6 +294,11 @@ int run_dump(DumpFlags flags, bool has_address) {
   }
   if (flags.damaged && flags.data_dir.empty()) {
     return fail(kWrongUsage, "dump", "--damaged reads the files *.damaged; add --data-dir DIR");
+  }
+  if (!flags.before.empty() && flags.data_dir.empty()) {
+    return fail(
+        kWrongUsage, "dump",
+        "--before reads the files of a durable node; copy its directory, and add --data-dir COPY");
   }
   if (!flags.data_dir.empty() && (has_address || has_login_flags(flags.credentials))) {
     return fail(kWrongUsage, "dump",
@@ -334,6 +354,11 @@ Verb add_dump(CLI::App& ram) {
       ->check(check_not_empty)
       ->type_name("DIR");
   app->add_flag("--damaged", flags->damaged, "Read the files *.damaged of that directory");
+  app->add_option("--before", flags->before,
+                  "With --data-dir: write the data as it was before this\n"
+                  "revision, such as that of a mistaken flush")
+      ->check(check_revision)
+      ->type_name("REVISION");
   app->add_option("--format", flags->format,
                   "ram: Redis commands. rdb: a file that Redis 7, Redis 8\n"
                   "and Valkey 9 start from")
@@ -354,6 +379,7 @@ Verb add_dump(CLI::App& ram) {
       "  ram dump 10.0.0.1:6379 --output backup.ram\n"
       "  ram dump --format rdb --target valkey9 --output dump.rdb\n"
       "  ram dump --data-dir /var/lib/ram --output rescued.ram\n"
+      "  ram dump --data-dir copy --before 1042 --output before.ram\n"
       "  ram load backup.ram 10.0.0.1:6379");
   return {app, [flags, app] { return run_dump(*flags, app->count("address") > 0); }};
 }

@@ -61,10 +61,11 @@ Status dump_frozen_keys(value::FrozenKeys& frozen, node::Rescued& data, const Du
 
 }  // namespace
 
-Result<node::Rescued> read_directory(const std::string& path, bool damaged) {
+Result<node::Rescued> read_directory(const std::string& path, bool damaged,
+                                     std::optional<Revision> before) {
   const Result<std::unique_ptr<disk::FileSystem>> files = disk::open_read_only(path, damaged);
   if (!files.ok()) return files.status();
-  return node::rescue(**files, damaged);
+  return node::rescue(**files, damaged, before);
 }
 
 Status dump_directory(node::Rescued& data, const DumpOutput& output) {

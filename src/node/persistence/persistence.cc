@@ -27,9 +27,8 @@ std::string in_mebibytes(uint64_t bytes) {
 }  // namespace
 
 Persistence::Persistence(LocalNode& node, Remains& remains)
-    : node_(node),
-      directory_(*node.options().disk),
-      replay_(std::make_unique<Replay>(node, remains, found_)) {
+    : node_(node), directory_(*node.options().disk) {
+  replay_ = std::make_unique<Replay>(node, remains, found_, snapshots_.schedule());
   found_.directory = directory_.path();
 }
 

@@ -64,8 +64,8 @@ void replay_entry(machine::Machine& machine, const consensus::LogEntry& entry) {
   }
 }
 
-Replay::Replay(LocalNode& node, Remains& remains, Found& found)
-    : node_(node), remains_(remains), found_(found) {
+Replay::Replay(LocalNode& node, Remains& remains, Found& found, SnapshotSchedule& schedule)
+    : node_(node), remains_(remains), found_(found), schedule_(schedule) {
   state_.store = std::make_unique<store::Store>(node_.options().hash_seed);
   // Without a snapshot, the log follows entry 1, which the bootstrap's last step implies.
   state_.raft.log.restart_after(LogIndex(1));
@@ -215,6 +215,9 @@ size_t Replay::apply_next() {
   const consensus::LogEntry& entry = log.at(index);
   const size_t work = kReplayedEntryBytes + entry.payload.size();
   replay_entry(*state_.machine, entry);
+  for (const machine::Flush& flush : state_.machine->take_flushes()) {
+    schedule_.on_replayed_flush(flush.time);
+  }
   state_.applied_term = entry.term;
   state_.raft.advance_to(index);
   log.forget_up_to(std::min(index, log.start_of_newest(limits.log_entries, limits.log_bytes)));

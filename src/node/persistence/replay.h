@@ -20,6 +20,7 @@
 #include "machine/snapshot_codec.h"
 #include "node/local_node.h"
 #include "node/persistence/found.h"
+#include "node/persistence/snapshot_schedule.h"
 #include "node/snapshots/remains.h"
 #include "node/writes/work_estimate.h"
 
@@ -42,7 +43,7 @@ void replay_entry(machine::Machine& machine, const consensus::LogEntry& entry);
 class Replay {
  public:
   // Fills in `found`. All references outlive this object.
-  Replay(LocalNode& node, Remains& remains, Found& found);
+  Replay(LocalNode& node, Remains& remains, Found& found, SnapshotSchedule& schedule);
   Replay(const Replay&) = delete;
   // State that was not taken is freed incrementally.
   ~Replay();
@@ -77,6 +78,7 @@ class Replay {
   LocalNode& node_;
   Remains& remains_;
   Found& found_;
+  SnapshotSchedule& schedule_;
   LoadedState state_;
   std::unique_ptr<machine::StateLoader> snapshot_;  // while its pieces come
   std::string snapshot_file_;

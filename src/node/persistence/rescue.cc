@@ -1,6 +1,7 @@
 #include "node/persistence/rescue.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -14,6 +15,7 @@
 #include "machine/state_items.h"
 #include "node/persistence/replay.h"
 #include "node/persistence/stored_values.h"
+#include "node/report/flush_log.h"
 #include "node/report/text.h"
 #include "value/tables/function_tables.h"
 
@@ -144,17 +146,39 @@ class CautiousReplay {
   std::set<NodeId> heard_;           // the origins with a record since the last gap
 };
 
+std::vector<std::string> describe_flushes(std::vector<machine::Flush> flushes) {
+  constexpr size_t kListedMax = 100;
+  const size_t all = flushes.size();
+  std::ranges::stable_sort(flushes, std::greater<>(), &machine::Flush::keys);
+  flushes.resize(std::min(all, kListedMax));
+  std::ranges::sort(flushes, {}, &machine::Flush::revision);
+  std::vector<std::string> lines;
+  lines.reserve(flushes.size() + 1);
+  for (const machine::Flush& flush : flushes) {
+    lines.push_back("a flush " + text_of(flush) + " at " + text_of(flush.time) +
+                    "; for the data as it was, add --before " +
+                    std::to_string(flush.revision.value));
+  }
+  if (all > kListedMax) {
+    lines.push_back("these are the largest of " + std::to_string(all) + " flushes");
+  }
+  return lines;
+}
+
 class Rescue {
  public:
-  Rescue(disk::FileSystem& files, bool has_damaged_files)
-      : files_(files), suffix_(has_damaged_files ? disk::kDamagedSuffix : ""), reader_(files) {}
+  Rescue(disk::FileSystem& files, bool has_damaged_files, std::optional<Revision> before)
+      : files_(files),
+        suffix_(has_damaged_files ? disk::kDamagedSuffix : ""),
+        before_(before),
+        reader_(files) {}
 
   Result<Rescued> run() {
     if (Status status = reader_.open(suffix_.empty()); !status.ok()) return status;
     store_ = std::make_unique<store::Store>(reader_.manifest().identity.member.value);
     if (reader_.manifest().snapshot != 0) read_snapshot();
     reader_.read_log([this](const disk::Entry& entry, bool follows_damage) {
-      if (!is_too_new_) read_entry(entry, follows_damage);
+      if (!is_too_new_ && !has_reached_end()) read_entry(entry, follows_damage);
     });
     if (!machine_) start_from_bootstrap();
     if (is_too_new_) {
@@ -162,14 +186,43 @@ class Rescue {
                              " was written by a newer version of ram; run that version");
     }
     if (!has_data_) return Status::invalid(why_no_data());
+    if (Status status = check_end(); !status.ok()) return status;
     Rescued rescued{.stamps = machine_->stamps(), .cluster_time = machine_->elapsed()};
     rescued.problems = problems();
+    rescued.flushes = describe_flushes(std::move(flushes_));
     machine_.reset();
     rescued.slot = std::make_unique<store::StoreSlot>(std::move(store_));
     return rescued;
   }
 
  private:
+  // After a loss the revisions differ from the cluster's, so the end can no longer be found.
+  bool has_reached_end() const {
+    return before_ && machine_ && (cautious_ || machine_->revision().next() >= *before_);
+  }
+
+  Status check_end() const {
+    if (!before_) return {};
+    const Revision reached = machine_->revision();
+    if (reached.next() == *before_ && !first_gap_) return {};
+    const std::string wanted = "the data from before revision " + std::to_string(before_->value);
+    const std::string last = std::to_string(reached.value);
+    const std::string limit = std::to_string(reached.next().value);
+    if (cautious_ && (first_gap_ || reached < *before_)) {
+      return Status::invalid(files_.path() + " is damaged, and cannot give " + wanted + ": " +
+                             problems().front() + "; try the directory of another node");
+    }
+    if (reached < *before_) {
+      return Status::invalid(
+          files_.path() + " ends with revision " + last + ", so it lacks " + wanted +
+          "; try the directory of another node of that cluster or shard, or omit --before");
+    }
+    return Status::invalid(files_.path() + " has the data only from revision " + last +
+                           " on, so --before must be " + limit +
+                           " or more; a snapshot has replaced " + wanted +
+                           ". Try the directory of another node, or a backup");
+  }
+
   void read_snapshot() {
     machine::StateSalvager salvager(*store_);
     reader_.read_snapshot([&](std::string_view piece) {
@@ -224,7 +277,11 @@ class Rescue {
     if (cautious_ && is_record) {
       cautious_->apply(entry.payload.view());
     } else {
+      if (before_) machine_->stop_at(before_->previous());
       replay_entry(*machine_, entry);
+    }
+    for (machine::Flush& flush : machine_->take_flushes()) {
+      if (!cautious_) flushes_.push_back(std::move(flush));
     }
     machine_->give_back(kRescueFreedPerEntry);
     store_->tick(kRescueFreedPerEntry, store::Seals::kNothing);
@@ -252,6 +309,9 @@ class Rescue {
     std::vector<std::string> lines;
     bool is_log_damaged = false;
     for (const disk::Damage& damage : reader_.damage()) {
+      const bool is_in_log = damage.file.starts_with(disk::kSegmentPrefix);
+      // The copy of a running node's log may be torn at its end, long after the wanted revision.
+      if (is_in_log && before_ && !cautious_ && last_ <= reader_.committed()) continue;
       lines.push_back(text_of_damage(damage));
       is_log_damaged |= !damage.file.starts_with(disk::kSnapshotPrefix);
     }
@@ -285,6 +345,7 @@ class Rescue {
 
   disk::FileSystem& files_;
   const std::string suffix_;
+  const std::optional<Revision> before_;
   disk::RescueReader reader_;
   std::unique_ptr<store::Store> store_;
   std::unique_ptr<machine::Machine> machine_;
@@ -296,12 +357,14 @@ class Rescue {
   std::optional<machine::StateSalvager::Losses> snapshot_losses_;
   std::optional<WallMs> first_gap_;  // the time of the write before it
   uint64_t missing_entries_ = 0;
+  std::vector<machine::Flush> flushes_;
 };
 
 }  // namespace
 
-Result<Rescued> rescue(disk::FileSystem& files, bool has_damaged_files) {
-  return Rescue(files, has_damaged_files).run();
+Result<Rescued> rescue(disk::FileSystem& files, bool has_damaged_files,
+                       std::optional<Revision> before) {
+  return Rescue(files, has_damaged_files, before).run();
 }
 
 }  // namespace ram::node

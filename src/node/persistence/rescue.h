@@ -9,11 +9,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/cluster_time.h"
+#include "base/ids.h"
 #include "disk/file_system.h"
 #include "machine/wall_stamps.h"
 #include "ram/status.h"
@@ -22,15 +24,21 @@
 namespace ram::node {
 
 struct Rescued {
-  std::unique_ptr<store::StoreSlot> slot;
+  std::unique_ptr<store::StoreSlot> slot = nullptr;
   machine::WallStamps stamps;
   ElapsedMs cluster_time{0};  // of the last write
   // What is damaged and what is missing, a line each. Empty: the data is whole.
-  std::vector<std::string> problems;
+  std::vector<std::string> problems = {};
+  // A line for each flush that `before` can undo. Of very many, only the largest are listed.
+  std::vector<std::string> flushes = {};
 };
 
 // `has_damaged_files`: `files` shows those named *.damaged, which have no manifest.
-// Errors: kInvalid with a whole message, if no data is readable, or it is of a newer version.
-Result<Rescued> rescue(disk::FileSystem& files, bool has_damaged_files);
+// With `before`, which is not 0, the data has exactly the writes of lower revisions.
+//
+// Errors: kInvalid with a whole message, if no data is readable, it is of a newer version, or the
+// files do not have that state.
+Result<Rescued> rescue(disk::FileSystem& files, bool has_damaged_files,
+                       std::optional<Revision> before = std::nullopt);
 
 }  // namespace ram::node

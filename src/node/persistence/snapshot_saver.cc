@@ -187,7 +187,9 @@ void SnapshotSaver::begin_if_due(Instant now, bool is_needed) {
   const bool is_due = goal_ || is_needed || install_ || lacks_room() || schedule_.is_due(now);
   const bool is_low = schedule_.is_low();
   if (!is_low || !schedule_.is_estimate_old()) is_low_ = is_low;
-  if ((is_due || schedule_.is_worthwhile()) && schedule_.fits() && schedule_.may_try(now)) {
+  schedule_.review_flush(now);
+  const bool is_wanted = is_due || (schedule_.is_worthwhile() && !schedule_.keeps_flushed_data());
+  if (is_wanted && schedule_.fits() && schedule_.may_try(now)) {
     begin_reading();
   } else if ((is_due && !lacks_room()) || (is_low && schedule_.is_estimate_old())) {
     begin_measuring(is_due);

@@ -29,7 +29,32 @@ void SnapshotSchedule::note_data_size() {
   peak_bytes_ = std::max<uint64_t>(peak_bytes_, node_.state_bytes());
 }
 
+void SnapshotSchedule::on_flush(Instant now) {
+  // An hour that has just ended is left to review_flush(), or constant flushes would prevent every
+  // snapshot. An older one comes from the replay of the log.
+  if (!flushed_at_ || now > *flushed_at_ + kFlushUndoTime + kSnapshotPauseMax) flushed_at_ = now;
+  if (!flushed_after_begun_) flushed_after_begun_ = now;
+}
+
+void SnapshotSchedule::on_replayed_flush(WallMs time) {
+  // The limits keep a wrong clock from extending the hour, or from overflowing a Duration.
+  constexpr std::chrono::milliseconds kAgeMax = std::chrono::years(10);
+  const int64_t wall = static_cast<int64_t>(node_.clock().wall());
+  const std::chrono::milliseconds age(
+      wall - std::clamp(static_cast<int64_t>(time), wall - kAgeMax.count(), wall));
+  const Instant flushed = node_.clock().now() - age;
+  if (!flushed_at_ || flushed >= *flushed_at_ + kFlushUndoTime) flushed_at_ = flushed;
+}
+
+void SnapshotSchedule::review_flush(Instant now) {
+  if (!flushed_at_) return;
+  const bool needs_room = directory_.is_full() || !node_.full_until().empty() ||
+                          directory_.summary().free_bytes < 2 * directory_.snapshot_bytes();
+  if (needs_room || now >= *flushed_at_ + kFlushUndoTime) flushed_at_.reset();
+}
+
 void SnapshotSchedule::on_begun() {
+  flushed_after_begun_.reset();
   begun_memory_ = node_.state_bytes();
   begun_spare_ = spare_bytes();
   begun_applied_ = last_replaceable_index(node_);
@@ -43,6 +68,7 @@ void SnapshotSchedule::on_measured(uint64_t bytes) {
 void SnapshotSchedule::on_saved(Instant now) {
   on_measured(directory_.snapshot_bytes());
   peak_bytes_ = begun_memory_;
+  flushed_at_ = flushed_after_begun_;
   apply_time_ = {};
   applied_ = begun_applied_;
   saved_at_ = now;

@@ -3,10 +3,15 @@
 // The size of the next snapshot is estimated from the last known size, and from how the data's
 // memory has changed since then. Growth counts in full, so the estimate errs on the large side.
 //
+// The old snapshot and the log are the only way to undo a mistaken flush. So for an hour after a
+// flush, the node saves only the snapshots that it needs.
+//
 // One thread.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -17,12 +22,18 @@ namespace ram::node {
 
 class SnapshotSchedule {
  public:
+  static constexpr Duration kFlushUndoTime = std::chrono::hours(1);
+
   // Both outlive this object.
   SnapshotSchedule(const LocalNode& node, const disk::Directory& directory)
       : node_(node), directory_(directory) {}
 
   void on_loaded() { peak_bytes_ = directory_.snapshot_bytes(); }
   void on_applied(Duration took) { apply_time_ += took; }
+  // Starts the hour, unless it is running.
+  void on_flush(Instant now);
+  // The same for a flush in the directory's log, in the log's order.
+  void on_replayed_flush(WallMs time);
   // Call it in each pass.
   void note_data_size();
   // A snapshot, or a run that only measures one, begins. It ends with one of the next three calls.
@@ -35,6 +46,9 @@ class SnapshotSchedule {
   bool is_due(Instant now) const;
   // A snapshot would free much space, or shorten a restart.
   bool is_worthwhile() const;
+  // Ends the hour if it is over, or if a disk needs the room. Call it before keeps_flushed_data().
+  void review_flush(Instant now);
+  bool keeps_flushed_data() const { return flushed_at_.has_value(); }
   // How much more the log may grow before the node takes no further writes.
   uint64_t log_bytes_left() const;
 
@@ -64,6 +78,9 @@ class SnapshotSchedule {
   Duration apply_time_{};
   LogIndex applied_;
   Instant saved_at_ = Instant::min();
+
+  std::optional<Instant> flushed_at_;           // the start of the hour
+  std::optional<Instant> flushed_after_begun_;  // the first flush that the next snapshot lacks
 
   LogIndex begun_applied_;
   uint64_t begun_memory_ = 0;

@@ -106,6 +106,7 @@ NodeStatus Reporter::figures(Instant now) const {
   status.unplanned_elections = elections_.total();
   report_disks(node_, now, status);
   status.lease_reason = why_no_lease(now);
+  status.clock_distrusted = !node_.clock_trusted();
   if (!node_.has_replica()) {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? membership_.founding().waiting_for(now)
@@ -155,7 +156,7 @@ NodeStatus Reporter::figures(Instant now) const {
   status.expired_keys = node_.machine().expired_keys();
   status.expired_fields = node_.machine().expired_fields();
   const consensus::Configuration& members = node_.replica().latest();
-  report_delays(status);
+  report_delays(now, status);
   status.members = members.servers.size();
   status.voters = members.voters();
   report_health(status);
@@ -266,19 +267,25 @@ NoLease Reporter::why_no_lease(Instant now, NodeId member) const {
   return leader.match(member) < node_.stable() ? NoLease::kBehind : NoLease::kNotGranted;
 }
 
-void Reporter::report_delays(NodeStatus& status) const {
+void Reporter::report_delays(Instant now, NodeStatus& status) const {
   status.reservations = grants_.totals().granted;
   status.reservations_expired = grants_.totals().expired;
   status.reserved_ms = whole_milliseconds(grants_.totals().length);
   if (!node_.leads()) return;
   const lease::LeaderLease& leader = node_.leases().leader();
   Duration delays{};
+  uint64_t longest_ms = 0;
   for (const consensus::Server& server : node_.replica().latest().servers) {
+    const auto name = [&server] {
+      const auto description = decode_description(server.description);
+      return description ? description->name : std::string();
+    };
     delays += leader.delayed_by(server.id);
-    if (server.id != leader.waiting_for()) continue;
-    if (const auto description = decode_description(server.description)) {
-      status.delayed_by = description->name;
-    }
+    if (server.id == leader.waiting_for()) status.delayed_by = name();
+    const uint64_t held_ms = whole_milliseconds(grants_.recently_held_by(now, server.id));
+    status.recently_reserved_ms += held_ms;
+    if (held_ms > longest_ms) status.reserved_by = name();
+    longest_ms = std::max(longest_ms, held_ms);
   }
   status.delayed_ms = whole_milliseconds(delays);
   // A joiner is best identified by its address.
@@ -529,6 +536,7 @@ std::vector<Member> Reporter::members(Instant now) const {
         whole_milliseconds(now - view_.unreachable_since(server.id).value_or(
                                      state_times_.since(now, server.id, member.state)));
     member.own_order = node_.machine().level() == kLevelZero || level_.has_own_order(server.id);
+    member.recently_reserved_ms = whole_milliseconds(grants_.recently_held_by(now, server.id));
     if (server.id == node_.id()) {
       member.lease_reason = why_no_lease(now);
       member.lease = now < node_.leases().lease_end();

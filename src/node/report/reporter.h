@@ -81,7 +81,7 @@ class Reporter {
   void add_candidates(Instant now, std::vector<Member>& members) const;
   NoLease why_no_lease(Instant now) const;
   NoLease why_no_lease(Instant now, NodeId member) const;
-  void report_delays(NodeStatus& status) const;
+  void report_delays(Instant now, NodeStatus& status) const;
   void report_health(NodeStatus& status) const;
   // Requires: a replica, and a status with its verdict.
   void report_obstacles(Instant now, NodeStatus& status) const;

@@ -294,9 +294,9 @@ void OwnRecords::resend(Instant now, Sequence logged, const Send& send) {
   }
 }
 
-const owners::Writers& OwnRecords::writers_of(Sequence sequence) const {
-  if (sequence <= unanswered_.front().last) return unanswered_.front().group->writers;
-  return std::ranges::lower_bound(unanswered_, sequence, {}, &Unanswered::last)->group->writers;
+const WriteGroup& OwnRecords::group_of(Sequence sequence) const {
+  if (sequence <= unanswered_.front().last) return *unanswered_.front().group;
+  return *std::ranges::lower_bound(unanswered_, sequence, {}, &Unanswered::last)->group;
 }
 
 void OwnRecords::on_applied(const value::Reply* reply) {

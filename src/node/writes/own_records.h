@@ -95,8 +95,8 @@ class OwnRecords {
   // When the oldest record in flight was last sent; kNever: nothing is in flight.
   Instant oldest_sent() const { return records_.empty() ? kNever : records_.front().sent; }
 
-  // Who made that write. Requires: it is in flight.
-  const owners::Writers& writers_of(Sequence sequence) const;
+  // The group of that write. Requires: it is in flight.
+  const WriteGroup& group_of(Sequence sequence) const;
   // The reply to one of our writes, in order of their numbers.
   void on_reply(Sequence sequence, const value::Reply& reply);
 

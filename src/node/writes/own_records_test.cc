@@ -129,8 +129,8 @@ TEST(OwnRecords, AnswersTheWritesOfAGroupWithEachOfTheirRecords) {
   origin.pack();
   EXPECT_EQ(origin.contents(), (std::vector<std::string>{"abc", "def", "g"}));
   EXPECT_EQ(first->transactions.size() + second->transactions.size(), 0U);
-  EXPECT_TRUE(origin.own.writers_of(Sequence(4)).empty());
-  EXPECT_EQ(origin.own.writers_of(Sequence(5)), owners::Writers{9});
+  EXPECT_TRUE(origin.own.group_of(Sequence(4)).writers.empty());
+  EXPECT_EQ(origin.own.group_of(Sequence(5)).writers, owners::Writers{9});
   for (uint64_t sequence = 1; sequence <= 6; ++sequence) origin.reply(sequence);
   origin.own.on_reply_lost();
   EXPECT_EQ(first->calls, "0 1 2 flush 3 flush ");

@@ -57,9 +57,15 @@ std::vector<ReservationGrants::Held> ReservationGrants::end_if_over(
   if (!is_released && now < current_->until && held_bytes_ < bytes_max) return {};
   if (!is_released && now >= current_->until) ++totals_.expired;
   totals_.length += now - current_->since;
+  recent_.add(now, current_->grant.holder, now - current_->since);
   current_.reset();
   held_bytes_ = 0;
   return std::exchange(held_, {});
+}
+
+Duration ReservationGrants::recently_held_by(Instant now, NodeId node) const {
+  const bool holds = current_ && current_->grant.holder == node;
+  return recent_.held_by(now, node) + (holds ? now - current_->since : Duration::zero());
 }
 
 std::optional<ReservationGrants::Grant> ReservationGrants::next_grant(Instant now, LogIndex last,

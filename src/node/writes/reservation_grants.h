@@ -20,6 +20,7 @@
 #include "base/clock.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
+#include "node/writes/recent_reservations.h"
 
 namespace ram::node {
 
@@ -71,6 +72,8 @@ class ReservationGrants {
   Instant renewed() const { return current_ ? current_->renewed : kNever; }
   const std::vector<Held>& held() const { return held_; }
   const Totals& totals() const { return totals_; }
+  // In the last minute of this term, including the current reservation.
+  Duration recently_held_by(Instant now, NodeId node) const;
 
  private:
   struct Request {
@@ -98,6 +101,7 @@ class ReservationGrants {
   std::vector<Held> held_;  // empty without current_
   size_t held_bytes_ = 0;
   Totals totals_;
+  RecentReservations recent_;
 };
 
 }  // namespace ram::node

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -63,6 +64,7 @@ class WriteGroup {
   Queueing queueing;
   bool allow_oom = false;  // see Batch::allow_oom()
   owners::Writers writers;
+  std::shared_ptr<const std::string> flushed_by;  // for report/flush_log.h; only in a group of one
   // Writes with the same series, unless that is 0, are never split over records: those that do not
   // fit are withdrawn, with an on_failure() whose status is OK.
   uint64_t series = 0;

@@ -129,6 +129,7 @@ std::string client_line(const Connection& connection, Instant now) {
           " resp=" + std::to_string(static_cast<int>(client.version));
   line += " lib-name=" + client.library_name + " lib-ver=" + client.library_version;
   line += " io-thread=" + std::to_string(client.io_thread);
+  line += " tot-cmds=" + std::to_string(client.commands);
   return line;
 }
 

@@ -164,6 +164,10 @@ void own(WriteCall& call, Reply& error) {
   const bool if_present = !if_absent && args.flag("XX");
   if (!args.finish()) return;
   const std::shared_ptr<const Owner> owner = call.context.owner.lock();
+  if (call.may_own && owner == nullptr && call.context.node != nullptr) {
+    const Status refusal = owner_refusal(*call.context.node);
+    if (!refusal.ok()) return error.error("ERR " + refusal.message());
+  }
   if (!call.may_own || owner == nullptr) {
     return error.error(
         "ERR RAM.OWN needs its connection, so it cannot run in a script, RAM.IN or RAM.ONCE");
@@ -230,12 +234,14 @@ const Command kRows[] = {
         "until it restarts. `http` is the address of the member's web page, or empty. "
         "`commands_per_second` and `clients` are its load; -1 if it reports none. The same goes "
         "for `resident_bytes` and `cpu_percent` of its process. `disk_bytes` and `disk_free_bytes` "
-        "are 0 if they are not known. `avoids_leading` means `--avoid-leading`. A follower has "
+        "are 0 if they are not known. `avoids_leading` means `--avoid-leading`. At the leader, "
+        "`recently_reserved_ms` is how long the member's reservations have held back writes in the "
+        "last minute. A follower has "
         "the other members' state, lag and lease from its leader's last report.",
         "array of maps: name id address client role state leader lag lease version since_ms "
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
         "own_order http commands_per_second clients disk resident_bytes cpu_percent disk_bytes "
-        "disk_free_bytes avoids_leading",
+        "disk_free_bytes avoids_leading recently_reserved_ms",
         members),
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",

@@ -149,7 +149,8 @@ const Command kRows[] = {
     row("info", "[section [section ...]]", -1, kAlways | kInScripts,
         "O(n), n: connections and tables",
         "Information about the node, in the sections server, clients, memory, persistence, stats, "
-        "replication, cpu, errorstats, cluster, keyspace and ram. The sections commandstats and "
+        "replication, cpu, errorstats, cluster, keyspace, tables and ram. `tables` has the memory "
+        "of the 100 largest tables. The sections commandstats and "
         "latencystats appear when they are named, or with `all`. They time a command from when it "
         "was read until its reply is sent, so a write includes its commit. A command that has "
         "blocked, as BLPOP or WAIT may, counts only the sending of its reply.",

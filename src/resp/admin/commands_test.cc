@@ -254,7 +254,7 @@ TEST_F(Commands, Client) {
   const std::string info = ask("CLIENT INFO");
   for (const char* part :
        {"id=1 addr=127.0.0.1:1001 laddr=127.0.0.1:6379", " name=me ", " age=7 ", " idle=0 ",
-        " db=0 ", " cmd=client|info ", " resp=2 lib-name=lib lib-ver=1.2 io-thread=0\n"}) {
+        " db=0 ", " cmd=client|info ", " resp=2 lib-name=lib lib-ver=1.2 io-thread=0 tot-cmds="}) {
     EXPECT_NE(info.find(part), std::string::npos) << part << info;
   }
   connect();

@@ -31,6 +31,10 @@ inline constexpr MetricFamily kRole{"ram_role", "gauge", "role ram_role",
                                     "1 for the role that this node has."};
 inline constexpr MetricFamily kKeys{"ram_keys", "gauge", "", "Keys in all tables."};
 inline constexpr MetricFamily kTables{"ram_tables", "gauge", "", "Tables that have keys."};
+inline constexpr MetricFamily kTableBytes{"ram_table_bytes", "gauge", "table",
+                                          "The memory of each of the 20 largest tables."};
+inline constexpr MetricFamily kTableKeys{"ram_table_keys", "gauge", "table",
+                                         "The keys of each of those tables."};
 inline constexpr MetricFamily kMemberUp{
     "ram_member_up", "gauge", "member role ram_role",
     "On the leader: 0 if this member is unreachable, otherwise 1."};
@@ -40,6 +44,9 @@ inline constexpr MetricFamily kMemberLag{
 inline constexpr MetricFamily kMemberDelay{
     "ram_member_delayed_seconds_total", "counter", "member role ram_role",
     "On the leader: how long writes have waited for this member's read lease."};
+inline constexpr MetricFamily kMemberReserved{
+    "ram_member_recently_reserved_seconds", "gauge", "member role ram_role",
+    "On the leader: how long this member's reservations have held back writes in the last minute."};
 inline constexpr MetricFamily kFailures{"ram_command_failures_total", "counter", "command",
                                         "Commands that ran and failed."};
 inline constexpr MetricFamily kRejections{"ram_command_rejections_total", "counter", "command",
@@ -63,10 +70,10 @@ inline constexpr MetricFamily kImport{
     "ram_import_info", "gauge", "tables",
     "1 in import mode, otherwise 0. The label has the names of up to 20 of its tables."};
 
-inline constexpr std::array kAll{kInfo,       kState,      kHealth,   kHealthCode, kRole,
-                                 kKeys,       kTables,     kMemberUp, kMemberLag,  kMemberDelay,
-                                 kFailures,   kRejections, kDuration, kDisk,       kSyncDuration,
-                                 kShardState, kMigration,  kImport};
+inline constexpr std::array kAll{
+    kInfo,       kState,     kHealth,   kHealthCode,   kRole,        kKeys,           kTables,
+    kTableBytes, kTableKeys, kMemberUp, kMemberLag,    kMemberDelay, kMemberReserved, kFailures,
+    kRejections, kDuration,  kDisk,     kSyncDuration, kShardState,  kMigration,      kImport};
 
 }  // namespace metric_families
 }  // namespace ram::resp

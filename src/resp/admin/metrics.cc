@@ -332,6 +332,10 @@ constexpr Metric kMetrics[] = {
     {.name = "script_bytes", .section = Section::kMemory, .redis = "used_memory_scripts",
      .prometheus = "script_bytes", .measure = Measure::kBytes,
      .help = "The part of the data that is scripts.", .of_node = field<&NodeStatus::script_bytes>},
+    // Programs such as SpamAssassin take this field as the sign that the server runs Lua.
+    {.section = Section::kMemory, .redis = "used_memory_lua", .measure = Measure::kBytes,
+     .help = "The same as `used_memory_scripts`; the interpreters are not measured.",
+     .of_node = field<&NodeStatus::script_bytes>},
     {.name = "scripts", .section = Section::kMemory, .redis = "number_of_cached_scripts",
      .prometheus = "scripts", .help = "Scripts that all nodes know, loaded or cached.",
      .of_node = field<&NodeStatus::scripts>},
@@ -414,6 +418,16 @@ constexpr Metric kMetrics[] = {
     {.name = "reserved_ms", .measure = Measure::kCount,
      .help = "How long the reservations that this node has granted have held back other writes.",
      .of_node = field<&NodeStatus::reserved_ms>},
+    {.name = "recently_reserved_ms",
+     .help = "On the leader: how long reservations have held back writes in the last minute.",
+     .of_node = field<&NodeStatus::recently_reserved_ms>},
+    {.name = "reserved_by", .measure = Measure::kText,
+     .help = "On the leader: the member that held reservations longest in the last minute.",
+     .of_node = field<&NodeStatus::reserved_by>},
+    {.name = "clock_distrusted",
+     .help = "1: this node's clock has misbehaved, so it has no read lease and refuses ephemeral "
+             "keys and locks until it restarts.",
+     .of_node = field<&NodeStatus::clock_distrusted>},
     {.name = "level", .help = "The format level: 0 for ram 0.1, up to 5 for ram 0.6 and 0.7.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
@@ -651,6 +665,8 @@ constexpr MemberField kMemberFields[] = {
     {"disk_free_bytes", [](const Member& member) -> Value { return member.disk_free_bytes; }},
     {"avoids_leading",
      [](const Member& member) -> Value { return uint64_t{member.avoids_leading}; }},
+    {"recently_reserved_ms",
+     [](const Member& member) -> Value { return member.recently_reserved_ms; }},
 };
 // clang-format on
 

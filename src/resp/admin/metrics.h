@@ -35,6 +35,8 @@ using Value = std::variant<std::string, uint64_t, int64_t>;
 // In INFO keyspace: the prefix of a named table, and the sum of those that are not listed.
 inline constexpr std::string_view kNamedTablePrefix = "table_";
 inline constexpr std::string_view kOtherTablesField = "tables_other";
+// In INFO tables: the prefix of each table. Clients merge all sections, so it differs from those.
+inline constexpr std::string_view kTableMemoryPrefix = "memory_of_";
 
 // The sections of INFO.
 enum class Section : uint8_t {
@@ -50,6 +52,7 @@ enum class Section : uint8_t {
   kErrorstats,
   kCluster,
   kKeyspace,
+  kTables,
   kRam,
 };
 

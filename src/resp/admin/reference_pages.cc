@@ -362,7 +362,7 @@ constexpr std::string_view kListedMetrics =
 // The fields that only INFO has, and whose meaning is not that of Redis.
 constexpr std::string_view kDescribedInfoFields =
     " mem_unread_replies mem_fragmentation_ratio mem_fragmentation_bytes"
-    " active_defrag_longest_step_usec ";
+    " active_defrag_longest_step_usec used_memory_lua ";
 
 bool is_among(std::string_view names, std::string_view name) {
   return names.find(" " + std::string(name) + " ") != std::string_view::npos;

@@ -162,6 +162,7 @@ void cluster(const Told& told, Lines lines) {
 
 // Monitors poll INFO, and a cluster may have tens of thousands of tables.
 constexpr ptrdiff_t kNamedTablesInInfo = 1'000;
+constexpr size_t kLargestTablesInInfo = 100;
 
 // As in a URL, so that no byte of a name can be taken for a separator.
 std::string percent_encoded(std::string_view name) {
@@ -222,6 +223,21 @@ void keyspace(const Told& told, Lines lines) {
   if (others.size > 0) lines.add(kOtherTablesField, keyspace_counts(others));
 }
 
+// The tables that take the most memory. Tools parse the lines of the keyspace by position, so those
+// cannot get another field.
+void table_memory(const Told& told, Lines lines) {
+  std::vector<TableInfo> largest(std::min(told.tables.size(), kLargestTablesInInfo));
+  std::ranges::partial_sort_copy(told.tables, largest, [](const TableInfo& a, const TableInfo& b) {
+    return std::tie(b.bytes, a.name) < std::tie(a.bytes, b.name);
+  });
+  for (const TableInfo& table : largest) {
+    if (table.size == 0) continue;
+    lines.add(std::string(kTableMemoryPrefix) + percent_encoded(table.name),
+              "bytes=" + std::to_string(table.bytes) + ",entries=" + std::to_string(table.size) +
+                  ",expires=" + std::to_string(table.ending));
+  }
+}
+
 // ---- metrics ----
 
 void write(const Metric& metric, const MetricSource& source, Lines lines) {
@@ -256,6 +272,7 @@ constexpr Part kParts[] = {
     {Section::kLatencystats, "Latencystats", latencystats, false},
     {Section::kCluster, "Cluster", cluster},
     {Section::kKeyspace, "Keyspace", keyspace},
+    {Section::kTables, "Tables", table_memory},
     {Section::kRam, "Ram"},
 };
 

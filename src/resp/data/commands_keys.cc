@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "ram/attempt.h"
 #include "resp/data/common_replies.h"
+#include "resp/data/flushes.h"
 #include "resp/data/key_type.h"
 #include "resp/data/row_source.h"
 #include "resp/data/scan_args.h"
@@ -35,6 +36,7 @@ void flush(WriteCall& call, Reply& error) {
   if (!args.flag("ASYNC")) args.flag("SYNC");
   if (!args.finish()) return;
   all_tables ? call.batch.clear_all() : call.batch.clear(call.table);
+  name_flusher(call, all_tables ? "FLUSHALL" : "FLUSHDB");
   call.answer = answer_ok;
 }
 

@@ -9,6 +9,7 @@
 #include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
+#include "resp/data/flushes.h"
 #include "resp/data/row_source.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
@@ -42,6 +43,7 @@ void create(WriteCall& call, Reply& error) {
 void drop(WriteCall& call, Reply& error) {
   if (!is_clients_table(call.words[1])) return error.error(kNoTable);
   Detail::add(call.batch, {.kind = value::kDropTable, .table = call.words[1]});
+  name_flusher(call, "RAM.DROP");
   call.answer = answer_ok;
 }
 

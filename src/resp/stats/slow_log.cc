@@ -6,13 +6,26 @@
 #include "base/copy_bytes.h"
 
 namespace ram::resp {
+namespace {
+
+// The position of the first key that follows a count or a keyword, as in EVAL; 0: there is none.
+[[gnu::noinline]] size_t first_scattered_key(const Command& command, Words words) {
+  for (const KeySpec& spec : command.keys) {
+    if ((spec.use & use::kNotKey) != 0) continue;
+    if (const KeySpec::Positions at = spec.find(words); at.begin < at.end) return at.begin;
+  }
+  return 0;
+}
+
+}  // namespace
 
 SlowLogArguments::SlowLogArguments(const Command& command, Words words)
     : count_(static_cast<uint32_t>(words.size())) {
-  const auto first = static_cast<size_t>(command.keys.first);
+  auto first = static_cast<size_t>(command.keys.first);
+  if (first == 0) first = first_scattered_key(command, words);
   if (first == 0 || first >= words.size()) return;
   const std::string_view key = words[first];
-  key_bytes_ = static_cast<uint16_t>(key.size());
+  key_bytes_ = static_cast<uint16_t>(std::min<size_t>(key.size(), kNoKey - 1));
   copy_bytes(key_.data(), key.substr(0, key_.size()));
 }
 
@@ -20,7 +33,7 @@ std::vector<std::string> SlowLogArguments::words(const Command& command) const {
   const size_t bar = command.name.find('|');
   std::vector<std::string> words{std::string(command.name.substr(0, bar))};
   if (bar != std::string_view::npos) words.emplace_back(command.name.substr(bar + 1));
-  if (command.keys.first != 0) {
+  if (key_bytes_ != kNoKey) {
     const size_t shown = std::min<size_t>(key_bytes_, key_.size());
     std::string& key = words.emplace_back(key_.data(), shown);
     if (shown < key_bytes_) {

@@ -28,8 +28,10 @@ class SlowLogArguments {
   std::vector<std::string> words(const Command& command) const;
 
  private:
-  uint32_t count_ = 0;      // of all words
-  uint16_t key_bytes_ = 0;  // of the first key, which may be cut
+  static constexpr uint16_t kNoKey = UINT16_MAX;
+
+  uint32_t count_ = 0;           // of all words
+  uint16_t key_bytes_ = kNoKey;  // of the first key, which may be cut
   std::array<char, 42> key_{};
 };
 

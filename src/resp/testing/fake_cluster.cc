@@ -163,7 +163,7 @@ std::vector<TableInfo> FakeCluster::tables() const {
   store.for_each_table([&](const store::Table& table) {
     if (is_system_table(table.name())) return;
     tables.push_back({std::string(table.name()), store.size(table), store.ending(table),
-                      store.hashes_with_field_ttls(table)});
+                      store.hashes_with_field_ttls(table), store.bytes(table)});
   });
   return tables;
 }
