@@ -69,6 +69,8 @@ constexpr Absent kAbsent[] = {
      "remove it: with data-dir, ram syncs every write and takes snapshots by itself; back up with "
      "ram dump"},
     {" daemonize pidfile supervised ", "ram runs in the foreground, so remove it"},
+    {" unixsocket unixsocketperm unixsocketgroup ",
+     "ram has no Unix sockets, so remove it, and connect to the loopback address, 127.0.0.1:6379"},
     {" logfile syslogenabled ", "ram logs to standard error, so remove it"},
     {" databases ", "SELECT takes any table name, so remove it"},
     {" timeout tcpkeepalive ", "idle clients stay connected, so remove it"},

@@ -22,6 +22,9 @@ std::string fault_of(const std::string& address) {
 Status check_address_text(const std::string& typed) {
   const std::string fault = fault_of(typed);
   if (fault.empty() && typed.find(',') == std::string::npos) return {};
+  // A URL may have a password in it, which must not be printed.
+  const std::string what = typed.find('@') == std::string::npos ? "'" + typed + "'" : "a URL";
+  if (is_socket_path(typed)) return Status::invalid(what + advice_for_socket_path(kUsualPort));
   if (fault.empty() || is_several_addresses(typed)) {
     return Status::invalid("'" + typed + "' is more than one address; write one of them");
   }
@@ -30,8 +33,6 @@ Status check_address_text(const std::string& typed) {
     return Status::invalid(without_advice(fault) +
                            "; write for example 127.0.0.1:" + std::string(kUsualPort));
   }
-  // A URL may have a password in it, which must not be printed.
-  const std::string what = typed.find('@') == std::string::npos ? "'" + typed + "'" : "a URL";
   return Status::invalid(what + " is not HOST:PORT; write " + meant);
 }
 

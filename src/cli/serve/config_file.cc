@@ -20,8 +20,8 @@
 namespace ram::cli {
 namespace {
 
-// A file with all options and a comment for each has a tenth of this size.
-constexpr size_t kFileBytesMax = size_t{64} << 10;
+// Large enough for a redis.conf with all its comments, so that it gets advice too.
+constexpr size_t kFileBytesMax = size_t{1} << 20;
 // The library's stack grows with the names in a line: a.a.a.a = 1.
 constexpr size_t kLineBytesMax = size_t{4} << 10;
 
@@ -72,6 +72,28 @@ std::string_view trimmed(std::string_view text, std::string_view around) {
 std::string_view name_in(std::string_view line) {
   line = trimmed(line, " \t\r");
   return line.substr(0, line.find_first_of(" \t=:"));
+}
+
+// Whether `line` has the form "name value" of redis.conf.
+bool is_redis_setting(std::string_view line) {
+  const std::string_view name = name_in(line);
+  const std::string_view rest = trimmed(trimmed(line, " \t\r").substr(name.size()), " \t");
+  const auto is_of_name = [](char c) { return c == '-' || c == '_' || (c >= 'a' && c <= 'z'); };
+  return !name.empty() && std::ranges::all_of(to_lower(name), is_of_name) && !rest.empty() &&
+         !rest.starts_with('=') && !rest.starts_with(':');
+}
+
+// A stock redis.conf has some seventy settings, and correcting them one by one would be tedious.
+std::string advice_for_redis_conf(std::string_view text) {
+  constexpr size_t kSettingsMin = 10;
+  size_t settings = 0;
+  for (; !text.empty(); text.remove_prefix(std::min(line_of(text, 1).size() + 1, text.size()))) {
+    const std::string_view line = line_of(text, 1);
+    if (is_redis_setting(line) && option_of_key(name_in(line)) == nullptr) ++settings;
+  }
+  if (settings < kSettingsMin) return "";
+  return ". This looks like a redis.conf, and ram needs few of its settings: start with an empty "
+         "file, and add only those that you have changed";
 }
 
 // The first line that sets the option of line `number`, if it is another one; or 0.
@@ -137,7 +159,9 @@ std::string explain_setting(std::string_view typed_line) {
   std::optional<std::string> value = value_in(line.substr(name.size()), is_list);
   if (row == nullptr) {
     const std::string advice = advice_for_unknown(name, value.value_or(""));
-    return advice.empty() ? "" : name + ": there is no such option; " + advice;
+    if (!advice.empty()) return name + ": there is no such option; " + advice;
+    if (!is_redis_setting(line)) return "";
+    return name + ": there is no such option; remove it, or find ram's own in ram serve --help";
   }
   if (!value) return "";
   if (value->empty() && std::holds_alternative<SwitchField>(row->field)) value = "true";
@@ -152,8 +176,10 @@ std::string explain_setting(std::string_view typed_line) {
 
 std::string explain(const toml::parse_error& error, std::string_view text, size_t line) {
   if (const size_t before = line_before(text, line); before != 0) {
-    return std::string(name_in(line_of(text, line))) + " is also set in line " +
-           std::to_string(before) + "; remove one of them";
+    const std::string name(name_in(line_of(text, line)));
+    // Redis takes a line for each class.
+    return name + " is also set in line " + std::to_string(before) + "; remove one of them" +
+           (name == "client-output-buffer-limit" ? ", and put all classes into the other" : "");
   }
   if (std::string why = explain_setting(line_of(text, line)); !why.empty()) return why;
   return "it is not valid TOML: " + std::string(error.description()) +
@@ -266,7 +292,8 @@ Status read_config(std::string_view saved, const std::string& path, OptionSource
     // tidy: exception: as above
   } catch (const toml::parse_error& error) {
     const size_t line = error.source().begin.line;
-    return Status::invalid(at_line(line) + ": " + explain(error, bytes, line));
+    return Status::invalid(at_line(line) + ": " + explain(error, bytes, line) +
+                           advice_for_redis_conf(bytes));
   }
 }
 

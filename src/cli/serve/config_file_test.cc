@@ -1,9 +1,13 @@
 #include "cli/serve/config_file.h"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <cstring>
+#include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "cli/serve/environment.h"
 #include "options/option_text.h"
@@ -138,6 +142,8 @@ TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
       {"tls-cert-file /etc/r.pem", R"(write tls-cert = "/etc/r.pem")"},
       {"tls-auth-clients yes", R"(write tls-auth-clients = "yes")"},
       {"dir /var/lib/ram", R"(write data-dir = "/var/lib/ram")"},
+      {"unixsocket /run/redis/redis-server.sock", "the loopback address, 127.0.0.1:6379"},
+      {"tcp-backlog 511", "remove it, or find ram's own in ram serve --help"},
       {"save 3600 1", "back up with ram dump"},
       {"appendonly = true", "back up with ram dump"}};
   for (const auto& [line, advice] : lines) {
@@ -147,6 +153,69 @@ TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
       EXPECT_EQ(wrong_in(text.substr(text.find(' '))), "");
     }
   }
+}
+
+// The settings of Debian 12's /etc/redis/redis.conf, which has 106,604 bytes with its comments.
+constexpr std::string_view kDebianSettings = R"(
+    bind 127.0.0.1 -::1; protected-mode yes; port 6379; tcp-backlog 511; timeout 0;
+    tcp-keepalive 300; daemonize yes; pidfile /run/redis/redis-server.pid; loglevel notice;
+    logfile /var/log/redis/redis-server.log; databases 16; always-show-logo no;
+    set-proc-title yes; proc-title-template "{title} {listen-addr} {server-mode}";
+    stop-writes-on-bgsave-error yes; rdbcompression yes; rdbchecksum yes; dbfilename dump.rdb;
+    rdb-del-sync-files no; dir /var/lib/redis; replica-serve-stale-data yes;
+    replica-read-only yes; repl-diskless-sync yes; repl-diskless-sync-delay 5;
+    repl-diskless-sync-max-replicas 0; repl-diskless-load disabled; repl-disable-tcp-nodelay no;
+    replica-priority 100; acllog-max-len 128; lazyfree-lazy-eviction no;
+    lazyfree-lazy-expire no; lazyfree-lazy-server-del no; replica-lazy-flush no;
+    lazyfree-lazy-user-del no; lazyfree-lazy-user-flush no; oom-score-adj no;
+    oom-score-adj-values 0 200 800; disable-thp yes; appendonly no;
+    appendfilename "appendonly.aof"; appenddirname "appendonlydir"; appendfsync everysec;
+    no-appendfsync-on-rewrite no; auto-aof-rewrite-percentage 100;
+    auto-aof-rewrite-min-size 64mb; aof-load-truncated yes; aof-use-rdb-preamble yes;
+    aof-timestamp-enabled no; slowlog-log-slower-than 10000; slowlog-max-len 128;
+    latency-monitor-threshold 0; notify-keyspace-events ""; hash-max-listpack-entries 512;
+    hash-max-listpack-value 64; list-max-listpack-size -2; list-compress-depth 0;
+    set-max-intset-entries 512; zset-max-listpack-entries 128; zset-max-listpack-value 64;
+    hll-sparse-max-bytes 3000; stream-node-max-bytes 4096; stream-node-max-entries 100;
+    activerehashing yes; client-output-buffer-limit normal 0 0 0;
+    client-output-buffer-limit replica 256mb 64mb 60;
+    client-output-buffer-limit pubsub 32mb 8mb 60; hz 10; dynamic-hz yes;
+    aof-rewrite-incremental-fsync yes; rdb-save-incremental-fsync yes; jemalloc-bg-thread yes;)";
+
+TEST(ConfigFile, FollowingTheAdviceTurnsDebiansRedisConfIntoAValidFile) {
+  std::vector<std::string> lines;
+  std::istringstream settings{std::string(kDebianSettings)};
+  for (std::string setting; std::getline(settings >> std::ws, setting, ';');) {
+    lines.insert(lines.end(), 20, "# " + std::string(73, 'c'));
+    lines.push_back(setting);
+  }
+  const std::string path = testing::TempDir() + "redis-" + std::to_string(getpid()) + ".conf";
+  const auto save_and_read = [&] {
+    std::ofstream file(path);
+    for (const std::string& line : lines) file << line << '\n';
+    file.close();
+    OptionSources sources;
+    return read_config_file(path, sources).message();
+  };
+  std::string wrong = save_and_read();
+  EXPECT_GE(std::filesystem::file_size(path), 106'604);
+  EXPECT_EQ(wrong, path +
+                       ", line 21: bind: there is no such option; write listen = \"HOST:PORT\". "
+                       "This looks like a redis.conf, and ram needs few of its settings: start "
+                       "with an empty file, and add only those that you have changed");
+  for (int edits = 0; !wrong.empty(); wrong = save_and_read()) {
+    ASSERT_LT(++edits, 100) << wrong;
+    std::string& line = lines.at(std::stoul(wrong.substr(path.size() + strlen(", line "))) - 1);
+    if (const size_t at = wrong.find("; write "); at != std::string::npos) {
+      line = wrong.substr(0, wrong.rfind('"') + 1).substr(at + strlen("; write "));
+    } else {
+      ASSERT_TRUE(wrong.find("remove ") != std::string::npos || wrong.ends_with("CONFIG SET") ||
+                  wrong.find("CONFIG SET.") != std::string::npos)
+          << wrong;
+      line.clear();
+    }
+  }
+  std::filesystem::remove(path);
 }
 
 TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
@@ -175,7 +244,7 @@ TEST(ConfigFile, WhatIsNoFileIsSaid) {
   EXPECT_NE(read_config_file("/nowhere/ram.toml", sources).message().find("No such file"),
             std::string::npos);
   EXPECT_NE(read_config_file("/", sources).message().find("directory"), std::string::npos);
-  EXPECT_NE(read_config_file("/dev/zero", sources).message().find("more than 65536 bytes"),
+  EXPECT_NE(read_config_file("/dev/zero", sources).message().find("more than 1048576 bytes"),
             std::string::npos);
 }
 
