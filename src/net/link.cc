@@ -47,6 +47,19 @@ std::string Link::name() const {
 void Link::attempt() {
   attempt_started_ = loop_.now();
   was_refused_ = false;
+  const Shortcut* const shortcut = useful_shortcut();
+  if (shortcut == nullptr) return resolve();
+  required_ = shortcut->peer;
+  dial({shortcut->at});
+}
+
+const Shortcut* Link::useful_shortcut() const {
+  const std::optional<Shortcut>& known = options_.shortcut;
+  return known && (known->peer != peer_ || known->at == last_endpoint()) ? &*known : nullptr;
+}
+
+void Link::resolve() {
+  required_ = NodeId();
   if (std::vector<Endpoint> literal = Endpoint::literal(options_.to); !literal.empty()) {
     return dial(std::move(literal));
   }
@@ -57,15 +70,26 @@ void Link::attempt() {
   }
   // During a cut the answer is slow to come; then the last one has to do.
   timer_.start(options_.connect_timeout, [this] {
-    if (!endpoints_.empty()) return dial(endpoints_);
-    attempt_failed("cannot resolve " + options_.to.host + ": no answer yet");
+    resolving_failed("cannot resolve " + options_.to.host + ": no answer yet");
   });
 }
 
 void Link::resolved(Result<std::vector<Endpoint>> answer) {
-  if (answer.ok()) endpoints_ = std::move(*answer);
+  if (answer.ok()) {
+    endpoints_ = std::move(*answer);
+    unresolved_.clear();
+  }
   if (state_ != State::kResolving) return;  // late: for the next attempt
-  if (endpoints_.empty()) return attempt_failed(answer.status().message());
+  if (!answer.ok()) return resolving_failed(answer.status().message());
+  dial(endpoints_);
+}
+
+void Link::resolving_failed(const std::string& why) {
+  const bool is_news = std::exchange(unresolved_, why).empty();
+  if (endpoints_.empty()) return attempt_failed(why);
+  if (is_news && options_.self.lane == Lane::kControl) {
+    log_.info(name() + ": " + why + "; trying its last address");
+  }
   dial(endpoints_);
 }
 
@@ -79,7 +103,7 @@ void Link::connect(const std::vector<Endpoint>& to) {
   state_ = State::kDialling;
   timer_.cancel();
   dialler_.dial(to, options_.connect_timeout, [this](Result<std::unique_ptr<Stream>> connected) {
-    was_refused_ = reason_of(connected.status()) == Reason::kNobodyListens;
+    was_refused_ = !required_ && reason_of(connected.status()) == Reason::kNobodyListens;
     if (!connected.ok()) return attempt_failed(connected.status().message());
     stream_ = std::move(*connected);
     greet();
@@ -112,11 +136,19 @@ void Link::greet() {
                  std::move(tls));
   stream_->write(preamble());
   stream_->write(frame_bytes(FrameKind::kHello, encode(options_.self)));
+  if (!required_) send_early_frames();
+}
+
+void Link::send_early_frames() {
   stream_->write(std::exchange(early_, {}));
   early_bytes_ = 0;
 }
 
 void Link::attempt_failed(std::string why, bool ask_rarely) {
+  if (required_) {
+    stream_.reset();
+    return resolve();
+  }
   trouble_ = std::move(why);
   // A peer that has just rejected this node need not listen at all of its addresses.
   if (state_ == State::kDialling && was_met_ && !rejection().empty()) {
@@ -159,6 +191,7 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
 }
 
 void Link::note_rejection(std::string why) {
+  if (required_) return;
   // An attempt resolves, connects and greets.
   rejection_.note(loop_.now(), 3 * options_.connect_timeout, std::move(why));
 }
@@ -203,6 +236,8 @@ size_t Link::read(std::string_view unread) {
   } else if (!answer->source) {
     note_rejection("refused by it: " + printable(answer->reason));
     attempt_failed(rejection(), /*ask_rarely=*/true);
+  } else if (required_ && answer->source != required_) {
+    attempt_failed("another node answers");
   } else {
     const std::weak_ptr<void> life = life_;
     came_up(answer->source);
@@ -234,6 +269,7 @@ size_t Link::read_answers(std::string_view unread) {
 void Link::came_up(NodeId peer) {
   state_ = State::kUp;
   timer_.cancel();
+  if (std::exchange(required_, NodeId()) && !early_.empty()) send_early_frames();
   peer_ = peer;
   up_since_ = loop_.now();
   dialler_.prefer(stream_->peer());
@@ -250,7 +286,7 @@ void Link::came_up(NodeId peer) {
 // ---- while there is a stream ----
 
 bool Link::send(std::span<const SharedBytes> pieces) {
-  const bool soon = state_ == State::kResolving || state_ == State::kDialling;
+  const bool soon = state_ == State::kResolving || state_ == State::kDialling || required_;
   if (!soon && (stream_ == nullptr || stream_->closed())) return false;
   size_t bytes = kFrameHeadBytes;
   for (const SharedBytes& piece : pieces) bytes += piece.size();
@@ -276,6 +312,25 @@ void Link::redial(std::string_view reason) {
   attempt_started_ = Instant::min();
   up_since_ = Instant::min();
   cut(std::string(reason));
+}
+
+void Link::set_shortcut(const std::optional<Shortcut>& shortcut) {
+  const bool is_new = std::exchange(options_.shortcut, shortcut) != shortcut;
+  const Shortcut* const useful = useful_shortcut();
+  if (up()) {
+    if (useful == nullptr || useful->peer == peer_) return;
+    if (is_new || loop_.now() >= up_since_ + options_.refused_retry) {
+      redial("another node has its old IP address");
+    }
+    return;
+  }
+  if (!is_new || (useful == nullptr && !required_)) return;
+  // The attempt in progress may have got there already.
+  if (useful != nullptr && !required_ && stream_ != nullptr && stream_->peer() == useful->at)
+    return;
+  stream_.reset();
+  dialler_.cancel();
+  attempt();
 }
 
 void Link::set_timeouts(Duration connect_timeout, Duration dead_after) {
@@ -317,6 +372,7 @@ void Link::broke(std::string reason) {
 }
 
 void Link::let_go() {
+  required_ = NodeId();
   stream_.reset();
   dialler_.cancel();
   early_.clear();

@@ -18,6 +18,10 @@
 // the kernel's would outlast a cut by far. A peer that refuses us is asked more rarely. Whatever
 // keeps the link from coming up is logged once, until it changes.
 //
+// A link to a DNS name tries its Shortcut first, if it has one, and then asks DNS. The peer's id
+// must match there. A failure of that step is not reported, and no frame is sent before it
+// succeeds.
+//
 // Where peers prove themselves (peer_security.h) it is dialled with TLS. If that leads nowhere, and
 // the proof is optional, without it at once: the peer may not have it yet.
 //
@@ -28,6 +32,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +54,14 @@
 
 namespace ram::net {
 
+// Where a peer is known to run, so that DNS is not needed.
+struct Shortcut {
+  Endpoint at;
+  NodeId peer;
+
+  bool operator==(const Shortcut&) const = default;
+};
+
 struct LinkOptions {
   Address to;
   Hello self;  // with the lane of this link
@@ -62,6 +75,7 @@ struct LinkOptions {
   Duration dead_after = Duration::zero();
   size_t backlog_bytes_max = kLinkBacklogBytesMax;
   const PeerSecurity* security = nullptr;  // null: nobody proves anything. Outlives the link
+  std::optional<Shortcut> shortcut = {};   // only if `to` is a name
 };
 
 struct LinkEvents {
@@ -88,6 +102,9 @@ class Link {
   void redial(std::string_view reason);
   // The peer is there, as others have seen: one that waits before it tries again does so at once.
   void hurry();
+  // A new shortcut is tried at once, unless the link is up with that peer. If the link is up with
+  // another, a repeated call tries it again after refused_retry.
+  void set_shortcut(const std::optional<Shortcut>& shortcut);
   // Replaces those of the options. A step of an attempt that has begun keeps its time.
   void set_timeouts(Duration connect_timeout, Duration dead_after);
 
@@ -96,7 +113,9 @@ class Link {
   NodeId peer() const { return up() ? peer_ : NodeId(); }
   // While not up: what was in the way last; empty if nothing yet.
   const std::string& trouble() const { return trouble_; }
-  // The same, if somebody answers there, and it came to nothing; else empty.
+  // "cannot resolve HOST: why", if the link is down and its last lookup failed; else empty.
+  std::string unresolved() const { return up() ? "" : unresolved_; }
+  // The same as trouble(), if somebody answers there, and it came to nothing; else empty.
   std::string refusal() const { return was_met_ && !up() ? trouble_ : rejection(); }
   // Why the node that runs there and this one do not accept each other; empty: that is not known.
   std::string rejection() const { return rejection_.at(loop_.now()); }
@@ -105,7 +124,7 @@ class Link {
   // It waits for the next attempt, and nothing listened at the last.
   bool is_refused() const { return state_ == State::kWaiting && was_refused_; }
   size_t queued_bytes() const {
-    return stream_ != nullptr ? stream_->queued_bytes() : early_bytes_;
+    return (stream_ != nullptr ? stream_->queued_bytes() : 0) + early_bytes_;
   }
   const Address& to() const { return options_.to; }
   // Where the link was last up; Endpoint() if it never was.
@@ -121,7 +140,12 @@ class Link {
   };
 
   void attempt();
+  // Null: there is none, or its peer was last reached elsewhere, as behind NAT.
+  const Shortcut* useful_shortcut() const;
+  void resolve();
   void resolved(Result<std::vector<Endpoint>> answer);
+  void resolving_failed(const std::string& why);
+  void send_early_frames();
   void dial(std::vector<Endpoint> to);
   void connect(const std::vector<Endpoint>& to);
   void greet();
@@ -147,6 +171,8 @@ class Link {
   State state_ = State::kWaiting;
   Resolver resolver_;
   std::vector<Endpoint> endpoints_;  // those of the last good answer
+  std::string unresolved_;
+  NodeId required_;  // while the shortcut is tried: its peer
   Dialler dialler_;
   std::vector<Endpoint> dialled_;   // in this attempt, less those whose greeting failed
   std::vector<SharedBytes> early_;  // frames that wait for a stream

@@ -384,6 +384,46 @@ TEST_F(LinkTest, FindsAPeerByName) {
   EXPECT_EQ(lost->trouble().rfind("cannot resolve no-such-host.invalid: ", 0), 0U);
 }
 
+TEST_F(LinkTest, AShortcutNeedsNoDns) {
+  Bob bob(loop, log);
+  LinkOptions given = options({"no-such-host.invalid", 1});
+  given.shortcut = {bob.endpoint(), kBob};
+  const auto link = dial(given);
+  const SharedBytes early(std::string("early"));
+  EXPECT_TRUE(link->send({&early, 1}));
+  ASSERT_TRUE(until([&] { return bob.frames == 1; }));
+  EXPECT_EQ(link->peer(), kBob);
+}
+
+TEST_F(LinkTest, AnotherNodeAtTheShortcutGetsNoFrameAndCountsForNothing) {
+  Bob bob(loop, log);
+  Bob stranger(loop, log, {.self = NodeId(0xc)});
+  for (const bool refuses : {false, true}) {
+    if (refuses) stranger.admit = Status::invalid("is not wanted");
+    LinkOptions given = options({"localhost", bob.inbound->port()});
+    given.shortcut = {stranger.endpoint(), kBob};
+    const auto link = dial(given);
+    const SharedBytes early(std::string("early"));
+    EXPECT_TRUE(link->send({&early, 1}));
+    ASSERT_TRUE(until([&] {
+      EXPECT_EQ(link->rejection(), "");
+      return link->up() && bob.frames == (refuses ? 2U : 1U);
+    }));
+    EXPECT_EQ(link->peer(), kBob);
+  }
+  EXPECT_EQ(stranger.asked, 2);
+  EXPECT_EQ(stranger.frames, 0U);
+}
+
+TEST_F(LinkTest, AShortcutReplacesALinkToTheNodeThatHasTheOldAddress) {
+  Bob bob(loop, log);
+  Bob stranger(loop, log, {.self = NodeId(0xc)});
+  const auto link = dial(options({"localhost", stranger.inbound->port()}));
+  ASSERT_TRUE(until([&] { return link->up(); }));
+  link->set_shortcut(Shortcut{bob.endpoint(), kBob});
+  EXPECT_TRUE(until([&] { return link->peer() == kBob; }));
+}
+
 TEST_F(LinkTest, MayBeDestroyedFromItsCallbacksAndAtAnyMoment) {
   Bob bob(loop, log);
   std::unique_ptr<Link> link;

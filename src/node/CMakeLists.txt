@@ -13,7 +13,7 @@ ram_layer(NAME node
           membership/shared_options.cc
           membership/failover.cc membership/fixed_options.cc membership/incarnations.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
-          membership/succession.cc
+          membership/bootstrap_check.cc membership/staying.cc membership/succession.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/meetings.cc membership/membership_identity.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
@@ -28,6 +28,7 @@ ram_layer(NAME node
           progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/pending_records.cc reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
+          report/lost_quorum.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
           report/flush_log.cc report/rejections.cc report/verdict.cc

@@ -123,7 +123,10 @@ struct CoreOptions {
   bool adopt_options = false;
   bool no_read_lease = false;
   bool avoid_leading = false;
+  bool revisions_from_clock = false;
+  std::string check_before_bootstrap = {};
   GivenOptions given = {};
+  Duration stay_max = {};  // --leave-timeout with --stay-while-needed, and otherwise zero
   // Called with the parameters that this node runs with, whenever it enters a cluster. May be null.
   std::function<void(const machine::Parameters&)> on_enter = nullptr;
   // Divides this node's own memory limit into shares, which lower `limits`. Null: no shares.

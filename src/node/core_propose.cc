@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/revision_floor.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/node_core.h"
@@ -28,6 +29,17 @@ NodeId dead_incarnation(const LocalNode& node) {
   if (self == nullptr || members.voters() != 1 || !node.leads()) return {};
   const auto described = decode_description(self->description);
   return described && described->client.empty() ? incarnation_of(*self) : NodeId();
+}
+
+bool has_unapplied_writes(const LocalNode& node) {
+  const consensus::EntryLog& log = node.replica().log();
+  for (LogIndex index = node.applied().next(); log.has(index); ++index) {
+    if (log.at(index).kind != EntryKind::kRecord) continue;
+    const machine::RecordKind kind =
+        machine::RecordReader(log.at(index).payload.view()).header().kind;
+    if (kind == machine::RecordKind::kTransactions) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -174,8 +186,31 @@ void NodeCore::submit_record(Instant now, SharedBytes& record) {
 
 void NodeCore::append_record(Instant now, SharedBytes& record) {
   RAM_CHECK(!membership_.is_handing_over());
+  // A forwarded record can arrive between an election and the next pass.
+  if (node_.options().revisions_from_clock) [[unlikely]]
+    raise_revision_to_clock(now);
   machine::stamp_record(record, node_.clock().wall(), count_time());
   (void)node_.replica().submit(now, record);
+}
+
+// Each leader of a cluster that has logged no write begins with this record, because that of an
+// earlier leader may have been lost. Requires: this node leads, with --revisions-from-clock.
+void NodeCore::raise_revision_to_clock(Instant now) {
+  const Term term = node_.replica().term();
+  if (node_.machine().revision() || raised_in_ == term) return;
+  raised_in_ = term;
+  if (has_unapplied_writes(node_)) return;
+  if (node_.machine().level() < kLevelFive) {
+    return node_.log().warning(
+        "--revisions-from-clock has no effect, because the cluster is below format level 5; "
+        "bootstrap it with ram 0.6 or later on all nodes, and without --hold-level");
+  }
+  const WallMs wall = node_.clock().wall();
+  SetShard change;
+  change.revision_floor = Revision(clock_floor(wall));
+  SharedBytes record(machine::encode_set_shard(node_.id(), change));
+  machine::stamp_record(record, wall, count_time());
+  if (!node_.replica().submit(now, record)) raised_in_ = Term();
 }
 
 }  // namespace ram::node

@@ -46,6 +46,11 @@ class Network {
   virtual std::string rejection(const std::string& /*address*/) const { return {}; }
   // `address` leads to this node, or to something whose handshake has not succeeded yet.
   virtual bool may_lead_here(const std::string& /*address*/) const { return false; }
+  // Another node runs at `address`: a link to it is up, or one of the two rejects the other.
+  virtual bool is_running(const std::string& /*address*/) const { return false; }
+  // `address` is that of a member, whose process is `incarnation`. If that has connected to this
+  // node, the links to `address` may dial it without DNS. Call it with each heartbeat.
+  virtual void locate(const std::string& /*address*/, NodeId /*incarnation*/) {}
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

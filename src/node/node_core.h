@@ -257,6 +257,7 @@ class NodeCore final : consensus::Transport,
   // Stamps `record`, in place if nobody else holds it.
   void submit_record(Instant now, SharedBytes& record);
   void append_record(Instant now, SharedBytes& record);
+  void raise_revision_to_clock(Instant now);
 
   // ---- writes that need no commit (core_no_ops.cc) ----
   // For a reason other than the quorum or the memory limit.
@@ -410,6 +411,7 @@ class NodeCore final : consensus::Transport,
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
   OwnReservations own_reservations_;
   Leadership leadership_;
+  Term raised_in_;  // the last term in which this node logged the clock's revision floor
   Instant last_renewal_ = Instant::min();  // of any node's reservation, as far as is known here
   WaitingReads reads_;
   ReplicationWaits replication_waits_;

@@ -10,6 +10,9 @@
 namespace ram::node {
 namespace {
 
+// Longer than the resolver takes to give up on one name server, and to ask the next.
+constexpr Duration kLookupPatience = std::chrono::seconds(8);
+
 net::Address address_of(const std::string& text) {
   const Result<net::Address> address = net::Address::parse(text);
   RAM_CHECK(address.ok());  // check_options
@@ -21,8 +24,9 @@ net::Address address_of(const std::string& text) {
 Directory::Entry::Entry(net::Loop& loop, std::string name_given)
     : name(std::move(name_given)), resolver(loop), timer(loop) {}
 
-Directory::Directory(net::Loop& loop, const std::vector<std::string>& names, Answer answer)
-    : loop_(loop), answer_(std::move(answer)) {
+Directory::Directory(net::Loop& loop, Log& log, const std::vector<std::string>& names,
+                     Answer answer)
+    : loop_(loop), log_(log), answer_(std::move(answer)) {
   for (const std::string& name : names) ask(entries_.emplace_back(loop, name));
 }
 
@@ -50,11 +54,22 @@ std::vector<std::string> Directory::hosts(const std::string& name,
 void Directory::ask(Entry& entry) {
   // A name server that is cut off takes its time; the question is under way until then.
   entry.timer.start(loop_.now() + interval_, [this, &entry] { ask(entry); });
-  if (entry.resolver.asking()) return;
+  if (entry.resolver.asking()) {
+    if (loop_.now() - entry.asked < kLookupPatience) return;
+    return on_failure(entry, "cannot resolve " + address_of(entry.name).host + ": no answer yet");
+  }
+  entry.asked = loop_.now();
   entry.resolver.ask(address_of(entry.name),
                      [this, &entry](const Result<std::vector<net::Endpoint>>& answer) {
-                       if (answer.ok()) answer_(entry.name, hosts(entry.name, *answer));
+                       if (!answer.ok()) return on_failure(entry, answer.status().message());
+                       if (unresolved_.erase(entry.name) > 0)
+                         log_.info(entry.name + " resolves now");
+                       answer_(entry.name, hosts(entry.name, *answer));
                      });
+}
+
+void Directory::on_failure(const Entry& entry, const std::string& why) {
+  if (unresolved_.insert_or_assign(entry.name, why).second) log_.info(why + "; trying again");
 }
 
 }  // namespace ram::node

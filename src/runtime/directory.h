@@ -9,10 +9,12 @@
 #include <chrono>
 #include <functional>
 #include <list>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "net/address.h"
 #include "net/resolver.h"
 #include "net/timer.h"
@@ -25,9 +27,11 @@ class Directory {
   // `name` as in the list. The addresses of several hosts; for one host, `name` itself.
   using Answer = std::function<void(const std::string& name, std::vector<std::string> addresses)>;
 
-  // Asks now, and every second; of answers that are errors nothing is said.
-  Directory(net::Loop& loop, const std::vector<std::string>& names, Answer answer);
+  // Asks now, and every second. A name that stops resolving is logged once. `log` outlives this.
+  Directory(net::Loop& loop, Log& log, const std::vector<std::string>& names, Answer answer);
 
+  // Why the last lookups failed, by name.
+  const std::map<std::string, std::string>& unresolved() const { return unresolved_; }
   // From now on asks every five seconds, which is enough for a member.
   void slow_down() { interval_ = std::chrono::seconds(5); }
 
@@ -43,14 +47,18 @@ class Directory {
     const std::string name;
     net::Resolver resolver;
     net::Timer timer;
+    Instant asked{};
   };
 
   void ask(Entry& entry);
+  void on_failure(const Entry& entry, const std::string& why);
 
   net::Loop& loop_;
+  Log& log_;
   const Answer answer_;
   Duration interval_ = std::chrono::seconds(1);
   std::list<Entry> entries_;
+  std::map<std::string, std::string> unresolved_;
 };
 
 }  // namespace ram::node

@@ -39,7 +39,8 @@ TEST(Directory, IpAddressesAreNoNames) {
 TEST(Directory, AsksAgainAndAgain) {
   net::Loop loop;
   size_t answers = 0;
-  const Directory directory(loop, {"localhost:7"},
+  net::TestLog log;
+  const Directory directory(loop, log, {"localhost:7"},
                             [&](const std::string& name, const List& addresses) {
                               EXPECT_EQ(name, "localhost:7");
                               EXPECT_FALSE(addresses.empty());

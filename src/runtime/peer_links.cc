@@ -10,6 +10,16 @@
 #include "node/peer/member_description.h"
 
 namespace ram::node {
+namespace {
+
+// Nothing: `address` has an IP address, or is invalid.
+std::optional<uint16_t> port_of_name(const std::string& address) {
+  const Result<net::Address> parsed = net::Address::parse(address);
+  if (!parsed.ok() || !net::Endpoint::literal(*parsed).empty()) return std::nullopt;
+  return parsed->port;
+}
+
+}  // namespace
 
 PeerLinks::PeerLinks(net::Loop& loop, Log& log, uint64_t seed, Duration failover_after,
                      Events events, Duration unused_max,
@@ -73,6 +83,15 @@ std::string PeerLinks::refusals() const {
     line.append(line.empty() ? "" : "; ").append("no link to " + addresses).append(": " + why);
   }
   return line;
+}
+
+std::map<std::string, std::string> PeerLinks::unresolved() const {
+  std::map<std::string, std::string> failures;
+  for (const auto& [address, to] : links_[static_cast<size_t>(Lane::kControl)]) {
+    std::string why = to.link != nullptr ? to.link->unresolved() : "";
+    if (!why.empty()) failures[address] = std::move(why);
+  }
+  return failures;
 }
 
 std::vector<net::Endpoint> PeerLinks::endpoints_of(const consensus::Configuration& members) const {
@@ -152,6 +171,58 @@ const net::Link* PeerLinks::control_link(const std::string& address) const {
   return found == links.end() ? nullptr : found->second.link.get();
 }
 
+const net::Link* PeerLinks::live_control_link(const std::string& address) const {
+  const ByAddress& links = links_[static_cast<size_t>(Lane::kControl)];
+  const auto found = links.find(address);
+  if (found == links.end()) return nullptr;
+  const Outbound& to = found->second;
+  const net::Link* const link = to.carrier.empty() ? to.link.get() : control_link(to.carrier);
+  return link != nullptr && link->up() && link->peer() == to.peer ? link : nullptr;
+}
+
+bool PeerLinks::is_running(const std::string& address) const {
+  if (const net::Link* const live = live_control_link(address)) return live->peer() != self_.source;
+  const net::Link* const link = control_link(address);
+  return link != nullptr && !link->rejection().empty();
+}
+
+void PeerLinks::locate(const std::string& address, NodeId incarnation) {
+  const auto found = lane_of(Lane::kControl).find(address);
+  const std::optional<uint16_t> port = port_of_name(address);
+  if (found == lane_of(Lane::kControl).end() || !port) return;
+  const net::PeerInfo* const member = inbound_.find(incarnation, Lane::kControl);
+  // The connection of a member whose machine has died can outlast the start of its successor.
+  const NodeId claimant = found->second.claimant;
+  std::optional<net::Shortcut> shortcut;
+  if (member != nullptr && member->address == address && (!claimant || claimant == incarnation)) {
+    // A socket that listens on [::] shows an IPv4 address in the form of IPv6, and DNS does not.
+    const auto plain = net::Endpoint::literal({member->from.host(), *port});
+    const bool is_mapped = !plain.empty() && !plain.front().is_ipv6();
+    shortcut = {is_mapped ? plain.front() : member->from.with_port(*port), incarnation};
+  }
+  set_shortcut(address, Lane::kControl, shortcut);
+}
+
+std::optional<net::Shortcut> PeerLinks::shortcut_by_control(const std::string& address) const {
+  const net::Link* const control = live_control_link(address);
+  if (control == nullptr || !port_of_name(address)) return std::nullopt;
+  return net::Shortcut{control->last_endpoint(), control->peer()};
+}
+
+void PeerLinks::set_shortcut(const std::string& address, Lane lane,
+                             const std::optional<net::Shortcut>& shortcut) {
+  const auto found = lane_of(lane).find(address);
+  if (found == lane_of(lane).end()) return;
+  Outbound& to = found->second;
+  // A stale answer has led to a node to which there is a link already.
+  if (shortcut && !to.carrier.empty() && to.peer != shortcut->peer) {
+    to.carrier.clear();
+    to.peer = NodeId();
+    to.link = dial(address, lane);
+  }
+  if (to.link != nullptr) to.link->set_shortcut(shortcut);
+}
+
 bool PeerLinks::is_refused(const std::string& address) const {
   const net::Link* const link = control_link(address);
   return link != nullptr && link->is_refused();
@@ -187,6 +258,7 @@ std::unique_ptr<net::Link> PeerLinks::dial(const std::string& address, Lane lane
   options.connect_timeout = timeouts_.link_step;
   options.dead_after = dead_after(lane);
   options.security = security_.get();
+  if (lane != Lane::kControl) options.shortcut = shortcut_by_control(address);
   net::LinkEvents events;
   events.on_up = [this, address, lane](NodeId peer) { on_up(address, lane, peer); };
   if (lane == Lane::kControl) {
@@ -216,6 +288,7 @@ void PeerLinks::on_up(const std::string& address, Lane lane, NodeId peer) {
   }
   if (lane == Lane::kControl) {
     for (const Lane other : {Lane::kLog, Lane::kBulk}) {
+      for (const std::string& one : addresses) set_shortcut(one, other, shortcut_by_control(one));
       const auto found = lane_of(other).find(address);
       if (found != lane_of(other).end() && found->second.link != nullptr)
         found->second.link->hurry();
@@ -231,6 +304,7 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
     const auto found = lane_of(lane).find(address);
     if (found == lane_of(lane).end()) continue;
     Outbound& to = found->second;
+    to.claimant = peer;
     if (to.link != nullptr && to.link->is_refused()) to.link->hurry();
     if (!to.peer || to.peer == peer) continue;
     to.peer = NodeId();
@@ -249,7 +323,9 @@ void PeerLinks::on_control_down(const std::string& address, std::string_view rea
   for (const Lane lane : {Lane::kLog, Lane::kBulk}) {
     for (auto& [other, to] : lane_of(lane)) {
       const bool same = other == address || (peer && to.peer == peer);
-      if (same && to.link != nullptr) to.link->redial(reason);
+      if (!same || to.link == nullptr) continue;
+      to.link->set_shortcut(std::nullopt);
+      to.link->redial(reason);
     }
   }
 }

@@ -6,6 +6,10 @@
 // and carries the traffic of the others. An address is dialled again when a different peer connects
 // to this node and claims that address.
 //
+// Members that are connected need no DNS. The control link to a member's name may dial the IP
+// address from which that member has connected, and the other lanes dial where the control link is
+// up.
+//
 // Answers to entries and records go back on the connection that brought them. TCP's own
 // acknowledgements then travel with the frames, which halves the packets of a commit. Now and then
 // an answer to each peer takes the control link, so that a fault of that link still shows.
@@ -76,6 +80,8 @@ class PeerLinks final : public Network {
   // One line that says why reachable nodes refuse this node. Empty if none does, or their links are
   // up.
   std::string refusals() const;
+  // Why the links that are down could not resolve their names, by address.
+  std::map<std::string, std::string> unresolved() const;
   // Why the changed secret or certificate for peers could not be loaded; empty: nothing failed.
   std::string reload_failure() const { return security_ ? security_->reload_failure() : ""; }
   // Where the other `members` were last reached, as far as this node has connected to them.
@@ -88,6 +94,8 @@ class PeerLinks final : public Network {
   bool is_refused(const std::string& address) const override;
   std::string rejection(const std::string& address) const override;
   bool may_lead_here(const std::string& address) const override;
+  bool is_running(const std::string& address) const override;
+  void locate(const std::string& address, NodeId incarnation) override;
   void forget(const std::string& address) override;
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return inbound_.bytes_received(source, lane);
@@ -100,6 +108,7 @@ class PeerLinks final : public Network {
     NodeId peer;          // the node that last answered at this address
     std::string carrier;  // another address of that peer, whose link is used; empty: none
     Instant next_probe = Instant::min();  // on the control lane: when an answer must take it
+    NodeId claimant = {};  // the last node that connected to this one with this address
   };
   using ByAddress = std::map<std::string, Outbound>;
 
@@ -107,6 +116,12 @@ class PeerLinks final : public Network {
   Duration dead_after(Lane lane) const;
   // Null: there is none.
   const net::Link* control_link(const std::string& address) const;
+  // The control link that carries the traffic for `address`. Null: none is up.
+  const net::Link* live_control_link(const std::string& address) const;
+  // Where that link is up, if `address` is a DNS name.
+  std::optional<net::Shortcut> shortcut_by_control(const std::string& address) const;
+  void set_shortcut(const std::string& address, Lane lane,
+                    const std::optional<net::Shortcut>& shortcut);
   std::unique_ptr<net::Link> dial(const std::string& address, Lane lane);
   // Whether sending `frame` would neither dial nor cut a link. A visitor may do neither.
   bool only_writes(const std::string& address, Lane lane, const Pieces& frame) const;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "base/check.h"
@@ -96,6 +97,15 @@ bool ignores_tls_files(const NodeOptions& options) {
 bool is_outsider(const NodeStatus& status) {
   return status.role == NodeRole::kJoining && !status.disk.loading &&
          status.disk.start != DiskStart::kResumed;
+}
+
+// `failures` has the resolver's message for each address.
+std::string describe_unresolved(const std::map<std::string, std::string>& failures) {
+  if (failures.empty()) return {};
+  std::string names;
+  for (const auto& [address, why] : failures)
+    names.append(names.empty() ? "" : ", ").append(address);
+  return "DNS to answer for " + names + " (" + failures.begin()->second + ")";
 }
 
 MemoryShares shares_of(const NodeOptions& options, const ProcessMemory& memory, uint64_t room,
@@ -380,7 +390,13 @@ void Runtime::make_core() {
   for (const auto* list : {&core.join, &core.split_from}) {
     for (const std::string& name : Directory::names_in(*list)) core.names.insert(name);
   }
-  const std::vector<std::string> names(core.names.begin(), core.names.end());
+  std::vector<std::string> names(core.names.begin(), core.names.end());
+  if (!options_.check_before_bootstrap.empty()) {
+    core.check_before_bootstrap = canonical({options_.check_before_bootstrap}).front();
+    if (!core.names.contains(core.check_before_bootstrap)) {
+      names.push_back(core.check_before_bootstrap);
+    }
+  }
   // A core that expects a founder, and has no address to ask, bootstraps nothing.
   core.expect = waits_for_join_list() ? 1 : options_.expect;
   core.former = former_;
@@ -401,6 +417,8 @@ void Runtime::make_core() {
   core.non_voting = options_.non_voting;
   core.no_read_lease = options_.no_read_lease;
   core.avoid_leading = options_.avoid_leading;
+  core.revisions_from_clock = options_.revisions_from_clock;
+  if (options_.stay_while_needed) core.stay_max = options_.leave_timeout;
   if (data_) core.disk = &data_->directory();
   core.count_downtime = options_.count_downtime;
   core.no_bootstrap = options_.no_bootstrap;
@@ -438,7 +456,7 @@ void Runtime::make_core() {
     core_->membership().resolved(loop_->now(), name, std::move(addresses));
     news_ = true;
   };
-  directory_ = std::make_unique<Directory>(*loop_, names, resolved);
+  directory_ = std::make_unique<Directory>(*loop_, *log_, names, resolved);
   news_ = true;
 }
 
@@ -541,12 +559,24 @@ NodeStatus Runtime::status(Instant now) const {
   if (const std::string why = links_->reload_failure(); !why.empty()) {
     add_health_reason(status, HealthCode::kReloadFailed, why, tls::kReloadAdvice);
   }
-  if (status.role != NodeRole::kJoining) return status;
-  if (waits_for_join_list() && core_->membership().uncommitted())
-    status.waiting_for = "a join list";
-  const std::string refusals = links_->refusals();
-  if (!refusals.empty() && !status.waiting_for.empty()) status.waiting_for += "; ";
-  status.waiting_for += refusals;
+  const auto add = [&status](const std::string& line) {
+    if (!line.empty() && !status.waiting_for.empty()) status.waiting_for += "; ";
+    status.waiting_for += line;
+  };
+  std::map<std::string, std::string> unresolved = links_->unresolved();
+  if (directory_)
+    unresolved.insert(directory_->unresolved().begin(), directory_->unresolved().end());
+  if (status.role == NodeRole::kJoining) {
+    if (waits_for_join_list() && core_->membership().uncommitted())
+      status.waiting_for = "a join list";
+    add(links_->refusals());
+  } else if (!unresolved.empty()) {
+    // The join list may name nodes that are gone for good.
+    const std::vector<std::string> members = core_->node().peers().addresses_of_members();
+    std::erase_if(unresolved,
+                  [&](const auto& name) { return std::ranges::count(members, name.first) == 0; });
+  }
+  add(describe_unresolved(unresolved));
   return status;
 }
 
@@ -580,6 +610,13 @@ void Runtime::turn_leaving(Instant now) {
     loop_->stop();
   } else if (core_->membership().has_left() || is_outsider(core_->status(now))) {
     log_->info("left the cluster");
+    loop_->stop();
+  } else if (core_->membership().departure().has_recovered() && !data_ &&
+             core_->status(now).members == 1) {
+    left_ = Status::unavailable(
+        "stopped with the only copy of the data, because no other node joined within "
+        "--leave-timeout; restore a dump with --bootstrap-from");
+    log_->error(left_.message());
     loop_->stop();
   } else {
     left_ = Status::unavailable(

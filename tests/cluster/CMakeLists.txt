@@ -44,6 +44,8 @@ foreach(part IN ITEMS
     blocking pipelines ordered streams tls systemd votes contention large_strings)
   ram_cluster_test(${part})
 endforeach()
+ram_cluster_test(controlled)
+ram_cluster_test(dns LABELS more)
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)
 ram_cluster_test(shell)

@@ -53,8 +53,12 @@ class Hosts:
 
     def say(self, hosts):
         """NAME stands for these from now on."""
-        self._path.write_text(self._before + "".join(f"{host} {NAME}\n" for host in hosts),
-                              encoding="utf-8")
+        self.write((host, NAME) for host in hosts)
+
+    def write(self, entries):
+        """Only these pairs of an address and a name exist from now on, besides the machine's."""
+        text = self._before + "".join(f"{host} {name}\n" for host, name in entries)
+        self._path.write_text(text, encoding="utf-8")
 
 
 class Names(unittest.TestCase):

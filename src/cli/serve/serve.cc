@@ -113,6 +113,10 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
                 "cluster; if all nodes have the flag, none starts again after a full stop. Add "
                 "--data-dir, or drop the flag");
   }
+  if (options.stay_while_needed && options.leave_timeout <= std::chrono::nanoseconds(0)) {
+    options.log(Severity::kWarning,
+                "--stay-while-needed has no effect, because --leave-timeout is 0; raise that");
+  }
   options.memory_bytes_max_is_set = sources.is_set("max-memory");
   if (options.memory_bytes_max_is_set || !options.non_voting) {
     options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,
@@ -143,6 +147,8 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   }
   ServerOptions for_server = static_cast<const ServerOptions&>(options);
   for_server.log_from = Severity::kDebug;  // the log itself knows from which level on
+  // A restore takes any other revision than 0 for an existing cluster, and has its own floor.
+  if (!options.found_from.empty()) for_server.revisions_from_clock = false;
   Result<server::Plan> plan = server::make_plan(std::move(for_server));
   if (!plan.ok()) return plan;
   resp::FrontOptions& limits = plan->front.limits;

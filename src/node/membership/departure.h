@@ -36,7 +36,13 @@ class Departure {
     stop_at_ = std::min(stop_at_, now + timeouts.no_quorum);
     return now >= stop_at_;
   }
+  // The others still need this node, so that wait begins anew.
+  void postpone() { stop_at_ = kNever; }
   bool begun() const { return begun_; }
+
+  // A node that recovers the cluster while it leaves must pass the data on before it exits.
+  void on_recovery() { has_recovered_ = begun_; }
+  bool has_recovered() const { return has_recovered_; }
 
   // The leader permits this node to leave, or to stop as a member. The leader renews the permission
   // for as long as this node asks.
@@ -98,6 +104,7 @@ class Departure {
   bool over_ = false;
   bool was_member_ = false;
   bool expelled_ = false;
+  bool has_recovered_ = false;
   uint64_t beats_ = 0;  // heartbeats without a leader
   Instant next_announcement_{};
   Instant withdrawn_until_ = kNever;

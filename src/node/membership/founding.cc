@@ -44,7 +44,7 @@ Founding::Founding(Self self, Random random, Post post, Log& log)
     : self_(std::move(self)), random_(random), post_(std::move(post)), log_(log) {}
 
 void Founding::start(Instant now) {
-  if (!alone() || !resolved()) ask(now);
+  if (!alone() || !resolved() || check_.is_on()) ask(now);
   if (self_.expect == 0) propose_if_all_fresh(now);
 }
 
@@ -78,7 +78,7 @@ void Founding::on_time(Instant now) {
   ask(now);
   if (phase_ != Phase::kFresh) {
     tell_members();
-  } else if (self_.expect != 0) {
+  } else if (self_.expect != 0 || check_.is_on()) {
     // Here alone: every address that is known by now was asked, and what came was read.
     propose_if_all_fresh(now);
   }
@@ -87,6 +87,7 @@ void Founding::on_time(Instant now) {
 void Founding::on_resolved(Instant now, const std::string& name,
                            std::vector<std::string> addresses) {
   if (phase_ == Phase::kMember || abandoned_ || addresses.empty()) return;
+  check_.on_resolved(now, name, addresses);
   if (!self_.names.contains(name)) return;
   if (addresses.size() > kJoinListMax) addresses.resize(kJoinListMax);
   behind_[name] = std::move(addresses);
@@ -128,6 +129,11 @@ void Founding::ask(Instant now) {
       question.question = ++question_;
       post_(address, question);
     }
+  } else {
+    check_.ask(now, resolved(), [&](const std::string& address, Nonce nonce) {
+      question.question = nonce;
+      post_(address, question);
+    });
   }
   std::erase_if(answers_, [&](const auto& entry) {
     return now - entry.second.at > 8 * self_.ask_every;  // no news any more
@@ -231,6 +237,11 @@ void Founding::propose_if_all_fresh(Instant now) {
   }
   if (!members || members->find(self_.id) == nullptr || !name_taken_twice().empty()) return;
   if (!self_.known.empty() && (members->servers.size() == 1 || !members_seen(now).empty())) return;
+  if (!check_.objection(now, *members).empty()) return;
+  if (check_.is_unresolved()) {
+    log_.warning(self_.check.name +
+                 " does not resolve, so this node bootstraps without --check-before-bootstrap");
+  }
   if (!alone()) {
     log_.info("all of " + as_line(self_.list) +
               " are reachable and in no cluster: bootstrapping one");
@@ -337,6 +348,7 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
     if (!founders || !self_.understands(note.proposal)) return;
     // The cluster that is there, or may be, is to be joined; who proposes does not see it.
     if (!members_seen(now).empty() || unheard(now)) return;
+    if (!check_.objection(now, members).empty()) return;
     accept(note.proposal);
   }
   if (note.proposal.cluster != proposal_->cluster) {

@@ -50,6 +50,7 @@
 #include "base/level.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "node/membership/bootstrap_check.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
@@ -78,6 +79,7 @@ class Founding {
     bool no_bootstrap = false;  // the flag, which overrides set_may_bootstrap()
     // Network::may_lead_here(), for `address`.
     std::function<bool()> may_reach_itself = [] { return false; };
+    BootstrapCheck::Options check = {};
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;
@@ -93,6 +95,10 @@ class Founding {
   void on_resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
   // An answer to a question of ours.
   void on_standing(Instant now, NodeId source, ClusterId cluster, const Standing& standing);
+  // The same, if the question was for --check-before-bootstrap. False: it was not.
+  bool on_check_answer(Instant now, NodeId source, ClusterId cluster, const Standing& standing) {
+    return check_.on_answer(now, source, cluster, standing);
+  }
   void on_note(Instant now, NodeId source, const FoundingNote& note);
   // A message of `cluster` arrived from one of its members: if it is ours, it has been started.
   void on_cluster_seen(ClusterId cluster);
@@ -123,7 +129,7 @@ class Founding {
   // True: this incarnation is to be given up.
   bool abandoned() const { return abandoned_; }
   // Fresh, and these addresses answered lately that they are members of a cluster: those that our
-  // list led to, or else those that were known.
+  // list led to, or else those that were known, or else those of --check-before-bootstrap.
   std::vector<std::string> members_seen(Instant now) const;
   // A line for people: our list leads to two clusters that have a leader each, so that neither may
   // be joined. Empty: it does not.
@@ -198,6 +204,7 @@ class Founding {
   Random random_;
   const Post post_;
   Log& log_;
+  BootstrapCheck check_{self_.check};
 
   Phase phase_ = Phase::kFresh;
   bool abandoned_ = false;

@@ -44,7 +44,7 @@ std::vector<std::string> Founding::members_seen(Instant now) const {
   }
   // What our list leads to may be lost, and have been recovered where we lived before.
   if (!led) listed.insert(listed.end(), known.begin(), known.end());
-  return listed;
+  return listed.empty() ? check_.members(now) : listed;
 }
 
 std::string Founding::two_clusters(Instant now) const {
@@ -166,7 +166,7 @@ std::string Founding::waiting_for(Instant now) const {
   }
   const auto own = targets_.find(self_.address);
   if (own != targets_.end() && answers_.empty() && now - own->second.heard > 8 * self_.ask_every &&
-      !self_.may_reach_itself()) {
+      !self_.list.empty() && !self_.may_reach_itself()) {
     return "no answer from " + as_line(self_.list) + "; nor does " + self_.address +
            ", which this node advertises, lead to it: another node advertises " + self_.address +
            ", or nobody can dial it; give each its own --advertise";
@@ -193,6 +193,7 @@ std::string Founding::waiting_for(Instant now) const {
     if (!behind_.contains(name)) unknown.push_back(name);
   }
   if (!unknown.empty()) return "no answer from " + as_line(unknown);
+  if (std::string awaited = check_.objection(now, {}); !awaited.empty()) return awaited;
   if (self_.expect != 0) return expected_missing();
   if (const std::string name = shared_name(); !name.empty()) {
     return name + " stands for " + std::to_string(behind_.at(name).size()) +

@@ -172,6 +172,12 @@ Founding::Self Membership::founding_self() const {
   self.complain_every = node_.timeouts().waiting_log_interval;
   self.dead_after = node_.timeouts().dead_address;
   self.may_reach_itself = [this] { return node_.peers().may_lead_here(node_.options().address); };
+  self.check = {
+      .name = node_.options().check_before_bootstrap,
+      .shard = node_.options().shard,
+      .answer_lifetime = node_.timeouts().silence,
+      .dead_after = node_.timeouts().dead_address,
+      .is_running = [this](const std::string& at) { return node_.peers().is_running(at); }};
   return self;
 }
 
@@ -305,6 +311,27 @@ std::vector<std::string> Membership::where_members_may_be() const {
   return addresses;
 }
 
+void Membership::on_fresh_node(Instant now, const std::string& description) {
+  const consensus::Configuration& members = node_.replica().latest();
+  std::erase_if(restarted_empty_,
+                [&](const auto& entry) { return members.find(entry.first) == nullptr; });
+  const std::optional<MemberDescription> fresh = decode_description(description);
+  for (const consensus::Server& server : members.servers) {
+    const std::optional<MemberDescription> member = decode_description(server.description);
+    if (fresh && member && (fresh->name == member->name || fresh->address == member->address)) {
+      restarted_empty_[server.id] = now;
+    }
+  }
+}
+
+// A member that is still heard has only a namesake, however often that one asks.
+bool Membership::has_restarted_empty(NodeId member) const {
+  const auto found = restarted_empty_.find(member);
+  if (found == restarted_empty_.end()) return false;
+  const Instant heard = node_.peers().last_heard(member).value_or(Instant::min());
+  return heard + node_.timeouts().leaderless_silence <= found->second;
+}
+
 // ---- messages ----
 
 void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -322,8 +349,14 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
         founding_.standing(standing.question, leader_address, level_of(standing.description));
     if (node_.has_replica() && node_.is_copy()) answer.description = description();
     node_.peers().post(from.address, from.id, answer);
+    // A founder that is slow to start may have asked before it accepted.
+    if (standing.phase == Phase::kFresh && node_.has_replica() &&
+        node_.replica().latest().find(from.id) == nullptr) {
+      on_fresh_node(now, standing.description);
+    }
   }
   if (standing.answer && heading.destination == node_.id()) {
+    if (founding_.on_check_answer(now, from.id, heading.cluster, standing)) return;
     if (founding_.phase() == Phase::kFresh && is_outside_own_shard(standing.description)) return;
     founding_.on_standing(now, from.id, heading.cluster, standing);
     // Another cluster may have taken over a former member's address, so only listed addresses

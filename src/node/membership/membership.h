@@ -7,6 +7,7 @@
 // One thread.
 #pragma once
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,6 +26,7 @@
 #include "node/membership/restart.h"
 #include "node/membership/shared_options.h"
 #include "node/membership/silence_marks.h"
+#include "node/membership/staying.h"
 #include "node/membership/succession.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
@@ -47,6 +49,7 @@ class Membership {
   const Founding& founding() const { return founding_; }
   const Joining& joining() const { return joining_; }
   const Departure& departure() const { return departure_; }
+  const Staying& staying() const { return staying_; }
   const Admission& admission() const { return admission_; }
   Succession& succession() { return succession_; }
   Restart& restart() { return restart_; }
@@ -113,6 +116,10 @@ class Membership {
   void stop();
   void turn_leaving(Instant now);
   Leaving how_far_gone() const;
+  // This node continues alone, by a recovery.
+  void on_recovery() { departure_.on_recovery(); }
+  // A fresh node has the name or the address of `member`, which has not been heard since.
+  bool has_restarted_empty(NodeId member) const;
   // Ends this incarnation. The next one asks the node at `address`, of `heir`, to admit it.
   void rejoin_at(const std::string& address, ClusterId heir);
   // Ends this incarnation, which may not use its member id for the reason `why`.
@@ -191,6 +198,7 @@ class Membership {
   std::string no_join_note(const consensus::Configuration& members) const;
   bool is_outside_own_shard(const std::string& description) const;
   bool may_join(ClusterId cluster) const;
+  void on_fresh_node(Instant now, const std::string& description);
   // Addresses, not our own, of members of our cluster; and those of the list as well.
   std::vector<std::string> addresses_of_members() const;
   std::vector<std::string> where_members_may_be() const;
@@ -234,6 +242,8 @@ class Membership {
   bool has_discarded_ = false;
   bool is_loading_again_ = false;
   Departure departure_;
+  Staying staying_{node_, obstacle_of_};
+  std::map<NodeId, Instant> restarted_empty_;  // when the fresh node was last heard, by member
   Restart restart_{node_, founding_, joining_, departure_, list_, meetings_};
   bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;

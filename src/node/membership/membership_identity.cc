@@ -61,6 +61,7 @@ std::string Membership::no_join_note(const consensus::Configuration& members) co
   const CoreOptions& options = node_.options();
   // A list that is discovered, or given while the node runs, may be empty for now.
   if (options.expect != 0 || list_.is_replaced()) return "";
+  if (!options.check_before_bootstrap.empty()) return "";  // that name leads to the cluster
   const auto is_other = [&](const std::string& entry) { return entry != options.address; };
   if (std::ranges::any_of(list_.entries(), is_other)) return "";
   std::vector<std::string> addresses;

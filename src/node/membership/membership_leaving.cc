@@ -89,12 +89,19 @@ void Membership::turn_stopping(Instant now) {
   } else {
     departure_.close();
   }
-  if (departure_.is_announcement_due(now, node_.timeouts())) announce_leaving(now, Leaving::kSoon);
+  if (departure_.is_announcement_due(now, node_.timeouts())) {
+    announce_leaving(now, Leaving::kSoon);
+    staying_.probe();
+  }
   if (node_.leads()) release_stopping_voters(now);
+  const Staying::Verdict verdict = staying_.turn(now);
+  if (verdict == Staying::Verdict::kStays) return departure_.postpone();
   const bool is_done =
       !hands_over && node_.leader() && is_idle() && has_recent_stamp(node_) && may_stop(now);
   const bool lacks_leader = node_.silence(now) >= node_.timeouts().silence;
-  if (!departure_.is_overdue(now, node_.timeouts()) && !is_done && !lacks_leader) return;
+  const bool is_overdue =
+      departure_.is_overdue(now, node_.timeouts()) || verdict == Staying::Verdict::kTimeIsUp;
+  if (!is_overdue && !is_done && !lacks_leader) return;
   snapshots_.stop_sending("this node stops");
   release_lease(now);
   node_.peers().flush();
@@ -170,7 +177,7 @@ void Membership::turn_leaving(Instant now) {
   if (node_.leads()) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());
-    } else if (nobody_else_is_there(now) &&
+    } else if (nobody_else_is_there(now) && !departure_.has_recovered() &&
                (has_recent_stamp(node_) || departure_.is_overdue(now, node_.timeouts()))) {
       warn_of_stranded_members(node_, admission_, now);
       if (node_.has_disk()) {
@@ -263,6 +270,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   const bool member = node_.replica().latest().find(from.id) != nullptr;
   if (query.leaving != Leaving::kNo) {
     departure_.on_other_leaving(now);
+    if (member) staying_.on_announcement(now, from.id);
     admission_.leave(now, from.id, query.leaving);
     if (member) {
       removal_.hurry();

@@ -226,6 +226,7 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
                        node_.peers(), survivors);
   found_anew_(now);
+  membership_.on_recovery();
   const std::string missing = recovery_->missing(self);
   report_ = "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
             text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
@@ -238,6 +239,11 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
       !with_disks.empty()) {
     report_ += "; a missing node (" + with_disks +
                ") that is not running now needs an empty data directory before it starts";
+  }
+  if (self.leaving && !node_.has_disk()) {
+    report_ += "; " + self.name +
+               " is leaving, and stays until another node has the data, or until --leave-timeout: "
+               "start the other nodes now, if they do not run";
   }
   report_ += warning_of_second_cluster(self.running);
   report_recovery();
@@ -259,8 +265,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == node_.cluster()) {
     answer.quorum = !is_cluster_lost(node_, membership_, now);
-    answer.recovering = recovery_ && recovery_->request().others_are_dead &&
-                        !recovery_->delegate() && !membership_.departure().begun();
+    answer.recovering = recovery_ && recovery_->request().others_are_dead && !recovery_->delegate();
     const LocalNode::LogEnd known = node_.log_end();
     answer.last_term = known.last_term;
     answer.last = known.last;

@@ -144,8 +144,11 @@ Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
         "survivor has data. Start a node that has data; otherwise restart all nodes, which then "
         "start empty, and restore a backup");
   }
-  // The other survivors would discard their data, and then the only copy would exit.
-  if (id == self.id ? self.leaving : survivors_.at(id).report.leaving) {
+  // A survivor that stays would discard its data, and the only copy could then exit too soon.
+  const bool does_any_stay =
+      (!self.leaving && self.has_data) ||
+      std::ranges::any_of(survivors_, [](const auto& one) { return !one.second.report.leaving; });
+  if (does_any_stay && (id == self.id ? self.leaving : survivors_.at(id).report.leaving)) {
     return refuse_recovery((id == self.id ? self.name : name_of(id, self)) +
                            " has the most data, but it is leaving and about to exit; save its data "
                            "with `ram dump --stale`, and recover after it has exited");

@@ -131,8 +131,10 @@ TEST_F(RecoverySurvey, ADelegatedRequestNeedsConfirmationFromTheAskedNode) {
   EXPECT_EQ(verdict().kind, Decision::kContinue);
 }
 
-TEST_F(RecoverySurvey, ALeavingNodeNeverContinues) {
+TEST_F(RecoverySurvey, ALeavingNodeContinuesOnlyIfNoSurvivorStays) {
   self.leaving = true;
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+  hear(3, with_log(3, 9));
   EXPECT_THAT(refusal(), HasSubstr("n2 has the most data, but it is leaving"));
   hear(3, with_log(3, 10));
   EXPECT_EQ(verdict().kind, Decision::kDelegate);

@@ -125,7 +125,11 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   for (const auto& [source, carried] : carried_) answer_through(now, source, carried.by);
   std::vector<NodeId> near, far;
   for (const Server& server : replica_->latest().servers) {
-    if (server.id != self_) (heard_directly(now, server.id) ? near : far).push_back(server.id);
+    if (server.id == self_) continue;
+    (heard_directly(now, server.id) ? near : far).push_back(server.id);
+    const auto* const resumed = incarnations_.find(server.id);
+    const bool is_newer = resumed != nullptr && resumed->starts > starts_of(server);
+    network_.locate(address_in(server), is_newer ? resumed->incarnation : incarnation_of(server));
   }
   if (leads && !near.empty()) {
     // The carrier rotates, in case the current one cannot reach the member either.

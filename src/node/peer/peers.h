@@ -103,6 +103,7 @@ class Peers {
   bool is_refused(const std::string& address) const { return network_.is_refused(address); }
   std::string rejection(const std::string& address) const { return network_.rejection(address); }
   bool may_lead_here(const std::string& address) const { return network_.may_lead_here(address); }
+  bool is_running(const std::string& address) const { return network_.is_running(address); }
   bool heard_directly(Instant now, NodeId member) const;
 
  private:

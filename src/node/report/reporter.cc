@@ -84,7 +84,7 @@ NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
                      "(docs/operating/plan.md)"});
   }
   if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
-  judge(status, found, rejecting_voters());
+  judge(status, found, rejecting_voters(), advice_for_empty_voters(now));
   if (node_.has_replica()) report_obstacles(now, status);
   return status;
 }
@@ -179,10 +179,7 @@ NodeStatus Reporter::figures(Instant now) const {
   }
   if (membership_.departure().begun()) {
     status.state = NodeState::kLeaving;
-    status.waiting_for = node_.leads() ? "another member to take over"
-                         : membership_.departure().stays_member()
-                             ? "its last writes"
-                             : "the leader to remove this node";
+    status.waiting_for = why_not_gone(now);
   } else if (membership_.restart().is_survivor()) {
     status.state = NodeState::kNoQuorum;
     status.waiting_for = membership_.restart().waiting_for(now);
@@ -237,6 +234,16 @@ NodeStatus Reporter::figures(Instant now) const {
   }
   availability_.report(now, status);
   return status;
+}
+
+// What a node that is leaving or stopping waits for. Requires: a replica.
+std::string Reporter::why_not_gone(Instant now) const {
+  const std::string& voters = membership_.staying().waiting_for();
+  if (!voters.empty()) return voters;
+  if (node_.no_quorum(now) && node_.is_member()) return "a leader: " + why_no_quorum(now);
+  if (node_.leads()) return "another member to take over";
+  return membership_.departure().stays_member() ? "its last writes"
+                                                : "the leader to remove this node";
 }
 
 NoLease Reporter::why_no_lease(Instant now) const {
@@ -389,46 +396,6 @@ Rejections Reporter::rejecting_voters() const {
   return found;
 }
 
-std::string Reporter::why_no_quorum(Instant now) const {
-  const auto installs = [&](const consensus::Server& server) {
-    return obstacle_of(now, server) == Obstacle::kSnapshot;
-  };
-  if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) return why;
-  std::string missing;
-  Rejections running;
-  size_t living_voters = node_.replica().latest().voters();
-  for (const consensus::Server& server : node_.replica().latest().servers) {
-    // A live member sends or answers a vote request at least once in two election timeouts.
-    if (server.id == node_.id() ||
-        now - last_heard(server.id) < node_.timeouts().leaderless_silence)
-      continue;
-    const auto description = decode_description(server.description);
-    if (!description) continue;
-    if (running.add(description->name, node_.peers().rejection(description->address))) continue;
-    missing += (missing.empty() ? "" : ", ") + description->name;
-    if (server.role == consensus::Role::kVoter) --living_voters;
-  }
-  const size_t voters = node_.replica().latest().voters();
-  std::string line =
-      voters == 1 ? "the only voter cannot be reached"
-                  : "no majority of the " + std::to_string(voters) + " voters can be reached";
-  if (!missing.empty()) line += ", no answer from " + missing;
-  if (!running.empty()) {
-    line += "; " + running.advice() +
-            "; do that first, because a recovery beside a running node can make two clusters";
-    if (living_voters >= node_.replica().latest().majority()) return line;
-  }
-  if (node_.replica().installing() && node_.slot().has_data()) {
-    line += "; this node was receiving a snapshot, and has only its older data";
-  }
-  if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
-    line += "; this node has every write that was acknowledged until " + text_of(complete);
-  }
-  if (node_.has_disk())
-    line += "; start the missing nodes on their data directories, if those are intact";
-  return line + "; if they do not come back, run `ram recover` at a survivor";
-}
-
 Instant Reporter::last_heard(NodeId member) const {
   return node_.peers().last_heard(member).value_or(started_);
 }
@@ -451,6 +418,7 @@ void Reporter::look_at_members(Instant now) {
     states.emplace(server.id, state_of(now, server));
   }
   look_for_server_notes(now);
+  log_last_copy(now);
   if (resources_.take_turn(now)) share_resources(now);
   const bool changed = state_times_.look(now, states);
   if (node_.leader_watch().leads(node_.replica())) {

@@ -70,6 +70,23 @@ class Reporter {
                   const ResourceReport& report);
 
  private:
+  // The other members, as a node without a quorum sees them.
+  struct Absences {
+    std::string silent;  // their names
+    std::string empty;   // the names of those that have restarted empty
+    Rejections running;
+    bool has_other_copy = false;  // a member answers, or is running
+    bool is_majority_running = false;
+    bool is_majority_gone = false;  // too many voters have restarted empty
+  };
+
+  // All but the third require a replica (lost_quorum.cc).
+  Absences absences(Instant now) const;
+  std::string warning_of_last_copy(const Absences& absent) const;
+  std::string advice_for_empty_voters(Instant now) const;
+  void log_last_copy(Instant now);
+
+  std::string why_not_gone(Instant now) const;
   // The status without its verdict.
   NodeStatus figures(Instant now) const;
   std::vector<Finding> findings(Instant now, const NodeStatus& status,
@@ -110,6 +127,7 @@ class Reporter {
   WriteDelays write_delays_;
   uint64_t damaged_files_ = 0;  // at the last look
   Instant damage_noted_until_ = Instant::min();
+  std::string logged_last_copy_;
   Instant started_{};
   uint64_t writes_done_ = 0;
   // This node has been a member with no promotion to wait for. It stays `ok` during a later one.

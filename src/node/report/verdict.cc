@@ -101,7 +101,8 @@ void judge_state(NodeStatus& status, bool is_explained) {
       status.leader.empty() ? "an election is in progress" : "this node is catching up", advice);
 }
 
-void judge_voters(NodeStatus& status, const node::Rejections& running) {
+void judge_voters(NodeStatus& status, const node::Rejections& running,
+                  const std::string& known_advice) {
   const std::vector<std::string>& lost = status.unreachable_voters;
   const uint64_t needed = lost.size() + status.voters / 2 + 1;
   const bool has_quorum = status.state != NodeState::kNoQuorum && status.voters >= needed;
@@ -112,7 +113,9 @@ void judge_voters(NodeStatus& status, const node::Rejections& running) {
   const bool is_one = lost.size() == 1;
   // Without a quorum, a memory-only voter that is started again cannot join.
   std::string advice = is_one ? "start it again" : "start them again";
-  if (has_quorum) {
+  if (!known_advice.empty()) {
+    advice = known_advice;
+  } else if (has_quorum) {
     advice += ", or repair the network; remove a node that is gone for good with `ram evict NAME`";
   } else if (status.disk.state != DiskState::kOff) {
     advice +=
@@ -186,7 +189,8 @@ void add_health_reason(NodeStatus& status, HealthCode code, std::string_view sum
   if (row->is_impairment) status.impairments.emplace_back(summary);
 }
 
-void node::judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running) {
+void node::judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running,
+                 const std::string& for_voters) {
   status.health = Health::kOk;
   const std::vector<std::string> impairments = std::exchange(status.impairments, {});
   judge_state(status, /*is_explained=*/std::ranges::any_of(findings, [](const Finding& found) {
@@ -197,7 +201,7 @@ void node::judge(NodeStatus& status, std::span<const Finding> findings, const Re
     if (found.code == HealthCode::kShardUnserved && status.state != NodeState::kOk) continue;
     add_health_reason(status, found.code, found.summary, found.advice);
   }
-  judge_voters(status, running);
+  judge_voters(status, running, for_voters);
   for (const std::string& impairment : impairments) {
     add_health_reason(status, HealthCode::kMemberImpaired, impairment,
                       "if this lasts, check that node's log, CPU and network");

@@ -20,7 +20,8 @@ struct Finding {
 
 // Sets the health, the reasons and `failures_survived` of an otherwise complete status.
 // Requires: its impairments are only those of members and links. `running`: unreachable voters
-// that need no start.
-void judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running = {});
+// that need no start. `for_voters`, unless it is empty, is the advice for the unreachable voters.
+void judge(NodeStatus& status, std::span<const Finding> findings, const Rejections& running = {},
+           const std::string& for_voters = {});
 
 }  // namespace ram::node

@@ -1,0 +1,97 @@
+#include "node/membership/staying.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+void Staying::on_announcement(Instant now, NodeId member) {
+  std::erase_if(announced_, [this](const auto& entry) {
+    return node_.replica().latest().find(entry.first) == nullptr;
+  });
+  Announcements& known = announced_.try_emplace(member, Announcements{now, now}).first->second;
+  if (now - known.last >= node_.timeouts().silence) known.first = now;
+  known.last = now;
+}
+
+// Followers do not otherwise hear each other.
+void Staying::probe() {
+  if (node_.options().stay_max <= Duration::zero()) return;
+  const StatusReport question{StatusReport::Kind::kProbe, node_.replica().term(), {}};
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id != node_.id()) node_.peers().post_to(server.id, question);
+  }
+}
+
+Staying::Verdict Staying::turn(Instant now) {
+  const Duration limit = node_.options().stay_max;
+  if (limit <= Duration::zero()) return Verdict::kMayGo;
+  since_ = std::min(since_, now);
+  waiting_for_ = why_needed(now, node_.replica().latest());
+  if (waiting_for_.empty()) waiting_for_ = why_needed(now, node_.replica().committed());
+  // The rest of the time is for the last sync.
+  if (now - since_ >= limit - std::min(limit / 4, node_.timeouts().silence)) {
+    if (!waiting_for_.empty()) {
+      node_.log().warning("--leave-timeout is over, so this node stops while it waits for " +
+                          std::exchange(waiting_for_, {}) +
+                          "; the cluster serves again when a voter is back");
+    }
+    return Verdict::kTimeIsUp;
+  }
+  if (waiting_for_.empty()) return Verdict::kMayGo;
+  if (now - since_ >= node_.timeouts().silence && !std::exchange(has_logged_, true)) {
+    node_.log().warning("this node keeps voting, up to --leave-timeout, and waits for " +
+                        waiting_for_);
+  }
+  return Verdict::kStays;
+}
+
+Staying::Voter Staying::state_of(Instant now, const consensus::Server& voter) const {
+  const Timeouts& timeouts = node_.timeouts();
+  const Obstacle obstacle = obstacle_of_(now, voter);
+  const Instant heard = node_.peers().last_heard(voter.id).value_or(Instant::min());
+  // A voter that only stalls must not be taken for dead, because this node would then exit.
+  if (now - std::max(heard, since_) >= timeouts.no_quorum) return Voter::kDown;
+  if (heard < since_ && obstacle == Obstacle::kUnreachable) return Voter::kDown;
+  // A stop that began together with this node's has been announced by then.
+  const bool acknowledges = heard >= since_ + timeouts.missed_heartbeats &&
+                            now - heard < timeouts.missed_heartbeats &&
+                            (obstacle == Obstacle::kNone || obstacle == Obstacle::kDiskSlow);
+  const auto found = announced_.find(voter.id);
+  if (found == announced_.end() || heard > found->second.last + timeouts.silence) {
+    return acknowledges ? Voter::kFit : Voter::kUnfit;
+  }
+  // Of several that stop, the lowest ids stay. A voter without the option would be gone by now.
+  const bool stays =
+      acknowledges && voter.id < node_.id() && has_disk(voter.description) &&
+      found->second.last - std::max(found->second.first, since_) > timeouts.no_quorum;
+  return stays ? Voter::kStaying : Voter::kStopping;
+}
+
+std::string Staying::why_needed(Instant now, const consensus::Configuration& members) const {
+  const consensus::Server* const self = members.find(node_.id());
+  if (self == nullptr || self->role != consensus::Role::kVoter) return {};
+  size_t running = 1;
+  size_t reliable = 0;
+  bool does_any_remain = false;
+  std::string missing;
+  for (const consensus::Server& server : members.servers) {
+    if (server.role != consensus::Role::kVoter || server.id == node_.id()) continue;
+    const Voter state = state_of(now, server);
+    if (state != Voter::kDown) ++running;
+    does_any_remain |= state == Voter::kFit || state == Voter::kUnfit;
+    if (state == Voter::kFit || state == Voter::kStaying) {
+      ++reliable;
+    } else if (const auto described = decode_description(server.description)) {
+      missing.append(missing.empty() ? "" : ", ").append(described->name);
+    }
+  }
+  if (!does_any_remain || reliable >= members.majority() || running < members.majority()) return {};
+  return (missing.empty() ? "another voter" : missing + " to be up") +
+         ", because the other voters have no quorum without this one";
+}
+
+}  // namespace ram::node

@@ -1,0 +1,117 @@
+// What a node without a quorum tells its operator: which members are missing, whether waiting can
+// help, and whether its own copy of the data is the last.
+
+#include <string>
+#include <utility>
+
+#include "node/peer/member_description.h"
+#include "node/report/reporter.h"
+#include "node/report/text.h"
+
+namespace ram::node {
+
+Reporter::Absences Reporter::absences(Instant now) const {
+  const consensus::Configuration& members = node_.replica().latest();
+  Absences found;
+  size_t living_voters = members.voters();
+  size_t possible_voters = members.voters();
+  for (const consensus::Server& server : members.servers) {
+    const auto description = decode_description(server.description);
+    if (server.id == node_.id() || !description) continue;
+    const bool is_empty = membership_.has_restarted_empty(server.id);
+    // A live member sends or answers a vote request at least once in two election timeouts.
+    const bool answers = now - last_heard(server.id) < node_.timeouts().leaderless_silence;
+    if (!is_empty && (answers || found.running.add(description->name, node_.peers().rejection(
+                                                                          description->address)))) {
+      found.has_other_copy = true;
+      continue;
+    }
+    std::string& names = is_empty ? found.empty : found.silent;
+    names.append(names.empty() ? "" : ", ").append(description->name);
+    if (server.role != consensus::Role::kVoter) continue;
+    --living_voters;
+    if (is_empty) --possible_voters;
+  }
+  found.is_majority_running = living_voters >= members.majority();
+  found.is_majority_gone = possible_voters < members.majority();
+  return found;
+}
+
+// Empty if a restart of this node would not put the data at risk.
+std::string Reporter::warning_of_last_copy(const Absences& absent) const {
+  if (node_.has_disk() || !node_.slot().has_data()) return {};
+  if (absent.has_other_copy && !absent.is_majority_gone) return {};
+  const std::string copy = absent.has_other_copy
+                               ? "this node has one of the last copies of the data"
+                           : absent.silent.empty() ? "this node has the only copy of the data"
+                                                   : "this node may have the only copy of the data";
+  return copy + (membership_.departure().begun()
+                     ? ", and loses it at --leave-timeout: save it now with `ram dump --stale`"
+                     : ", so do not restart it: save the data with `ram dump --stale`");
+}
+
+std::string Reporter::why_no_quorum(Instant now) const {
+  const auto installs = [&](const consensus::Server& server) {
+    return obstacle_of(now, server) == Obstacle::kSnapshot;
+  };
+  if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) return why;
+  const Absences absent = absences(now);
+  const size_t voters = node_.replica().latest().voters();
+  std::string line =
+      voters == 1 ? "the only voter cannot be reached"
+                  : "no majority of the " + std::to_string(voters) + " voters can be reached";
+  if (!absent.silent.empty()) line += ", no answer from " + absent.silent;
+  if (!absent.empty.empty()) {
+    line += "; " + absent.empty + " restarted empty" +
+            (absent.is_majority_gone ? ", so waiting cannot help" : "");
+  }
+  if (!absent.running.empty()) {
+    line += "; " + absent.running.advice() +
+            "; do that first, because a recovery beside a running node can make two clusters";
+    if (absent.is_majority_running) return line;
+  }
+  if (node_.replica().installing() && node_.slot().has_data()) {
+    line += "; this node was receiving a snapshot, and has only its older data";
+  }
+  if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
+    line += "; this node has every write that was acknowledged until " + text_of(complete);
+  }
+  if (const std::string warning = warning_of_last_copy(absent); !warning.empty()) {
+    line += "; " + warning;
+  }
+  if (node_.has_disk()) {
+    if (!absent.has_other_copy && absent.silent.empty() && node_.slot().has_data()) {
+      line += "; this node has the only copy of the data that is in use, so keep its directory";
+    }
+    line += "; start the missing nodes on their data directories, if those are intact";
+  } else if (absent.is_majority_gone) {
+    return line + "; then run `ram recover` at a survivor";
+  }
+  return line + "; if they do not come back, run `ram recover` at a survivor";
+}
+
+// For the reason voter-unreachable. Empty: the usual advice holds.
+std::string Reporter::advice_for_empty_voters(Instant now) const {
+  if (!node_.has_replica() || !node_.no_quorum(now)) return {};
+  const Absences absent = absences(now);
+  if (!absent.is_majority_gone || node_.has_disk()) return {};
+  return absent.empty + " restarted empty, so waiting cannot help; " +
+         (membership_.departure().begun() ? "before this node exits,"
+                                          : "do not restart this node, and") +
+         " see docs/operating/recover.md";
+}
+
+// The loss of the quorum is logged once, but a restart of the others or a stop comes later.
+void Reporter::log_last_copy(Instant now) {
+  std::string state;
+  if (node_.is_member() && node_.no_quorum(now)) {
+    const Absences absent = absences(now);
+    if (absent.is_majority_gone || membership_.departure().begun()) {
+      state = absent.empty + warning_of_last_copy(absent);
+    }
+  }
+  if (std::exchange(logged_last_copy_, state) == state || state.empty()) return;
+  node_.log().error("there is no quorum: " + why_no_quorum(now));
+}
+
+}  // namespace ram::node

@@ -1,0 +1,152 @@
+"""Nodes that a controller stops and starts: --stay-while-needed, a survivor with the last copy of
+the data, and --revisions-from-clock."""
+
+import signal
+import time
+import unittest
+import unittest.mock
+
+import nodes
+from test_durable_votes import ask, wait_status
+
+PATIENT = ("--leave-timeout", "3m")  # tidy: timing: as in the manifests for Kubernetes
+
+
+def address_of(node):
+    return f"127.0.0.1:{node.client_port}"
+
+
+def stop_together(group):
+    for node in group:
+        node.process.send_signal(signal.SIGTERM)
+    return [node.process.wait(nodes.PATIENCE) for node in group]
+
+
+class StayWhileNeeded(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", True))
+        self.enterContext(unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_STAY_WHILE_NEEDED="true"))
+        self.nodes = self.enterContext(nodes.Nodes())
+
+    def test_a_rollout_beside_a_dead_voter_keeps_the_quorum(self):
+        dead, stopping, remaining = cluster = self.nodes.cluster(3, PATIENT)
+        dead.kill()
+        stopping.process.send_signal(signal.SIGTERM)
+        stopping.wait_logged("keeps voting, up to --leave-timeout, and waits for n1")
+        _, text, _ = nodes.run("status", address_of(stopping))
+        self.assertIn("n1 to be up", " ".join(text.split()))
+        # Without the option, it would have exited within two seconds.
+        until = stopping.status()["uptime_ms"] + 3000
+        nodes.wait_until(lambda: ask(remaining, "SET", "key", "value") and
+                         stopping.status()["uptime_ms"] > until, "it has stayed")
+        dump = self.nodes.directory / "dump"
+        code, _, error = nodes.run("dump", address_of(stopping), "--output", str(dump))
+        self.assertEqual(code, 0, error)
+
+        dead.start()
+        self.assertEqual(stopping.process.wait(nodes.PATIENCE), 0)
+        self.assertEqual(ask(dead.wait_ok(), "GET", "key"), b"value")
+        stopping.start().wait_ok()
+        # PATIENCE is shorter than their timeout.
+        self.assertEqual(stop_together(cluster), [0, 0, 0])
+
+    def test_at_the_timeout_it_exits_with_0_and_keeps_its_data(self):
+        dead, stopping, remaining = self.nodes.cluster(3)
+        dead.kill()
+        ask(remaining, "SET", "key", "value")
+        self.assertEqual(stopping.kill(signal.SIGTERM), 0)
+        self.assertIn("--leave-timeout is over", stopping.log())
+        remaining.kill()
+        for node in (dead, stopping):
+            node.start()
+        self.assertEqual(ask(dead.wait_ok(), "GET", "key"), b"value")
+
+
+class LastCopy(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", False))
+        self.nodes = self.enterContext(nodes.Nodes())
+
+    def lose_two(self, flags):
+        *lost, survivor = self.nodes.cluster(3, flags)
+        ask(survivor, "SET", "key", "value")
+        for node in lost:
+            node.kill()
+        wait_status(survivor, "waiting_for", "may have the only copy of the data")
+        return lost, survivor
+
+    def test_its_advice_saves_the_data_after_a_restart_was_ordered(self):
+        lost, survivor = self.lose_two(PATIENT)
+        for node in lost:
+            node.start()
+        wait_status(survivor, "waiting_for", "has the only copy of the data, so do not restart it")
+        survivor.wait_logged("n1, n2 restarted empty, so waiting cannot help")
+        survivor.process.send_signal(signal.SIGTERM)
+        survivor.wait_logged("only copy of the data, and loses it at")
+        text = " ".join(nodes.run("status", address_of(survivor))[1].split())
+        self.assertIn("save it now with `ram dump --stale`; then run `ram recover`", text)
+        self.assertNotIn("check the network", text)
+
+        code, dump, error = nodes.run("dump", address_of(survivor), "--stale")
+        self.assertEqual(code, 0, error)
+        self.assertIn("value", dump)
+        code, text, error = nodes.run("recover", address_of(survivor), "--others-are-dead")
+        self.assertEqual(code, 0, error)
+        self.assertEqual(survivor.process.wait(nodes.PATIENCE), 0)
+        for node in (*lost, survivor.start()):
+            self.assertEqual(ask(node.wait_ok(), "GET", "key"), b"value")
+
+    def test_it_says_so_if_nobody_takes_the_data_in_time(self):
+        _, survivor = self.lose_two(("--leave-timeout", "8s"))  # tidy: timing: time to recover
+        survivor.process.send_signal(signal.SIGTERM)
+        wait_status(survivor, "state", "leaving")
+        self.assertIn(b"stays until another node has the data",
+                      survivor.ask("RAM.RECOVER", "OTHERS-ARE-DEAD"))
+        self.assertEqual(survivor.process.wait(nodes.PATIENCE), 1)
+        self.assertIn("stopped with the only copy of the data", survivor.log())
+
+
+class RevisionsFromClock(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", False))
+        self.nodes = self.enterContext(nodes.Nodes())
+
+    def take_lock(self, node):
+        ask(node, "DEL", "lock")
+        return node.ask("RAM.CAS", "lock", "0", "holder", "EX", "30")
+
+    def test_tokens_keep_rising_across_a_restart_of_all_nodes(self):
+        cluster = self.nodes.cluster(3, ("--revisions-from-clock",))
+        for i in range(100):
+            ask(cluster[0], "SET", "key", str(i))
+        before = self.take_lock(cluster[1])
+        self.assertEqual(len(str(before)), len(str(int(time.time() - 1_577_836_800) * 50_000)))
+        for node in cluster:
+            node.kill()
+        for node in cluster:
+            node.start()
+        self.assertIsNone(ask(cluster[2].wait_ok(), "GET", "key"))
+        self.assertGreater(self.take_lock(cluster[2]), before)
+
+    def test_by_default_they_start_at_1(self):
+        self.assertEqual(self.nodes.cluster(1)[0].ask("RAM.CAS", "lock", "0", "holder"), 1)
+
+    def test_a_dump_is_still_loaded(self):
+        node, = self.nodes.cluster(1, ("--revisions-from-clock",))
+        token = self.take_lock(node)
+        node.ask("SET", "key", "value")
+        dump = self.nodes.directory / "dump"
+        self.assertEqual(nodes.run("dump", address_of(node), "--output", str(dump))[0], 0)
+        node.kill()
+        node.told("--bootstrap-from", str(dump)).start().wait_ok()
+        self.assertEqual(ask(node, "GET", "key"), b"value")
+        self.assertGreater(self.take_lock(node), token)
+
+    def test_a_held_level_gets_a_warning(self):
+        node, = self.nodes.cluster(1, ("--revisions-from-clock", "--hold-level", "4"))
+        node.wait_logged("--revisions-from-clock has no effect")
+        self.assertEqual(self.take_lock(node), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,142 @@
+"""Nodes that know each other by name, as pods do, while DNS fails or is stale. Each has a network
+namespace, because the address from which it connects matters."""
+
+import signal
+import sys
+import unittest
+
+import netns
+import nodes
+import test_names
+from test_durable_votes import ask
+
+SERVICE = "all.ram.test"
+HOSTS = NETWORK = None  # set at the start
+
+
+def name_of(number):
+    return f"n{number}.ram.test"
+
+
+def publish(pods):
+    """`pods` has the place of each number. The Service's name stands for all of them."""
+    HOSTS.write((place.peer_host, name) for number, place in pods.items()
+                for name in (name_of(number), SERVICE))
+
+
+class Pods(unittest.TestCase):
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+        self.places = dict(enumerate(NETWORK.places, start=1))
+
+    def pod(self, number, *flags, place=None):
+        return self.nodes.add_in(place or self.places[number], f"n{number}",
+                                 [f"{name_of(i)}:7379" for i in (1, 2, 3)],
+                                 ("--advertise", f"{name_of(number)}:7379", *flags))
+
+    def durable_pod(self, number, place=None):
+        return self.pod(number, "--data-dir", str(self.nodes.directory / f"data{number}"),
+                        place=place)
+
+    def start(self, pods):
+        for pod in pods:
+            pod.start()
+        return [pod.wait_ok() for pod in pods]
+
+    def wait_says(self, pod, text):
+        nodes.wait_until(lambda: text in pod.status().get("waiting_for", ""),
+                         f"{pod.name} says {text}")
+
+
+class WithoutDns(Pods):
+    def test_a_follower_gets_its_snapshot_while_no_name_resolves(self):
+        publish(self.places)
+        cluster = self.start([self.pod(i, "--max-memory", "32MiB") for i in (1, 2, 3)])
+        leader = nodes.leader_of(cluster)
+        follower = next(pod for pod in cluster if pod is not leader)
+        publish({})
+        follower.pause()
+        for _ in range(100):
+            ask(leader, "SET", "key", "x" * 500_000)
+        ask(leader, "SET", "key", "last")
+        follower.resume()
+        follower.wait_logged("caught up with a snapshot")
+        self.assertEqual(ask(follower.wait_ok(), "GET", "key"), b"last")
+
+        self.wait_says(leader, f"{name_of(follower.name[1:])}:7379")
+        self.wait_says(leader, "cannot resolve")
+        leader.wait_logged(f"cannot resolve {name_of(follower.name[1:])}")
+        publish(self.places)
+        nodes.wait_until(lambda: leader.status()["waiting_for"] == "", "the names resolve again")
+
+    def test_a_stale_answer_does_not_keep_members_apart(self):
+        publish(self.places)
+        first, second, third = self.start([self.durable_pod(i) for i in (1, 2, 3)])
+        # The name of n3 leads to an address that nobody has, and then that of n2 to n3.
+        self.assertEqual(third.kill(signal.SIGTERM), 0)
+        third = self.durable_pod(3, self.places[4]).start().wait_ok()
+        self.assertEqual(second.kill(signal.SIGTERM), 0)
+        publish({1: self.places[1], 2: self.places[4], 3: self.places[4]})
+        second = self.durable_pod(2, self.places[5]).start().wait_ok()
+        first.kill()
+        ask(second, "SET", "key", "value")
+        self.assertEqual(ask(third, "GET", "key"), b"value")
+
+    def test_a_listed_name_is_reported_only_while_it_matters(self):
+        publish({i: self.places[i] for i in (1, 2)})
+        first = self.pod(1).start()
+        self.pod(2).start()
+        self.wait_says(first, f"cannot resolve {name_of(3)}")
+        publish(self.places)
+        third = self.pod(3).start().wait_ok()
+        self.assertEqual(third.kill(signal.SIGTERM), 0)
+        publish({i: self.places[i] for i in (1, 2)})
+        first.wait_logged(f"(?s){name_of(3)}:7379 resolves now.*(?<!\\): )cannot resolve n3")
+        self.assertNotIn("DNS", first.status()["waiting_for"])
+
+
+class CheckBeforeBootstrap(Pods):
+    def pod(self, number, *flags, place=None):
+        return super().pod(number, "--check-before-bootstrap", f"{SERVICE}:7379", *flags)
+
+    def test_listed_pods_that_are_deleted_together_join_the_others(self):
+        publish(self.places)
+        cluster = self.start([self.pod(i) for i in (1, 2, 3, 4, 5)])
+        ask(cluster[0], "SET", "key", "value")
+        identity = cluster[0].status()["cluster"]
+        for pod in cluster[:3]:
+            pod.process.send_signal(signal.SIGTERM)
+        for pod in cluster[:3]:
+            self.assertEqual(pod.process.wait(nodes.PATIENCE), 0)
+        for pod in self.start(cluster[:3]):
+            self.assertEqual(pod.status()["cluster"], identity)
+            self.assertEqual(ask(pod, "GET", "key"), b"value")
+
+    def test_a_member_that_cannot_answer_prevents_a_bootstrap(self):
+        # The member knows no names, so only its handshake shows that it runs.
+        member = self.nodes.add_in(self.places[4], "n4", ()).start().wait_ok()
+        HOSTS.write([(self.places[4].peer_host, SERVICE)])
+        fresh = self.nodes.add_in(self.places[1], "n1", (), (
+            "--advertise", f"{name_of(1)}:7379", "--check-before-bootstrap", f"{SERVICE}:7379"))
+        fresh.start()
+        nodes.wait_until(lambda: fresh.status().get("uptime_ms", 0) > 7000, "its wait is over")
+        self.assertEqual(fresh.status()["cluster"], "")
+        self.wait_says(fresh, "which may be a member of a cluster")
+        publish({1: self.places[1], 4: self.places[4]})
+        self.assertEqual(fresh.wait_ok().status()["cluster"], member.status()["cluster"])
+
+    def test_a_name_that_never_resolves_only_delays_the_bootstrap(self):
+        HOSTS.write((self.places[i].peer_host, name_of(i)) for i in (1, 2, 3))
+        cluster = self.start([self.pod(i) for i in (1, 2, 3)])
+        self.assertIn("bootstraps without --check-before-bootstrap",
+                      "".join(pod.log() for pod in cluster))
+
+
+if __name__ == "__main__":
+    NETWORK = netns.network_or_skip(5, seed=1)
+    try:
+        HOSTS = test_names.Hosts()
+    except test_names.Unavailable as why:
+        print(f"SKIPPED: {why}")
+        sys.exit(0)
+    unittest.main()
