@@ -22,6 +22,7 @@
 
 #include "base/random.h"
 #include "ram/ram.h"
+#include "ram/typed_table.h"
 #include "store/reading.h"
 
 namespace {
@@ -200,6 +201,13 @@ void table_get(benchmark::State& state) {
   run(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });
 }
 BENCHMARK(table_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
+
+// The same through a TypedTable of strings.
+void typed_get(benchmark::State& state) {
+  const ram::TypedTable<std::string, std::string> table(cluster().follower->table("0"));
+  run(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });
+}
+BENCHMARK(typed_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
 
 // While another node writes other keys as fast as it can.
 void linearizable_get_beside_a_writer(benchmark::State& state) {

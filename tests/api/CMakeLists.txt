@@ -11,9 +11,56 @@ ram_test(NAME public_api
           fallible_test.cc
   DEPENDS api TIMEOUT 120)
 
+ram_test(NAME optional_headers
+  SOURCES await_test.cc local_cluster_test.cc signatures_test.cc typed_table_test.cc
+  DEPENDS api TIMEOUT 120)
+
 # One entry each: they mostly wait, so they run side by side.
 foreach(example IN ITEMS lock leader registry seats rollout)
   string(REPLACE rollout feature_flags program ${example})
   ram_script_test(NAME example_processes_${example} TIMEOUT 300 NEEDS example_${program}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_examples.py -k ${example})
 endforeach()
+
+if(NOT RAM_TESTS)
+  return()
+endif()
+
+# The optional headers with other libraries. ram needs none of them, and other platforms lack them.
+include(CheckCXXSourceCompiles)
+check_cxx_source_compiles([[
+  #if __has_include(<asio.hpp>) && __has_include(<boost/asio.hpp>)
+  #if __has_include(<nlohmann/json.hpp>) && __has_include(<google/protobuf/message.h>)
+  int main() {}
+  #endif
+  #endif]] RAM_HAS_OTHER_LIBRARIES)
+if(RAM_HAS_OTHER_LIBRARIES AND NOT CMAKE_CROSSCOMPILING)
+  pkg_check_modules(ram_pc_protobuf REQUIRED QUIET IMPORTED_TARGET protobuf)
+  ram_test(NAME other_libraries SOURCES asio_test.cc serializers_test.cc
+           DEPENDS api THIRD_PARTY PkgConfig::ram_pc_protobuf)
+  # Debian 12's Asio does not detect clang's coroutines.
+  target_compile_definitions(other_libraries_test PRIVATE
+    $<$<CXX_COMPILER_ID:Clang>:ASIO_HAS_CO_AWAIT>)
+  ram_test(NAME boost_asio SOURCES boost_asio_test.cc DEPENDS api)
+  ram_script_test(NAME api_interface NEEDS LABELS process more TIMEOUT 300
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_interface.py ${CMAKE_CXX_COMPILER})
+  ram_script_test(NAME api_other_toolchains NEEDS ram_library LABELS process long TIMEOUT 1200
+    COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_toolchains ${PROJECT_BINARY_DIR})
+else()
+  unset(RAM_HAS_OTHER_LIBRARIES CACHE)  # to look again after they are installed
+  ram_script_test(NAME api_interface NEEDS
+    COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: needs Asio, Boost, nlohmann-json and protobuf")
+endif()
+
+# The fixture, of beam/test, builds the Erlang application under the same conditions.
+find_program(RAM_ESCRIPT escript)
+find_program(RAM_ELIXIR elixir)
+if(RAM_ESCRIPT AND RAM_ELIXIR AND NOT RAM_SANITIZE)
+  add_executable(random_keys random_keys.cc)
+  ram_target_basics(random_keys PRECOMPILED ram_precompiled_tests)
+  target_link_libraries(random_keys PRIVATE ram_test_flags)
+  ram_script_test(NAME api_keys_match_erlang NEEDS random_keys
+    COMMAND ${RAM_ESCRIPT} ${CMAKE_CURRENT_SOURCE_DIR}/compare_keys.escript
+            ${PROJECT_SOURCE_DIR}/build/beam/ram/ebin $<TARGET_FILE:random_keys>)
+  set_tests_properties(api_keys_match_erlang PROPERTIES FIXTURES_REQUIRED beam)
+endif()

@@ -1,4 +1,4 @@
-// The lifetime rule of docs/embedding/cpp.md: every handle may outlive its node.
+// The lifetime rule of docs/reference/cpp/README.md: every handle may outlive its node.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// The rules of docs/embedding/cpp.md for a node's process: signals, fork(), exceptions and limits.
+// The rules of docs/reference/cpp/README.md for signals, fork() and exceptions; and limits.
 
 #include <fcntl.h>
 #include <gmock/gmock.h>

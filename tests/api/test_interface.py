@@ -1,0 +1,124 @@
+"""What the public headers let a program compile, and what they refuse.
+
+    test_interface.py [COMPILER]
+"""
+
+import collections
+import re
+import subprocess
+import sys
+import unittest
+
+from public_names import ROOT, public_names
+
+COMPILER = sys.argv[1] if len(sys.argv) > 1 else "c++"
+
+
+def complaints(source, *flags):
+    done = subprocess.run([COMPILER, "-std=c++20", "-Wall", "-Wextra", "-Werror", "-fsyntax-only",
+                           "-I", ROOT / "include", *flags, "-x", "c++", "-"],
+                          input=source, capture_output=True, text=True, check=False)
+    return done.stderr
+
+
+class Signatures(unittest.TestCase):
+    def test_each_public_function_has_its_line(self):
+        source = (ROOT / "tests/api/signatures_test.cc").read_text("utf-8")
+        members = re.findall(r"^(?:MEMBER|OVERLOAD)\(\s*([\w:]+),\s*([^,]+),", source, re.M)
+        listed = collections.Counter(f"{scope}::{name}" for scope, name in members)
+        listed.update(re.findall(r"^FUNCTION\w*\(\s*([\w:]+),", source, re.M))
+        declared = collections.Counter(str(name) for name in public_names()
+                                       if name.kind == "function" and not name.is_template)
+        self.assertGreater(declared["Table::get"], 1)
+        self.assertEqual(list(declared - listed), [], "add these to signatures_test.cc")
+
+
+class ReleasedPrograms(unittest.TestCase):
+    def test_they_compile(self):
+        self.assertEqual(complaints("""
+            #include <ram/ram.h>
+            #include <ostream>
+
+            // The types of 0.6.0, which need the flag, and those of 0.7.0.
+            using Edit = std::function<void(ram::Attempt&)>;
+            using Look = std::function<void(const ram::View&)>;
+            using Future = std::future<ram::Result<uint64_t>>;
+            Future (ram::AsyncNode::*transact_6)(Edit, ram::WriteOptions) =
+                &ram::AsyncNode::transact;
+            Future (ram::AsyncNode::*transact_7)(ram::Fallible<ram::Attempt&>, ram::WriteOptions) =
+                &ram::AsyncNode::transact;
+            ram::Status (ram::Collection::*read_6)(const Look&, ram::ReadOptions) const =
+                &ram::Collection::read;
+            void calls(ram::Node& node, const ram::Hash& hash, const Edit& edit, const Look& look) {
+              (void)ram::async(node).transact(edit, {});
+              (void)ram::async(node).transact([](ram::Attempt&) { return ram::Status(); }, {});
+              (void)hash.read(look, {});
+              (void)hash.read([](const ram::View&) { return ram::Status(); }, {});
+            }
+
+            // Braces that do make one key.
+            void braces(ram::Table& table, const char* text) {
+              (void)table.erase({"a"});
+              (void)table.erase({"abc", 2});
+              (void)table.erase({text, text + 2});
+              table.get(std::vector<std::string>{"a", "b"}, {}, nullptr);
+            }
+
+            // The program's own operator is chosen, and its own names stay unambiguous.
+            namespace ram { int operator<<(std::ostream&, const Status&); }
+            int print(std::ostream& out) { return out << ram::Status(); }
+            struct Codec {};
+            struct Rows {};
+            using namespace ram;
+            Codec codec;
+            Rows rows;
+
+            // The optional headers need no exceptions.
+            #include <ram/await.h>
+            #include <ram/local_cluster.h>
+            #include <ram/typed_table.h>
+            template class ram::TypedTable<std::tuple<int, std::string>, int>;
+            """, "-DRAM_0_6_MEMBER_POINTERS", "-fno-exceptions"), "")
+
+
+class Mistakes(unittest.TestCase):
+    def test_each_is_refused_with_its_reason(self):
+        is_gcc_12 = subprocess.run([COMPILER, "-dumpversion"], capture_output=True, text=True,
+                                   check=True).stdout.split(".")[0].strip() == "12"
+        two_literals = "deleted|ambiguous"
+        get = '[&](auto... done) { return table.get("k", {}, done...); }'
+        mistakes = {
+            'table.get({"a", "b"})': two_literals,
+            'table.erase({"a", "b"})': two_literals,
+            'table.erase({"a", "b"}, {}, nullptr)': two_literals,
+            'table.set("s").add({"a", "b"})': two_literals,
+            'table.set("s").erase({"a", "b"}, {})': two_literals,
+            'table.hash("h").get({"a", "b"})': two_literals,
+            'table.hash("h").erase({"a", "b"})': two_literals,
+            'table.sorted_set("z").erase({"a", "b"})': two_literals,
+            'ram::TypedTable<std::string, int>(table).get({"a", "b"})': "no matching|convert",
+            "ram::TypedTable<int, double>(table).get(1)": "specialize ram::Codec",
+            "ram::TypedTable<double, int>(table).get(1)": "use integers, enums, strings and tuples",
+            'ram::async_call([&](auto...) { return table.get("k"); })': "must pass `done...`",
+            f"ram::async_call({get}, [](auto) {{}})": "this handler has no executor",
+        }
+        if is_gcc_12:
+            mistakes[f"ram::async_call({get.replace('[&]', '[table]')})"] = "capture by reference"
+
+        # One run of the compiler for all, each under a file name of its own.
+        source = "#include <ram/asio.h>\n#include <ram/ram.h>\n#include <ram/typed_table.h>\n"
+        for number, call in enumerate(mistakes):
+            source += (f'#line 1 "mistake_{number}"\n'
+                       f"void mistake_{number}(ram::Table table) {{ (void){call}; }}\n")
+        said = complaints(source, "-DASIO_HAS_CO_AWAIT")
+        for number, (call, reason) in enumerate(mistakes.items()):
+            with self.subTest(call):
+                self.assertIn(f"mistake_{number}:1:", said)
+                if reason == two_literals:
+                    self.assertRegex(said, rf"mistake_{number}:1:\d+: error: .*({reason})")
+                else:
+                    self.assertRegex(said, rf"error: .*({reason})")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
