@@ -10,6 +10,12 @@ foreach(example IN ITEMS feature_flags keep leader lock registry seats)
 endforeach()
 
 if(RAM_TESTS)
+  # rooms/ is a project of its own, which the tutorial's test builds. This gives the linters and
+  # editors its compile commands.
+  add_library(example_rooms OBJECT EXCLUDE_FROM_ALL rooms/main.cc rooms/rooms_test.cc)
+  target_include_directories(example_rooms PRIVATE rooms "${PROJECT_SOURCE_DIR}/include")
+  target_link_libraries(example_rooms PRIVATE ram_flags)
+
   # These end by themselves.
   foreach(example IN ITEMS feature_flags keep seats)
     add_test(NAME example_${example} COMMAND example_${example})

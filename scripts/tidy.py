@@ -258,6 +258,13 @@ def excused(lines, number, rule):
     return False
 
 
+def meanings(path: str, target: str) -> list[str]:
+    """The files that `path` may mean when it includes `target`. A folder of examples/ is a project
+    of its own."""
+    project = re.match(r"examples/\w+/", path)
+    return [folder + target for folder in ("src/", "include/", "", project[0] if project else "")]
+
+
 def check_includes(path, text, files):
     layer = layer_of(path)
     allowed = LAYERS.get(layer)
@@ -272,8 +279,7 @@ def check_includes(path, text, files):
         if ".." in target.split("/"):
             yield Finding(path, number, f'"{target}" goes up a directory', "write paths from src/")
             continue
-        candidates = (f"src/{target}", f"include/{target}", target)
-        ours = next((p for p in candidates if p in files), None)
+        ours = next((p for p in meanings(path, target) if p in files), None)
         if ours and bracket == "<" and not path.startswith(("examples/", "tests/package/")):
             yield Finding(path, number, f"<{target}> is ours", f'write "{target}"')
         if ours is None and bracket == '"':
@@ -410,7 +416,7 @@ def check_built(files):
     for path, text in files.items():
         if path.endswith(CXX):
             for target in re.findall(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', text, re.M):
-                included.update((f"src/{target}", f"include/{target}", target))
+                included.update(meanings(path, target))
     texts = "\n".join(text for path, text in files.items()
                       if path in ("test", "run") or path.startswith(("scripts/", "tests/package")))
     for path in files:

@@ -16,6 +16,14 @@ ram_script_test(NAME docs_cpp_guide
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_guide.py
           ${CMAKE_CXX_COMPILER}
   LABELS process TIMEOUT 300 NEEDS)
+ram_script_test(NAME docs_cpp_reference
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_reference.py
+  LABELS quick TIMEOUT 60)
+set(test_cpp_tutorial python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_tutorial.py)
+ram_script_test(NAME docs_cpp_tutorial COMMAND ${test_cpp_tutorial} Example Installed
+  LABELS process more TIMEOUT 600 NEEDS ram_library)
+ram_script_test(NAME docs_cpp_tutorial_fetched COMMAND ${test_cpp_tutorial} Fetched
+  LABELS process long TIMEOUT 2400 NEEDS)
 
 # The C++ blocks of the guide, as a header for cpp_guide_test.cc. No block has a backtick.
 set(guide ${PROJECT_SOURCE_DIR}/docs/embedding/cpp.md)

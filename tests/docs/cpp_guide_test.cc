@@ -42,8 +42,12 @@ TEST_F(CppGuide, StartFailsIfItsAddressIsTaken) {
   EXPECT_FALSE(start("other", node_.address(), {}).ok());
 }
 
+TEST(CppGuidePrograms, TheFirstPrintsItsKey) {
+  EXPECT_EQ(printed_by([] { EXPECT_EQ(first_program(), 0); }), "blue\n");
+}
+
 #ifndef RAM_NEEDS_DESCRIPTORS
-// These two have fixed ports, so they must not start.
+// The server has fixed ports, so it must not start.
 TEST(CppGuidePrograms, ReportANodeThatCannotStart) {
   const FileLimit no_files(0);
   EXPECT_EQ(first_program(), 1);
@@ -57,6 +61,7 @@ TEST_F(CppGuide, EachExampleReportsAStoppedNode) {
   ASSERT_TRUE(lock.ok());
   (void)node_.stop();
   EXPECT_FALSE(log_in(table).ok());
+  EXPECT_FALSE(print_prices(node_, "north").ok());
   EXPECT_FALSE(visit(node_).ok());
   EXPECT_FALSE(reserve(node_, "1a", "ann").ok());
   EXPECT_EQ(change_seat(node_, "1a", "2b").code(), Code::kUnavailable);
@@ -71,6 +76,23 @@ TEST_F(CppGuide, EachExampleReportsAStoppedNode) {
   ::testing::internal::CaptureStderr();
   record(table, "ann");
   EXPECT_THAT(::testing::internal::GetCapturedStderr(), HasSubstr("stopped"));
+}
+
+TEST_F(CppGuide, PricesAreListedAndWatchedByShop) {
+  EXPECT_EQ(printed_by([&] { EXPECT_TRUE(print_prices(node_, "north").ok()); }), "42 199\n");
+  const Prices prices(node_.table("prices"));
+  const std::string printed = printed_by([&] {
+    const Result<Watch> watch = watch_prices(prices, "north");
+    ASSERT_TRUE(watch.ok());
+    EXPECT_TRUE(prices.put({"south", 7}, {1}).ok());
+    put("prices", prices.key({"north", 7}), "free");
+    EXPECT_TRUE(prices.put({"north", 7}, {50}).ok());
+    EXPECT_TRUE(prices.erase({"north", 7}).ok());
+    const uint64_t last = node_.moment().revision();
+    EXPECT_TRUE(eventually([&] { return watch->place().revision >= last; }));
+  });
+  EXPECT_EQ(printed,
+            "invalid: table prices, key {\"north\", 7}: not an integer of this type\n7 costs 50\n");
 }
 
 TEST_F(CppGuide, LogInSetsATtl) {

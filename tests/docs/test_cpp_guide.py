@@ -1,5 +1,5 @@
 """The snippets of docs/embedding/cpp.md compile, as one file, against the public headers, and
-cpp_guide_test.cc runs each of them.
+cpp_guide_test.cc runs each of them. Those marked `c++` need Asio, so they are in asio_test.cc.
 
     test_cpp_guide.py [COMPILER]
 """
@@ -31,6 +31,11 @@ class Guide(unittest.TestCase):
         functions = set(re.findall(r"^(?:ram::\S+|void) (\w+)\(", page, re.M))
         self.assertGreater(len(functions), 10)
         self.assertEqual(functions - set(re.findall(r"(\w+)\(", test)), set())
+
+    def test_the_coroutine_is_run(self):
+        page = (ROOT / "docs/embedding/cpp.md").read_text("utf-8")
+        (snippet,) = re.findall(r"^```c\+\+\n(.*?)^```$", page, re.M | re.S)
+        self.assertIn(snippet, (ROOT / "tests/api/asio_test.cc").read_text("utf-8"))
 
 
 if __name__ == "__main__":

@@ -94,6 +94,10 @@ class Console(contextlib.AbstractContextManager):
     def type(self, text):
         print(text, file=self._process.stdin, flush=True)
 
+    def end_with(self, signal_number):
+        self._process.send_signal(signal_number)
+        self._process.wait()
+
     def read_until(self, pattern):
         """What it prints before the pattern, or before it exits."""
         def read():
