@@ -397,7 +397,7 @@ watch(Key) ->
 %% The watch lasts until {@link unwatch/1}, the caller's exit, or the {@link event()} `ended'. It
 %% ends with `overloaded' when the caller's mailbox holds `max_queue' messages (default 10,000), and
 %% with `unavailable' when this node stops or has missed changes, or the table has become a bag.
-%% Then watch and read again.
+%% Then watch and read again. Without a quorum, the call waits until its `timeout' before it raises.
 -spec watch(key(), options()) -> {ok, reference()}.
 watch(Key, Options) ->
     ?REPORTED(Options, ram_keys:watch(Key, ram_options:parse(Options))).

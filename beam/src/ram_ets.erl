@@ -62,6 +62,9 @@
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
 %% It raises `badarg' if the table exists with another type or `keypos', and for a bag while a
 %% member may be older than version 0.6.0.
+%%
+%% Outside a transaction, it waits 10 s for a missing quorum before it raises. So a worker that
+%% calls it in `init' does not use up the restarts of its supervisor during an outage.
 -spec new(table(), [option()]) -> table().
 new(Table, Options) ->
     ?ON(Table, ram_ets_table:new(Table, Options)).

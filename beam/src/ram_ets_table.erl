@@ -8,11 +8,17 @@
 
 %% Older members would take a bag for a set, and its rows for objects.
 -define(LEVEL_OF_BAGS, 5).
+%% Longer than the 5 s in which a supervisor counts restarts by default.
+-define(QUORUM_WAIT_MS, 10000).
 
 -spec new(ram_ets:table(), [ram_ets:option()]) -> ram_ets:table().
 new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
     {Type, At} = lists:foldl(fun option/2, {set, 1}, Options),
-    ok = ensure(Table, Type, At),
+    Ensure = fun() -> ensure(Table, Type, At) end,
+    ok = case ram_transaction:is_running() of
+             true -> Ensure();
+             false -> ram_node:retry_for_quorum(Ensure, ram_deadline:in(?QUORUM_WAIT_MS))
+         end,
     _ = lists:member(named_table, Options) orelse warn_of_sharing(Table),
     Table;
 new(Table, Options) ->

@@ -213,10 +213,19 @@ clear(#options{table = Table} = Options) ->
 
 -spec watch(ram:key(), ram_options:t()) -> {ok, reference()}.
 watch(Key, Options) ->
-    Described = describe(read, Options#options{reads = lease}),
-    ram_watch:start(ram_options:encode_key(Key, Described), Described).
+    start_watch(Options, fun(Described) ->
+        ram_watch:start(ram_options:encode_key(Key, Described), Described)
+    end).
 
 -spec watch_table(ram_options:t()) -> {ok, reference()}.
 watch_table(Options) ->
-    #options{timeout = Left} = describe(read, Options#options{reads = lease}),
-    ram_watch:start(all, Options#options{timeout = Left}).
+    start_watch(Options, fun(#options{timeout = Left}) ->
+        ram_watch:start(all, Options#options{timeout = Left})
+    end).
+
+start_watch(#options{timeout = Timeout} = Options, Start) ->
+    Deadline = ram_deadline:in(Timeout),
+    Try = fun() ->
+        Start(describe(read, Options#options{reads = lease, timeout = ram_deadline:left(Deadline)}))
+    end,
+    ram_node:retry_for_quorum(Try, Deadline).

@@ -6,8 +6,10 @@
 -export([read/3, read/4, read_for_update/3, read_for_update/4, still_hold/2, condition/4]).
 -export([read_now/2, scan/2, range/4, range_now/3, position/1, fence/1, fence/2]).
 -export([ttl_now/2, version_now/2, table_change_now/1, table_size/2, commit/2, watch/3]).
--export([status/0, figures/0, members/0, ask/1, no_cluster/0]).
+-export([status/0, figures/0, members/0, ask/1, no_cluster/0, retry_for_quorum/2]).
 -export_type([stored/0]).
+
+-define(QUORUM_POLL_MS, 50).
 
 -type stored() :: binary() | none.
 -type rows() :: {[ram_nif:row()], Last :: binary() | none, ram_nif:revision()}.
@@ -173,6 +175,21 @@ ask(Start) ->
     ok = Start(Ref),
     receive
         {Ref, Reply} -> Reply
+    end.
+
+%% @doc Calls `Try' again while it fails for lack of a quorum, until the deadline. A node that has
+%% lost its quorum refuses calls at once. In a worker's `init', that would use up the restarts of
+%% its supervisor. Requires that `Try' is idempotent.
+-spec retry_for_quorum(fun(() -> Result), ram_deadline:t()) -> Result.
+retry_for_quorum(Try, Deadline) ->
+    try
+        Try()
+    catch
+        error:Reason:Stack when Reason =:= {not_applied, unavailable};
+                                Reason =:= {timeout, {ram, node()}} ->
+            timer:sleep(min(?QUORUM_POLL_MS, ram_deadline:left(Deadline))),
+            ram_deadline:passed(Deadline) andalso erlang:raise(error, Reason, Stack),
+            retry_for_quorum(Try, Deadline)
     end.
 
 -spec no_cluster() -> no_return().

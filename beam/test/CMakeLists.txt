@@ -24,6 +24,7 @@ set(labels_of_ram_ets_history_SUITE more)
 set(labels_of_ram_ets_reads_SUITE more)
 set(labels_of_ram_history_SUITE long)
 set(labels_of_ram_large_values_SUITE more)
+set(labels_of_ram_outage_SUITE more)
 set(labels_of_ram_round_trips_SUITE more)
 foreach(part IN ITEMS dialyzer elixir tutorial ${suites})
   ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600
@@ -37,6 +38,8 @@ ram_script_test(NAME beam_bugs LABELS process long TIMEOUT 1800 NEEDS
   COMMAND python3 ${PROJECT_SOURCE_DIR}/sim/mutants/check_beam.py)
 set_tests_properties(beam_bugs PROPERTIES FIXTURES_REQUIRED beam)
 
-ram_script_test(NAME beam_deploy_long LABELS process long TIMEOUT 1800 NEEDS
-  COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_deploy_SUITE)
-set_tests_properties(beam_deploy_long PROPERTIES FIXTURES_REQUIRED beam)
+foreach(part IN ITEMS deploy outage)
+  ram_script_test(NAME beam_${part}_long LABELS process long TIMEOUT 1800 NEEDS
+    COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_${part}_SUITE)
+  set_tests_properties(beam_${part}_long PROPERTIES FIXTURES_REQUIRED beam)
+endforeach()

@@ -184,7 +184,7 @@ defmodule RamTest do
     page = File.read!(Path.join(__DIR__, "../../docs/embedding/beam.md"))
 
     [sessions, access] =
-      for [code] <- Regex.scan(~r/^defmodule .*?^end$/ms, page),
+      for [code] <- Regex.scan(~r/^defmodule MyApp.(?:Sessions|Access) .*?^end$/ms, page),
           {module, _} <- Code.compile_string(code),
           do: module
 

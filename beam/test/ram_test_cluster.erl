@@ -30,12 +30,17 @@ with_fault(pause, Vm, Fun) ->
     ram_test_vm:signal("STOP", Vm),
     try Fun() after ram_test_vm:signal("CONT", Vm) end;
 with_fault(partition, Vm, Fun) ->
-    {Proxy, _, _} = persistent_term:get(?MODULE),
-    ram_test_proxy:isolate(Proxy, os_pid(Vm)),
-    try Fun() after ram_test_proxy:heal(Proxy) end;
+    while_isolated(os_pid(Vm), Fun);
+with_fault(outage, all, Fun) ->
+    while_isolated(all, Fun);
 with_fault(kill, #{short_name := Name} = Vm, Fun) ->
     ram_test_vm:kill(Vm),
     try Fun() after replace(Vm, Name) end.
+
+while_isolated(Whom, Fun) ->
+    {Proxy, _, _} = persistent_term:get(?MODULE),
+    ram_test_proxy:isolate(Proxy, Whom),
+    try Fun() after ram_test_proxy:heal(Proxy) end.
 
 replace(Vm, Name) ->
     {Proxy, Settings, Vms} = persistent_term:get(?MODULE),

@@ -36,6 +36,7 @@ settings({Owner, Table}, OsPid) ->
         {listening, {ok, Port}} -> [{port, Target}, {advertise, lists:concat(["127.0.0.1:", Port])}]
     end.
 
+%% With `all', no VM reaches another.
 isolate({_, Table}, OsPid) ->
     true = ets:insert(Table, {isolated, OsPid}).
 
@@ -111,6 +112,7 @@ await_dialers() ->
 
 is_cut(Target, Table) ->
     try ets:lookup(Table, isolated) of
+        [{_, all}] -> true;
         [{_, OsPid}] -> OsPid =:= Target orelse lists:member(OsPid, await_dialers());
         [] -> false
     catch
