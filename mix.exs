@@ -33,7 +33,7 @@ defmodule Ram.MixProject do
       erlc_paths: ["beam/src"],
       elixirc_paths: ["beam/lib"],
       package: package(),
-      docs: [main: "beam", extras: ["docs/embedding/beam.md"]]
+      docs: [main: "beam", extras: ["docs/embedding/beam.md", "docs/embedding/ets-and-mnesia.md"]]
     ]
   end
 
@@ -44,7 +44,7 @@ defmodule Ram.MixProject do
       files: ~w(mix.exs rebar.config README.md CHANGELOG.md THIRD_PARTY_NOTICES.md licenses
                 CMakeLists.txt cmake include src third_party/libraft scripts/install_packages
                 beam/CMakeLists.txt beam/build beam/c_src beam/lib beam/src
-                docs/embedding/beam.md docs/operating/install.md)
+                docs/embedding/beam.md docs/embedding/ets-and-mnesia.md docs/operating/install.md)
     ]
   end
 

@@ -13,8 +13,9 @@ endif()
 
 cmake_path(SET root NORMALIZE "${CMAKE_CURRENT_SOURCE_DIR}/../..")
 add_library(ram_nif MODULE
-  barriers.cc call.cc cluster.cc codec.cc external.cc instance.cc key.cc key_decoder.cc lookups.cc
-  module.cc reads.cc reservations.cc row.cc row_filter.cc traversals.cc watches.cc writes.cc)
+  barriers.cc call.cc cluster.cc codec.cc definition.cc external.cc instance.cc key.cc
+  key_decoder.cc lookups.cc module.cc reads.cc reservations.cc row.cc row_filter.cc traversals.cc
+  watches.cc writes.cc)
 target_include_directories(ram_nif PRIVATE "${root}" "${root}/src")
 target_include_directories(ram_nif SYSTEM PRIVATE "${RAM_ERTS_INCLUDE}")
 target_link_libraries(ram_nif PRIVATE ram::ram ram_flags ${CMAKE_DL_LIBS})

@@ -7,10 +7,12 @@
 #include <string_view>
 
 #include "api/server_port.h"
+#include "beam/c_src/definition.h"
 #include "beam/c_src/external.h"
 #include "beam/c_src/external_format.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
+#include "beam/c_src/key_format.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/row.h"
 #include "ram/view.h"
@@ -20,6 +22,9 @@ namespace ram::beam::nif {
 namespace {
 
 using value::kBeamCatalog;
+
+// It has no definition.
+constexpr std::string_view kDefaultTable = "0";
 
 // A cache. An atom is never freed, and is the same term in every environment.
 class BytesOfAtoms {
@@ -86,6 +91,39 @@ std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
   return plain != kNoTerm ? plain : fetch_result(env, value);
 }
 
+enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
+
+TableType type_of(std::string_view definition) {
+  if (!definition.starts_with(kExternalMark)) {
+    if (parse_integer(definition)) return TableType::kSet;
+    if (!value::defines_bag(definition)) return TableType::kOther;
+    if (!parse_integer(definition.substr(definition.find(' ') + 1))) return TableType::kOther;
+    return definition.starts_with("bag") ? TableType::kBag : TableType::kDuplicateBag;
+  }
+  // {ordered_set, Keypos}, as any release of OTP encodes it
+  std::string_view in = definition.substr(1);
+  if (take_word(in, 1) != kSmallTupleExt || take_word(in, 1) != 2) return TableType::kOther;
+  const uint64_t tag = take_word(in, 1);
+  const bool is_ordered = (tag == kAtomExt || tag == kSmallAtomUtf8Ext) &&
+                          take_bytes(in, take_word(in, tag == kAtomExt ? 2 : 1)) == "ordered_set" &&
+                          in.size() == 2 && in[0] == kSmallIntegerExt;
+  return is_ordered ? TableType::kOrderedSet : TableType::kOther;
+}
+
+// A miss counts only in a table that encodes its keys as a set does. Returns `error` if one
+// snapshot shows both, and otherwise `none`. Requires that the key has passed the lease's check.
+[[gnu::noinline]] Term confirm_miss(std::string_view table, std::string_view key,
+                                    bool needs_lease) {
+  const PinnedNode node;
+  const bool is_own_key = !table.empty() && table.front() != kEscape;  // in the catalog
+  if (!node || !is_own_key) return atoms.none;
+  if (needs_lease && !node->may_read(kBeamCatalog, table)) return atoms.none;
+  const Moment moment = node->moment();
+  const std::string_view definition = definition_in(moment, table);
+  const bool is_set = definition.empty() || type_of(definition) == TableType::kSet;
+  return is_set && !moment.peek(table, key).exists() ? atoms.error : atoms.none;
+}
+
 using MakeResult = Term (*)(ErlNifEnv* env, std::string_view value);
 
 template <MakeResult kMakeResult>
@@ -118,26 +156,9 @@ Term fetch_key(ErlNifEnv* env, std::string_view table, Term key, bool needs_leas
     if (is_atom) encoded_atoms.add(key, encoded);
     charge_codec(env, encoded.size());
   }
-  return fetch_encoded<kMakeResult>(env, table, encoded, needs_lease);
-}
-
-enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
-
-TableType type_of(std::string_view definition) {
-  if (!definition.starts_with(kExternalMark)) {
-    if (parse_integer(definition)) return TableType::kSet;
-    if (!value::defines_bag(definition)) return TableType::kOther;
-    if (!parse_integer(definition.substr(definition.find(' ') + 1))) return TableType::kOther;
-    return definition.starts_with("bag") ? TableType::kBag : TableType::kDuplicateBag;
-  }
-  // {ordered_set, Keypos}, as any release of OTP encodes it
-  std::string_view in = definition.substr(1);
-  if (take_word(in, 1) != kSmallTupleExt || take_word(in, 1) != 2) return TableType::kOther;
-  const uint64_t tag = take_word(in, 1);
-  const bool is_ordered = (tag == kAtomExt || tag == kSmallAtomUtf8Ext) &&
-                          take_bytes(in, take_word(in, tag == kAtomExt ? 2 : 1)) == "ordered_set" &&
-                          in.size() == 2 && in[0] == kSmallIntegerExt;
-  return is_ordered ? TableType::kOrderedSet : TableType::kOther;
+  const Term result = fetch_encoded<kMakeResult>(env, table, encoded, needs_lease);
+  if (result != atoms.error || table == kDefaultTable) return result;
+  return confirm_miss(table, encoded, needs_lease);
 }
 
 // A linearizable read of one row of a table of ram_ets. It reads the table's definition at the
@@ -169,19 +190,14 @@ class RowRead {
  private:
   // For what try_leased_read() declines: LRU, LFU, a near expiry, or a write during the read.
   [[gnu::noinline]] bool run_in_steps(const Node& node, Use use) {
-    if (!type_ && !encode_for(definition_at(node.moment()))) return false;
+    if (!type_ && !encode_for(definition_in(node.moment(), table_))) return false;
     if (!node.may_read(kBeamCatalog, table_) || !node.may_read(table_, encoded_key())) return false;
     const Moment moment = node.moment();
-    if (type_of(definition_at(moment)) != type_) return false;
+    if (type_of(definition_in(moment, table_)) != type_) return false;
     const View row = moment.find(table_, encoded_key());
     if (row.kind() != Kind::kString || row.bytes() > kInlineCopyBytesMax) return false;
     if (row.exists()) use(row.string());
     return true;
-  }
-
-  std::string_view definition_at(const Moment& moment) const {
-    const View definition = moment.peek(kBeamCatalog, table_);
-    return definition.exists() && definition.kind() == Kind::kString ? definition.piece(0) : "";
   }
 
   [[gnu::flatten]] bool encode_for(std::string_view definition) {
@@ -226,7 +242,7 @@ class RowRead {
 
 [[gnu::flatten]] Term get(ErlNifEnv* env, const Term* arguments) {
   if (isolates_tests.load()) return atoms.wait;  // each test has its own default table
-  return fetch_key<get_result>(env, "0", arguments[0], /*needs_lease=*/true);
+  return fetch_key<get_result>(env, kDefaultTable, arguments[0], /*needs_lease=*/true);
 }
 
 [[gnu::flatten]] Term fetch(ErlNifEnv* env, const Term* arguments) {

@@ -25,12 +25,15 @@ Term member(ErlNifEnv* env, const Term* arguments);
 Term scan(ErlNifEnv* env, const Term* arguments);
 Term range(ErlNifEnv* env, const Term* arguments);
 Term walk(ErlNifEnv* env, const Term* arguments);
+Term listed_rows(ErlNifEnv* env, const Term* arguments);
 Term position(ErlNifEnv* env, const Term* arguments);
 
 // reads.cc
 Term epoch(ErlNifEnv* env, const Term* arguments);
 Term read(ErlNifEnv* env, const Term* arguments);
 Term time_to_live(ErlNifEnv* env, const Term* arguments);
+Term cluster_time(ErlNifEnv* env, const Term* arguments);
+Term expires_before(ErlNifEnv* env, const Term* arguments);
 Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);
@@ -53,6 +56,7 @@ Term release(ErlNifEnv* env, const Term* arguments);
 // watches.cc
 bool open_watch_type(ErlNifEnv* env);
 Term watch(ErlNifEnv* env, const Term* arguments);
+Term changed_keys(ErlNifEnv* env, const Term* arguments);
 
 // cluster.cc
 Term start(ErlNifEnv* env, const Term* arguments);

@@ -2,12 +2,15 @@
 // thread, and processes migrate, so none outlives a call.
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <string>
 
+#include "beam/c_src/definition.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/row.h"
+#include "ram/detail.h"
 #include "ram/view.h"
 
 namespace ram::beam::nif {
@@ -18,12 +21,14 @@ Term epoch(ErlNifEnv* env, const Term* /*arguments*/) {
 }
 
 Term read(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
   const std::string_view key = get_bytes(env, arguments[1]);
   const PinnedNode node;
   if (!node) return atoms.stopped;
   if (arguments[2] == atoms.lease && !node->may_read(table, key)) return atoms.wait;
   const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
   const View found = moment.find(table, key);
   if (found.kind() != Kind::kString) {
     return make_failure(env,
@@ -37,11 +42,13 @@ Term read(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term time_to_live(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
   const std::string_view key = get_bytes(env, arguments[1]);
   const PinnedNode node;
   if (!node) return atoms.stopped;
   const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
   Term left = atoms.none;
   if (const std::optional<Ending> ending = moment.ending(table, key)) {
     left = enif_make_int64(env, std::max<int64_t>(0, ending->left.count()));
@@ -49,6 +56,22 @@ Term time_to_live(ErlNifEnv* env, const Term* arguments) {
     left = make_atom(env, "infinity");
   }
   return make_tuple(env, left, enif_make_uint64(env, moment.last_change(table, key)));
+}
+
+Term cluster_time(ErlNifEnv* env, const Term* /*arguments*/) {
+  const PinnedNode node;
+  return enif_make_int64(env, node ? Detail::cluster_time_ms(node->moment()) : 0);
+}
+
+Term expires_before(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  const std::string_view key = get_bytes(env, arguments[1]);
+  const std::chrono::milliseconds time(get_signed(env, arguments[2]));
+  const PinnedNode node;
+  if (!node) return atoms.no;
+  charge(env, key.size() / kCopyBytesPerPercent);
+  const std::optional<Ending> ending = node->moment().ending(table, key);
+  return ending && ending->cluster_time < time ? atoms.yes : atoms.no;
 }
 
 Term await_key(ErlNifEnv* env, const Term* arguments) {

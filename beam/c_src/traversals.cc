@@ -11,6 +11,7 @@
 
 #include "api/server_port.h"
 #include "base/prefetch.h"
+#include "beam/c_src/definition.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/row.h"
@@ -56,7 +57,7 @@ Selection get_selection(ErlNifEnv* env, Term term) {
           .filter = RowFilter(env, parts[2])};
 }
 
-// The rows of one call of scan(), range() or walk().
+// The rows of one call of scan(), range(), walk() or listed_rows().
 class Chunk {
  public:
   // The arguments outlive this object.
@@ -211,14 +212,32 @@ std::optional<std::string_view> fill_in_walk_order(const Moment& moment, std::st
   return std::nullopt;
 }
 
+// Adds the rows of a list of keys. Returns the key at which the chunk ended, if more keys follow.
+Term fill_in_list_order(ErlNifEnv* env, const Moment& moment, std::string_view table, Term keys,
+                        Chunk& chunk) {
+  size_t count = 0;
+  size_t bytes = 0;
+  for (Term term = 0; enif_get_list_cell(env, keys, &term, &keys) != 0;) {
+    const std::string_view key = get_bytes(env, term);
+    if (const View value = moment.peek(table, key); value.exists()) chunk.add(key, value);
+    // The chunk does not count absent keys.
+    bytes += key.size();
+    const bool ends = chunk.is_full() || ++count >= kScanRows || bytes >= kInlineCopyBytesMax;
+    if (ends && enif_is_empty_list(env, keys) == 0) return term;
+  }
+  return atoms.none;
+}
+
 }  // namespace
 
 Term scan(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
   uint64_t cursor = get_unsigned(env, arguments[1]);
   const PinnedNode node;
   if (!node) return atoms.stopped;
   const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
   Chunk chunk(env, moment, table, {});
   // One step of a scan repeats keys if their bucket moves while it is read.
   std::unordered_set<std::string_view> seen;
@@ -234,7 +253,8 @@ Term scan(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term range(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
   const std::span<const Term> wanted = get_tuple(env, arguments[1]);
   if (wanted.size() != 4) throw BadArgument();
   Selection selection = get_selection(env, arguments[2]);
@@ -246,6 +266,7 @@ Term range(ErlNifEnv* env, const Term* arguments) {
   if (!node) return atoms.stopped;
   if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
   const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
   RangeCursor cursor = moment.range(
       table, KeyRange().from(get_bytes(env, wanted[2])).before(get_bytes(env, wanted[3])), options);
   if (!cursor.status().ok()) {
@@ -258,17 +279,35 @@ Term range(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term walk(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
   std::optional<std::string_view> after;
   if (arguments[1] != atoms.none) after = get_bytes(env, arguments[1]);
   const PinnedNode node;
   if (!node) return atoms.stopped;
   if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
   const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
   Chunk chunk(env, moment, table, get_selection(env, arguments[2]));
   const auto last = fill_in_walk_order(moment, table, after, chunk);
   if (chunk.needs_dirty_scheduler()) return restart_dirty<walk>(env, "walk", 4, arguments);
   return chunk.finish(last ? make_binary(env, *last) : atoms.none);
+}
+
+Term listed_rows(ErlNifEnv* env, const Term* arguments) {
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
+  const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
+  Chunk chunk(env, moment, table, get_selection(env, arguments[2]));
+  const Term last = fill_in_list_order(env, moment, table, arguments[1], chunk);
+  if (chunk.needs_dirty_scheduler()) {
+    return restart_dirty<listed_rows>(env, "listed_rows", 4, arguments);
+  }
+  return chunk.finish(last);
 }
 
 Term position(ErlNifEnv* env, const Term* arguments) {

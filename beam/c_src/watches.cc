@@ -1,16 +1,23 @@
 // Watches. The listener sends bytes to a process, which decodes them. A watch ends when its
-// resource is garbage collected.
+// resource is garbage collected. An index reads the same history at its own pace.
 
 #include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "api/server_port.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
+#include "changes/change_page.h"
 
 namespace ram::beam::nif {
 namespace {
+
+// Of one call of changed_keys(): the changes of its table, and those of others.
+constexpr size_t kPageChangesMax = 512;
+constexpr size_t kSkippedChangesMax = 4096;
 
 ErlNifResourceType* watch_type = nullptr;
 
@@ -49,6 +56,32 @@ Term watch(ErlNifEnv* env, const Term* arguments) {
   const Term term = enif_make_resource(env, resource);
   enif_release_resource(resource);
   return make_tuple(env, atoms.ok, term);
+}
+
+Term changed_keys(ErlNifEnv* env, const Term* arguments) {
+  ChangePage page{.table = std::string(get_bytes(env, arguments[0])),
+                  .key = "",
+                  .is_prefix = true,
+                  .count_max = kPageChangesMax,
+                  .bytes_max = kInlineCopyBytesMax,
+                  .place = {.revision = get_unsigned(env, arguments[1]),
+                            .left = static_cast<uint32_t>(get_unsigned(env, arguments[2]))}};
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  std::vector<Term> keys;
+  bool is_cleared = false;
+  const auto add = [&](const Change& change) {
+    is_cleared |= change.cause == Cause::kCleared;
+    keys.push_back(make_binary(env, change.key));
+  };
+  // A write is visible before it is in the history.
+  if (node->place().revision >= page.place.revision) {
+    const Status status = read_changes(*node, page, kSkippedChangesMax, add);
+    if (!status.ok()) return make_failure(env, status);
+  }
+  if (is_cleared) return make_atom(env, "cleared");
+  return make_tuple(env, make_list(env, keys), enif_make_uint64(env, page.place.revision),
+                    enif_make_uint64(env, page.place.left));
 }
 
 }  // namespace ram::beam::nif

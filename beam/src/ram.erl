@@ -21,7 +21,7 @@
          delete/2, take/1, take/2, incr/2, incr/3, update/3, update/4]).
 -export([get_and_update/3, get_and_update/4, get_or_store/2, get_or_store/3, expire/2, expire/3,
          ttl/1, ttl/2, scan/2, size/1, clear/1]).
--export([transaction/1, transaction/2]).
+-export([transaction/1, transaction/2, is_transaction/0]).
 -export([watch/1, watch/2, watch_table/1, watch_table/2, unwatch/1]).
 -export([register_name/2, unregister_name/1, whereis_name/1, registered_names/0, send/2,
          with_lock/2, with_lock/3]).
@@ -46,7 +46,7 @@
 -type ttl() :: pos_integer() | infinity.
 %% A key's lifetime in milliseconds.
 
--type cursor() :: ram_data:cursor().
+-type cursor() :: ram_keys:cursor().
 %% `start', or what {@link scan/2} has returned on this node.
 
 -type options() :: #{table => table(),
@@ -352,7 +352,8 @@ ttl(Key, Options) ->
     ?REPORTED(Options, ram_keys:ttl(Key, ram_options:parse(Options))).
 
 %% @doc Returns some keys and values of the option `table', perhaps none, and the next cursor. From
-%% `start' to `done', each key that exists throughout comes once.
+%% `start' to `done', each key that exists throughout comes once. It raises `badarg' if the table
+%% gets another type or `keypos' meanwhile.
 -spec scan(cursor(), options()) -> {[{key(), value()}], cursor() | done}.
 scan(Cursor, Options) ->
     ?REPORTED(Options, ram_keys:scan(Cursor, ram_options:parse(Options))).
@@ -384,6 +385,11 @@ transaction(Fun) ->
 transaction(Fun, Options) ->
     ram_error:check_fun(Fun, 0),
     ?REPORTED(none, ram_transaction:run(Fun, deadline(ram_options:parse(Options)))).
+
+%% @doc Returns whether the caller is inside {@link transaction/2}.
+-spec is_transaction() -> boolean().
+is_transaction() ->
+    ram_transaction:is_running().
 
 %% Watches
 

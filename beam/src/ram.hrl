@@ -15,6 +15,9 @@
     %% All objects of a key are one row.
     bag = false :: false | bag | duplicate_bag,
     keypos = 1 :: pos_integer(),
+    %% The stored definition that these three come from; empty if the table has none. Outside a
+    %% transaction, a read that finds another returns to ram_catalog:read/2.
+    definition = unknown :: binary() | unknown,
     %% Outside a transaction: the conditions under which the table still has that definition.
     guard = [] :: [ram_nif:operation()],
     timeout = ?DEFAULT_TIMEOUT_MS :: non_neg_integer(),
@@ -29,6 +32,9 @@
 
 %% Thrown to ram_catalog:retry/1 by a write whose guard has failed.
 -define(START_AGAIN, '$ram_table_redefined').
+
+%% Thrown to ram_catalog:read/2, with the definition that a read has found.
+-define(REDEFINED, '$ram_read_redefined').
 
 %% Whether the setting `test_isolation' is on.
 -define(IS_ISOLATING, persistent_term:get(ram_sandbox, false)).

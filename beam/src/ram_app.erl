@@ -26,11 +26,12 @@ stop(_State) ->
 init([]) ->
     ok = ram_claim:create_table(),
     ok = ram_cluster:create_table(),
+    ok = ram_ets_indexes:create_table(),
     ok = ram_sandbox:create_table(),
     ok = ram_update:create_table(),
     ok = ram_watch:create_table(),
     Children = [child(ram_log, 1000), child(ram_cluster, ?LEAVE_MS_MAX), child(ram_owner, 1000),
-                child(ram_turns, 1000), child(ram_telemetry, 1000)],
+                child(ram_turns, 1000), child(ram_ets_indexes, 1000), child(ram_telemetry, 1000)],
     {ok, {#{strategy => one_for_one, intensity => 5, period => 10}, Children}};
 %% For the child of a `ram_singleton', whose manager does the restarts.
 init(singleton) ->

@@ -3,22 +3,16 @@
 %%
 %% A write depends on the definition that it was encoded for, or on there being none. So its options
 %% carry a `guard', which {@link ram_data} commits with it. If that fails, the write starts again.
+%% A read names the definition to the NIF, which compares it in the snapshot that has the rows.
 -module(ram_catalog).
 
 -export([find/1, find/2, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
--export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, retry_read/2]).
--export([mark/0, is_replaced_since/2]).
+-export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, read/2, traverse/2]).
 
 -include("ram.hrl").
 
 %% Maps the name of each table to its definition: docs/formats/beam-key.md.
 -define(CATALOG, <<"ram.tables">>).
-
-%% A read repeats for this long even if its timeout is shorter, because a busy key of another table
-%% can cause a few repeats.
--define(REPEAT_MS_MIN, 100).
-
--type mark() :: {ram_nif:epoch(), ram_nif:revision() | stopped}.
 
 -spec find(binary()) -> ram_options:t() | undefined.
 find(Name) ->
@@ -26,9 +20,9 @@ find(Name) ->
 
 -spec find(binary(), ram_nif:read_mode()) -> ram_options:t() | undefined.
 find(Name, Mode) ->
-    case ram_data:fetch(Name, #options{table = ?CATALOG, reads = Mode}) of
-        error -> undefined;
-        Found -> defined_as(Found, #options{table = Name, reads = Mode})
+    case ram_data:read(ram_key:encode(Name), #options{table = ?CATALOG, reads = Mode}) of
+        none -> undefined;
+        Stored -> defined_as(Stored, #options{table = Name, reads = Mode})
     end.
 
 %% @doc Requires {@link retry/1} around it and the write.
@@ -37,36 +31,38 @@ find_for_write(Name) ->
     case ram_transaction:is_running() orelse read_guarded(read, #options{table = Name}) of
         true -> find(Name);
         {none, _} -> undefined;
-        {Stored, Options} -> defined_as({stored, Stored}, Options)
+        {Stored, Options} -> defined_as(Stored, Options)
     end.
 
 %% @doc Raises `badarg' unless the table still has this definition.
 -spec confirm(ram_options:t()) -> ok.
 confirm(#options{table = Name, reads = Mode} = Options) ->
-    Definition = definition(Options),
-    case find(Name, Mode) of
-        #options{} = Now ->
-            definition(Now) =:= Definition orelse
-                ram_error:badarg("the table was deleted, and another has its name", Name),
-            ok;
-        undefined ->
-            ram_error:badarg("the table was deleted", Name)
-    end.
+    check_same(find(Name, Mode), Options).
+
+check_same(#options{definition = <<_, _/binary>>} = Now, #options{table = Name} = Options) ->
+    definition(Now) =:= definition(Options) orelse
+        ram_error:badarg("the table was deleted, and another has its name", Name),
+    ok;
+check_same(_, #options{table = Name}) ->
+    ram_error:badarg("the table was deleted", Name).
 
 %% @doc Tells a table from a later one with the same name and definition.
 -spec created(ram_options:t()) -> ram_nif:revision().
 created(#options{table = Name}) ->
     element(2, ram_node:read_now(?CATALOG, ram_key:encode(Name))).
 
-defined_as(error, Options) -> Options;
-defined_as({stored, none}, Options) -> Options;
-defined_as({stored, Bytes}, Options) -> defined_as({ok, ram_value:decode(Bytes)}, Options);
-defined_as({ok, At}, Options) when is_integer(At) -> Options#options{keypos = At};
-defined_as({ok, {ordered_set, At}}, Options) -> of_type(ordered_set, At, Options);
-defined_as({ok, <<"bag ", At/binary>>}, Options) -> of_type(bag, binary_to_integer(At), Options);
-defined_as({ok, <<"duplicate_bag ", At/binary>>}, Options) ->
+defined_as(None, Options) when None =:= none; None =:= <<>> ->
+    Options#options{definition = <<>>, ordered = false, bag = false, keypos = 1};
+defined_as(Stored, Options) ->
+    decoded(ram_value:decode(Stored),
+            Options#options{definition = Stored, ordered = false, bag = false}).
+
+decoded(At, Options) when is_integer(At) -> of_type(set, At, Options);
+decoded({ordered_set, At}, Options) -> of_type(ordered_set, At, Options);
+decoded(<<"bag ", At/binary>>, Options) -> of_type(bag, binary_to_integer(At), Options);
+decoded(<<"duplicate_bag ", At/binary>>, Options) ->
     of_type(duplicate_bag, binary_to_integer(At), Options);
-defined_as(_, #options{table = Name}) ->
+decoded(_, #options{table = Name}) ->
     ram_error:badarg("the table has a type that this version of ram does not know; upgrade this "
                      "node", Name).
 
@@ -110,13 +106,8 @@ undefine(#options{table = Name, ordered = Ordered}) ->
 describe(_, #options{table = Table, raw = Raw} = Options) when Raw; Table =:= ?DEFAULT_TABLE ->
     Options;
 describe(read, #options{table = Table} = Options) ->
-    case not ram_transaction:is_running() andalso ram_nif:fetch(?CATALOG, Table, lease) of
-        Slow when Slow =:= false; Slow =:= wait ->
-            {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
-            defined_as({stored, Stored}, Rest);
-        Found ->
-            defined_as(Found, Options)
-    end;
+    {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
+    defined_as(Stored, Rest);
 describe(write, Options) ->
     describe_guarded(write, Options).
 
@@ -125,7 +116,7 @@ describe_guarded(_, #options{table = Table, raw = Raw} = Options)
     Options;
 describe_guarded(Kind, Options) ->
     {Stored, Guarded} = read_guarded(Kind, Options),
-    defined_as({stored, Stored}, Guarded).
+    defined_as(Stored, Guarded).
 
 read_guarded(Kind, #options{table = Table, timeout = Timeout} = Options) ->
     Key = ram_key:encode(Table),
@@ -141,13 +132,13 @@ read_guarded(Kind, #options{table = Table, timeout = Timeout} = Options) ->
 %% @doc Returns the key's bytes, and the described options. An `update' is guarded like a write, and
 %% fails like a read. Version 0.3 wrote to an `ordered_set' with the key encoding of a `set'. Such a
 %% row is used until it is deleted.
--spec locate(read | write | update, ram:key(), ram_options:t()) -> {binary(), ram_options:t()}.
+-spec locate(write | update, ram:key(), ram_options:t()) -> {binary(), ram_options:t()}.
 locate(update, Key, Options) ->
     Plain = ram_options:encode_key(Key, Options),
     locate(read, Key, Plain, describe_guarded(read, Options));
-locate(Kind, Key, Options) ->
+locate(write, Key, Options) ->
     Plain = ram_options:encode_key(Key, Options),
-    locate(Kind, Key, Plain, describe(Kind, Options)).
+    locate(write, Key, Plain, describe(write, Options)).
 
 locate(Kind, Key, Plain, #options{table = Table, ordered = Ordered} = Described) ->
     case Ordered andalso peek(Kind, Table, Plain, Described) of
@@ -184,51 +175,22 @@ retry(Write) ->
         throw:?START_AGAIN -> retry(Write)
     end.
 
-%% @doc Runs a read of the definition and of rows again if the table was replaced meanwhile. The
-%% type decides how a key is encoded, so the read could miss a key that both tables have.
-%%
-%% `Read' gets the options to read with. Only its first run waits. A later one either reads keys
-%% that the first has waited for, or finds a definition that is newer than the call.
--spec retry_read(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
-retry_read(Options, Read) ->
-    case ram_transaction:is_running() of
-        true -> Read(Options);
-        false -> retry_read(Options, Options, Read, none)
+%% @doc Calls `Read' with the options, and again with new ones if the table has been replaced since
+%% this call described it. Only the first run waits: a later one has found a definition that is
+%% newer than the call, so this node has every write that was acknowledged before.
+-spec read(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
+read(Options, Read) ->
+    try
+        Read(Options)
+    catch
+        throw:{?REDEFINED, Stored} -> read(defined_as(Stored, Options#options{reads = now}), Read)
     end.
 
-%% The node may be stopped at first, because a read waits for a node that starts.
-retry_read(With, #options{table = Table, timeout = Timeout} = Options, Read, Deadline) ->
-    {Epoch, Revision} = mark(),
-    Result = Read(With),
-    IsReplaced = has_changed_since(Revision, Table),
-    case ram_nif:epoch() of
-        Epoch when not IsReplaced ->
-            Result;
-        Epoch when Deadline =:= none ->
-            Until = ram_deadline:in(max(Timeout, ?REPEAT_MS_MIN)),
-            retry_read(Options#options{reads = now}, Options, Read, Until);
-        Epoch ->
-            ram_deadline:passed(Deadline) andalso
-                ram_error:raise({timeout, {ram, node()}}, "the table changed during every try"),
-            retry_read(With, Options, Read, Deadline);
-        _ ->
-            retry_read(Options, Read)
-    end.
-
-%% @doc How far this node has applied the log.
--spec mark() -> mark().
-mark() ->
-    Epoch = ram_nif:epoch(),
-    {Epoch, ram_nif:revision()}.
-
-%% @doc Whether the table may have been deleted or created since then. For a table without a
-%% definition, other keys can also make this true. They share its last change.
--spec is_replaced_since(mark(), binary()) -> boolean().
-is_replaced_since({Epoch, Revision}, Table) ->
-    has_changed_since(Revision, Table) orelse ram_nif:epoch() =/= Epoch.
-
-has_changed_since(stopped, _) ->
-    true;
-has_changed_since(Revision, Table) ->
-    ram_nif:revision() =/= Revision andalso
-        element(2, ram_node:ttl_now(?CATALOG, ram_key:encode(Table))) > Revision.
+%% @doc Calls `Read' for one step of a traversal of `ram_ets'. Raises `badarg' if the table is gone,
+%% or has another type or `keypos' than the options, which may be of an earlier call.
+-spec traverse(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
+traverse(#options{reads = Mode} = Options, Read) ->
+    Step = fun(Now) -> ok = check_same(Now, Options), Read(Now#options{reads = Mode}) end,
+    Result = read(Options, Step),
+    _ = ram_transaction:is_running() andalso confirm(Options),
+    Result.

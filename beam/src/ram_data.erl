@@ -3,8 +3,8 @@
 %% one, and to the node otherwise.
 -module(ram_data).
 
--export([fetch/2, fetch_quickly/2, read/2, commit/2, modify/3, scan/2, range/3, range/4, size/1]).
--export([ttl/2, version/2, fold/3]).
+-export([fetch_quickly/2, read/2, commit/2, modify/3, scan/2, range/3, range/4, size/1]).
+-export([ttl/2, version/2, table_change/1, fold/3]).
 -export_type([cursor/0, version/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -16,17 +16,11 @@
 
 -type version() :: {ram_nif:epoch(), ram_nif:revision()} | absent | {written, ram_node:stored()}.
 
-%% @doc Looks up a term. The value may still be encoded.
--spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
-fetch(Key, Options) ->
-    case fetch_quickly(Key, Options) of
-        wait -> fetch_slowly(Key, Options);
-        Found -> Found
-    end.
-
-%% @doc As {@link fetch/2}, in the usual case. After `wait', encode the key and use {@link read/2}.
--spec fetch_quickly(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error | wait.
-fetch_quickly(_, #options{raw = Raw, ordered = Ordered}) when Raw; Ordered ->
+%% @doc Looks up a term in the usual case, as {@link ram_nif:fetch/3} does. After `wait', encode the
+%% key and use {@link read/2}.
+-spec fetch_quickly(term(), ram_options:t()) ->
+    {ok, term()} | {stored, binary()} | error | none | wait.
+fetch_quickly(_, #options{raw = true}) ->
     wait;
 fetch_quickly(Key, #options{table = Table, reads = Mode}) ->
     case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) of
@@ -34,18 +28,16 @@ fetch_quickly(Key, #options{table = Table, reads = Mode}) ->
         false -> wait
     end.
 
-fetch_slowly(Key, Options) ->
-    case read(ram_options:encode_key(Key, Options), Options) of
-        none -> error;
-        Bytes -> {stored, Bytes}
-    end.
+%% Outside a transaction, the NIF checks that the options still describe the table.
+checked(#options{table = Table, definition = unknown}) -> Table;
+checked(#options{table = Table, definition = Definition}) -> {Table, Definition}.
 
 -spec read(binary(), ram_options:t()) -> ram_node:stored().
 read(Key, #options{table = Table, reads = Mode} = Options) ->
     case {ram_transaction:is_running(), Mode} of
         {true, _} -> ram_transaction:read(Table, Key);
-        {false, now} -> element(1, ram_node:read_now(Table, Key));
-        {false, lease} -> element(1, ram_node:read(Table, Key, deadline(Options)))
+        {false, now} -> element(1, ram_node:read_now(checked(Options), Key));
+        {false, lease} -> element(1, ram_node:read(checked(Options), Key, deadline(Options)))
     end.
 
 -spec ttl(binary(), ram_options:t()) -> timeout() | none.
@@ -53,7 +45,7 @@ ttl(Key, #options{table = Table} = Options) ->
     case {read(Key, Options), ram_transaction:is_running()} of
         {none, _} -> none;
         {_, true} -> ram_transaction:ttl(Table, Key);
-        {_, false} -> element(1, ram_node:ttl_now(Table, Key))
+        {_, false} -> element(1, ram_node:ttl_now(checked(Options), Key))
     end.
 
 %% @doc A linearizable read that does not copy the value. Equal versions of a key have equal values.
@@ -64,7 +56,18 @@ version(Key, #options{table = Table} = Options) ->
             ram_transaction:version(Table, Key);
         false ->
             _ = ram_node:fence(deadline(Options)),
-            element(1, ram_node:version_now(Table, Key))
+            element(1, ram_node:version_now(checked(Options), Key))
+    end.
+
+%% @doc A linearizable read of the revision that last changed the table.
+-spec table_change(ram_options:t()) -> ram_nif:revision().
+table_change(#options{table = Table} = Options) ->
+    case ram_transaction:is_running() of
+        true ->
+            ram_transaction:table_change(Table);
+        false ->
+            _ = ram_nif:may_read(Table) orelse ram_node:fence(deadline(Options)),
+            ram_node:table_change_now(Table)
     end.
 
 %% @doc Conditions must come first. Only the first edit's answer is returned, and only it may fail;
@@ -114,14 +117,14 @@ scan(start, #options{table = Table} = Options) ->
     {Rows, Next} = scan({0, Own}, Options),
     Add = fun(_, none, In) -> In; (Key, Stored, In) -> [{Key, Stored} | In] end,
     {maps:fold(Add, Rows, Own), Next};
-scan({Position, Skipped}, #options{table = Table} = Options) ->
+scan({Position, Skipped}, #options{table = Table, reads = Mode} = Options) ->
     {Rows, Next} =
         case ram_transaction:is_running() of
             true ->
                 ram_transaction:scan(Table, Position);
             false ->
-                _ = ram_node:fence(deadline(Options)),
-                erlang:delete_element(3, ram_node:scan(Table, Position))
+                _ = Mode =:= now orelse ram_node:fence(deadline(Options)),
+                erlang:delete_element(3, ram_node:scan(checked(Options), Position))
         end,
     {[Row || {Key, _} = Row <- Rows, not is_map_key(Key, Skipped)],
      case Next of 0 -> done; _ -> {Next, Skipped} end}.
@@ -133,7 +136,7 @@ range(Range, Limit, Options) ->
     range(Range, Limit, all, Options).
 
 %% @doc `Added' says which of the keys that the caller's transaction has added are among the rows.
-%% In a transaction, `Limit' must be a number.
+%% A transaction that has written to the table cannot ask for `objects'.
 -spec range(ram_range:t(), ram_nif:selection(), ram_transaction:added(), ram_options:t()) ->
     {[ram_nif:row()], ram_range:t() | done}.
 range(Range, Limit, Added, #options{table = Table, reads = Mode} = Options) ->
@@ -142,9 +145,10 @@ range(Range, Limit, Added, #options{table = Table, reads = Mode} = Options) ->
             {true, _} ->
                 ram_transaction:range(Table, Range, Limit, Added);
             {false, now} ->
-                erlang:delete_element(3, ram_node:range_now(Table, Range, Limit));
+                erlang:delete_element(3, ram_node:range_now(checked(Options), Range, Limit));
             {false, lease} ->
-                erlang:delete_element(3, ram_node:range(Table, Range, Limit, deadline(Options)))
+                Deadline = deadline(Options),
+                erlang:delete_element(3, ram_node:range(checked(Options), Range, Limit, Deadline))
         end,
     {Rows, case Last of none -> done; _ -> ram_range:beyond(Last, Range) end}.
 

@@ -1,7 +1,7 @@
 %% @doc Replicated tables with the interface of `ets'.
 %%
 %% Each function behaves like its namesake in `ets' on a named, public table.
-%% docs/embedding/beam.md lists all differences. The main ones:
+%% docs/embedding/ets-and-mnesia.md lists all differences. The main ones:
 %% <ul>
 %% <li>A table has no owner. It exists on all nodes until {@link delete/1}.</li>
 %% <li>Each call on one key, and each insert of a list, is atomic and linearizable. A traversal goes
@@ -35,11 +35,12 @@
 
 -type type() :: set | ordered_set | bag | duplicate_bag.
 
--type option() :: type() | {keypos, pos_integer()} | named_table | public | protected
+-type option() :: type() | {keypos, pos_integer()} | {index, [pos_integer()]}
+                | named_table | public | protected
                 | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}
                 | compressed | {decentralized_counters, boolean()} | {heir, none}.
-%% Only the type and `keypos' have an effect. Without `named_table' the table is named all the same,
-%% and a warning is logged.
+%% Only the type, `keypos' and `index' have an effect. Without `named_table' the table is named all
+%% the same, and a warning is logged.
 
 -type counter_operation() ::
     {Position :: pos_integer(), Increment :: integer()}
@@ -62,6 +63,9 @@
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
 %% It raises `badarg' if the table exists with another type or `keypos', and for a bag while a
 %% member may be older than version 0.6.0.
+%%
+%% With `index', this VM keeps a secondary index of those positions: see {@link select/2}. It is
+%% built in the background, and lasts until the table is deleted. A further call adds positions.
 %%
 %% Outside a transaction, it waits 10 s for a missing quorum before it raises. So a worker that
 %% calls it in `init' does not use up the restarts of its supervisor during an outage.
@@ -174,8 +178,6 @@ finish(Found, _, _) -> {Found, #options{}}.
 
 objects(Key, {Found, #options{bag = Bag} = Options}) ->
     case Found of
-        {ok, Value} when Bag =:= false -> [{Key, Value}];
-        {ok, _} -> ram_value:not_a_bag();
         {stored, Row} when Bag =:= false -> [ram_value:decode_object(Key, Row)];
         {stored, Row} -> ram_ets_row:distinct(ram_value:decode_bag(Row), Options);
         {row, Encoded, Row} -> ram_ets_row:decode(Encoded, Row, Options);
@@ -184,10 +186,7 @@ objects(Key, {Found, #options{bag = Bag} = Options}) ->
 
 fetch(Table, Key) ->
     ram_ets_table:read(Table, fun(Options) ->
-        case ram_data:fetch_quickly(Key, Options) of
-            wait -> {read(ram_ets_row:try_key(Key, Options), Options), Options};
-            Found -> {Found, Options}
-        end
+        {read(ram_ets_row:try_key(Key, Options), Options), Options}
     end).
 
 read(bad_key, _) ->
@@ -471,12 +470,14 @@ lazy_pages({Page, Continuation}) -> Page ++ fun() -> lazy_pages(select(Continuat
 
 %% @doc Returns the results of a match specification. If every clause binds the key, only those
 %% keys are read. In an `ordered_set', a key such as `{user, '_'}' reads only the range that its
-%% bound beginning selects. Otherwise the whole table is read.
+%% bound beginning selects. A single clause that binds an indexed position reads only the objects
+%% with that value. Otherwise the whole table is read.
 -spec select(table(), ets:match_spec()) -> [term()].
 select(Table, Spec) ->
     ?ON(Table, ram_ets_select:all(query(Table, Spec, forward))).
 
-%% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation.
+%% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation. It uses
+%% no index.
 -spec select(table(), ets:match_spec(), pos_integer()) ->
     {[term()], continuation()} | '$end_of_table'.
 select(Table, Spec, Limit) ->
@@ -515,7 +516,7 @@ select(Continuation) ->
 select_count(Table, Spec) ->
     ?ON(Table, begin
         ram_ets_select:fold(fun(true, Count) -> Count + 1; (_, Count) -> Count end, 0,
-                            query(Table, Spec, forward))
+                            ram_ets_select:only_true(query(Table, Spec, forward)))
     end).
 
 %% @doc Deletes the objects for which the match specification returns `true', and returns their
@@ -523,7 +524,7 @@ select_count(Table, Spec) ->
 -spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
 select_delete(Table, Spec) ->
     Delete = fun(true) -> delete; (_) -> keep end,
-    ?ON(Table, ram_ets_select:edit(Delete, query(Table, Spec, forward))).
+    ?ON(Table, ram_ets_select:edit(Delete, ram_ets_select:only_true(query(Table, Spec, forward)))).
 
 %% @doc Replaces each object that matches with the result of the match specification, which must
 %% keep the key, and returns their number. It is atomic for each key. A `bag' raises `badarg'.

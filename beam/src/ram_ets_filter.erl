@@ -3,7 +3,7 @@
 %% them on the stored bytes (beam/c_src/row_filter.h), so most other rows are never decoded.
 -module(ram_ets_filter).
 
--export([new/1]).
+-export([new/1, of_true/1]).
 -export_type([t/0]).
 
 -include("ram.hrl").
@@ -32,6 +32,12 @@ new(Spec) when length(Spec) =< ?CLAUSES_MAX ->
     end;
 new(_) ->
     {}.
+
+%% @doc The same for the objects whose result is `true'. For those, a body is one more guard.
+-spec of_true(ets:match_spec()) -> t().
+of_true(Spec) ->
+    new([{Head, [Result | Guards], Body} || {Head, Guards, Body} <- Spec,
+                                            Result <- [lists:last(Body)], Result =/= false]).
 
 -spec clause(ets:match_pattern(), [term()]) -> clause().
 clause(Head, Guards) when tuple_size(Head) < 256 ->

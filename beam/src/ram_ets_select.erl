@@ -4,7 +4,7 @@
 %% A continuation keeps only its place, so each page is read when it is asked for.
 -module(ram_ets_select).
 
--export([new/3, fold/3, all/1, page/2, next_page/1, edit/2]).
+-export([new/3, only_true/1, fold/3, all/1, page/2, next_page/1, edit/2]).
 -export_type([query/0, continuation/0]).
 
 -include("ram.hrl").
@@ -21,6 +21,8 @@
     source :: {keys, [binary(), ...]} | ram_range:t() | done,
     %% With `none', the NIF neither filters nor decodes the rows.
     filter = none :: ram_ets_filter:t() | none,
+    %% The results that the caller uses.
+    wanted = all :: all | true,
     added = all :: ram_transaction:added(),
     %% Of the table that a continuation belongs to. Unknown in a transaction, which may create it.
     created = unknown :: ram_nif:revision() | unknown
@@ -48,11 +50,37 @@ new(Spec, Direction, #options{keypos = At} = Options) ->
         error:badarg -> ram_error:badarg("not a match specification", Spec)
     end.
 
+%% @doc Allows the query to leave out results other than `true'.
+-spec only_true(query()) -> query().
+only_true(Query) ->
+    Query#query{wanted = true}.
+
+%% For a query that runs to its end within one call.
+narrow(Query) ->
+    with_filter(with_index(Query)).
+
+%% The index has passed the read barrier. Its keys need no filter.
+with_index(#query{spec = [{Head, _, _}], source = Range, options = Options} = Query)
+  when is_tuple(Head), element(1, Range) =/= keys ->
+    case ram_ets_index:keys(Head, Range, Options) of
+        scan ->
+            Query;
+        Keys ->
+            Query#query{source = ram_range:among(Keys, Range),
+                        options = Options#options{reads = now},
+                        filter = case Options#options.bag of false -> {}; _ -> none end}
+    end;
+with_index(Query) ->
+    Query.
+
 %% Only a range of a `set' or an `ordered_set' can have a filter.
 with_filter(#query{source = Source} = Query) when Source =:= done; element(1, Source) =:= keys ->
     Query;
 with_filter(#query{spec = Spec, filter = none, options = #options{bag = false}} = Query) ->
-    Query#query{filter = ram_ets_filter:new(Spec)};
+    Query#query{filter = case Query#query.wanted of
+                             all -> ram_ets_filter:new(Spec);
+                             true -> ram_ets_filter:of_true(Spec)
+                         end};
 with_filter(Query) ->
     Query.
 
@@ -83,7 +111,7 @@ keys(Keys) -> {keys, Keys}.
 
 -spec fold(fun((term(), Acc) -> Acc), Acc, query()) -> Acc.
 fold(Fun, Acc, Query) ->
-    fold_chunks(Fun, Acc, with_filter(Query)).
+    fold_chunks(Fun, Acc, narrow(Query)).
 
 fold_chunks(_, Acc, #query{source = done}) ->
     Acc;
@@ -95,7 +123,7 @@ fold_chunks(Fun, Acc, Query) ->
 %% reverse: each cell is a cache miss that leads to the next.
 -spec all(query()) -> [term()].
 all(Query) ->
-    gather(with_filter(Query), []).
+    gather(narrow(Query), []).
 
 gather(#query{source = done}, Chunks) ->
     lists:foldl(fun(Chunk, Later) -> prepend(Chunk, tuple_size(Chunk), Later) end, [], Chunks);
@@ -143,14 +171,13 @@ page(#query{options = Options} = Query, Limit) ->
 next_page({#query{} = Query, none, Limit}) ->
     read_page(Query, Limit, {[], Limit, Limit});
 next_page({#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, Limit}) ->
-    Version = ram_data:version(Key, Options),
-    New =
-        case Version of
-            absent -> none;  % a read could find a new row, and this version can recur
-            OldVersion -> Old;
-            _ -> ram_data:read(Key, Options)
-        end,
-    confirm(Query),
+    {Version, New} = read_step(Query, fun(With) ->
+        case ram_data:version(Key, With) of
+            absent -> {absent, none};  % a read could find a new row, and this version can recur
+            OldVersion -> {OldVersion, Old};
+            Later -> {Later, ram_data:read(Key, With)}
+        end
+    end),
     Left =
         case New of
             _ when Version =:= OldVersion -> Objects;
@@ -165,11 +192,12 @@ next_page(Other) ->
     ram_error:badarg("not a continuation", Other).
 
 %% A page is `{MatchesReversed, Missing, Limit}'. Chunks grow while too few rows match. Only then is
-%% a filter worth deriving.
+%% a filter worth deriving. Between pages, a transaction may make a row match that it rules out.
 read_page(#query{source = done} = Query, _, Page) ->
     end_page(Page, Query, none);
 read_page(Query, ChunkRows, Page) ->
-    {Rows, Rest} = next_rows(min(ChunkRows, ?CHUNK_ROWS_MAX), rows, Query),
+    Safe = case has_own_writes(Query) of true -> Query#query{filter = none}; false -> Query end,
+    {Rows, Rest} = next_rows(min(ChunkRows, ?CHUNK_ROWS_MAX), rows, Safe),
     case take_rows(Rows, Query, Page) of
         {ended, Result} -> Result;
         Longer -> read_page(with_filter(Rest), min(4 * ChunkRows, ?CHUNK_ROWS_MAX), Longer)
@@ -212,11 +240,11 @@ end_page({Matches, _, Limit}, Query, Begun) -> {lists:reverse(Matches), {Query, 
 edit(Edit, #query{spec = Spec, source = {keys, [Key]},
                   options = #options{bag = Bag} = Options} = Query) when Bag =/= false ->
     case Edit(true) =:= delete andalso ram_ets_bag:select_delete(Key, Spec, Options) of
-        false -> edit(Edit, with_filter(Query), 0);
+        false -> edit(Edit, narrow(Query), 0);
         Count -> Count
     end;
 edit(Edit, Query) ->
-    edit(Edit, with_filter(Query), 0).
+    edit(Edit, narrow(Query), 0).
 
 edit(_, #query{source = done}, Count) ->
     Count;
@@ -259,35 +287,32 @@ store(Key, Objects, #options{table = Table} = Options) ->
 %% Rows
 
 %% With `objects', some rows may come decoded: see ram_nif:row().
-next_rows(Limit, Form, #query{options = Options} = Query) ->
-    Read = fun(With) -> read_chunk(Limit, Form, Query#query{options = With}) end,
-    {Rows, Rest} = ram_catalog:retry_read(Options, Read),
+next_rows(Limit, Form, Query) ->
+    {Rows, Rest} = read_step(Query, fun(With) -> read_chunk(Limit, Form, Query, With) end),
     {Rows, Query#query{source = Rest}}.
 
-read_chunk(Limit, Form, #query{source = Source, added = Added, options = Options} = Query) ->
-    Chunk =
-        case Source of
-            {keys, Keys} ->
-                Now = lists:sublist(Keys, Limit),
-                {read_rows(Now, Options), keys(lists:nthtail(length(Now), Keys))};
-            Range ->
-                ram_data:range(Range, selection(Limit, Form, Query), Added, Options)
-        end,
-    confirm(Query),
-    Chunk.
+read_chunk(Limit, _, #query{source = {keys, Keys}}, Options) ->
+    Now = lists:sublist(Keys, Limit),
+    {read_rows(Now, Options), keys(lists:nthtail(length(Now), Keys))};
+read_chunk(Limit, Form, #query{source = Range, added = Added} = Query, Options) ->
+    ram_data:range(Range, selection(Limit, Form, Query), Added, Options).
 
-%% A transaction merges its own writes into the rows, so it needs them all, with their keys.
-selection(Limit, Form, #query{filter = Filter}) ->
-    case Filter =:= none orelse ram_transaction:is_running() of
-        true -> Limit;
-        false -> {Limit, Form, Filter}
-    end.
+%% A transaction merges its own writes into the rows, for which it needs their keys.
+selection(Limit, _, #query{filter = none}) ->
+    Limit;
+selection(Limit, Form, #query{filter = Filter} = Query) ->
+    {Limit, case has_own_writes(Query) of true -> rows; false -> Form end, Filter}.
 
-%% A table that was deleted would pass for an empty one.
-confirm(#query{options = Options, created = Created}) ->
-    ok = ram_catalog:confirm(Options),
+has_own_writes(#query{added = Added, options = #options{table = Table}}) ->
+    ram_transaction:is_running() andalso
+        (ram_transaction:own_writes(Table) =/= #{} orelse Added =/= all andalso Added =/= #{}).
+
+%% As in `ets', a continuation ends with its table.
+read_step(#query{options = Options, created = Created}, Read) ->
+    Result = ram_catalog:traverse(Options, Read),
     Created =:= unknown orelse Created =:= ram_catalog:created(Options) orelse
-        ram_error:badarg("the table was deleted and created again", Options#options.table).
+        ram_error:badarg("the table was deleted and created again", Options#options.table),
+    Result.
 
 read_rows(Keys, Options) ->
     [{Key, Value} || Key <- Keys, Value <- [ram_data:read(Key, Options)], Value =/= none].

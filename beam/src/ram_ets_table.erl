@@ -14,11 +14,14 @@
 -spec new(ram_ets:table(), [ram_ets:option()]) -> ram_ets:table().
 new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
     {Type, At} = lists:foldl(fun option/2, {set, 1}, Options),
+    Indexed = [Position || {index, Positions} <- Options, Position <- Positions, Position =/= At],
     Ensure = fun() -> ensure(Table, Type, At) end,
     ok = case ram_transaction:is_running() of
              true -> Ensure();
              false -> ram_node:retry_for_quorum(Ensure, ram_deadline:in(?QUORUM_WAIT_MS))
          end,
+    Name = stored_name(Table),
+    ok = ram_transaction:after_commit(fun() -> ram_ets_indexes:add(Name, Indexed) end),
     _ = lists:member(named_table, Options) orelse warn_of_sharing(Table),
     Table;
 new(Table, Options) ->
@@ -26,6 +29,11 @@ new(Table, Options) ->
 
 option({keypos, At}, {Type, _}) when is_integer(At), At > 0 ->
     {Type, At};
+option({index, Positions}, Chosen) ->
+    are_positions(Positions) orelse
+        ram_error:badarg("index takes a list of positions that count from 1, such as "
+                         "[#record.field]", Positions),
+    Chosen;
 option(Type, {_, At}) when Type =:= set; Type =:= ordered_set; Type =:= bag;
                            Type =:= duplicate_bag ->
     {Type, At};
@@ -39,6 +47,9 @@ option(Option, _) when Option =:= private; element(1, Option) =:= heir ->
     refuse_ownership(Option);
 option(Option, _) ->
     ram_error:badarg("not an option of a table", Option).
+
+are_positions([At | Rest]) -> is_integer(At) andalso At > 0 andalso are_positions(Rest);
+are_positions(Other) -> Other =:= [].
 
 -spec refuse_ownership(term()) -> no_return().
 refuse_ownership(Culprit) ->
@@ -101,10 +112,7 @@ open(Table) ->
 %% @doc Calls `Read' with the open table, and again if the table was replaced meanwhile.
 -spec read(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
 read(Table, Read) ->
-    Name = stored_name(Table),
-    ram_catalog:retry_read(#options{table = Name}, fun(#options{reads = Mode}) ->
-        Read(existing(ram_catalog:find(Name, Mode), Table))
-    end).
+    ram_catalog:read(open(Table), fun(Options) -> Read(existing(Options, Table)) end).
 
 %% @doc Calls `Write' with the open table, and again if its commit finds that the table has changed.
 -spec write(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
@@ -115,7 +123,7 @@ write(Table, Write) ->
 stored_name(Table) when is_atom(Table) -> ram_options:table_name(Table);
 stored_name(Other) -> ram_error:badarg("a table is named by an atom", Other).
 
-existing(undefined, Table) ->
+existing(None, Table) when None =:= undefined; None#options.definition =:= <<>> ->
     ram_error:badarg("no such table; create it with ram_ets:new/2", Table);
 existing(Options, _) ->
     Options.
@@ -133,10 +141,10 @@ item(keypos, _, #options{keypos = At}) -> At;
 item(size, _, #options{bag = false} = Options) -> ram_data:size(Options);
 item(size, _, Options) ->
     Add = fun({Key, Row}, Count) -> Count + length(ram_ets_row:decode(Key, Row, Options)) end,
-    ram_data:fold(Add, 0, Options);
+    sum(Add, Options);
 item(memory, _, Options) ->
     Add = fun({Key, Value}, Bytes) -> Bytes + byte_size(Key) + byte_size(Value) end,
-    ceil(ram_data:fold(Add, 0, Options) / erlang:system_info(wordsize));
+    ceil(sum(Add, Options) / erlang:system_info(wordsize));
 item(named_table, _, _) -> true;
 item(protection, _, _) -> public;
 item(node, _, _) -> node();
@@ -147,3 +155,6 @@ item(Item, _, _) when Item =:= compressed; Item =:= read_concurrency; Item =:= w
     false;
 item(owner, _, _) -> refuse_ownership(owner);
 item(Other, _, _) -> ram_error:badarg("unsupported item", Other).
+
+sum(Add, Options) ->
+    ram_catalog:traverse(Options, fun(With) -> ram_data:fold(Add, 0, With) end).

@@ -41,12 +41,8 @@ added(#options{table = Name} = Options) ->
 first_in(done, _, _, _) ->
     '$end_of_table';
 first_in(Range, Limit, Form, Options) ->
-    Read = fun(With) ->
-        Chunk = ram_data:range(Range, Limit, added(With), With),
-        ok = ram_catalog:confirm(With),
-        Chunk
-    end,
-    case {ram_catalog:retry_read(Options, Read), Form} of
+    Read = fun(With) -> ram_data:range(Range, Limit, added(With), With) end,
+    case {ram_catalog:traverse(Options, Read), Form} of
         {{[], Rest}, _} ->
             first_in(Rest, min(8 * Limit, ?CHUNK_ROWS_MAX), Form, Options);
         {{[{Key, Row} | _], _}, key} ->

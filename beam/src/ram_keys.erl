@@ -5,52 +5,53 @@
 -export([parse_and_fetch/2]).
 -export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
 -export([get_and_update/4, expire/3, ttl/2, scan/2, size/1, clear/1, watch/2, watch_table/1]).
+-export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
 
 -include("ram.hrl").
 
-%% Only a miss needs the catalog, or what looks like the row of a bag.
+%% It has the type and `keypos' of the table at the scan's start, unless it is from version 0.7.
+-type cursor() :: ram_data:cursor() | {non_neg_integer(), map(), {ram_ets:type(), pos_integer()}}.
+
 -spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 fetch(Key, Options) ->
-    fetched(ram_data:fetch(Key, Options), Key, Options).
+    fetched(ram_data:fetch_quickly(Key, Options), Key, Options).
 
-%% @doc If the only option is an atom as the table, a hit needs no parsing.
+%% @doc If the only option is an atom as the table, the usual hit or miss needs no parsing.
 -spec parse_and_fetch(ram:key(), ram:options()) -> {ok, ram:value()} | error.
 parse_and_fetch(Key, #{table := Table} = Options)
   when map_size(Options) =:= 1, is_atom(Table) ->
     case ?MAY_READ_QUICKLY(Key) andalso ram_nif:fetch(Table, Key, lease) of
         {ok, _} = Found -> Found;
+        error -> error;
         Slow when Slow =:= wait; Slow =:= false -> fetch(Key, ram_options:parse(Options));
         Other -> fetched(Other, Key, ram_options:parse(Options))
     end;
 parse_and_fetch(Key, Options) ->
     fetch(Key, ram_options:parse(Options)).
 
-fetched(Fetched, Key, Options) ->
-    case is_value(Fetched) orelse is_described(Options) of
-        true -> decoded(Fetched, Options);
-        false -> ram_catalog:retry_read(Options, fun(With) -> fetch_as_defined(Key, With) end)
+fetched(wait, Key, Options) ->
+    as_defined(ram_data:read(ram_options:encode_key(Key, Options), Options), Key, Options);
+fetched({stored, Bytes}, Key, Options) -> as_defined(Bytes, Key, Options);
+fetched(none, Key, Options) -> as_defined(none, Key, Options);
+fetched(Found, _, _) -> Found.
+
+%% `Stored' is what the key has if it is encoded as in a set. Only a miss needs the definition, or
+%% what looks like the row of a bag. A second read of that key need not wait again.
+as_defined(Stored, _, #options{table = Table, raw = Raw} = Options)
+  when Raw; Table =:= ?DEFAULT_TABLE ->
+    decode(Stored, Options);
+as_defined(Stored, Key, Options) ->
+    Read = fun(#options{ordered = Ordered} = Described) ->
+        With = case Ordered of true -> Described; false -> Described#options{reads = now} end,
+        Encoded = ram_options:encode_key(Key, ram_catalog:refuse_bag(With)),
+        decode(ram_data:read(Encoded, With), With)
+    end,
+    case Stored =:= none orelse ram_value:is_bag(Stored) of
+        true -> ram_catalog:read(ram_catalog:describe(read, Options), Read);
+        false -> decode(Stored, Options)
     end.
-
-%% Whether the options already say how a key is encoded.
-is_described(#options{table = Table, raw = Raw, ordered = Ordered}) ->
-    Raw orelse Ordered orelse Table =:= ?DEFAULT_TABLE.
-
-is_value({ok, _}) -> true;
-is_value({stored, Bytes}) -> not ram_value:is_bag(Bytes);
-is_value(error) -> false.
-
-%% The first read may have been of an earlier table. That read has waited for the writes of the key
-%% as a set encodes it, so the second need not.
-fetch_as_defined(Key, Options) ->
-    case describe(read, Options) of
-        #options{ordered = true} = Described -> fetch(Key, Described);
-        _ -> decoded(ram_data:fetch(Key, Options#options{reads = now}), Options)
-    end.
-
-decoded({stored, Bytes}, Options) -> {ok, ram_options:decode_value(Bytes, Options)};
-decoded(Found, _) -> Found.
 
 describe(Kind, Options) ->
     ram_catalog:refuse_bag(ram_catalog:describe(Kind, Options)).
@@ -167,38 +168,42 @@ expire(Key, Ttl, #options{table = Table} = Options) ->
         ram_data:commit([{if_present, Table, Bytes}, Edit], Described) =/= conflict
     end).
 
+%% Version 0.3 wrote to an `ordered_set' with the key encoding of a `set'.
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    case is_described(Options) of
-        true -> read_ttl(Key, Options);
-        false -> ram_catalog:retry_read(Options, fun(With) -> read_ttl(Key, With) end)
-    end.
-
-read_ttl(Key, Options) ->
-    {Bytes, Described} = ram_catalog:locate(read, Key, Options),
-    case ram_data:ttl(Bytes, Described) of
+    Plain = ram_options:encode_key(Key, Options),
+    Read = fun(#options{ordered = Ordered} = Described) ->
+        case ram_data:ttl(Plain, Described) of
+            none when Ordered -> ram_data:ttl(ram_key:encode_ordered(Key), Described);
+            Found -> Found
+        end
+    end,
+    case ram_catalog:read(ram_catalog:describe(read, Options), Read) of
         none -> error;
         Left -> {ok, Left}
     end.
 
--spec scan(ram_data:cursor(), ram_options:t()) ->
-    {[{ram:key(), ram:value()}], ram_data:cursor() | done}.
+-spec scan(cursor(), ram_options:t()) -> {[{ram:key(), ram:value()}], cursor() | done}.
+scan({Position, Skipped, Shape}, Options) when is_map(Skipped) ->
+    scan({Position, Skipped}, Shape, Options);
 scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(element(2, Cursor)) ->
-    Mark = ram_catalog:mark(),
-    Described = describe(read, Options),
-    {Rows, Next} = ram_data:scan(Cursor, Options),
-    _ = is_described(Options) orelse refuse_new_bag(Rows, Mark, Options),
-    {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
-      || {Key, Value} <- Rows],
-     Next};
+    scan(Cursor, any, Options);
 scan(Other, _) ->
     ram_error:badarg("not a cursor", Other).
 
-%% A Redis client can also write what looks like the row of a bag.
-refuse_new_bag(Rows, Mark, #options{table = Table}) ->
-    lists:any(fun({_, Value}) -> ram_value:is_bag(Value) end, Rows) andalso
-        ram_catalog:is_replaced_since(Mark, Table) andalso
-        ram_error:badarg("the table became a bag during the scan, so use ram_ets", Table).
+%% Another type encodes the keys differently, so the scan could miss one that both tables have.
+scan(Cursor, Expected, #options{table = Table} = Options) ->
+    Read = fun(Described) ->
+        Shape = {ram_catalog:type(ram_catalog:refuse_bag(Described)), Described#options.keypos},
+        Expected =:= any orelse Expected =:= Shape orelse
+            ram_error:badarg("the table got another type or keypos during the scan; start again",
+                             Table),
+        {Rows, Next} = ram_data:scan(Cursor, Described),
+        {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
+          || {Key, Value} <- Rows],
+         case Next of done -> done; {Position, Skipped} -> {Position, Skipped, Shape} end}
+    end,
+    ram_catalog:read((ram_catalog:describe(read, Options))#options{reads = lease}, Read).
 
 -spec size(ram_options:t()) -> non_neg_integer().
 size(Options) ->

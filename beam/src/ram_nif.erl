@@ -12,13 +12,14 @@
 -export([encode_term_dirty/1, decode_term/1, decode_term_dirty/1, decode_terms/3, decode_pairs/2]).
 -export([send_dirty/2]).
 -export([epoch/0, fetch/3, get/1, lookup/2, member/2, read/3, ttl/2]).
--export([scan/2, range/4, walk/4, position/1]).
+-export([scan/2, range/4, walk/4, listed_rows/4, position/1]).
+-export([cluster_time/0, expires_before/3, changed_keys/3]).
 -export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
 -export([set_join/1, status/1, members/1, evict/3, may_leave/1, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
--export_type([selection/0, row/0]).
+-export_type([table/0, selection/0, row/0]).
 
 -on_load(load/0).
 
@@ -26,6 +27,10 @@
 -type epoch() :: non_neg_integer().
 -type revision() :: non_neg_integer().
 -type milliseconds() :: non_neg_integer().
+
+%% With a definition, a read answers `redefined()' if its snapshot has another one for the table.
+-type table() :: binary() | {Name :: binary(), Definition :: binary()}.
+-type redefined() :: {redefined, Definition :: binary()}.
 
 %% The most rows to return. A filter leaves out rows that cannot match, and they do not count. With
 %% `objects', small rows are decoded, as those of a `set' or an `ordered_set'.
@@ -116,9 +121,9 @@ epoch() -> ?NIF.
 
 %% @doc The fast path of a read: encodes a small key, and decodes a small value. It answers `wait'
 %% to everything that it cannot finish at once; then use {@link read/3}. An atom is the name that
-%% the caller has given the table.
+%% the caller has given the table. `none' is a miss in a table that may not be a `set'.
 -spec fetch(binary() | atom(), term(), read_mode()) ->
-    {ok, term()} | {stored, binary()} | error | wait.
+    {ok, term()} | {stored, binary()} | error | none | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
 
 %% @doc As {@link fetch/3} of the default table with `lease', but a value that is stored as its
@@ -139,31 +144,45 @@ member(_Table, _Key) -> ?NIF.
 
 %% @doc Returns the value, and the revision that last changed the key. After `wait', call
 %% {@link await_key/4} and read with `now'. A key that holds a collection is a failure.
--spec read(binary(), binary(), read_mode()) ->
-    {binary() | none, revision()} | wait | stopped | failure().
+-spec read(table(), binary(), read_mode()) ->
+    {binary() | none, revision()} | redefined() | wait | stopped | failure().
 read(_Table, _Key, _Mode) -> ?NIF.
 
 %% @doc As {@link read/3} with `now', for the time that the key has left.
--spec ttl(binary(), binary()) -> {milliseconds() | infinity | none, revision()} | stopped.
+-spec ttl(table(), binary()) ->
+    {milliseconds() | infinity | none, revision()} | redefined() | stopped.
 ttl(_Table, _Key) -> ?NIF.
 
+%% @doc This node's estimate of the time in which TTLs count, in milliseconds.
+-spec cluster_time() -> integer().
+cluster_time() -> ?NIF.
+
+%% @doc Whether the key is stored, with a deadline before that cluster time.
+-spec expires_before(binary(), binary(), integer()) -> boolean().
+expires_before(_Table, _Key, _Time) -> ?NIF.
+
 %% @doc Returns some rows, the next cursor (0 at the end), and the table's last change.
--spec scan(binary(), non_neg_integer()) ->
-    {[{binary(), binary()}], non_neg_integer(), revision()} | stopped.
+-spec scan(table(), non_neg_integer()) ->
+    {[{binary(), binary()}], non_neg_integer(), revision()} | redefined() | stopped.
 scan(_Table, _Cursor) -> ?NIF.
 
 %% @doc Returns the selected rows from the start of the range, the last key that it has examined
 %% (`none' if the range has ended), and the table's last change. After `wait', call {@link fence/2}
 %% and read with `now'.
--spec range(binary(), ram_range:t(), selection(), read_mode()) ->
-    {[row()], binary() | none, revision()} | wait | stopped | failure().
+-spec range(table(), ram_range:t(), selection(), read_mode()) ->
+    {[row()], binary() | none, revision()} | redefined() | wait | stopped | failure().
 range(_Table, _Range, _Selection, _Mode) -> ?NIF.
 
 %% @doc As {@link range/4}, for the rows of any table that follow a key, which need not exist. Their
 %% order is that of `{position(Key), Key}'.
--spec walk(binary(), binary() | none, selection(), read_mode()) ->
-    {[row()], binary() | none, revision()} | wait | stopped.
+-spec walk(table(), binary() | none, selection(), read_mode()) ->
+    {[row()], binary() | none, revision()} | redefined() | wait | stopped.
 walk(_Table, _After, _Selection, _Mode) -> ?NIF.
+
+%% @doc As {@link range/4}, for the rows of these keys. It counts no use of them.
+-spec listed_rows(table(), [binary()], selection(), read_mode()) ->
+    {[row()], binary() | none, revision()} | redefined() | wait | stopped.
+listed_rows(_Table, _Keys, _Selection, _Mode) -> ?NIF.
 
 -spec position(binary()) -> non_neg_integer() | stopped.
 position(_Key) -> ?NIF.
@@ -218,6 +237,13 @@ drop_owner() -> ?NIF.
 %% {@link failure()}, until the result is garbage collected.
 -spec watch(binary(), binary() | all) -> {ok, reference()} | stopped | failure().
 watch(_Table, _Key) -> ?NIF.
+
+%% @doc Reads one page of the watch history, after the change that `Left' more of its revision
+%% follow. Returns the keys that have changed in the table, and the position that it has reached. It
+%% fails if the history no longer has those changes. It runs on a dirty scheduler.
+-spec changed_keys(binary(), revision(), Left :: non_neg_integer()) ->
+    {[binary()], revision(), Left :: non_neg_integer()} | cleared | stopped | failure().
+changed_keys(_Table, _Revision, _Left) -> ?NIF.
 
 -spec start(#{atom() => term()}) -> ok | failure().
 start(_Options) -> ?NIF.

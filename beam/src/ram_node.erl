@@ -9,27 +9,33 @@
 -export([status/0, figures/0, members/0, ask/1, no_cluster/0, retry_for_quorum/2]).
 -export_type([stored/0]).
 
+-include("ram.hrl").
+
 -define(QUORUM_POLL_MS, 50).
 
 -type stored() :: binary() | none.
 -type rows() :: {[ram_nif:row()], Last :: binary() | none, ram_nif:revision()}.
 
 %% @doc A linearizable read. Also returns the revision that last changed the key.
--spec read(binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
+-spec read(ram_nif:table(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
 read(Table, Key, Deadline) ->
     read(read, Table, Key, Deadline).
 
 %% @doc With `write' it fails as a write that was not applied.
--spec read(read | write, binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
+-spec read(read | write, ram_nif:table(), binary(), ram_deadline:t()) ->
+    {stored(), ram_nif:revision()}.
 read(Kind, Table, Key, Deadline) ->
     case ram_nif:read(Table, Key, lease) of
-        {_, _} = Found ->
+        {_, Change} = Found when is_integer(Change) ->
             Found;
         _ ->
-            Await = fun(Ref, Timeout) -> ram_nif:await_key(Ref, Timeout, Table, Key) end,
+            Await = fun(Ref, Timeout) -> ram_nif:await_key(Ref, Timeout, name(Table), Key) end,
             ok = call(Kind, Await, Deadline),
             read_now(Table, Key)
     end.
+
+name({Name, _Definition}) -> Name;
+name(Name) -> Name.
 
 %% @doc A linearizable read. Also returns the conditions for a commit that depends on it.
 -spec read_for_update(binary(), binary(), ram_deadline:t()) -> {stored(), [ram_nif:operation()]}.
@@ -61,18 +67,18 @@ condition(Table, Key, none, _) -> {if_absent, Table, Key};
 condition(Table, Key, _, Change) -> {if_unchanged, Table, Key, Change}.
 
 %% @doc Reads what this node has applied.
--spec read_now(binary(), binary()) -> {stored(), ram_nif:revision()}.
+-spec read_now(ram_nif:table(), binary()) -> {stored(), ram_nif:revision()}.
 read_now(Table, Key) ->
     case running(ram_nif:read(Table, Key, now)) of
         {error, Code, Text} -> fail(read, Code, Text);
         Found -> Found
     end.
 
--spec ttl_now(binary(), binary()) -> {timeout() | none, ram_nif:revision()}.
+-spec ttl_now(ram_nif:table(), binary()) -> {timeout() | none, ram_nif:revision()}.
 ttl_now(Table, Key) ->
     running(ram_nif:ttl(Table, Key)).
 
--spec version_now(binary(), binary()) -> {ram_data:version(), ram_nif:revision()}.
+-spec version_now(ram_nif:table(), binary()) -> {ram_data:version(), ram_nif:revision()}.
 version_now(Table, Key) ->
     Epoch = ram_nif:epoch(),
     case ttl_now(Table, Key) of
@@ -84,13 +90,13 @@ version_now(Table, Key) ->
 table_change_now(Table) ->
     running(ram_nif:table_change(Table)).
 
--spec scan(binary(), non_neg_integer()) ->
+-spec scan(ram_nif:table(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
 scan(Table, Cursor) ->
     running(ram_nif:scan(Table, Cursor)).
 
 %% @doc A linearizable read of the start of a range. See {@link ram_nif:range/4}.
--spec range(binary(), ram_range:t(), ram_nif:selection(), ram_deadline:t()) -> rows().
+-spec range(ram_nif:table(), ram_range:t(), ram_nif:selection(), ram_deadline:t()) -> rows().
 range(Table, Range, Limit, Deadline) ->
     case read_range(Table, Range, Limit, lease) of
         {Rows, _, _} = Found when is_list(Rows) ->
@@ -100,7 +106,7 @@ range(Table, Range, Limit, Deadline) ->
             range_now(Table, Range, Limit)
     end.
 
--spec range_now(binary(), ram_range:t(), ram_nif:selection()) -> rows().
+-spec range_now(ram_nif:table(), ram_range:t(), ram_nif:selection()) -> rows().
 range_now(Table, Range, Limit) ->
     case running(read_range(Table, Range, Limit, now)) of
         {error, Code, Text} -> fail(read, Code, Text);
@@ -108,6 +114,7 @@ range_now(Table, Range, Limit) ->
     end.
 
 read_range(Table, {hashed, After, _}, Limit, Mode) -> ram_nif:walk(Table, After, Limit, Mode);
+read_range(Table, {listed, Keys}, Limit, Mode) -> ram_nif:listed_rows(Table, Keys, Limit, Mode);
 read_range(Table, Range, Limit, Mode) -> ram_nif:range(Table, Range, Limit, Mode).
 
 -spec position(binary()) -> non_neg_integer().
@@ -201,6 +208,7 @@ why_no_cluster() ->
     ["this node is in no ram cluster" | Why].
 
 running(stopped) -> no_cluster();
+running({redefined, Definition}) -> throw({?REDEFINED, Definition});
 running(Result) -> Result.
 
 call(Kind, Start, Deadline) ->

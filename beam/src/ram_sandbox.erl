@@ -26,7 +26,7 @@
 -define(PREFIX, "ram.test.").
 
 %% @doc Puts the caller into a new, empty sandbox. The tables of `ram_ets' that exist outside are
-%% created there too.
+%% created there too, with their indexes.
 -spec isolate() -> t().
 isolate() ->
     ?IS_ISOLATING orelse
@@ -37,6 +37,8 @@ isolate() ->
     true = ets:insert(?TABLE, [{self(), Sandbox}, {{Sandbox, test}, self()}]),
     _ = [ram_data:commit(ram_catalog:define(Options#options{table = table(Name)}), #options{})
          || #options{table = Name} = Options <- Shared],
+    _ = [ram_ets_indexes:add(table(Name), ram_ets_indexes:positions(Name))
+         || #options{table = Name} <- Shared],
     Sandbox.
 
 %% @doc Puts a local process into the caller's sandbox. Raises `badarg' if it is in another.

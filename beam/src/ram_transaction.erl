@@ -8,10 +8,14 @@
 %%
 %% A read barrier waits for the writes of all keys. So under a read lease the first run defers it,
 %% and takes it only when it is about to read something that may lack an acknowledged write.
+%%
+%% An expired key is stored until the log removes it. A commit that depends on one does that first,
+%% and so conflicts. A run that has read one therefore commits that condition, even without writes.
 -module(ram_transaction).
 
 -export([run/2, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
 -export([version/2, own_writes/1, begin_walk/1, added_before_walk/1, write/1]).
+-export([table_change/1, after_commit/1]).
 -export_type([added/0]).
 
 -include("ram.hrl").
@@ -27,6 +31,11 @@
 -record(run, {
     epoch :: ram_nif:epoch(),
     revision :: ram_nif:revision(),
+    %% The cluster time of the first run. Keys that expire later may stay, or a transaction that
+    %% reads many would never finish.
+    began = 0 :: integer(),
+    %% The keys that were read although they had expired by then.
+    expired = #{} :: versions(),
     %% While the read barrier is deferred: its timeout, and all reads so far, also unguarded ones.
     deferred = none :: none | {Timeout :: non_neg_integer(), versions()},
     %% For that barrier. It is no part of the fun's run time, by which reservations are sized.
@@ -41,6 +50,7 @@
     written = #{} :: #{binary() => {Cleared :: boolean(), #{binary() => ram_node:stored()}}},
     %% The keys that were written to each table when its latest walk began.
     walks = #{} :: #{binary() => added()},
+    after_commit = [] :: [fun(() -> ok)],
     %% Set with the throw that ends a run, because the fun may catch that.
     ended = false :: false | outdated | {failed, Reason :: term(), erlang:stacktrace()}
 }).
@@ -56,6 +66,17 @@ run(Fun, Deadline) ->
         Outer -> nested(Fun, Outer)
     end.
 
+%% @doc Calls `Fun' when the caller's transaction has succeeded, or at once if there is none.
+-spec after_commit(fun(() -> ok)) -> ok.
+after_commit(Fun) ->
+    case get(?TRANSACTION) of
+        undefined ->
+            Fun();
+        #run{after_commit = Funs} = Run ->
+            put(?TRANSACTION, Run#run{after_commit = [Fun | Funs]}),
+            ok
+    end.
+
 %% An exception undoes the writes of the inner fun. Its reads still count.
 nested(Fun, #run{edits = Edits, written = Written, walks = Walks}) ->
     try
@@ -68,9 +89,12 @@ nested(Fun, #run{edits = Edits, written = Written, walks = Walks}) ->
     end.
 
 outermost(Fun, Epoch, Deadline) ->
+    First = new_run(true, Epoch, none, Deadline),
+    Began = ram_nif:cluster_time(),
     Plan = fun(IsFirst) ->
         Run = fun(Reservation) ->
-            attempt(Fun, new_run(IsFirst, Epoch, Reservation, Deadline), Reservation, Deadline)
+            New = if IsFirst -> First; true -> new_run(false, Epoch, Reservation, Deadline) end,
+            attempt(Fun, New#run{began = Began}, Reservation, Deadline)
         end,
         {false, Deadline, fun() -> Run end}
     end,
@@ -90,6 +114,7 @@ attempt(Fun, New, Reservation, Deadline) ->
     RunMs = erlang:monotonic_time(millisecond) - Began - WaitedMs,
     case finish(Ending, Run, Reservation, Deadline) of
         {done, Result} ->
+            lists:foreach(fun(Each) -> ok = Each() end, Run#run.after_commit),
             {done, Result};
         {conflict, How} ->
             %% The next run may be in a reservation.
@@ -121,6 +146,13 @@ finish(_, #run{ended = outdated}, _, _) ->
     {conflict, aborted};
 finish(_, #run{ended = {failed, Reason, Stack}}, _, _) ->
     erlang:raise(error, Reason, Stack);
+finish(Ending, #run{epoch = Epoch, expired = Expired, edits = Edits} = Run, Reservation, Deadline)
+  when map_size(Expired) > 0, (Edits =:= [] orelse element(1, Ending) =:= raised) ->
+    Conditions = [condition(Key, Change) || {Key, Change} <- maps:to_list(Expired)],
+    case ram_reservation:commit(Reservation, [{if_epoch, Epoch} | Conditions], Deadline) of
+        conflict -> {conflict, finished};
+        _ -> finish(Ending, Run#run{expired = #{}}, Reservation, Deadline)
+    end;
 finish({raised, Class, Reason, Stack}, _, _, _) ->
     erlang:raise(Class, Reason, Stack);
 finish({returned, Result}, #run{edits = []}, _, _) ->
@@ -217,8 +249,8 @@ scan(Table, Cursor) ->
     end.
 
 %% @doc As {@link ram_node:range_now/3}, with this transaction's writes, which may add rows.
--spec range(binary(), ram_range:t(), pos_integer(), added()) ->
-    {[{binary(), binary()}], binary() | none}.
+-spec range(binary(), ram_range:t(), ram_nif:selection(), added()) ->
+    {[ram_nif:row()], binary() | none}.
 range(Table, Range, Limit, Added) ->
     case written(Table) of
         {true, Keys} ->
@@ -242,9 +274,14 @@ stored_range(Table, Range, Limit) ->
         chunk(Table, fun() -> ram_node:range_now(Table, Range, Limit) end)
     catch
         error:badarg:Stack ->
-            ok = guarded(Table, fun() -> {ok, ram_node:table_change_now(Table)} end),
+            _ = table_change(Table),
             erlang:raise(error, badarg, Stack)
     end.
+
+%% @doc Makes the transaction depend on the whole table, and returns its last change.
+-spec table_change(binary()) -> ram_nif:revision().
+table_change(Table) ->
+    guarded(Table, fun() -> Change = ram_node:table_change_now(Table), {Change, Change} end).
 
 chunk(Table, Read) ->
     guarded(Table, fun() -> {Rows, Next, Change} = Read(), {{Rows, Next}, Change} end).
@@ -288,7 +325,7 @@ version_of({_, Change}) -> Change.
 fresh(Subject, Read) ->
     case get(?TRANSACTION) of
         #run{deferred = none} ->
-            Read();
+            note_expiry(Subject, Read);
         #run{ended = {failed, _, _}} ->
             throw(?TRANSACTION);
         #run{deferred = {Timeout, Seen}, revision = Revision} = Run ->
@@ -302,9 +339,21 @@ fresh(Subject, Read) ->
                     Fenced = Run#run{deferred = none, revision = catch_up(Run)},
                     WaitedMs = erlang:monotonic_time(millisecond) - Began,
                     put(?TRANSACTION, Fenced#run{waited_ms = WaitedMs}),
-                    Read()
+                    note_expiry(Subject, Read)
             end
     end.
+
+%% The deadline is read first, because the key may be removed at any time. A traversal may list
+%% expired keys, as it does outside a transaction.
+note_expiry({Table, Key} = Subject, Read) ->
+    #run{began = Began, expired = Expired} = Run = get(?TRANSACTION),
+    HasExpired = ram_nif:expires_before(Table, Key, Began),
+    Found = Read(),
+    _ = HasExpired andalso version_of(Found) =/= absent andalso
+        put(?TRANSACTION, Run#run{expired = Expired#{Subject => version_of(Found)}}),
+    Found;
+note_expiry(_, Read) ->
+    Read().
 
 %% Takes the deferred barrier. Returns its revision if all reads so far are valid there, and
 %% otherwise the run's, at which they are.

@@ -5,7 +5,7 @@
 
 -export([encode/1, raw/1, decode/1, encode_object/2, encode_with_key/1, decode_object/2,
          has_key/1, key_of_object/3, check_size/1]).
--export([encode_bag/1, decode_bag/1, is_bag/1, not_a_bag/0, bag_is_full/0]).
+-export([encode_bag/1, decode_bag/1, is_bag/1, bag_is_full/0]).
 
 -include("ram.hrl").
 

@@ -21,10 +21,13 @@ list(TRANSFORM suites REPLACE "[.]erl$" "")
 set(needs_of_ram_cluster_SUITE ram broken_sync)
 set(needs_of_ram_ets_cluster_SUITE ram)
 set(labels_of_ram_ets_history_SUITE more)
+set(labels_of_ram_ets_index_history_SUITE more)
+set(labels_of_ram_ets_index_SUITE more)
 set(labels_of_ram_ets_reads_SUITE more)
 set(labels_of_ram_history_SUITE long)
 set(labels_of_ram_large_values_SUITE more)
 set(labels_of_ram_outage_SUITE more)
+set(labels_of_ram_porting_SUITE more)
 set(labels_of_ram_round_trips_SUITE more)
 foreach(part IN ITEMS dialyzer elixir tutorial ${suites})
   ram_script_test(NAME beam_${part} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run ${part} TIMEOUT 600
@@ -37,6 +40,10 @@ set_property(TEST beam_ram_cluster_SUITE APPEND PROPERTY
 ram_script_test(NAME beam_bugs LABELS process long TIMEOUT 1800 NEEDS
   COMMAND python3 ${PROJECT_SOURCE_DIR}/sim/mutants/check_beam.py)
 set_tests_properties(beam_bugs PROPERTIES FIXTURES_REQUIRED beam)
+
+ram_script_test(NAME beam_released_member LABELS process long TIMEOUT 1800 NEEDS
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run released)
+set_tests_properties(beam_released_member PROPERTIES FIXTURES_REQUIRED beam)
 
 foreach(part IN ITEMS deploy outage)
   ram_script_test(NAME beam_${part}_long LABELS process long TIMEOUT 1800 NEEDS

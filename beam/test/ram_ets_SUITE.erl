@@ -108,7 +108,8 @@ a_traversal_in_a_transaction_is_a_snapshot(_) ->
         Size =:= 0 andalso parallel([fun() -> ram_ets:insert(snapshot, {phantom}) end]),
         ram:put(counted, Size)
     end),
-    ?assertEqual(1, ram:get(counted)).
+    ?assertEqual(1, ram:get(counted)),
+    ?assertEqual({true, false}, {ram:transaction(fun ram:is_transaction/0), ram:is_transaction()}).
 
 a_traversal_in_a_transaction_may_write_ahead(_) ->
     ahead = new(ahead, []),
@@ -275,7 +276,7 @@ tuning_options_and_table_calls_work(_) ->
     ?assert(lists:member(tuned, ram_ets:all())).
 
 each_function_of_ets_is_present_or_listed(_) ->
-    {ok, Guide} = file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/docs/embedding/beam.md"),
+    Guide = ram_test:page("embedding/ets-and-mnesia.md"),
     Own = ram_ets:module_info(exports),
     IsListed = fun(Name, Arity) ->
         Text = lists:concat([Name | [lists:concat(["/", Arity]) || lists:keymember(Name, 1, Own)]]),

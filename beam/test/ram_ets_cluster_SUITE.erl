@@ -10,7 +10,7 @@
 
 all() ->
     [{group, three_nodes}, bags_survive_a_kill_of_all_nodes, bags_and_their_dumps_need_level_5,
-     the_golden_dump_has_its_bags].
+     the_golden_dump_has_its_bags, an_index_follows_a_redis_client].
 
 groups() ->
     [{three_nodes, [], [random_programs_answer_as_ets_does, inserts_of_all_nodes_never_conflict,
@@ -151,6 +151,31 @@ the_golden_dump_has_its_bags(Config) ->
         [?assertEqual([{<<"key">>, N} || N <- Numbers],
                       call(Vm, ram_ets, lookup, [Type, <<"key">>]), Output)
          || {Type, Numbers} <- [{bag, [1, 2]}, {duplicate_bag, [1, 2, 1]}]]
+    end).
+
+%% The entry beam_released_member runs this with the server of the last release.
+an_index_follows_a_redis_client(Config) ->
+    with_server(#{}, Config, fun(Vm, "127.0.0.1:" ++ Port) ->
+        shared = call(Vm, ram_ets, new, [shared, [named_table, {index, [2]}]]),
+        {ok, Socket} = gen_tcp:connect({127, 0, 0, 1}, list_to_integer(Port),
+                                       [{active, false}, {packet, line}]),
+        Send = fun(Words) ->
+            ok = gen_tcp:send(Socket, [lists:join(" ", Words), "\r\n"]),
+            {ok, [_ | _]} = gen_tcp:recv(Socket, 0)
+        end,
+        {ok, "+OK\r\n"} = Send(["SELECT", "shared"]),
+        ram_test:seed(),
+        [begin
+             [Key, Other] = [[$k, $0 + rand:uniform(6)] || _ <- [1, 2]],
+             Send(ram_test:pick([["SET", Key, ram_test:pick(["1", "2", "a"])], ["INCR", Key],
+                                 ["SET", Key, "1"], ["APPEND", Key, "a"], ["DEL", Key],
+                                 ["RPUSH", Key, "a"], ["RENAME", Key, Other],
+                                 ["COPY", Key, Other]])),
+             [Send(["FLUSHDB"]) || N rem 80 =:= 0],
+             call(Vm, ram_test_index, check, [shared, [{'_', Value} || Value <- [1, 2, <<"a">>]]])
+         end || N <- lists:seq(1, 200)],
+        Send(["SET", "last", "7"]),
+        ?assertEqual([[<<"last">>]], call(Vm, ram_ets, match, [shared, {'$1', 7}]))
     end).
 
 assert_needs_level(Output) ->

@@ -1,5 +1,5 @@
-%% The fast paths of ram_ets' lookups and traversals give the answers of the general path, which is
-%% the one that a transaction takes.
+%% The fast paths of ram_ets' lookups and traversals give the answers of the general path, which
+%% has no filter, and decodes in Erlang.
 -module(ram_ets_reads_SUITE).
 
 -compile([export_all, nowarn_export_all]).
@@ -17,8 +17,10 @@ all() ->
      a_key_may_hide_a_float, a_truncated_key_is_a_binary, usual_lookups_take_one_call,
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
-     no_lookup_misses_without_a_lease, a_read_that_always_repeats_times_out,
-     no_scan_returns_the_row_of_a_bag, no_lookup_finds_an_expired_row].
+     no_lookup_misses_without_a_lease, no_scan_returns_the_row_of_a_bag,
+     a_scan_raises_only_for_another_type, a_cursor_of_0_7_continues, no_lookup_finds_an_expired_row,
+     no_transaction_finds_an_expired_key, no_transaction_finds_an_expired_key_without_a_lease,
+     real_traversals_use_the_filter, a_page_sees_what_its_transaction_has_made_match].
 
 init_per_testcase(Case, Config) when Case =:= usual_lookups_take_one_call;
                                      Case =:= lookups_agree_under_lru;
@@ -41,6 +43,7 @@ end_per_testcase(Case, _) ->
 settings(lookups_agree_under_lru) -> [{when_full, allkeys_lru}];
 settings(lookups_count_as_uses) -> [{when_full, allkeys_lru}, {max_memory, 1 bsl 20}];
 settings(no_lookup_misses_without_a_lease) -> [{leases, false}];
+settings(no_transaction_finds_an_expired_key_without_a_lease) -> [{leases, false}];
 settings(no_scan_returns_the_row_of_a_bag) -> [{leases, false}];  % for a long wait in each scan
 settings(_) -> [].
 
@@ -128,22 +131,50 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
 no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
 
-a_read_that_always_repeats_times_out(_) ->
-    ct:timetrap({minutes, 1}),
-    Overtaken = fun(_) -> replace_table(key, set) end,
-    [begin
-         Options = ram_options:parse(#{table => model, timeout => Timeout}),
-         Earliest = ram_deadline:in(RepeatsFor),
-         ?assertError({timeout, {ram, _}}, ram_catalog:retry_read(Options, Overtaken)),
-         ?assert(ram_deadline:passed(Earliest), Timeout)
-     end || {Timeout, RepeatsFor} <- [{0, 100}, {300, 300}]].
-
 no_scan_returns_the_row_of_a_bag(_) ->
-    Scan = fun() ->
-        {Rows, _} = ram:scan(start, #{table => model}),
-        expect([], Rows -- [{key, 1}], scan)
+    [begin
+         Answered = counters:new(1, []),
+         Scan = fun() ->
+             expect({[{key, 1}], done}, ram:scan(start, #{table => model}), scan),
+             counters:add(Answered, 1, 1)
+         end,
+         while_replaced(key, [Type, bag], [or_badarg(Scan)]),
+         ?assert(counters:get(Answered, 1) > 0)
+     end || Type <- [set, undefined]].
+
+%% Between two steps of a scan, the table is replaced by one with the same keys.
+a_scan_raises_only_for_another_type(_) ->
+    Keys = lists:seq(1, ?ROWS),
+    Tables = [undefined, [set], [set, {keypos, 2}], [ordered_set]],
+    Replace = fun(Options) ->
+        ram:transaction(fun() ->
+            ram_ets:info(model, type) =:= undefined orelse ram_ets:delete(model),
+            ok = ram:clear(#{table => model}),
+            Options =:= undefined orelse ram_ets:new(model, [named_table | Options]),
+            [ok = ram:put(Key, {Key, Key}, #{table => model}) || Key <- Keys]
+        end)
     end,
-    [while_replaced(key, [Type, bag], [or_badarg(Scan)]) || Type <- [set, undefined]].
+    [begin
+         Replace(Old),
+         {First, Cursor} = ram:scan(start, #{table => model}),
+         Replace(New),
+         case Old =:= New orelse [Old, New] -- [undefined, [set]] =:= [] of
+             true -> expect(Keys, scanned_keys({First, Cursor}), {Old, New});
+             false -> ?assertError(badarg, scanned_keys({First, Cursor}), {Old, New})
+         end
+     end || Old <- Tables, New <- Tables].
+
+scanned_keys({Rows, done}) ->
+    lists:sort([Key || {Key, _} <- Rows]);
+scanned_keys({Rows, Cursor}) ->
+    {More, Next} = ram:scan(Cursor, #{table => model}),
+    scanned_keys({More ++ Rows, Next}).
+
+a_cursor_of_0_7_continues(_) ->
+    Keys = lists:seq(1, ?ROWS),
+    true = ram_ets:insert(ram_ets:new(model, [named_table]), [{Key, 1} || Key <- Keys]),
+    {First, Cursor} = ram:scan(start, #{table => model}),
+    expect(Keys, scanned_keys({First, {element(1, Cursor), #{}}}), scan).
 
 %% Repeats each check while transactions give the table these types in turn. It always has `Key'.
 while_replaced(Key, Types, Checks) ->
@@ -188,13 +219,88 @@ no_lookup_finds_an_expired_row(_) ->
          true = ram_ets:delete(model)
      end || Type <- [set, ordered_set, bag, duplicate_bag]].
 
+%% The first read of a run starts the removal of its own key, so the run reads two.
+no_transaction_finds_an_expired_key(_) ->
+    Ttl = 10,
+    In = #{table => ram_ets:new(model, [named_table])},
+    Reads = [{none, fun(Key) -> ram:get(Key, none, In) end},
+             {error, fun(Key) -> ram:ttl(Key, In) end},
+             {true, fun(Key) -> ram:put_new(Key, 2, In) end},
+             {false, fun(Key) -> ram:expire(Key, infinity, In) end},
+             {[], fun(Key) -> ram_ets:lookup(model, Key) end},
+             {[], fun(Key) -> ram_ets:match(model, {Key, '$1'}) end},
+             {false, fun(Key) -> ram_ets:member(model, Key) end}],
+    [begin
+         ram:transaction(fun() -> [ram:put(Key, 1, In#{ttl => Ttl}) || Key <- [a, b]] end),
+         timer:sleep(Ttl + 1),  % cluster time is in whole milliseconds
+         expect([Absent, Absent], transact(How, fun() -> lists:map(Read, [a, b]) end), {How, Read})
+     end || {Absent, Read} <- Reads, How <- [returning, raising, in_a_reservation], _ <- [1, 2]].
+
+transact(returning, Fun) ->
+    ram:transaction(Fun);
+transact(raising, Fun) ->
+    catch ram:transaction(fun() -> throw(Fun()) end);
+transact(in_a_reservation, Fun) ->
+    Runs = counters:new(1, []),
+    Conflict = fun() ->
+        ram:get(busy),
+        ram_test:parallel([fun() -> ram:incr(busy, 1) end]),
+        ram:get(busy)
+    end,
+    ram:transaction(fun() ->
+        counters:add(Runs, 1, 1),
+        [Conflict() || counters:get(Runs, 1) =< 2],
+        Fun()
+    end).
+
+no_transaction_finds_an_expired_key_without_a_lease(Config) ->
+    no_transaction_finds_an_expired_key(Config).
+
+%% Each is compared with the same call without a filter.
+real_traversals_use_the_filter(_) ->
+    true = ram_ets:insert(ram_ets:new(model, [named_table]),
+                          [{N, x, N} || N <- lists:seq(1, 3 * ?ROWS)]),
+    Seventh = [{{'_', '_', 7}, [], ['$_']}],
+    Old = [{{'_', '_', '$1'}, [], [{'<', '$1', 0}]}],
+    OldOrFalse = [{{'_', '_', '$1'}, [{'<', '$1', 0}], [true]}, {'_', [], [false]}],
+    Select = fun(Spec) -> [{7, x, 7}] = ram_ets:select(model, Spec) end,
+    Work = fun(Call, Spec) -> ram_test:reductions(fun() -> Call(Spec) end) end,
+    [?assert(5 * Work(Call, Spec) < Work(Call, unfiltered(Spec)), {Call, Spec})
+     || {Spec, Call} <-
+        [{Seventh, fun(Spec) -> ram:transaction(fun() -> Select(Spec) end) end},
+         {Seventh, fun(Spec) ->
+                       ram:transaction(fun() -> ram_ets:delete(model, 8), Select(Spec) end)
+                   end}] ++
+        [{Spec, fun(Each) -> 0 = ram_ets:Function(model, Each) end}
+         || Spec <- [Old, OldOrFalse], Function <- [select_delete, select_count]]].
+
+a_page_sees_what_its_transaction_has_made_match(_) ->
+    Keys = lists:seq(1, ?ROWS),
+    true = ram_ets:insert(ram_ets:new(model, [named_table]), [{N, N rem 100} || N <- Keys]),
+    Rest = fun(Spec) ->
+        Run = fun() ->
+            {_, Continuation} = ram_ets:select(model, Spec, 5),
+            true = ram_ets:insert(model, [{N, 0} || N <- Keys]),
+            throw(element(1, ram_ets:select(Continuation)))
+        end,
+        catch ram:transaction(Run)
+    end,
+    Spec = [{{'$1', 0}, [], ['$1']}],
+    expect(Rest(unfiltered(Spec)), Rest(Spec), Spec).
+
+%% A filter has at most 16 clauses.
+unfiltered(Spec) ->
+    lists:append(lists:duplicate(17, Spec)).
+
 picker(Objects) ->
     Tuple = list_to_tuple(Objects),
     fun() -> element(rand:uniform(tuple_size(Tuple)), Tuple) end.
 
 traversal(Object) ->
     Spec = ram_test_rows:spec(Object),
-    pick([{select, [Spec]}, {select, [Spec]}, {select_reverse, [Spec]},
+    InBody = [{Head, [], [lists:last([pick([true, false]) | Guards])]}
+              || {Head, Guards, _} <- Spec],
+    pick([{select, [Spec]}, {select, [Spec]}, {select_reverse, [Spec]}, {select_count, [InBody]},
           {pages, [pick([select, select_reverse]), [], Spec, pick([3, 40, 700])]}]).
 
 lookup(Object) ->
@@ -210,8 +316,21 @@ lookup(Object) ->
 
 %% The order of the results counts too, whatever the table's type.
 agrees(Call) ->
-    Run = fun() -> ram_test_ets:run(ram_ets, ordered_set, Call) end,
-    expect(ram:transaction(Run), Run(), {ets:info(model, type), Call}).
+    Run = fun(Each) -> fun() -> ram_test_ets:run(ram_ets, ordered_set, Each) end end,
+    General =
+        case Call of
+            {pages, [Select, [], Spec, Limit]} -> {pages, [Select, [], unfiltered(Spec), Limit]};
+            {Select, [Spec]} when Select =:= select; Select =:= select_reverse;
+                                  Select =:= select_count -> {Select, [unfiltered(Spec)]};
+            _ -> Call
+        end,
+    %% After a write, a transaction decodes in Erlang.
+    Expected = (catch ram:transaction(fun() ->
+        true = ram_ets:delete(model, no_such_key),
+        throw((Run(General))())
+    end)),
+    expect(Expected, (Run(Call))(), {ets:info(model, type), Call}),
+    [expect(Expected, ram:transaction(Run(Call)), {transaction, Call}) || rand:uniform(4) =:= 1].
 
 expect(Same, Same, _) ->
     ok;

@@ -10,6 +10,7 @@
 -import(ram_test_cluster, [vms/0]).
 -import(ram_test_vm, [call/2, call/4, on_all/2, await_members/1]).
 
+-define(CALLS_IN_INIT, [new, watch, watch_table]).
 -define(TABLES_OF_CLEANERS, [a, b, c, d, e]).
 -define(EXPIRED, [{{'_', '_', '$1'}, [], [{'<', '$1', 1}]}]).
 
@@ -39,18 +40,18 @@ supervisors_outlast_an_outage(_) ->
     await_members(Vms),
     [true = ram_test_cluster:patiently(A, fun() -> ram_ets:insert(Table, {old, value, 0}) end)
      || Table <- Tables],
-    ?assertEqual([], [Pid || Pid <- Supervisors,
-                             not call(A, erpc, call, [node(Pid), erlang, is_process_alive, [Pid]])]),
+    IsAlive = fun(Pid) -> call(A, erpc, call, [node(Pid), erlang, is_process_alive, [Pid]]) end,
+    ?assertEqual(Supervisors, lists:filter(IsAlive, Supervisors)),
     [eventually(fun() -> call(A, ram_ets, tab2list, [Table]) =:= [Kept] end) || Table <- Tables],
     Restarted = fun() ->
-        lists:all(fun(Call) -> persistent_term:get({starts, Call}) > 1 end, [new, watch, watch_table])
+        lists:all(fun(Call) -> persistent_term:get({starts, Call}) > 1 end, ?CALLS_IN_INIT)
     end,
     eventually(fun() -> on_all(Vms, Restarted) =:= [true, true, true] end).
 
 load_cleaner(Elixir) ->
     true = code:add_patha(Elixir),
     {ok, _} = application:ensure_all_started(elixir),
-    {ok, Guide} = file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/docs/embedding/beam.md"),
+    Guide = ram_test:page("embedding/beam.md"),
     {match, [Code]} = re:run(Guide, "^defmodule MyApp.Cleaner .*?^end$",
                              [multiline, dotall, {capture, first, binary}]),
     'Elixir.Code':compile_string(Code).
@@ -59,7 +60,7 @@ load_cleaner(Elixir) ->
 start_supervisors() ->
     ok = logger:set_primary_config(level, none),
     Crashing = [[#{id => Call, start => {proc_lib, start_link, [?MODULE, work, [Call]]}}]
-                || Call <- [new, watch, watch_table]],
+                || Call <- ?CALLS_IN_INIT],
     Cleaners = [#{id => Table, start => {'Elixir.MyApp.Cleaner', start_link, [Table]}}
                 || Table <- ?TABLES_OF_CLEANERS],
     [begin

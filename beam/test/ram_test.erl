@@ -2,7 +2,7 @@
 -module(ram_test).
 
 -export([seed/0, eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
--export([if_leases/1, use_room_of_caches/0, pick/1, term/1]).
+-export([if_leases/1, use_room_of_caches/0, page/1, reductions/1, pick/1, term/1]).
 
 -define(PATIENCE_MS, 30000).
 
@@ -35,6 +35,10 @@ parallel(Funs) ->
     Requests = [erpc:send_request(node(), Fun) || Fun <- Funs],
     [erpc:receive_response(Request) || Request <- Requests].
 
+%% The work of `Fun', as the VM counts it.
+reductions(Fun) ->
+    hd(parallel([fun() -> Fun(), element(2, process_info(self(), reductions)) end])).
+
 next_message() ->
     receive Message -> Message after ?PATIENCE_MS -> error(no_message) end.
 
@@ -51,6 +55,10 @@ use_room_of_caches() ->
         ok = ram:put(make_ref(), <<0:(Limit div 50)/unit:8>>),
         use_room_of_caches()
     end.
+
+page(Name) ->
+    {ok, Text} = file:read_file(filename:join([os:getenv("RAM_SOURCE_DIR"), "docs", Name])),
+    Text.
 
 pick(Choices) ->
     lists:nth(rand:uniform(length(Choices)), Choices).

@@ -21,6 +21,7 @@ Logger.configure(level: :warning)
 Application.put_env(:ram, :test_isolation, true)
 :ok = :ram.start()
 Ram.Table.insert(Ram.Table.new(:at_boot, type: :ordered_set), {:shared})
+Ram.Table.insert(Ram.Table.new(:indexed_at_boot, index: [2]), {:shared, :value})
 Ram.Table.insert(Ram.Table.new(:bag_at_boot, type: :bag), {:key, :shared})
 {:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :name})
 {:ok, _} = Agent.start(fn -> :application end, name: {:via, Ram, :only_at_boot})
@@ -38,7 +39,10 @@ defmodule Isolated do
   def check(n) do
     assert Ram.put_new(:key, n) and Ram.Table.insert(:at_boot, {n})
     assert Ram.Table.insert(:bag_at_boot, [{:key, n}, {:key, :own}, {:key, n}])
-    assert Enum.sort(:ram_ets.all()) == [:at_boot, :bag_at_boot]
+    assert Enum.sort(:ram_ets.all()) == [:at_boot, :bag_at_boot, :indexed_at_boot]
+    eventually(fn -> :ram_ets_indexes.find(:ram_options.table_name(:indexed_at_boot)) != :none end)
+    assert Ram.Table.insert(:indexed_at_boot, [{n, :value}, {:other, n}])
+    assert Ram.Table.select(:indexed_at_boot, [{{:"$1", :value}, [], [:"$1"]}]) == [n]
     assert Agent.get({:via, Ram, :only_at_boot}, & &1) == :application
     assert eventually(fn -> Ram.Singleton.whereis(:only_at_boot) end)
     assert Ram.unregister_name(:only_at_boot) == :ok
@@ -111,7 +115,9 @@ defmodule RamTest do
   use ExUnit.Case
 
   setup_all do
-    assert Enum.sort(:ram_catalog.names()) == ["at_boot", "bag_at_boot"]
+    assert Enum.sort(:ram_catalog.names()) == ["at_boot", "bag_at_boot", "indexed_at_boot"]
+    indexed = fn -> Map.values(:sys.get_state(:ram_ets_indexes)) end
+    Isolated.eventually(fn -> indexed.() == ["indexed_at_boot"] end)
     assert Enum.reject(:ets.tab2list(:ram_sandbox), &match?({_, :ended}, &1)) == []
     assert Agent.get({:via, Ram, :name}, & &1) == :application
     Supervisor.stop(:singletons_at_boot)

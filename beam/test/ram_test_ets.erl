@@ -2,17 +2,21 @@
 %% named `model'.
 -module(ram_test_ets).
 
--export([with_tables/1, check_calls/2, check_transaction/1, run/3, walk/3]).
+-export([with_tables/1, with_tables/2, check_calls/2, check_transaction/1, run/3, walk/3]).
 
 -include_lib("stdlib/include/assert.hrl").
 
 -import(ram_test, [pick/1]).
 
 with_tables(Test) ->
+    with_tables([], Test).
+
+%% Only the table of ram_ets gets the options.
+with_tables(Options, Test) ->
     lists:foreach(
       fun({Type, KeyPosition}) ->
-          [model = Module:new(model, [named_table, public, Type, {keypos, KeyPosition}])
-           || Module <- [ets, ram_ets]],
+          [model = Module:new(model, [named_table, public, Type, {keypos, KeyPosition} | More])
+           || {Module, More} <- [{ets, []}, {ram_ets, Options}]],
           Test(),
           [true = Module:delete(model) || Module <- [ets, ram_ets]]
       end, [{Type, KeyPosition} || Type <- [set, ordered_set, bag, duplicate_bag],

@@ -20,6 +20,9 @@ defmodule Ram.Table do
   `type: :ordered_set`, all traversals are in the order of the keys, and `1` and `1.0` are one key.
   A `:bag` has many objects for a key, and a `:duplicate_bag` also equal ones.
 
+  With `index: [2]`, this VM keeps a secondary index of the second element. `select/2` and the other
+  matches use it if their one clause binds that element. Positions count from 1.
+
   It also takes the options of `:ram_ets.new/2`, as in `new(:users, [:set, :named_table])`.
   """
   @spec new(t(), [{:type, :ram_ets.type()} | :ram_ets.option()]) :: t()
