@@ -1,7 +1,7 @@
 %% Benchmarks on three VMs; see beam/bench/run.
 -module(ram_bench).
 
--export([peers/1, gets/1, singletons/1, schedulers/1, ets/1, nifs/1]).
+-export([peers/1, mnesia/1, gets/1, singletons/1, schedulers/1, ets/1, nifs/1]).
 
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2]).
 
@@ -25,8 +25,38 @@ peers(Milliseconds) ->
         start_mnesia(Vms),
         start_khepri(Vms),
         [begin Table(Vms, Milliseconds), io:nl() end
-         || Table <- [fun reads/2, fun writes/2, fun locks/2]]
+         || Table <- [fun reads/2, fun writes/2, fun locks/2]],
+        tables(Vms, 100000)
     end).
+
+mnesia(Rows) ->
+    with_cluster(fun(Vms) -> start_mnesia(Vms), tables(Vms, Rows) end).
+
+%% Reads are timed at a follower. The time of a write is the sum over all VMs and their threads.
+tables([Leader, Follower, _] = Vms, Rows) ->
+    call(Leader, ram_bench_tables, create, [name(Vms)]),
+    on_all(Vms, fun ram_bench_tables:index/0),
+    ok = peer:call(map_get(peer, Leader), ram_bench_tables, fill, [Rows], infinity),
+    on_all(Vms, fun ram_bench_tables:settle/0),
+    io:format("| ~b rows, us of CPU time | ram | mnesia | ratio |~n|---|---|---|---|~n", [Rows]),
+    Print = fun(Title, [Ram, Mnesia]) ->
+        io:format("| ~s | ~.1f | ~.1f | ~.2f |~n", [Title, Ram / 1, Mnesia / 1, Ram / Mnesia])
+    end,
+    Reads = peer:call(map_get(peer, Follower), ram_bench_tables, reads, [Rows], infinity),
+    [Print(Title, Times) || {Title, Times} <- Reads],
+    Print("bytes of index for a row", call(Follower, ram_bench_tables, index_bytes, [Rows])),
+    [Print(Title ++ ", 30 callers", [write_time(Vms, Write) || Write <- Writes])
+     || {Title, Writes} <- ram_bench_tables:writes(Rows)].
+
+write_time(Vms, Write) ->
+    Cpu = fun() ->
+        on_all(Vms, fun ram_bench_tables:settle/0),
+        lists:sum(on_all(Vms, fun cpu_microseconds/0))
+    end,
+    Before = Cpu(),
+    Caller = fun() -> repeat(?CALLS_PER_ROUND, Write) end,
+    on_all(Vms, fun() -> ram_test:parallel(lists:duplicate(10, Caller)) end),
+    (Cpu() - Before) / (30 * ?CALLS_PER_ROUND).
 
 start_mnesia(Vms) ->
     on_all(Vms, fun() ->

@@ -4,7 +4,7 @@
 %% programs and the node's own threads do not count. They come from Linux's /proc.
 -module(ram_bench_reads).
 
--export([titles/0, settings/1, measure/2]).
+-export([titles/0, settings/1, measure/2, cpu_times/2]).
 
 -define(KEYS, 500).
 -define(ROWS, 100000).
@@ -41,6 +41,12 @@ measure(Title, Writer) ->
      || Figure <- [fun({Ram, _, _}) -> Ram end, fun({_, Ets, _}) -> Ets end,
                    fun({Ram, Ets, _}) -> Ram / Ets end, fun({_, _, Wall}) -> Wall end]].
 
+%% The median CPU time of each pass, in nanoseconds for one of its `Units'. The passes take turns.
+cpu_times(Units, Passes) ->
+    Timers = [timer(1, Units, Pass) || Pass <- Passes],
+    Rounds = [[element(1, Timer()) || Timer <- Timers] || _ <- lists:seq(1, 9)],
+    [median([lists:nth(N, Round) || Round <- Rounds]) || N <- lists:seq(1, length(Passes))].
+
 %% Returns a fun that runs one round.
 timer(Readers, Units, Pass) ->
     Passes = 1 + ?ROUND_NS_MIN div max(1, element(1, times(Readers, 1, Pass))),
@@ -64,6 +70,7 @@ loads() ->
      {"get: map of five", quiet, maps, get},
      {"get: 100 KB of maps", quiet, large, get},
      {"get with table: map of five", quiet, maps, get_with_table},
+     {"get with table: a miss", quiet, maps, miss_with_table},
      {"lookup: counter", quiet, integers, lookup},
      {"lookup: pair with a map", quiet, maps, lookup},
      {"lookup: record, integer key", quiet, records, lookup},
@@ -151,6 +158,9 @@ calls(get, Table) ->
 calls(get_with_table, Table) ->
     Options = #{table => Table},
     [fun(Key) -> ram:get(Key, none, Options) end, fun(Key) -> ets:lookup(Table, Key) end];
+calls(miss_with_table, Table) ->
+    Options = #{table => Table},
+    [fun(Key) -> ram:get({Key}, none, Options) end, fun(Key) -> ets:lookup(Table, {Key}) end];
 calls(lookup, Table) ->
     [fun(Key) -> ram_ets:lookup(Table, Key) end, fun(Key) -> ets:lookup(Table, Key) end];
 calls(miss, Table) ->
