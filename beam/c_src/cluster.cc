@@ -173,6 +173,7 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("secret_file", options.cluster_secret_file);
   map.read("data_dir", options.data_dir);
   map.read("count_downtime", options.count_downtime, {"false", "true"});
+  map.read("revisions_from_clock", options.revisions_from_clock, {"false", "true"});
   map.read("no_bootstrap", options.no_bootstrap, {"false", "true"});
   map.read("adopt_options", options.adopt_options, {"false", "true"});
   map.read("keep_voters", options.keep_voters);

@@ -23,6 +23,7 @@ settings() ->
       secret_file => text,
       data_dir => path,
       count_downtime => {one_of, [true, false]},
+      revisions_from_clock => {one_of, [true, false]},
       no_bootstrap => {one_of, [true, false]},
       adopt_options => {one_of, [true, false]},
       keep_voters => {integer, 3, 15},
