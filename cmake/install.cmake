@@ -28,6 +28,7 @@ endforeach()
 install(DIRECTORY docs bench DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server
         FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.svg")
 install(DIRECTORY licenses monitoring DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server)
+install(DIRECTORY deploy/chart DESTINATION "${CMAKE_INSTALL_DOCDIR}/deploy" COMPONENT server)
 
 # The copy for Prometheus to read: minimal systems drop /usr/share/doc.
 install(DIRECTORY monitoring DESTINATION "${CMAKE_INSTALL_DATADIR}/ram" COMPONENT server)

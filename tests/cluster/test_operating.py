@@ -160,8 +160,10 @@ class Pod(nodes.Node):
         def mounted(word):
             return word.replace(mount["mountPath"], str(directory))
         self._command = [mounted(word) for word in self._command]
-        self._command[:0] = ["env", *(f"{each['name']}={mounted(each['value'])}"
-                                      for each in container["env"] if "value" in each)]
+        variables = {each["name"]: mounted(each["value"])
+                     for each in container["env"] if "value" in each}
+        del variables["RAM_CHECK_BEFORE_BOOTSTRAP"]  # needs a name server; see tests/kubernetes
+        self._command[:0] = ["env", *(f"{name}={value}" for name, value in variables.items())]
 
     def is_ready(self):
         """What the readiness probe says, asked from outside the pod as the kubelet asks it."""

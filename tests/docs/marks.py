@@ -25,7 +25,7 @@ MODES = ("memory", "durable", "sharded")
 REASONS = {"build": r"\b(cmake|c\+\+|mix release|run build|beam/bench/run)(?!\S)",
            "package manager": r"\b(apt|apt-get|sudo tar) ",
            "systemd": r"\bsystemctl ",
-           "container engine": r"\b(docker|kubectl) "}
+           "container engine": r"\b(docker|kubectl|helm) "}
 # In these scenes the block starts the nodes, so its own text shows the reader its one mode.
 SCENES_WITHOUT_NODES = ("empty", "prepared", "repository", "checkout")
 SCENES = (*SCENES_WITHOUT_NODES, "running", "local", "one-dead", "quorum-lost", "erlang")

@@ -26,6 +26,23 @@ begin() {
   trap 'rm -rf "$scratch"' EXIT
 }
 
+# Installs conda-forge's packages $2... into build/tools/$1, once, and puts them on the PATH.
+use_conda_tools() {
+  local tools=$repo/build/tools/$1
+  if [[ $(cat "$tools/complete" 2>/dev/null) != "${*:2}" ]]; then
+    command -v micromamba >/dev/null || skip "this needs micromamba, to install ${*:2}"
+    rm -rf "$tools"
+    micromamba create --yes --quiet --prefix "$tools" --override-channels --channel conda-forge \
+      "${@:2}"
+    echo "${*:2}" >"$tools/complete"
+  fi
+  PATH=$tools/bin:$PATH
+}
+
+use_manifest_tools() {
+  use_conda_tools manifests docker-compose kubernetes-{server,client}=1.34 kubernetes-helm=4 etcd
+}
+
 # Sets the array $offline to a prefix that runs a command without a network, or skips the test.
 prepare_offline() {
   offline=(unshare --net)

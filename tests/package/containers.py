@@ -71,7 +71,9 @@ class Engine:
         ip("link", "set", "containers", "up")
 
     def _write_hosts(self):
-        lines = [f"{address} {name}\n" for name, address in self._addresses.items()]
+        # The name of a headless Service, as `ram` in ram-0.ram, stands for all its pods.
+        lines = [f"{address} {name} {name.partition('.')[2]}\n"
+                 for name, address in self._addresses.items()]
         (RUN / "hosts").write_text("".join(lines), "ascii")
         (RUN / "hosts").chmod(0o644)
 

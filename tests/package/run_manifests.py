@@ -332,7 +332,7 @@ class ShardedKubernetes(Kubernetes):
         self.wait_for(child[0], self.is_ready, "ready after a crash")
         self.assertEqual(self.ask(child[0], "GET", "foo"), "green")
         self.assertRegex(self.ask(parent[0], "GET", "foo"), r"^MOVED 12182 ram-b-\d.ram-b:6379")
-        self.type_from_manual("shards.md", "ram dump")
+        self.type_from_manual("kubernetes.md", "ram dump ram-0.ram")
         self.assertIn(b"green", (self.host_folder / "backup.ram").read_bytes())
 
 

@@ -1,0 +1,55 @@
+# docs/operating/kubernetes.md explains these values. Sizes are in MiB, GiB or TiB.
+
+image: ram:local
+imagePullSecrets: []
+
+# Three pods survive one failure, and five survive two. One is enough to try ram.
+replicas: 3
+# Without volumes, the data is lost when all pods stop. This is fixed at installation.
+durable: true
+# Memory for the data (--max-memory).
+maxMemory: 512MiB
+
+# The clients of each pod, and how many of them may be backed up at once.
+connections: 10000
+backedUpConnections: 200
+# The container's memory. Empty: derived from the three values above.
+memory: ""
+# A request. There is no limit, because throttling delays heartbeats.
+cpu: 500m
+# The size of each volume. Empty: derived from maxMemory.
+storage: ""
+storageClass: ""
+
+# A Secret of yours, with the keys `secret` and `password`. Empty: the chart creates one.
+secretName: ""
+# A Secret with tls.crt, tls.key and ca.crt. Clients then need TLS, and port 6380.
+tlsSecretName: ""
+podMonitor:
+  # A Secret with the `username` and `password` for Prometheus. Empty: no PodMonitor.
+  secretName: ""
+  labels: {}
+
+# With false, pods may share a machine, whose loss can then cost the quorum.
+onePodPerMachine: true
+nodeSelector: {}
+tolerations: []
+# Restarts a process that has been frozen for two minutes. Unset: only if durable.
+livenessProbe: null
+# Forbids a new cluster. Set it after the installation.
+noBootstrap: false
+
+# The name of this shard, and the release of the shard that it splits from.
+shard: ""
+splitFrom: ""
+
+# More options of `ram serve`, such as `when-full: evict`. See docs/reference/options.md.
+options:
+  # A memory-only pod can stop safely only once a dead one is back or removed.
+  evict-after: 1m
+  leave-timeout: 3m
+
+# The name of the StatefulSet and its Services. Empty: the name of the release.
+name: ""
+# For deploy/generate: the flags and addresses that the plain manifests have always had.
+plainManifest: false

@@ -1,0 +1,178 @@
+"""What the Helm chart renders, and what it refuses. tests/package/manifests calls this with the
+path of the server. The refusals that need a running cluster are in tests/kubernetes."""
+
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import yaml
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+CHART = ROOT / "deploy/chart"
+SHARD = "shard=b,splitFrom=first,secretName=first"
+# Values, and a part of the complaint.
+REFUSED = {
+    "replicas=0": "replicas",
+    "replicas=65": "replicas",
+    "replicas=three": "replicas",
+    "replicaCount=3": "replicaCount",
+    "durable=no": "durable",
+    "image.tag=1": "image",
+    "image=ram:": "image",
+    "name=Ram": "cannot name a Service",
+    "name=1ram": "cannot name a Service",
+    "name=ram.cache": "cannot name a Service",
+    "maxMemory=512mb": 'maxMemory is "512mb"; write a size in MiB',
+    "maxMemory=512": "write a size in MiB",
+    "maxMemory=-1GiB": "write a size in MiB",
+    "maxMemory=0.5MiB": "at least 1MiB",
+    "memory=878Mi": "maxMemory and connections need 879MiB",
+    "maxMemory=1GiB,memory=1GiB": "need 1596MiB",
+    "storage=2Gi": "maxMemory needs 2760MiB",
+    "durable=false,storageClass=fast": "no effect with durable=false",
+    "connections=0": "connections",
+    "cpu=1core": "cpu",
+    "shard=B": "shard",
+    "splitFrom=first": "set shard",
+    "shard=b,splitFrom=ram": "splitFrom names this release",
+    "shard=b,splitFrom=first": "set secretName",
+    "podMonitor.enabled=true": "enabled",
+    "podMonitor.labels.release=prometheus": "set podMonitor.secretName",
+    "options.max-memory=1GiB": "use the value maxMemory",
+    "options.join=elsewhere:7379": "use the value replicas",
+    "options.when_full=evict": 'cannot have "when_full"',
+    "options.listen=0.0.0.0:1": 'cannot have "listen"',
+    "options.data-dir=/data/../tmp": "in the volume at /data",
+    "durable=false,options.data-dir=/data": "needs durable=true",
+    "noBootstrap=true,options.bootstrap-from=/data/backup.ram": "noBootstrap=false",
+    "options.leave-timeout=180": "write whole seconds",  # tidy: timing: refused
+    "options.leave-timeout=1h": "at most 10m",  # tidy: timing: refused
+    "durable=false,options.evict-after=5m": "must be longer than",  # tidy: timing: refused
+}
+# Options of `ram serve` that the chart neither passes on nor has a value for.
+UNAVAILABLE = """config check-config name listen tls-listen http-listen cluster-listen advertise
+    advertise-client advertise-http cluster-secret-optional tls-key-password-file tls-ca
+    tls-auth-clients cluster-tls https-only insecure check-before-bootstrap no-read-lease
+    avoid-leading non-voting rename""".split()
+
+
+def helm_template(values):
+    return subprocess.run(["helm", "template", "ram", CHART, "--namespace=shop", f"--set={values}"],
+                          capture_output=True, text=True, check=False)
+
+
+class Release:
+    def __init__(self, values):
+        done = helm_template(values)
+        assert done.returncode == 0, done.stderr
+        self.objects = {(each["kind"], each["metadata"]["name"]): each
+                        for each in yaml.safe_load_all(done.stdout)}
+        [self.set] = (each["spec"] for each in self.objects.values()
+                      if each["kind"] == "StatefulSet")
+        self.pod = self.set["template"]["spec"]
+        [self.container] = self.pod["containers"]
+        [source] = self.container["envFrom"]
+        self.variables = self.objects["ConfigMap", source["configMapRef"]["name"]]["data"] | {
+            each["name"]: each["value"] for each in self.container["env"] if "value" in each}
+
+
+class Chart(unittest.TestCase):
+    def test_the_manifests_are_current(self):
+        subprocess.run([ROOT / "deploy/generate", "--check"], check=True)
+
+    def test_values_that_cannot_work_are_refused(self):
+        for values, complaint in REFUSED.items():
+            with self.subTest(values):
+                done = helm_template(values)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn(complaint, done.stderr)
+
+    def test_the_default_is_durable_with_one_pod_on_each_machine(self):
+        release = Release("")
+        self.assertEqual(release.set["replicas"], 3)
+        self.assertEqual(release.variables["RAM_DATA_DIR"], "/data")
+        self.assertEqual(list(release.pod["affinity"]["podAntiAffinity"]),
+                         ["requiredDuringSchedulingIgnoredDuringExecution"])
+        self.assertEqual(release.variables["RAM_ADVERTISE_CLIENT"], "$(POD).ram.shop.svc:6379")
+        for option in ("STAY_WHILE_NEEDED", "REVISIONS_FROM_CLOCK"):
+            self.assertEqual(release.variables[f"RAM_{option}"], "true")
+        self.assertEqual(sorted(kind for kind, _ in release.objects), [
+            "ConfigMap", "PodDisruptionBudget", "Secret", "Service", "Service", "StatefulSet"])
+
+    def test_only_durable_pods_have_a_liveness_probe_by_default(self):
+        for values, has_probe in {"": True, "durable=false": False, "livenessProbe=false": False,
+                                  "durable=false,livenessProbe=true": True}.items():
+            self.assertEqual("livenessProbe" in Release(values).container, has_probe, values)
+
+    def test_the_join_list_follows_the_replicas_and_restarts_no_pod(self):
+        one, five = Release("replicas=1"), Release("replicas=5,noBootstrap=true")
+        self.assertEqual(one.variables["RAM_JOIN"], "ram-0.ram.shop.svc:7379")
+        self.assertEqual(five.variables["RAM_JOIN"].split(","),
+                         [f"ram-{number}.ram.shop.svc:7379" for number in range(5)])
+        self.assertEqual(five.variables["RAM_NO_BOOTSTRAP"], "true")
+        self.assertEqual(one.set["template"], five.set["template"])
+
+    def test_memory_and_storage_follow_the_sizing_rules(self):
+        for values, memory, storage in (
+                ("", "879Mi", "3Gi"),  # 716.8 + 64 + 97.7
+                ("maxMemory=1.5Gi,connections=100", "2216Mi", "8Gi"),  # 2150.4 + 64 + 1
+                ("backedUpConnections=1224", "1069Mi", "3Gi"),  # 716.8 + 64 + 200 + 87.7
+                ("memory=2GiB,storage=2800MiB", "2Gi", "2800Mi")):
+            with self.subTest(values):
+                release = Release(values)
+                resources = release.container["resources"]
+                self.assertEqual(resources["limits"], {"memory": memory})
+                self.assertEqual(resources["requests"]["memory"], memory)
+                [claim] = release.set["volumeClaimTemplates"]
+                self.assertEqual(claim["spec"]["resources"]["requests"]["storage"], storage)
+
+    def test_the_grace_period_follows_the_time_to_leave(self):
+        release = Release("options.leave-timeout=10m")  # tidy: timing: only rendered
+        self.assertEqual(release.pod["terminationGracePeriodSeconds"], 625)
+
+    def test_names_and_values_stay_text(self):
+        release = Release('name=no,secretName=123.0,shard=0,options.master-name=a"b:#')
+        self.assertEqual(release.set["selector"], {"matchLabels": {"app": "no"}})
+        self.assertEqual(release.pod["volumes"][0]["secret"]["secretName"], "123.0")
+        self.assertEqual(release.variables["RAM_SHARD"], "0")
+        self.assertEqual(release.variables["RAM_MASTER_NAME"], 'a"b:#')
+
+    def test_the_server_accepts_the_variables(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        subprocess.run(["sh", "-ec", """umask 077; mkdir ram tls
+            openssl rand -hex 32 >ram/secret; openssl rand -hex 32 >ram/password
+            openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ram \\
+              -addext 'subjectAltName=DNS:*.ram.shop.svc' -keyout tls/tls.key -out tls/tls.crt"""],
+                       cwd=folder, capture_output=True, check=True)
+        for values in ("", "durable=false,replicas=1", "replicas=64,noBootstrap=true", SHARD,
+                       "tlsSecretName=tls,connections=10001,options.leases=false"):
+            variables = {name: re.sub("^/run|^(?=/data)", str(folder), value)
+                         .replace("$(POD)", "ram-0")
+                         for name, value in Release(values).variables.items()}
+            done = subprocess.run([SERVER, "serve", "--check-config"], env=variables, text=True,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+            self.assertEqual(done.returncode, 0, f"{values}: {done.stdout}")
+            self.assertNotIn("RAM_", done.stdout)  # an unknown variable
+
+    def test_each_option_of_the_server_is_passed_on_or_left_out_on_purpose(self):
+        usage = subprocess.run([SERVER, "serve", "--help"], stdout=subprocess.PIPE, text=True,
+                               check=True).stdout
+        checks = (CHART / "templates/_checks.tpl").read_text("utf-8")
+        own = re.search(r"\$own := dict(.*?)}}", checks, re.S)[1].replace('"', "").split()[::2]
+        passed = (CHART / "options.txt").read_text("ascii").split()
+        self.assertCountEqual(passed + own + UNAVAILABLE,
+                              re.findall(r"^  --([a-z-]+)", usage, re.M))
+
+    def test_the_manual_has_every_value(self):
+        page = (ROOT / "docs/operating/kubernetes.md").read_text("utf-8")
+        values = yaml.safe_load((CHART / "values.yaml").read_text("utf-8"))
+        listed = re.findall(r"`(\w+)`", " ".join(re.findall(r"^\|(.*?)\|", page, re.M)))
+        self.assertCountEqual(listed + ["plainManifest"], values)
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv.pop(1)
+    unittest.main()
