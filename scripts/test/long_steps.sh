@@ -23,6 +23,7 @@ model         2  the models of read leases and shard splits: small bounds, and i
 models       10  the model of shard splits, with larger bounds
 packages     20  Debian packages from source, the image, C++, Mix and rebar3 projects, newest OTP
 machine      25  systemd, Docker, memory limits and a power cut, in a virtual machine
+kubernetes   15  the Helm chart and the manifests, under the controllers of Kubernetes
 newest-gcc   10  the newest GCC, CMake and libraries
 arm64        15  cross-compiled, and run under an emulator
 musl         10  musl and libc++
@@ -191,6 +192,17 @@ step_machine() {
     grep -E '^(== |  (peak|resident|after))' "$out" || true
   fi
   end rehearsals
+}
+
+step_kubernetes() {
+  if build_preset release ram ram_nif; then
+    # The rehearsal has no network, so it cannot build these itself.
+    run_command python3 -B tests/cluster/released.py 0.7.0
+    run_command beam/build --from build/release
+    run_command tests/kubernetes/run build/release
+    grep -E '^(== |  (pause|found))' "$out" || true
+  fi
+  end checks
 }
 
 # The step has the name of its script.

@@ -31,6 +31,9 @@ INPUTS = {
     "machine": [*BUILD, "src", "include", "packaging", "scripts/lay_out.py",
                 "compose.yaml", "compose.durable.yaml", "tests/machine", "tests/package/common.sh",
                 "tests/package/images.sh", "docs/operating/deploy.md", "docs/operating/backup.md"],
+    "kubernetes": [*BUILD, "src", "include", "beam", "deploy", "tests/kubernetes",
+                   "tests/package/common.sh", "docs/operating/kubernetes.md",
+                   "docs/operating/deploy.md", "docs/embedding/beam.md"],
     "arm64": [*PLATFORM, "src/value/strings/byte_kernels*"],
     **dict.fromkeys(["newest-gcc", "musl", "page-sizes", "old-kernel", "portable"], PLATFORM),
 }
