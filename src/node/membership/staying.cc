@@ -56,8 +56,11 @@ Staying::Voter Staying::state_of(Instant now, const consensus::Server& voter) co
   // A voter that only stalls must not be taken for dead, because this node would then exit.
   if (now - std::max(heard, since_) >= timeouts.no_quorum) return Voter::kDown;
   if (heard < since_ && obstacle == Obstacle::kUnreachable) return Voter::kDown;
+  // The leader may yet refuse a voter that has restarted, as for a directory that was rolled back.
+  const bool is_registered =
+      node_.peers().incarnations().incarnation_of(voter.id) == incarnation_of(voter);
   // A stop that began together with this node's has been announced by then.
-  const bool acknowledges = heard >= since_ + timeouts.missed_heartbeats &&
+  const bool acknowledges = is_registered && heard >= since_ + timeouts.missed_heartbeats &&
                             now - heard < timeouts.missed_heartbeats &&
                             (obstacle == Obstacle::kNone || obstacle == Obstacle::kDiskSlow);
   const auto found = announced_.find(voter.id);
