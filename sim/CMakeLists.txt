@@ -20,7 +20,7 @@ ram_layer(NAME sim
           shards/shard_operator.cc shards/shard_rescue.cc shards/shard_run.cc
           shards/shard_tools.cc shards/slot_history.cc shards/split_strikes.cc
           checkers/false_alarms.cc
-          operator/advice.cc operator/fleet.cc operator/mistakes_of_disks.cc
+          operator/advice.cc operator/controller.cc operator/fleet.cc operator/mistakes_of_disks.cc
           operator/mistakes_of_nodes.cc operator/operator.cc operator/operator_run.cc
           operator/mistakes_in_transfers.cc operator/safety.cc operator/tallies.cc
   DEPENDS node disk consensus machine store changes channels owners base)
@@ -32,7 +32,7 @@ ram_test(NAME sim
   SOURCES run_test.cc sim_clock_test.cc sim_transport_test.cc
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
-          plays/crash_notices_test.cc
+          plays/controlled_nodes_test.cc plays/crash_notices_test.cc
           plays/distant_node_test.cc plays/outage_steps_test.cc
           plays/large_writes_test.cc plays/disk_log_test.cc plays/disk_upkeep_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc

@@ -19,12 +19,13 @@ constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
-               [--distant] [--no-trace | --frames]
+               [--distant] [--controller] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
-               [--small-rooms] [--visits] [--distant] [--stop-at-first]
+               [--small-rooms] [--visits] [--distant] [--controller]
+               [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -41,6 +42,8 @@ constexpr const char* kHelp =
                   network is healed as soon as that is done
   --operator      an operator makes one to three mistakes, most of which need
                   --disks, and then does only what the health codes advise
+  --controller    an operator that acts as Kubernetes does: rollouts, undos and
+                  scaling beside lost machines, with the Helm chart's options
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
                   receive a snapshot; an --operator also acts during a transfer
   --visits        sends most writes at a resting node without a full pass, as the
@@ -124,8 +127,9 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.shards = true;
       continue;
     }
-    if (flag == "--operator") {
+    if (flag == "--operator" || flag == "--controller") {
       options.has_operator = true;
+      options.has_controller |= flag == "--controller";
       continue;
     }
     if (flag == "--small-rooms") {
@@ -185,7 +189,8 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
   }
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
-    return "--operator excludes --shards, --collections, --single-tries and --delay-stable";
+    return "--operator and --controller exclude --shards, --collections, --single-tries and "
+           "--delay-stable";
   }
   return {};
 }

@@ -26,11 +26,12 @@ struct RunOptions {
   bool disks = false;         // nodes have data directories, and all of them may crash at once
   std::ostream* trace = nullptr;  // null: none
   bool trace_frames = false;
-  bool shards = false;        // one cluster splits into three; `nodes` is the size of each
-  bool has_operator = false;  // who makes mistakes, and then follows ram's advice
-  bool small_rooms = false;   // most nodes must drop their data to receive a snapshot
-  bool distant = false;       // some nodes are far away, or have the options for that
-  bool visits = false;        // a write at a resting node ends in NodeCore::send_only()
+  bool shards = false;          // one cluster splits into three; `nodes` is the size of each
+  bool has_operator = false;    // who makes mistakes, and then follows ram's advice
+  bool small_rooms = false;     // most nodes must drop their data to receive a snapshot
+  bool distant = false;         // some nodes are far away, or have the options for that
+  bool visits = false;          // a write at a resting node ends in NodeCore::send_only()
+  bool has_controller = false;  // the operator acts as Kubernetes does, and makes no other mistakes
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.

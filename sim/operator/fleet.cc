@@ -48,6 +48,7 @@ void Fleet::configure(const Place& place, node::CoreOptions& options) const {
   options.when_full = machine.when_full.value_or(options.when_full);
   options.adopt_options = machine.adopts_options;
   options.no_bootstrap = no_bootstrap_ && machine.purpose == Purpose::kServer;
+  if (configure_all_) configure_all_(options);
 }
 
 // ---- machines ----

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/faults.h"
@@ -76,6 +77,8 @@ class Fleet {
   Duration election() const { return options_.failover_after; }
   void set_no_bootstrap() { no_bootstrap_ = true; }
   bool has_no_bootstrap() const { return no_bootstrap_; }
+  // For all nodes that start from now on.
+  void set_common_options(Place::Configure configure) { configure_all_ = std::move(configure); }
   // Null: none.
   Place* leader() const;
   // All voters are running servers, and all running servers are members that could restart and
@@ -124,6 +127,7 @@ class Fleet {
   ClusterId cluster_;
   std::set<ClusterId> real_;
   machine::Parameters options_;
+  Place::Configure configure_all_;
   bool no_bootstrap_ = false;
   bool has_lost_majority_ = false;
 };

@@ -40,6 +40,8 @@ class Operator {
   void bootstrap(bool is_alone);
   // Returns false if the cluster's state does not allow this mistake.
   bool make(const Mistake& mistake);
+  // Ends the faults, and follows ram's advice if it must. Returns Fleet::is_whole().
+  bool make_whole();
   // If all nodes stay ok, kills as many voters as they claim to survive, and expects writes.
   // Returns whether it did.
   bool test_failures_survived();
@@ -50,7 +52,6 @@ class Operator {
 
  private:
   // ---- operator.cc ----
-  bool make_whole();
   void start_alone_then_together();
   Place& any_server();
   // Between one and `most` of the running servers.

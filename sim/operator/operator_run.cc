@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "sim/disk_faults.h"
+#include "sim/operator/controller.h"
 #include "sim/operator/operator.h"
 
 namespace ram::sim {
@@ -15,6 +16,7 @@ namespace {
 struct OperatorSetup {
   Swarm swarm;
   Operator::Plan plan;
+  bool has_controller = false;  // which acts in place of the plan
 };
 
 OperatorSetup draw_operator_setup(const World& world, const RunOptions& options) {
@@ -34,6 +36,10 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
   if (options.disks) swarm.disks.insert(0);
   Operator::Plan plan = Operator::draw_plan(random, swarm);
   if (options.small_rooms && swarm.founders >= 3) Operator::add_transfer(plan, random);
+  if (options.has_controller) {
+    plan.clear();
+    swarm.joiners = options.disks ? 0 : Controller::kSpares;
+  }
   for (const Operator::Mistake& mistake : plan) swarm.joiners += mistake.spares;
   swarm.limits.resize(swarm.places());
   if (options.disks) draw_disks(world, swarm);
@@ -50,7 +56,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
   }
   swarm.visits = options.visits;
   if (options.distant) draw_distance(world, swarm);
-  return {std::move(swarm), std::move(plan)};
+  return {std::move(swarm), std::move(plan), options.has_controller};
 }
 
 class OperatorRun {
@@ -62,6 +68,7 @@ class OperatorRun {
         stage_(
             world_, swarm_, [this](Place& place) { safety_.look(place); },
             [this](Place& place) {
+              controller_.on_exit(place);
               calls_.end_all_at(place);
               safety_.forget(place);
             }) {
@@ -95,6 +102,7 @@ class OperatorRun {
     const auto is_at_first_start = [](const auto& mistake) { return mistake.make == nullptr; };
     const bool is_alone = std::ranges::any_of(setup_.plan, is_at_first_start);
     tallies_.start();
+    if (setup_.has_controller) controller_.start();
     operator_.bootstrap(is_alone);
     counters.mistakes = is_alone ? 1 : 0;
     faults_.start();
@@ -105,6 +113,10 @@ class OperatorRun {
       if (operator_.make(mistake)) ++counters.mistakes;
       suffer_faults();
       if (random_.one_in(2) && operator_.test_failures_survived()) ++counters.survival_tests;
+    }
+    for (int procedures = setup_.has_controller ? 2 : 0; procedures > 0; --procedures) {
+      if (!world_.failed() && controller_.act()) ++counters.mistakes;
+      suffer_faults();
     }
   }
 
@@ -157,6 +169,7 @@ class OperatorRun {
   Safety safety_{fleet_, stage_.places(), tallies_};
   Advice advice_{fleet_};
   Operator operator_{fleet_, advice_, safety_, tallies_};
+  Controller controller_{fleet_, operator_};
 };
 
 }  // namespace
