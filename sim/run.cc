@@ -12,6 +12,7 @@
 #include "sim/checkers/durability.h"
 #include "sim/checkers/held_records.h"
 #include "sim/checkers/leaders.h"
+#include "sim/checkers/old_data.h"
 #include "sim/checkers/rooms.h"
 #include "sim/checkers/stored_data.h"
 #include "sim/checkers/votes.h"
@@ -118,6 +119,7 @@ class Run {
     check_rooms_at_rest();
     RunResult result;
     finale_.check_histories(result.counters);
+    if (!world_.failed() && !old_data_.wrong().empty()) world_.fail(old_data_.wrong());
     collect(result.counters);
     result.failure = world_.failure();
     result.trace_hash = world_.trace().hash();
@@ -278,6 +280,7 @@ class Run {
     if (!swarm_.rooms.empty()) {
       if (std::string wrong = rooms_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
     }
+    old_data_.look(world_.now(), place);
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
@@ -331,6 +334,7 @@ class Run {
   Votes votes_{swarm_};
   HeldRecordsChecker held_records_{swarm_};
   StoredData stored_data_;
+  OldData old_data_;
   SimNetwork& network_;
   Places& places_;
   Calls calls_;

@@ -42,6 +42,8 @@ seed_modes=(
   '45 --from 90001 --seconds 15 --operator'
   '40 --from 100001 --seconds 10 --small-rooms'
   '20 --from 110001 --seconds 10 --small-rooms --disks'
+  '10 --from 180001 --seconds 10 --small-rooms --collections'
+  '10 --from 190001 --seconds 10 --small-rooms --collections --disks'
   '20 --from 160001 --seconds 10 --operator --small-rooms'
   '20 --from 170001 --seconds 10 --operator --small-rooms --disks'
   '60 --from 120001 --seconds 10 --visits'

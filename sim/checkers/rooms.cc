@@ -15,7 +15,7 @@ size_t with_slack(size_t bound) {
   return bound + bound / 15 + 1;
 }
 
-std::string check_log_bounds(const Place& place) {
+std::string check_log_bounds(const Place& place, size_t log_bytes_max) {
   const consensus::Replica& replica = *place.core().replica();
   const consensus::EntryLog& log = replica.log();
   // Only entries that are applied, committed and synced can go, and none before a change.
@@ -30,10 +30,7 @@ std::string check_log_bounds(const Place& place) {
           shares.log + shares.transfer_log) {
     return " has bounds on its log that exceed its shares";
   }
-  if (log.size() <= with_slack(entries_max) &&
-      log.bytes() <= with_slack(node::LogClaims::claimed_bytes_max(limits, replica))) {
-    return {};
-  }
+  if (log.size() <= with_slack(entries_max) && log.bytes() <= with_slack(log_bytes_max)) return {};
   return " keeps " + std::to_string(log.size()) + " entries of " + std::to_string(log.bytes()) +
          " bytes, which is beyond its bounds";
 }
@@ -62,8 +59,13 @@ std::string check_drop(const Place& place, bool has_just_dropped) {
 std::string Rooms::look(const Place& place) {
   const consensus::Replica* const replica = place.core().replica();
   if (replica == nullptr) return {};
-  const Seen now{place.id(), place.core().cluster(), replica->log().offset(), replica->last(),
-                 place.slot().has_data()};
+  const Seen now{
+      place.id(),
+      place.core().cluster(),
+      replica->log().offset(),
+      replica->last(),
+      place.slot().has_data(),
+      node::LogClaims::claimed_bytes_max(place.core().node().options().limits, *replica)};
   const Seen before = std::exchange(seen_[place.number()], now);
   const bool is_same = before.incarnation == now.incarnation && before.cluster == now.cluster;
   const bool has_just_dropped = is_same && before.has_data && !now.has_data;
@@ -71,7 +73,10 @@ std::string Rooms::look(const Place& place) {
 
   std::string wrong = rooms::check_drop(place, has_just_dropped);
   if (wrong.empty()) wrong = check_store(place);
-  if (wrong.empty() && is_same) wrong = rooms::check_log_bounds(place);
+  // The bound falls when a pass forgets the largest entry, and only the next pass can follow it.
+  if (wrong.empty() && is_same) {
+    wrong = rooms::check_log_bounds(place, std::max(now.log_bytes_max, before.log_bytes_max));
+  }
   const bool has_compacted = is_same && now.offset > before.offset && replica->log().size() > 0 &&
                              now.offset <= before.last;
   if (wrong.empty() && has_compacted && !replica->installing()) wrong = check_forgotten(place);

@@ -35,6 +35,7 @@ class Rooms {
     LogIndex offset;
     LogIndex last;
     bool has_data = true;
+    size_t log_bytes_max = 0;
   };
   struct Counts {
     size_t entries = 0;

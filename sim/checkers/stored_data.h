@@ -32,17 +32,6 @@ class StoredData {
     return "the stored data of " + place.name() + " differs from that of the same state " + state;
   }
 
- private:
-  static uint64_t join(uint64_t hash, std::string_view bytes) {
-    return mix64(hash ^ std::hash<std::string_view>()(bytes));
-  }
-  static uint64_t hash_of(const store::Entry& entry) {
-    uint64_t hash = join(mix64(entry.revision().value) + entry.type(), entry.key());
-    if (entry.ends()) hash += static_cast<uint64_t>(entry.end()->at);
-    if (!entry.is_tree()) return join(hash, entry.value());
-    entry.tree().check_invariants();  // which compares the elements with their digest
-    return mix64(hash ^ entry.tree().digest());
-  }
   static uint64_t hash_of(const store::Store& store) {
     uint64_t sum = 0;
     store.for_each_table([&](const store::Table& table) {
@@ -55,6 +44,18 @@ class StoredData {
       } while (position != 0);
     });
     return sum;
+  }
+
+ private:
+  static uint64_t join(uint64_t hash, std::string_view bytes) {
+    return mix64(hash ^ std::hash<std::string_view>()(bytes));
+  }
+  static uint64_t hash_of(const store::Entry& entry) {
+    uint64_t hash = join(mix64(entry.revision().value) + entry.type(), entry.key());
+    if (entry.ends()) hash += static_cast<uint64_t>(entry.end()->at);
+    if (!entry.is_tree()) return join(hash, entry.value());
+    entry.tree().check_invariants();  // which compares the elements with their digest
+    return mix64(hash ^ entry.tree().digest());
   }
 
   std::map<std::string, uint64_t> hashes_;  // by state

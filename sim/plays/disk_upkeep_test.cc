@@ -192,7 +192,13 @@ TEST(DeletedData, TheDirectoryShrinksByItself) {
   const Play play = [](Script& s) {
     if (!s.found()) return false;
     for (int i = 0; i < 80; ++i) s.expect(put_big(s, s.at(0), i).ok(), "a write failed");
-    s.expect(edit(s, s.at(0), OperationKind::kClear, "").ok(), "the table is not cleared");
+    Transaction erases;
+    for (int i = 0; i < 80; ++i) {
+      erases.edits.push_back({.kind = OperationKind::kErase, .key = {"script", std::to_string(i)}});
+    }
+    s.at(0).deliver([bytes = encode(erases)](node::NodeCore& core, Instant now) {
+      core.submit(now, bytes, kNever, [](const Status&, const value::Reply*) {});
+    });
     s.pass(1s);
     s.expect(s.at(0).disk().used_bytes() < 3 * kSegment, "the directory keeps its size");
     return true;

@@ -180,6 +180,62 @@ TEST_F(Downtime, AnOrdinaryFailoverRefusesNoWrite) {
   EXPECT_TRUE(s_->written(follower, "key", "value"));
 }
 
+// The leader continues in its term if it is alone, and often if all nodes stop together.
+//
+// Returns the seconds of cluster time that are counted for `halt`.
+double seconds_counted(size_t nodes, bool counts, void (Place::*halt)(Duration), Duration span,
+                       Duration wall_step = {}) {
+  Swarm swarm = Script::durable(nodes);
+  swarm.count_downtime = counts;
+  Script s(1, swarm);
+  const auto wall = static_cast<int64_t>(s.at(0).clock().wall());
+  for (size_t i = 0; i < nodes; ++i) {
+    s.at(i).clock().shift_wall(wall - static_cast<int64_t>(s.at(i).clock().wall()));
+  }
+  EXPECT_TRUE(s.found());
+  const Transaction put{.edits = {{.kind = value::OperationKind::kPutUntil,
+                                   .key = {"script", "key"},
+                                   .value = "value",
+                                   .delta = 24h / 1ms}}};
+  s.leader().deliver([put](node::NodeCore& core, Instant now) {
+    core.submit(now, encode(put), kNever, [](const Status&, const value::Reply*) {});
+  });
+  s.pass(1s);
+  const auto before = static_cast<int64_t>(s.leader().slot().time());
+  for (size_t i = 0; i < nodes; ++i) {
+    s.at(i).clock().shift_wall(wall_step / 1ms);
+    if (halt != nullptr) (s.at(i).*halt)(span);
+  }
+  s.pass(span + 2s);
+  // A successor must not count it again.
+  if (nodes > 1 && halt != nullptr) s.leader().crash();
+  s.pass(2s);
+  EXPECT_EQ(s.failure(), "");
+  return static_cast<double>(static_cast<int64_t>(s.leader().slot().time()) - before) / 1000 - 4;
+}
+
+TEST(Freeze, IsCountedOnce) {
+  for (const size_t nodes : {size_t{1}, kNodes}) {
+    EXPECT_NEAR(seconds_counted(nodes, true, &Place::pause, 15s), 15, 2)
+        << "it is not counted once";
+    EXPECT_NEAR(seconds_counted(nodes, true, &Place::suspend, 10min), 600, 2) << nodes;
+  }
+}
+
+TEST(Freeze, IsNotCountedIfItIsShortOrWithoutTheOption) {
+  for (const size_t nodes : {size_t{1}, kNodes}) {
+    EXPECT_NEAR(seconds_counted(nodes, true, &Place::pause, 6s), 0, 2) << nodes;
+    EXPECT_NEAR(seconds_counted(nodes, false, &Place::pause, 15s), 0, 2)
+        << "it counts without the option";
+  }
+}
+
+TEST(Freeze, AStepOfTheWallClockIsNone) {
+  for (const size_t nodes : {size_t{1}, kNodes}) {
+    EXPECT_NEAR(seconds_counted(nodes, true, nullptr, 0s, 1h), 0, 2) << nodes;
+  }
+}
+
 // An idle durable cluster with one key that has a TTL.
 class IdleCluster {
  public:

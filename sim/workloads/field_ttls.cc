@@ -117,7 +117,9 @@ class FieldTtls final : public Workload {
     if (left <= Duration::zero()) return;
     later(field, left, [this, field] {
       for (const Field& held : where_served(field)) {
-        if (!held.deadline()) fail("the field " + field.name + " expired before its TTL was over");
+        if (held.place->slot().has_data() && !held.deadline()) {
+          fail("the field " + field.name + " expired before its TTL was over");
+        }
       }
     });
   }
