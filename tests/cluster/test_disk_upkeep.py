@@ -143,7 +143,7 @@ class DeletedData(Upkeep):
         for number in range(24):
             node.ask("SET", number, MEGABYTE)
         node.ask("SAVE")
-        node.ask("FLUSHALL")
+        node.ask("DEL", *range(24))
         nodes.wait_until(lambda: not self.files_with(node, MEGABYTE[:400]), "the values are gone")
 
 

@@ -8,6 +8,10 @@ foreach(part IN ITEMS web health log_format page data monitoring readme shard_pr
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)
 endforeach()
+ram_script_test(NAME http_incidents
+  COMMAND env RAM_STEPPED_CLOCK=$<TARGET_FILE:stepped_clock>
+          python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_incidents.py
+  LABELS process TIMEOUT 300 NEEDS ram stepped_clock)
 foreach(part IN ITEMS web monitoring)
   ram_script_test(NAME http_${part}_3_threads
     COMMAND env RAM_IO_THREADS=3 python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
