@@ -75,14 +75,17 @@ cpu_times(Calls, Bound, Funs) ->
     Pass = fun(Fun) -> fun() -> [Fun(rand:uniform(Bound) - 1) || _ <- lists:seq(1, Calls)] end end,
     ram_bench_reads:cpu_times(Calls, lists:map(Pass, Funs)).
 
-%% Returns the title of each write, and a fun each for ram and for mnesia.
+%% Returns the title of each write, and a fun each for ram and for mnesia. `async_dirty' is what
+%% `dirty_write' does. Unlike ram and `sync_dirty', it does not wait for the other nodes.
 writes(Rows) ->
     Any = fun() -> session(rand:uniform(Rows) - 1, rand:uniform(Rows div 2)) end,
     Move = fun([Session]) -> Session#session{user = rand:uniform(Rows div 2)} end,
-    [{"write " ++ How ++ " (mnesia: dirty)",
+    [{lists:concat(["write ", How, " (mnesia: ", Activity, ")"]),
       [fun() -> true = ram_ets:insert(Table, Any()) end,
-       fun() -> ok = mnesia:dirty_write(Table, Any()) end]}
-     || {How, Table} <- [{"without an index", plain}, {"with an index", indexed}]] ++
+       fun() -> ok = mnesia:Activity(fun mnesia:write/3, [Table, Any(), write]) end]}
+     || {How, Table, Activity} <- [{"without an index", plain, async_dirty},
+                                   {"with an index", indexed, async_dirty},
+                                   {"with an index", indexed, sync_dirty}]] ++
     [{"read and write with an index, in a transaction",
       [fun() ->
            Id = rand:uniform(Rows) - 1,

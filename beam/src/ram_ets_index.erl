@@ -21,15 +21,15 @@
 -define(PULL_EVERY_MS, 50).
 %% A reader scans if the index takes longer to catch up.
 -define(CATCH_UP_MS_MAX, 100).
-%% The hash of a bag's row that cannot be decoded. It sorts after all others.
+%% The hash of a bag's row that cannot be decoded.
 -define(DAMAGED, damaged).
 
 -record(index, {
     options :: ram_options:t(),
     positions :: [pos_integer(), ...],
     process :: pid(),
-    %% An `ordered_set' of `{{Hash, Key}}', where the hash is of a position and its value.
-    entries :: ets:table(),
+    %% A hash is of a position and its value.
+    entries :: ram_ets_entries:t(),
     %% A `set' of `{Key, Hashes}'.
     rows :: ets:table(),
     epoch :: ram_nif:epoch(),
@@ -71,7 +71,8 @@ current_keys(Hashes, Range, Index, #options{table = Table} = Options) ->
 keys_at(Change, Hashes, Range, #index{entries = Entries, epoch = Epoch} = Index) ->
     try
         IsCurrent = Change =< Index#index.revision orelse await(Index),
-        Keys = IsCurrent andalso not is_damaged(Index) andalso look_up(Entries, Hashes, Range),
+        Keys = IsCurrent andalso not is_damaged(Index) andalso
+            ram_ets_entries:fewest(Hashes, Range, Entries),
         case is_list(Keys) andalso ram_nif:epoch() =:= Epoch of
             true -> Keys;
             false -> scan
@@ -93,21 +94,7 @@ await(#index{process = Process}) ->
 
 %% A scan raises at such a row.
 is_damaged(#index{options = #options{bag = Bag}, entries = Entries}) ->
-    Bag =/= false andalso ets:next(Entries, {?DAMAGED, <<>>}) =/= '$end_of_table'.
-
-look_up(Entries, Hashes, {range, _, Lower, Upper}) ->
-    [Lower | fewest(Entries, [{{Hash, Lower}, []} || Hash <- Hashes], Upper)];
-look_up(Entries, Hashes, _) ->
-    fewest(Entries, [{{Hash, before_all_keys}, []} || Hash <- Hashes], none).
-
-%% Each hash gets one more key in turn, until one of them has no more.
-fewest(Entries, [{{Hash, _} = Entry, Keys} | Others], Upper) ->
-    case ets:next(Entries, Entry) of
-        {Hash, Key} = Next when Upper =:= none; Key < Upper ->
-            fewest(Entries, Others ++ [{Next, [Key | Keys]}], Upper);
-        _ ->
-            Keys
-    end.
+    Bag =/= false andalso ram_ets_entries:has(?DAMAGED, Entries).
 
 hash(Position, Tuple) ->
     erlang:phash2({Position, element(Position, Tuple)}, 1 bsl 32).
@@ -135,8 +122,8 @@ start(undefined, _, Epoch, _) ->
     exit(case ram_nif:epoch() of Epoch -> deleted; _ -> normal end);
 start(#options{ordered = Ordered} = Options, Positions, Epoch, Revision) ->
     Index = #index{options = Options, positions = Positions, process = self(), epoch = Epoch,
-                   revision = Revision, rows = ets:new(?MODULE, [private]),
-                   entries = ets:new(?MODULE, [ordered_set, {read_concurrency, true}])},
+                   revision = Revision, rows = ets:new(?MODULE, []),
+                   entries = ram_ets_entries:new()},
     All = case Ordered of true -> ram_range:all(forward); false -> ram_range:hashed() end,
     Built = build(All, Index),
     ok = ram_ets_indexes:publish(Options#options.table, Built),
@@ -204,8 +191,8 @@ read(Range, Options, Stored) ->
 store(Key, Stored, #index{entries = Entries, rows = Rows} = Index) ->
     Old = case ets:lookup(Rows, Key) of [{_, Hashes}] -> Hashes; [] -> [] end,
     New = hashes(Key, Stored, Index),
-    lists:foreach(fun(Hash) -> ets:insert(Entries, {{Hash, Key}}) end, ordsets:subtract(New, Old)),
-    lists:foreach(fun(Hash) -> ets:delete(Entries, {Hash, Key}) end, ordsets:subtract(Old, New)),
+    _ = [ram_ets_entries:add(Hash, Key, Entries) || Hash <- ordsets:subtract(New, Old)],
+    _ = [ram_ets_entries:remove(Hash, Key, Entries) || Hash <- ordsets:subtract(Old, New)],
     case New of
         Old -> true;
         [] -> ets:delete(Rows, Key);

@@ -12,7 +12,8 @@
 
 all() ->
     [random_programs_answer_as_ets_does, random_matches_agree_with_scans,
-     equal_values_are_found, a_match_reads_only_its_rows, the_build_misses_no_write,
+     equal_values_are_found, a_value_may_gain_and_lose_many_rows,
+     a_match_reads_only_its_rows, the_build_misses_no_write,
      expired_rows_leave_the_index, evicted_rows_leave_the_index, a_gap_starts_a_new_build,
      without_a_history_calls_scan, a_reader_scans_if_the_index_lags, a_further_new_adds_positions,
      the_index_follows_its_table, the_index_outlasts_its_manager_and_the_node,
@@ -48,13 +49,14 @@ groups_of_rows() ->
 %% Some calls follow a crash or a `delete_all_objects', and so meet no index or a new one.
 random_programs_answer_as_ets_does(_) ->
     ram_test_ets:with_tables([{index, [1, 2, 3]}], fun() ->
-        Round = fun() ->
+        Round = fun(N) ->
             await(model),
-            [crash(model) || rand:uniform(15) =:= 1],
+            [crash(model) || N rem 6 =:= 0],
             ram_test_ets:check_calls(40, [node()]),
             ram_test_ets:check_transaction([node()])
         end,
-        ?assert(count_uses(fun() -> [Round() || _ <- lists:seq(1, 15)] end) > 0)
+        Uses = count_uses(fun() -> lists:foreach(Round, lists:seq(1, 12)) end),
+        ?assert(Uses > 20, Uses)
     end).
 
 %% Values of every kind, and rows that another client has damaged. The order counts too.
@@ -97,6 +99,19 @@ equal_values_are_found(_) ->
               binary:copy(<<"x">>, 200000), lists:seq(1, 20000)],
     true = ram_ets:insert(new(values, [{index, [2]}]), lists:enumerate(Values)),
     check(values, [{'_', Value} || Value <- Values]).
+
+%% The index keeps the keys of a common value in another way.
+a_value_may_gain_and_lose_many_rows(_) ->
+    await(new(groups, [ordered_set, {index, [2, 3]}])),
+    Keys = [{N rem 2, N} || N <- lists:seq(1, 40)],
+    Patterns = [{'_', a, '_'}, {'_', a, b}, {{0, '_'}, a, '_'}, {{1, '_'}, a, b}],
+    [begin Write(Key), check(groups, Patterns) end
+     || _ <- [1, 2], Write <- [fun(Key) -> ram_ets:insert(groups, {Key, a, b}) end,
+                               fun(Key) -> ram_ets:delete(groups, Key) end],
+        Key <- Keys],
+    await(groups),
+    Process = ram_test_index:process(groups),
+    ?assertEqual([0, 0, 0], [ets:info(T, size) || T <- ets:all(), ets:info(T, owner) =:= Process]).
 
 a_match_reads_only_its_rows(_) ->
     Objects = [{{N rem 1000, N}, same, N div 2} || N <- lists:seq(1, 20000)],

@@ -120,6 +120,25 @@ pages(_, _, '$end_of_table') -> [];
 pages(Module, Select, {Page, Rest}) -> Page ++ pages(Module, Select, Module:Select(Rest)).
 
 call() ->
+    case ram_ets_indexes:positions(<<"model">>) =/= [] andalso rand:uniform(3) =:= 1 of
+        true -> indexed_call();
+        false -> any_call()
+    end.
+
+%% It binds another element than the key, often as a stored object has it.
+indexed_call() ->
+    Object = pick([{key(), key(), field()} | ets:tab2list(model)]),
+    At = ets:info(model, keypos),
+    Head = list_to_tuple([if Position =:= At -> pick(['$1', '$1', '$1', {a, '$1'}]);
+                             true -> pick([Element, Element, '$2'])
+                          end || {Position, Element} <- lists:enumerate(tuple_to_list(Object))]),
+    Copy = setelement(At, {a, 2, 1}, '$1'),
+    pick([{match, [Head]}, {match_object, [Head]}, {match_delete, [Head]},
+          {pick([select, select_reverse]), [[{Head, guards(), ['$_']}]]},
+          {pick([select_count, select_delete]), [[{Head, [], [{'>', '$1', 1}]}]]},
+          {select_replace, [[{Head, [], [{Copy}]}]]}]).
+
+any_call() ->
     IsOrdered = ets:info(model, type) =:= ordered_set,
     case rand:uniform(46) of
         N when N =< 10 -> {insert, [objects()]};
@@ -162,7 +181,7 @@ call() ->
             pick([{Step, []} || Step <- [first, last, first_lookup, last_lookup]] ++
                  [{Step, [key()]} || Step <- [next, prev, next_lookup, prev_lookup]]);
         _ ->
-            call()
+            any_call()
     end.
 
 %% No table of ram_ets can have a local fun as a key.

@@ -25,11 +25,16 @@ process(Table) ->
 crash(Table) ->
     [exit(Pid, kill) || Pid <- [process(Table)], Pid =/= none].
 
-%% The sizes of the index's two ETS tables: that of its rows, and that of its entries.
+%% The numbers of the index's rows and of its entries.
 entries(Table) ->
     await(Table),
     Pid = process(Table),
-    lists:sort([ets:info(Each, size) || Each <- ets:all(), ets:info(Each, owner) =:= Pid]).
+    Rows = lists:append([ets:tab2list(Each) || Each <- ets:all(), ets:info(Each, owner) =:= Pid]),
+    Count = fun({{_, _}}) -> 1;
+               ({Hash, Keys}) when is_integer(Hash), is_list(Keys) -> length(Keys);
+               (_) -> 0
+            end,
+    [length([Key || {Key, _} <- Rows, is_binary(Key)]), lists:sum(lists:map(Count, Rows))].
 
 %% Returns how many matches an index has answered during `Fun', in any process.
 count_uses(Fun) ->
