@@ -50,7 +50,7 @@ Result<bool> has_ended_owner(const Table& table, std::string_view key, uint64_t 
   if (table.name().size() + key.size() > value::kOwnedNamesBytesMax) return false;
   const auto& node = TableAccess::inside(table);
   const std::string name = value::owned_row(table, key);
-  return node.wait_for<Result<bool>>([&](Callback<Result<bool>> done) {
+  return node.wait_for<Result<bool>>([&](const Callback<Result<bool>>& done) {
     node.runtime->look([&, done](const Status& status, const node::NodeCore* core, Instant) {
       if (!status.ok()) return done(status);
       bool has_ended = false;

@@ -26,6 +26,7 @@ namespace asio = boost::asio;
 
 #include "ram/local_cluster.h"
 
+// NOLINTBEGIN(performance-unnecessary-value-param): `done...` is written as in the manual
 namespace ram {
 namespace {
 
@@ -156,3 +157,4 @@ TEST(AsioWithoutANode, TheContextHasWorkUntilTheCallbackComes) {
 
 }  // namespace
 }  // namespace ram
+// NOLINTEND(performance-unnecessary-value-param)

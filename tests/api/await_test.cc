@@ -19,6 +19,7 @@
 #include "ram/ram.h"
 #include "ram/typed_table.h"
 
+// NOLINTBEGIN(performance-unnecessary-value-param): `done...` is written as in the manual
 namespace ram {
 namespace {
 namespace await_test {
@@ -155,3 +156,4 @@ TEST(AwaitWithoutANode, ACallEndsWhenItHasReturnedAndCalledBack) {
 }  // namespace await_test
 }  // namespace
 }  // namespace ram
+// NOLINTEND(performance-unnecessary-value-param)

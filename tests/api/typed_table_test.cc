@@ -103,16 +103,17 @@ TEST_F(TypedTables, StringsAndDecimalKeysAreStoredAsTheyAre) {
 }
 
 TEST_F(TypedTables, CallsHaveCallbackForms) {
-  EXPECT_TRUE(called_back<Result<uint64_t>>([&](auto done) { stock_.put(1, 2, {}, done); }).ok());
-  EXPECT_TRUE(*called_back<Result<bool>>([&](auto done) { stock_.insert(3, 4, {}, done); }));
+  EXPECT_TRUE(
+      called_back<Result<uint64_t>>([&](const auto& done) { stock_.put(1, 2, {}, done); }).ok());
+  EXPECT_TRUE(*called_back<Result<bool>>([&](const auto& done) { stock_.insert(3, 4, {}, done); }));
   // The callback may outlive the handle.
-  const auto got = called_back<Result<std::optional<int>>>([&](auto done) {
+  const auto got = called_back<Result<std::optional<int>>>([&](const auto& done) {
     TypedTable<int64_t, int>(node_.table("stock")).get(1, {.reads = Reads::kQuorum}, done);
   });
   EXPECT_EQ(*got, 2);
-  EXPECT_TRUE(*called_back<Result<bool>>([&](auto done) { stock_.erase(1, {}, done); }));
+  EXPECT_TRUE(*called_back<Result<bool>>([&](const auto& done) { stock_.erase(1, {}, done); }));
   const auto rows =
-      called_back<Rows<int64_t, int>>([&](auto done) { stock_.range({}, {}, {}, done); });
+      called_back<Rows<int64_t, int>>([&](const auto& done) { stock_.range({}, {}, {}, done); });
   EXPECT_THAT(std::vector(rows.begin(), rows.end()), ElementsAre(Pair(3, 4)));
   stock_.get(3, {}, nullptr);
   stock_.range({}, {}, {}, nullptr);
@@ -202,7 +203,7 @@ TEST_F(TypedTables, ValuesMayBeMoveOnlyAndCodecsMayThrow) {
   EXPECT_EQ(words.put(Color::kBlue, Word("")).status().message(), error);
   EXPECT_EQ(words.insert(Color::kBlue, Word("")).status().message(), error);
   EXPECT_EQ(words.update(Color::kBlue, Word("none"), empty).status().message(), error);
-  const auto put = [&](auto done) { words.put(Color::kBlue, Word(""), {}, done); };
+  const auto put = [&](const auto& done) { words.put(Color::kBlue, Word(""), {}, done); };
   EXPECT_EQ(called_back<Result<uint64_t>>(put).status().message(), error);
   const auto in_transaction = [&](Attempt& attempt) {
     words.erase(attempt, Color::kBlue);
@@ -214,7 +215,7 @@ TEST_F(TypedTables, ValuesMayBeMoveOnlyAndCodecsMayThrow) {
   // This one is decoded on the node's thread.
   ASSERT_TRUE(words.table().put(words.key(Color::kRed), "?").ok());
   const auto got = called_back<Result<std::optional<Word>>>(
-      [&](auto done) { words.get(Color::kRed, {.reads = Reads::kQuorum}, done); });
+      [&](const auto& done) { words.get(Color::kRed, {.reads = Reads::kQuorum}, done); });
   EXPECT_EQ(got.status().message(), "table words, key 0: the codec threw an exception");
 }
 
