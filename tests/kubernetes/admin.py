@@ -45,7 +45,7 @@ class Admin:
                      "KUBECONFIG": str(self.site.folder / "kubeconfig"), "image": "ram:local"}
         return subprocess.Popen(["bash", "-eo", "pipefail", "-c", KUBECTL + script], text=True,
                                 cwd=self.site.folder, env=variables, stdin=subprocess.DEVNULL,
-                                stderr=subprocess.STDOUT, **options)
+                                stderr=subprocess.STDOUT, start_new_session=True, **options)
 
     def start(self, script):
         return self._shell(script, stdout=subprocess.DEVNULL)
@@ -132,7 +132,7 @@ class Admin:
         yield
         self.settle()
         self.wait_for_write()
-        pause = self.writer.longest_pause(start)
+        pause, _ = max(self.writer.pauses(start))
         self.results.append((name, time.monotonic() - start, pause))
         self.writer.check()
         assert may_stop or pause < OUTAGE_SECONDS, f"{name}: no write for {pause:.1f} s"

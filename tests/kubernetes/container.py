@@ -112,7 +112,8 @@ class Container:
                 ["nsenter", f"--net=/run/netns/{self._link}", "unshare", "--mount", "--uts",
                  "--pid", "--fork", "sh", "-ec", "\n".join(script), "sh",
                  *(expand(word, variables) for word in command)],
-                cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                cwd=self.folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                start_new_session=True)
 
     def send(self, number):
         with contextlib.suppress(OSError, ValueError):

@@ -71,7 +71,7 @@ class ControlPlane:
     def _start(self, *command):
         with open(self._folder / f"{command[0]}.log", "wb") as log:
             return subprocess.Popen(command, cwd=self._folder, stdin=subprocess.DEVNULL,
-                                    stdout=log, stderr=log)
+                                    stdout=log, stderr=log, start_new_session=True)
 
     def _start_servers(self):
         self._start("etcd", "--data-dir=/run/etcd", "--listen-client-urls=http://127.0.0.1:2379",

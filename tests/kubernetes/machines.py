@@ -17,6 +17,10 @@ class Machine:
     name: str
     address: str  # of its DNS cache
     state: str = "on"  # "cut" has no network, and "off" has no power either
+    changes: list = dataclasses.field(default_factory=list)  # the time of each, and the new state
+
+    def was_on(self, then):
+        return ["on", *(state for at, state in self.changes if at < then)][-1] == "on"
 
 
 class Site:
@@ -139,6 +143,7 @@ class Site:
     def switch(self, machine, state):
         self.note(f"{machine.name} is {state}")
         machine.state = state
+        machine.changes.append((time.monotonic(), state))
         wait_until(lambda: state != "off" or all(pod.machine is not machine
                                                  for pod in self.running()), "its pods have died")
 

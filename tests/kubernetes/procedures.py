@@ -121,7 +121,22 @@ def resize_durable(admin):
         wait_until(lambda: site.ready_addresses("ram-clients"), "the Service has pods")
         assert admin.writer.count_missing(newer) == 1, "a write after the dump is still there"
     with admin.step("clean up after the restore"):
-        admin.follow("-maxdepth 1")
+        admin.follow("-maxdepth 0")
+        assert len(admin.type("kubectl exec ram-0 -- ls /data").split()) == 2  # and lost+found
+
+
+@scenario(machines=1)
+def laptop(admin):
+    admin.type("helm install ram deploy/chart")
+    wait_until(lambda: len(admin.site.all("persistentvolumeclaims")) == 3, "the volumes exist")
+    admin.is_refused(upgrade("replicas=1"), "#on-a-laptop")
+    admin.type("helm uninstall ram")
+    admin.is_refused("helm install ram deploy/chart --set replicas=1", "has left 3 volumes")
+    admin.type("helm install ram deploy/chart")
+    admin.follow("image=$image,replicas=1")
+    admin.start_writer()
+    with admin.step("restart the only pod", may_stop=True):
+        admin.type("kubectl rollout restart statefulset/ram")
 
 
 @scenario(machines=5)

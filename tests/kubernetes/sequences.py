@@ -6,13 +6,16 @@ No write may be lost while a majority of the current voters keeps its data. A du
 a volume only while all its voters are up, so it may never lose a write. A memory-only pod's copy
 ends with its process. Such a cluster may lose writes only if a power cut takes half of its voters,
 or if all pods with a copy are told to stop together.
+
+The controllers alone may cause no outage. One may begin only with the loss of a machine, or when
+all pods that serve have been told to stop.
 """
 
 import math
 import random
 import time
 
-from admin import upgrade
+from admin import OUTAGE_SECONDS, upgrade
 from control_plane import wait_until
 
 MACHINES = 6
@@ -26,6 +29,7 @@ class Sequence:
         self._is_durable = seed % 2 == 1
         self._random = random.Random(seed)
         self._drains = []
+        self._machines_lost_at = []
         self._losses = []  # the cause of each allowed loss, and the times of its writes
 
     def _replicas(self):
@@ -42,6 +46,12 @@ class Sequence:
 
     def _machine_of(self, number):
         return self._site.pod(f"ram-{number % 3}").machine
+
+    def _lose(self, machine, state):
+        self._machines_lost_at.append(time.monotonic())
+        self._site.switch(machine, state)
+        if state == "off" and not self._is_durable:
+            self._recover_if_majority_is_lost()
 
     def _lost(self):
         return [machine for machine in self._site.machines.values() if machine.state != "on"]
@@ -81,19 +91,14 @@ class Sequence:
     def lose_machine(self, number):
         if len(self._lost()) >= (2 if self._is_durable else 1):
             self.repair(number)
-        machine = self._machine_of(number)
-        self._site.switch(machine, "off" if number % 4 else "cut")
-        if machine.state == "off" and not self._is_durable:
-            self._recover_if_majority_is_lost()
+        self._lose(self._machine_of(number), "off" if number % 4 else "cut")
 
     def replace_machine(self, number):
         """As the manual says, with its volume if the others have all writes."""
         pod = self._site.pod(f"ram-{number % 3}")
         is_whole = self._is_durable and self._is_whole()
         self.repair(number)
-        self._site.switch(pod.machine, "off")
-        if not self._is_durable:
-            self._recover_if_majority_is_lost()
+        self._lose(pod.machine, "off")
         if self._site.pod(pod.name) is pod:
             self._admin.type(f"kubectl cordon {pod.machine.name}\n"
                              + is_whole * f"kubectl delete pvc data-{pod.name} --wait=false\n"
@@ -141,6 +146,15 @@ class Sequence:
                 and not any(run.ready_at < last.ended_at < run.ended_at for run in runs)
                 and not any(run.ready_at < last.doomed_at < run.doomed_at for run in runs)]
 
+    def _explain_outage(self, seconds, at):
+        serving = [run for pod in self._site.pods.values() for run in pod.runs
+                   if run.ready_at < at < run.doomed_at and pod.machine.was_on(at)]
+        if any(abs(lost_at - at) < 2 for lost_at in self._machines_lost_at):
+            return f"an outage of {seconds:.0f} s: a machine was lost while another pod was down"
+        clock = time.strftime("%T", time.localtime(time.time() - time.monotonic() + at))
+        assert not serving, f"an outage of {seconds:.0f} s began at {clock}"
+        return f"an outage of {seconds:.0f} s: all pods that served were told to stop"
+
     def run(self):
         admin = self._admin
         admin.install(f"durable={str(self._is_durable).lower()}")
@@ -149,6 +163,7 @@ class Sequence:
                    self.lose_machine, self.replace_machine, self.repair, self.repair]
         plan = [(self._random.choice(actions), self._random.randrange(1000),
                  self._random.choice(GAPS)) for _ in range(ACTIONS)]
+        began_at = time.monotonic()
         with admin.step(", ".join(action.__name__ for action, _, _ in plan), may_stop=True):
             for action, number, gap in plan:
                 self._site.note(f"-- {action.__name__}")
@@ -165,6 +180,8 @@ class Sequence:
                 writes = [write for write in admin.writer.written if start <= write[0] <= end]
                 admin.findings.append(f"{cause}; {admin.writer.count_missing(writes)} writes lost")
                 admin.writer.allow_losses(start, end)
+        admin.findings += [self._explain_outage(*pause) for pause in admin.writer.pauses(began_at)
+                           if pause[0] >= OUTAGE_SECONDS]
         clusters = {admin.status(pod.name)["cluster"] for pod in self._site.running()}
         assert len(clusters) == 1, f"the pods are in {len(clusters)} clusters"
 

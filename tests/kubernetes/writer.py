@@ -102,10 +102,10 @@ class Writer:
     def has_written_since(self, start):
         return bool(self.written) and self.written[-1][0] > start
 
-    def longest_pause(self, start):
-        """The longest time since `start` in which no pod acknowledged a write."""
+    def pauses(self, start):
+        """The length and the beginning of each time in which no pod acknowledged a write."""
         times = sorted([start, *(at for at, _ in self.written if at > start), time.monotonic()])
-        return max(later - earlier for earlier, later in itertools.pairwise(times))
+        return [(later - earlier, earlier) for earlier, later in itertools.pairwise(times)]
 
     def allow_losses(self, start, end):
         """Stops checking the writes that were acknowledged between these times."""

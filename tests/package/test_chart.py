@@ -133,6 +133,10 @@ class Chart(unittest.TestCase):
         release = Release("options.leave-timeout=10m")  # tidy: timing: only rendered
         self.assertEqual(release.pod["terminationGracePeriodSeconds"], 625)
 
+    def test_an_empty_option_has_its_default(self):
+        self.assertEqual(Release("options.data-dir=,options.bootstrap-from=").variables,
+                         Release("").variables)
+
     def test_names_and_values_stay_text(self):
         release = Release('name=no,secretName=123.0,shard=0,options.master-name=a"b:#')
         self.assertEqual(release.set["selector"], {"matchLabels": {"app": "no"}})

@@ -74,13 +74,22 @@
     {{- end }}
     {{- $least := max (sub $old 1) (min $old 3) }}
     {{- if and $.Values.durable (lt (int $.Values.replicas) $least) }}
-      {{- fail (printf "a durable cluster shrinks by one pod at a time, to no fewer than three; this one has %d, so replicas must be at least %d" $old $least) }}
+      {{- fail (printf "a durable cluster shrinks by one pod at a time, to no fewer than three; this one has %d, so replicas must be at least %d. If it has never started, see docs/operating/kubernetes.md#on-a-laptop" $old $least) }}
     {{- end }}
   {{- else }}
     {{- /* Without a connection, this lookup gives no list, not even an empty one. */}}
-    {{- $claims := and .Values.noBootstrap (lookup "v1" "PersistentVolumeClaim" $namespace "") }}
-    {{- if and $claims (not (lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-0" $name))) }}
-      {{- fail "with noBootstrap, a new cluster never starts; set it after the installation" }}
+    {{- with lookup "v1" "PersistentVolumeClaim" $namespace "" }}
+      {{- $kept := 0 }}
+      {{- range .items }}
+        {{- if and (regexMatch (printf "^data-%s-[0-9]+$" $name) .metadata.name) (not .metadata.deletionTimestamp) }}
+          {{- $kept = add1 $kept }}
+        {{- end }}
+      {{- end }}
+      {{- if and $.Values.noBootstrap (not $kept) }}
+        {{- fail "with noBootstrap, a new cluster never starts; set it after the installation" }}
+      {{- else if and $.Values.durable (le (mul $.Values.replicas 2) $kept) }}
+        {{- fail (printf "an earlier installation has left %d volumes, and replicas=%v is no majority of them; raise it, or delete the claims data-%s-N that you no longer need" $kept $.Values.replicas $name) }}
+      {{- end }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -22,7 +22,10 @@
             "tls-cert" "/run/tls/tls.crt" "tls-key" "/run/tls/tls.key" "https-only" true
             "address" $client "ca-file" "/run/tls/ca.crt") }}
     {{- end }}
-    {{- range $option, $value := .Values.options }}{{ $_ := set $options $option $value }}{{ end }}
+    {{- /* An empty option has its default again. */}}
+    {{- range $option, $value := .Values.options }}
+      {{- if not (has (toJson $value) (list `""` "null")) }}{{ $_ := set $options $option $value }}{{ end }}
+    {{- end }}
   {{- else if .Values.durable }}
     {{- $_ := set $options "leave-timeout" (get .Values.options "leave-timeout") }}
   {{- end }}
@@ -30,7 +33,7 @@
   {{- range $option, $value := $options }}
     {{- /* toJson prints a large number without an exponent. */}}
     {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
-    {{- if not (has $text (list "" "null")) }}
+    {{- if $text }}
 - {name: RAM_{{ $option | upper | replace "-" "_" }}, value: {{ toJson $text }}}
     {{- end }}
   {{- end }}
