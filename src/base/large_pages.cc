@@ -1,20 +1,38 @@
 #include "base/large_pages.h"
 
 #include <cstdint>
+#include <span>
 
 #include "base/platform.h"
 
 namespace ram {
+namespace {
 
-void prefer_large_pages(void* block, size_t bytes) {
-  // Only whole huge pages, because the memory around the block belongs to other allocations.
+// Only whole huge pages, because the memory around the block belongs to other allocations.
+std::span<char> large_pages_in(void* block, size_t bytes) {
   const auto begin = reinterpret_cast<uintptr_t>(block);
   const uintptr_t first = (begin + kLargePageBytes - 1) / kLargePageBytes * kLargePageBytes;
   const uintptr_t end = (begin + bytes) / kLargePageBytes * kLargePageBytes;
-  // This is only a hint, so a refusal is harmless.
-  if (first < end) {
-    platform::advise_large_pages(static_cast<char*>(block) + (first - begin), end - first, true);
+  if (first >= end) return {};
+  return {static_cast<char*>(block) + (first - begin), end - first};
+}
+
+}  // namespace
+
+// This is only a hint, so a refusal is harmless.
+void prefer_large_pages(void* block, size_t bytes) {
+  const std::span<char> pages = large_pages_in(block, bytes);
+  if (!pages.empty()) platform::advise_large_pages(pages.data(), pages.size(), true);
+}
+
+void populate_large_pages(void* block, size_t bytes) {
+  const std::span<char> pages = large_pages_in(block, bytes);
+  if (pages.empty()) return;
+  platform::advise_large_pages(pages.data(), pages.size(), true);
+  for (size_t at = 0; at < pages.size(); at += kLargePageBytes) {
+    static_cast<volatile char*>(pages.data())[at] = 0;
   }
+  platform::advise_large_pages(pages.data(), pages.size(), false);
 }
 
 void prefer_small_pages(void* block, size_t bytes) {

@@ -41,6 +41,8 @@ TEST(LargePages, AreAskedForWhereALargeBlockHasRoomForThem) {
   EXPECT_FALSE(wants_large_pages(block.get() + kSize / 2));
   prefer_large_pages(block.get(), kSize);
   EXPECT_TRUE(wants_large_pages(block.get() + kSize / 2));
+  populate_large_pages(block.get(), kSize);
+  EXPECT_FALSE(wants_large_pages(block.get() + kSize / 2));
 }
 
 }  // namespace

@@ -161,7 +161,7 @@ std::optional<Frame> FrameReader::next(std::string_view& unread) {
     if (rest.size() < head.length && head.length <= kFrameGatherBytesMax) return std::nullopt;
 
     block_ = std::make_shared_for_overwrite<char[]>(head.length);
-    prefer_large_pages(block_.get(), head.length);
+    populate_large_pages(block_.get(), head.length);
     size_ = missing_ = head.length;
     kind_ = static_cast<FrameKind>(head.kind);
     checksum_ = head.checksum;

@@ -71,7 +71,7 @@ void* Blocks::allocate(size_t bytes) {
   if (bytes <= kFromCoarseSlabsMax) return slabs_.allocate_coarse(bytes);
   hold_malloc(bytes);
   void* block = checked(std::malloc(bytes));
-  if (bytes >= kLargePageBytes) prefer_large_pages(block, bytes);
+  if (bytes >= kLargePageBytes) populate_large_pages(block, bytes);
   return block;
 }
 

@@ -34,7 +34,7 @@ bool lies_in_slab(size_t value_bytes) {
           : std::make_shared_for_overwrite<uint64_t[]>(words);
   void* const start = block.get();
   char* const text = static_cast<char*>(start) + sizeof(LargeValue);
-  if (value.size() >= kLargePageBytes) prefer_large_pages(text, value.size());
+  if (value.size() >= kLargePageBytes) populate_large_pages(text, value.size());
   if (value.size() >= kPopulatedBytesMin) platform::populate_pages(text, value.size());
   value.copy(text, value.size());
   blocks.count_large_value(cost(value.size()), lies_in_slab(value.size()));

@@ -62,7 +62,8 @@ void put_key(RawWriter& writer, std::string_view key) {
 [[gnu::noinline]] void reserve_long_part(std::string& section, size_t room, size_t bytes) {
   section.reserve(std::max(section.size(), room) + 2 * kPartHeadBytesMax + bytes);
   if (bytes >= kLargePageBytes) {
-    prefer_large_pages(section.data() + section.size(), section.capacity() - section.size());
+    // Behind the string's terminator.
+    populate_large_pages(section.data() + section.size() + 1, bytes);
   }
 }
 

@@ -1,6 +1,8 @@
 """At rest, a node with default options is resident within 1.2 times its data plus 56 MiB."""
 
 import contextlib
+import pathlib
+import re
 import sys
 import unittest
 
@@ -14,6 +16,14 @@ KEYS = 1_000
 
 def overwrites(count):
     return (number % KEYS for number in range(count))
+
+
+def advised_for_huge_pages(node):
+    """The kernel fills the holes of these mappings within minutes, also in an idle process."""
+    maps = pathlib.Path(f"/proc/{node.process.pid}/smaps").read_text("ascii")
+    return sum(int(size) << 10 for size, flags in
+               re.findall(r"^Size: +(\d+) kB.*?^VmFlags:(.*?)$", maps, re.M | re.S)
+               if "hg" in flags.split())
 
 
 class AtRest(unittest.TestCase):
@@ -53,6 +63,12 @@ class Short(AtRest):
         # It counts the old data until that is freed.
         nodes.wait_until(lambda: self.leader.info("memory")["used_memory"] < MIB, "no data is left")
         self.check_rest("large values and FLUSHALL", 56 * MIB + HISTORY)
+
+    def test_large_values_leave_no_advice_for_huge_pages(self):
+        self.bed.write(self.leader, light.strings(12_000_000), range(4))
+        nodes.wait_equal_digests(self.cluster)
+        for node in self.cluster:
+            self.assertLess(advised_for_huge_pages(node), 4 * MIB, node.name)
 
     def test_after_a_paused_member_has_caught_up(self):
         paused = next(node for node in self.cluster if node is not self.leader)
