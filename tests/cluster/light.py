@@ -107,6 +107,9 @@ class Testbed(shards.Deployment):
             flags += ("--tls-listen", f"127.0.0.1:{self._tls_ports[name]}")
         return super().add(name, client_port, peer_port, join, flags, self._place)
 
+    def ports_of(self, node):
+        return {node.client_port, node.peer_port, self._tls_ports.get(node.name, node.client_port)}
+
     def open(self, node):
         """A socket, with TLS if the nodes have that, and logged in."""
         port = self._tls_ports.get(node.name, node.client_port)

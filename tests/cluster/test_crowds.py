@@ -1,0 +1,159 @@
+"""Generated crowds (crowds.py) at nodes of the advised size.
+
+RAM_CROWDS names the seeds, as `7` or `1-100`. RAM_CROWD_MIB is the nodes' --max-memory."""
+
+import contextlib
+import dataclasses
+import multiprocessing
+import os
+import pathlib
+import random
+import sys
+import time
+import unittest
+
+import crowds
+import light
+import nodes
+from light import MIB
+
+LIMIT = int(os.environ.get("RAM_CROWD_MIB", 128)) * MIB
+ROOM = nodes.least_room(LIMIT)
+LISTENING = "0A"
+FILLER_BYTES = 20_000
+
+
+def seeds():
+    first, _, last = os.environ.get("RAM_CROWDS", "1-3").partition("-")
+    return range(int(first), int(last or first) + 1)
+
+
+@dataclasses.dataclass
+class Setting:
+    is_full: bool = True
+    has_tls: bool = False
+    io_threads: int = 0  # 0: the default
+    has_disk: bool = False
+    role: str = "single"
+
+    @classmethod
+    def of(cls, seed):
+        chance = random.Random(f"setting {seed}")
+        role = chance.choice(["single"] * 16 + ["follower"] * 3 + ["sender of a snapshot"])
+        return cls(is_full=chance.random() < 0.7 or role == "sender of a snapshot",
+                   has_tls=chance.random() < 0.2, io_threads=4 * (chance.random() < 0.25),
+                   has_disk=chance.random() < 0.15, role=role)
+
+    def __str__(self):
+        words = ["full" if self.is_full else "empty", self.role, "TLS" * self.has_tls,
+                 "4 I/O threads" * bool(self.io_threads), "disk" * self.has_disk]
+        return ", ".join(filter(None, words))
+
+
+def socket_bytes(ports):
+    """Both queues of the sockets at these local ports, also of closed ones."""
+    ends = tuple(f":{port:04X}" for port in ports)
+    rows = (line.split(None, 5) for line in pathlib.Path("/proc/net/tcp").read_text().splitlines())
+    return sum(int(queue, 16) for row in rows if row[1].endswith(ends) and row[3] != LISTENING
+               for queue in row[4].split(":"))
+
+
+@contextlib.contextmanager
+def peak_of(node, ports):
+    """Samples the process plus its sockets, in a process that the crowd's loop cannot delay."""
+    peak = multiprocessing.Value("q", 0, lock=False)
+
+    def sample():
+        while True:
+            sockets = socket_bytes(ports)
+            peak.value = max(peak.value, sockets + node.memory("VmRSS"), node.memory("VmHWM"))
+            time.sleep(0.05)  # paces the samples
+
+    sampler = multiprocessing.get_context("fork").Process(target=sample)
+    sampler.start()
+    try:
+        yield peak
+    finally:
+        sampler.kill()
+        sampler.join()
+
+
+def fill(bed, node):
+    request = light.encoded(b"SET", b"key:%012d", b"f" * FILLER_BYTES, b"EX", b"3600")
+    bed.write(node, lambda number: request % number, range(LIMIT // FILLER_BYTES))
+
+
+class Election(Exception):
+    """Commands may fail during an election, which a stall of the machine can cause."""
+
+
+def play(crowd, setting):
+    """Returns the peak of the node's memory, and the slowest command of another client."""
+    flags = ["--when-full", "volatile-lru"]
+    if setting.io_threads:
+        flags += ["--io-threads", str(setting.io_threads)]
+    with light.Testbed(LIMIT, ROOM, flags, disks=setting.has_disk, tls=setting.has_tls) as bed:
+        cluster = bed.cluster(1 if setting.role == "single" else 3)
+        leader = nodes.leader_of(cluster)
+        others = [node for node in cluster if node is not leader]
+        node = others[0] if setting.role == "follower" else leader
+        crowds.prepare(lambda: bed.open(leader))
+        if setting.is_full:
+            fill(bed, leader)
+        receiver = others[1] if setting.role == "sender of a snapshot" else None
+        if receiver:
+            bed.leave_behind(receiver, [leader, others[0]])
+        term = node.status().get("term")
+        with peak_of(node, bed.ports_of(node)) as peak:
+            try:
+                slowest = crowds.run(crowd, lambda: bed.open(node),
+                                     on_start=receiver.resume if receiver else lambda: None)
+            except crowds.Failure as failure:
+                if others and node.status().get("term") != term:
+                    raise Election(failure) from None
+                raise crowds.Failure(f"{failure}; the peak was {light.mib(peak.value)}") from None
+        if receiver:
+            nodes.wait_until(lambda: receiver.is_ok() and light.snapshots_at(receiver),
+                             "the receiver has its snapshot")
+        nodes.wait_until(lambda: node.info("clients")["connected_clients"] == 1, "all have gone")
+        assert node.info("clients").get("clients_waiting_for_memory", 0) == 0
+        return peak.value, slowest
+
+
+class Case(unittest.TestCase):
+    def check(self, name, crowd, setting):
+        print(f"\n{name} ({setting}): {crowd.description}", file=sys.stderr)
+        began = time.monotonic()
+        for repeats_left in (2, 1, 0):
+            try:
+                peak, slowest = play(crowd, setting)
+                break
+            except Election as election:
+                self.assertTrue(repeats_left, election)
+                print(f"repeated after an election: {election}", file=sys.stderr)
+        print(f"{name}: peak {light.mib(peak)} of {light.mib(ROOM)}, slowest small command "
+              f"{slowest:.2f} s, {time.monotonic() - began:.0f} s", file=sys.stderr)
+        # A sanitizer has its own allocator, and is many times slower.
+        if not nodes.sanitizer():
+            self.assertLessEqual(peak, ROOM)
+            self.assertLess(slowest, crowds.PROBE_SECONDS_MAX)
+
+
+class Generated(Case):
+    def test_seeds(self):
+        for seed in seeds():
+            with self.subTest(f"RAM_CROWDS={seed}"):
+                self.check(f"seed {seed}", crowds.generate(seed), Setting.of(seed))
+
+
+class Reported(Case):
+    def test_writers_that_warm_a_full_cache(self):
+        self.check("writers", crowds.pipelining_writers(100), Setting())
+
+    def test_readers_of_one_large_value(self):
+        crowd = crowds.Crowd("150 readers of 1 MB", [crowds.gets(1_000_000, 1)] * 150, seconds=0.5)
+        self.check("readers", crowd, Setting(is_full=False))
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
