@@ -102,6 +102,13 @@ size_t unread_bytes(int socket) {
   return ::ioctl(socket, FIONREAD, &bytes) == 0 ? static_cast<size_t>(bytes) : 0;
 }
 
+size_t receive_buffer_bytes(int socket) {
+  int bytes = 0;
+  socklen_t size = sizeof bytes;
+  (void)::getsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, &size);
+  return static_cast<size_t>(bytes);
+}
+
 void limit_unsent_bytes(int socket, size_t bytes) {
   set_socket_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int64_t>(bytes));
 }

@@ -92,6 +92,14 @@ size_t unread_bytes(int socket);
 // The socket takes no more once this much waits to be sent. Bytes in flight do not count, so the
 // throughput of a long link is not limited. 0: only the size of the send buffer limits it.
 void limit_unsent_bytes(int socket, size_t bytes);
+// The kernel's limit for the receive buffer, including its own bookkeeping. 0 on failure.
+size_t receive_buffer_bytes(int socket);
+// Sets that limit as far as the system allows, and ends its autotuning.
+void set_receive_buffer(int socket, size_t bytes);
+// Whether autotuning can be turned on again. Linux can since 5.14.
+bool can_switch_autotuning();
+// Requires: can_switch_autotuning().
+void autotune_receive_buffer(int socket, bool is_on);
 // Closing the socket then resets the connection, and frees its buffers at once.
 void reset_on_close(int socket);
 

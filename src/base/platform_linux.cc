@@ -1,10 +1,13 @@
 // The calls of base/platform.h that only Linux has, with glibc or musl.
 #include <fcntl.h>
 #include <linux/membarrier.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -114,6 +117,39 @@ int preallocate(int file, off_t bytes) {
 
 void drop_cached_pages(int file) {
   (void)::posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+void set_receive_buffer(int socket, size_t bytes) {
+  const int whole = static_cast<int>(bytes);
+  const int half = whole / 2;  // Linux doubles it
+  (void)::setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &half, sizeof half);
+  // Only autotuning raises the limit on the advertised window by itself.
+  (void)::setsockopt(socket, IPPROTO_TCP, TCP_WINDOW_CLAMP, &whole, sizeof whole);
+}
+
+namespace {
+
+bool lock_receive_buffer(int socket, bool is_locked) {
+  constexpr int kBufferLock = 72;  // SO_BUF_LOCK, which older headers lack
+  constexpr int kReceiveLock = 2;  // SOCK_RCVBUF_LOCK
+  const int locks = is_locked ? kReceiveLock : 0;
+  return ::setsockopt(socket, SOL_SOCKET, kBufferLock, &locks, sizeof locks) == 0;
+}
+
+}  // namespace
+
+bool can_switch_autotuning() {
+  static const bool can = [] {
+    const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const bool is_known = lock_receive_buffer(probe, true);
+    if (probe >= 0) ::close(probe);
+    return is_known;
+  }();
+  return can;
+}
+
+void autotune_receive_buffer(int socket, bool is_on) {
+  (void)lock_receive_buffer(socket, !is_on);
 }
 
 }  // namespace ram::platform

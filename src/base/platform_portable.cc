@@ -1,6 +1,7 @@
 // Fallbacks for the calls of base/platform.h that only Linux has. They run on macOS and on Linux.
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -107,5 +108,16 @@ void drop_cached_pages(int file) {
   (void)::msync(mapped, bytes, MS_SYNC | MS_INVALIDATE);
   (void)::munmap(mapped, bytes);
 }
+
+void set_receive_buffer(int socket, size_t bytes) {
+  const int whole = static_cast<int>(bytes);
+  (void)::setsockopt(socket, SOL_SOCKET, SO_RCVBUF, &whole, sizeof whole);
+}
+
+bool can_switch_autotuning() {
+  return false;
+}
+
+void autotune_receive_buffer(int /*socket*/, bool /*is_on*/) {}
 
 }  // namespace ram::platform

@@ -25,7 +25,11 @@ class OutQueue {
 
   bool empty() const { return bytes_ == 0; }
   size_t bytes() const { return bytes_; }
-  // Those of them that others may hold as well.
+  // Sent already, but kept until the rest of their piece is sent.
+  size_t retained_bytes() const {
+    return front_sent_ > 0 && !pieces_.front().counts_as_shared ? front_sent_ : 0;
+  }
+  // Those of bytes() that others may hold as well.
   size_t shared_bytes() const { return shared_bytes_; }
 
   // Fills `views` from the front, as far as they go, with about `bytes_max` bytes or one piece if

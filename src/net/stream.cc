@@ -26,6 +26,8 @@ constexpr size_t kGatherBytesMax = size_t{256} << 10;
 // One call to the kernel: enough to be efficient, and what waits is given back in such portions.
 constexpr size_t kWriteBytesMax = size_t{1} << 20;
 constexpr size_t kWritePiecesMax = 64;
+// Encrypted ahead of the kernel. Each peer that does not read holds this much of its own.
+constexpr size_t kSealedBytesMax = size_t{64} << 10;
 // One stream's turn, so that a fast reader does not keep the loop to itself.
 constexpr int kWritesInARow = 8;
 // What the kernel holds for a dialled peer that does not read. It keeps a fast link busy while the
@@ -499,6 +501,12 @@ size_t Stream::queued_shared_bytes() const {
   return std::min(inside_->plain.shared_bytes() + inside_->out.shared_bytes(), queued_bytes());
 }
 
+size_t Stream::retained_bytes() const {
+  const Inside& in = *inside_;
+  return in.plain.retained_bytes() + in.out.retained_bytes() +
+         (in.out.shared_bytes() > 0 ? 0 : in.lent_bytes - in.lent_and_not_taken());
+}
+
 size_t Stream::Inside::lent_and_not_taken() const {
   if (lent_bytes == 0) return 0;
   return uv_stream_get_write_queue_size(reinterpret_cast<const uv_stream_t*>(&tcp));
@@ -523,12 +531,13 @@ void Stream::Inside::written() {
 
 // No more than goes soon: the rest stays memory that others may share.
 void Stream::Inside::seal() {
-  while (session->established() && out.bytes() < kWriteBytesMax && !plain.empty()) {
+  while (session->established() && out.bytes() < kSealedBytesMax && !plain.empty()) {
+    const size_t most = kSealedBytesMax - out.bytes();
     std::array<std::string_view, kWritePiecesMax> views;
-    const size_t count = plain.front(views, kGatherBytesMax);
+    const size_t count = plain.front(views, most);
     size_t bytes = 0;
     for (size_t k = 0; k < count; ++k) {
-      const std::string_view part = views[k].substr(0, kGatherBytesMax - bytes);
+      const std::string_view part = views[k].substr(0, most - bytes);
       session->write(part);
       bytes += part.size();
     }
@@ -726,6 +735,18 @@ size_t Stream::kernel_output_bytes() const {
 
 size_t Stream::kernel_input_bytes() const {
   return closed() ? 0 : platform::unread_bytes(inside_->socket);
+}
+
+size_t Stream::receive_buffer_bytes() const {
+  return closed() ? 0 : platform::receive_buffer_bytes(inside_->socket);
+}
+
+void Stream::set_receive_buffer(size_t bytes) {
+  if (!closed()) platform::set_receive_buffer(inside_->socket, bytes);
+}
+
+void Stream::autotune_receive_buffer(bool is_on) {
+  if (!closed()) platform::autotune_receive_buffer(inside_->socket, is_on);
 }
 
 void Stream::reset_on_close() {

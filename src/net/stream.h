@@ -94,6 +94,8 @@ class Stream {
   size_t queued_bytes() const;
   // Those of them that others may hold as well.
   size_t queued_shared_bytes() const;
+  // Taken by the kernel, but kept here until the rest of a long write is.
+  size_t retained_bytes() const;
 
   // No on_data until resume(). What the kernel holds, then the peer's writes, wait.
   void pause();
@@ -128,6 +130,10 @@ class Stream {
   // What waits in the kernel's buffers. Both ask the kernel.
   size_t kernel_output_bytes() const;
   size_t kernel_input_bytes() const;
+  // As in base/platform.h.
+  size_t receive_buffer_bytes() const;
+  void set_receive_buffer(size_t bytes);
+  void autotune_receive_buffer(bool is_on);
   // Makes close() drop what the kernel holds too. The peer then sees a reset.
   void reset_on_close();
 

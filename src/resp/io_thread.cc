@@ -7,6 +7,7 @@
 
 #include "base/c_locale.h"
 #include "base/named_thread.h"
+#include "base/platform.h"
 #include "net/stream.h"
 #include "resp/port_prober.h"
 #include "resp/session/front.h"
@@ -72,7 +73,7 @@ class IoThread::Peer final : public Wire {
                           connection_.kill();
                           thread_.on_closed(id_);
                         }},
-                   // Half of the output that a client may always leave unread (output_budget.h).
+                   // The next replies are ready before the socket runs dry.
                    {.drained_below = std::min(limits.output_bytes_max, limits.turn_bytes_max) / 2},
                    std::move(arrival.tls));
   }
@@ -104,8 +105,8 @@ class IoThread::Peer final : public Wire {
   size_t unsent_bytes() const override { return stream_->queued_bytes(); }
   size_t unsent_shared_bytes() const override { return stream_->queued_shared_bytes(); }
   uint64_t acknowledged_bytes() const override { return stream_->bytes_acknowledged(); }
-  void when_acknowledged(std::function<void()> then) override {
-    stream_->when_acknowledged(std::move(then));
+  void when_acknowledged(std::function<void()> then, Duration patience) override {
+    stream_->when_acknowledged(std::move(then), patience);
   }
   void pause() override { stream_->pause(); }
   void resume() override { stream_->resume(); }
@@ -124,6 +125,11 @@ class IoThread::Peer final : public Wire {
   bool is_kernel_full() const override { return stream_->is_kernel_full(); }
   size_t kernel_output_bytes() const override { return stream_->kernel_output_bytes(); }
   size_t kernel_input_bytes() const override { return stream_->kernel_input_bytes(); }
+  size_t retained_bytes() const override { return stream_->retained_bytes(); }
+  size_t receive_buffer_bytes() const override { return stream_->receive_buffer_bytes(); }
+  void set_receive_buffer(size_t bytes) override { stream_->set_receive_buffer(bytes); }
+  bool can_switch_autotuning() const override { return platform::can_switch_autotuning(); }
+  void autotune_receive_buffer(bool is_on) override { stream_->autotune_receive_buffer(is_on); }
   void reset_on_close() override { stream_->reset_on_close(); }
 
  private:
@@ -210,7 +216,9 @@ bool IoThread::close_unused_reserved() {
     return !peers_.at(id)->is_sending() && is_unused(peers_.at(id)->connection());
   });
   if (oldest == reserved_.end()) return false;
-  peers_.at(*oldest)->connection().kill();
+  peers_.at(*oldest)->connection().kill(
+      {.why = "that were idle, to admit another local client beyond --max-clients",
+       .severity = Severity::kInfo});
   reserved_.erase(oldest);
   return true;
 }

@@ -271,8 +271,10 @@ TEST_F(ServerTest, ClosesAClientThatNeverReads) {
   Socket deaf(port());
   std::string gets;
   for (int i = 0; i < 1000; ++i) gets += "GET a\r\n";
-  // Until the server has closed it.
-  while (deaf.send(gets)) expect_talk(other, "PING\r\n", "+PONG\r\n");
+  ASSERT_TRUE(deaf.send(gets));
+  EXPECT_TRUE(log_.wait_for("that read none of their replies for a minute: client=127.0.0.1:"));
+  // Until its kernel has noticed.
+  while (deaf.send("PING\r\n")) expect_talk(other, "PING\r\n", "+PONG\r\n");
   expect_talk(other, "PING\r\n", "+PONG\r\n");
 }
 
@@ -300,19 +302,17 @@ TEST_F(ServerTest, ACrowdThatDoesNotReadIsBoundedAndHarmsNobody) {
     for (size_t i = 0; i < count; ++i) {
       deaf.push_back(std::make_unique<Socket>(port(), /*receive_buffer=*/4096));
       ASSERT_TRUE(deaf.back()->send(gets));
-      ASSERT_TRUE(healthy.ask("GET a\r\n", reply) == reply) << i;
-      // What the bound allows, and what one client's turn makes beyond it.
+      // What the bound allows, and the first in line.
       EXPECT_LE(number("ram_unread_bytes"), kBound + kTurn + reply.size());
     }
   };
-  // Too few to be closed, enough to be made to wait; one that reads gets all it asks for.
+  // Too few to be closed; one that reads gets all that it asks for.
   crowd(10);
-  while (number("ram_unread_bytes") <= kBound / 4) std::this_thread::yield();
-  EXPECT_EQ(number("evicted_clients"), 0U);
   ASSERT_TRUE(healthy.send(gets));
   for (int i = 0; i < 50; ++i) ASSERT_TRUE(healthy.receive(reply.size()) == reply) << i;
+  EXPECT_EQ(number("evicted_clients"), 0U);
 
-  crowd(150);
+  crowd(30);
   while (number("evicted_clients") == 0) std::this_thread::yield();
   ASSERT_TRUE(healthy.send(gets));
   for (int i = 0; i < 50; ++i) ASSERT_TRUE(healthy.receive(reply.size()) == reply) << i;

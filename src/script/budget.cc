@@ -38,9 +38,17 @@ int Budget::instructions_between_checks() const {
   return static_cast<int>(std::max<size_t>(kInstructionsMax * kLongBytes / work, 1));
 }
 
+[[gnu::noinline]] bool Budget::allow(size_t bytes) {
+  if (bytes > bytes_max_ - used_) return false;
+  const size_t wanted = std::min(bytes_max_, used_ + bytes + kUnaskedBytes);
+  if (!(*may_grow_)(wanted - used_at_begin_)) return false;
+  allowed_ = wanted;
+  return true;
+}
+
 bool Budget::take(size_t bytes) {
   if (!spend(bytes)) return false;
-  if (bytes > bytes_max_ - used_) {
+  if (bytes > allowed_ - used_ && !allow(bytes)) {
     end_for_memory();
     return false;
   }

@@ -4,6 +4,7 @@
 // Single-threaded, except for the stop flag.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -27,11 +28,21 @@ class Budget {
   // A shorter block of memory makes no instruction slow.
   static constexpr size_t kLongBytes = size_t{32} << 10;
 
-  Budget(const Clock& clock, size_t bytes_max) : clock_(clock), bytes_max_(bytes_max) {}
+  // What a run may add to the heap before it has to ask.
+  static constexpr size_t kUnaskedBytes = size_t{256} << 10;
 
-  // The run also ends when `*stop` becomes true; `stop` may be null. `extend` is as in Run.
+  // Asked whether the heap may be this much larger than at the start of the run.
+  using MayGrow = std::function<bool(size_t bytes)>;
+
+  Budget(const Clock& clock, size_t bytes_max)
+      : clock_(clock), bytes_max_(bytes_max), allowed_(bytes_max) {}
+
+  // The run also ends when `*stop` becomes true; `stop` may be null. The rest is as in Run.
   void begin(Instant deadline, const std::atomic<bool>* stop,
-             const std::function<Instant()>* extend = nullptr) {
+             const std::function<Instant()>* extend = nullptr, const MayGrow* may_grow = nullptr) {
+    may_grow_ = may_grow;
+    used_at_begin_ = used_;
+    allowed_ = may_grow == nullptr ? bytes_max_ : std::min(bytes_max_, used_ + kUnaskedBytes);
     deadline_ = deadline;
     stop_ = stop;
     extend_ = extend;
@@ -67,6 +78,7 @@ class Budget {
   bool take(size_t bytes);
   void give_back(size_t bytes) { used_ -= bytes; }
   size_t used() const { return used_; }
+  bool has_grown_much() const { return used_ > used_at_begin_ + kUnaskedBytes; }
   // Ends the run as out of memory.
   void end_for_memory() {
     if (end_ == End::kNone) end_ = End::kMemory;
@@ -87,9 +99,13 @@ class Budget {
   static constexpr size_t kWorkBetweenChecks = 65'536;
 
   bool is_late(Instant now);
+  bool allow(size_t bytes);
 
   const Clock& clock_;
   const size_t bytes_max_;
+  size_t allowed_;  // up to here, the heap grows without asking
+  const MayGrow* may_grow_ = nullptr;
+  size_t used_at_begin_ = 0;
   Instant deadline_ = kNever;
   const std::atomic<bool>* stop_ = nullptr;
   const std::function<Instant()>* extend_ = nullptr;

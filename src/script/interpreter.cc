@@ -282,7 +282,8 @@ Ending Interpreter::load(const Run& run, std::vector<RegisteredFunction>& functi
 Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool>* stop) {
   if (state_ == nullptr) state_ = std::make_unique<State>(clock_, limits_);
   Inside& inside = state_->inside;
-  inside.budget.begin(deadline, stop, task.run != nullptr ? task.run->extend : nullptr);
+  inside.budget.begin(deadline, stop, task.run != nullptr ? task.run->extend : nullptr,
+                      task.run != nullptr ? task.run->may_grow : nullptr);
   if (task.run != nullptr && task.run->is_in_time) inside.budget.note_in_time();
   if (state_->lua == nullptr) state_->lua = lua_newstate(allocate, &inside);
   lua_State* const lua = state_->lua;
@@ -309,7 +310,10 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
   const bool is_over = end != Budget::End::kNone;
   // A busy machine makes any script late, and a new state would have to compile all of them again.
   const bool is_intact = !is_over || (end == Budget::End::kTime && task.is_isolated);
-  if (!is_intact || inside.budget.used() > kKeptBytesMax) state_.reset();
+  const size_t kept_max = inside.budget.has_grown_much() && task.run != nullptr
+                              ? std::min(kKeptBytesMax, task.run->kept_bytes_max)
+                              : kKeptBytesMax;
+  if (!is_intact || inside.budget.used() > kept_max) state_.reset();
   return is_over ? ending_of(end) : task.ending;
 }
 

@@ -57,6 +57,10 @@ struct Run {
   bool may_use_server = true;  // for load(); see Registration
   // Asked when the deadline has passed. The run goes on if this returns a later one. May be null.
   const std::function<Instant()>* extend = nullptr;
+  // If it refuses, the run ends with Ending::kMemory. May be null.
+  const Budget::MayGrow* may_grow = nullptr;
+  // If the run has grown the heap much, and beyond this, the heap is freed afterwards.
+  size_t kept_bytes_max = SIZE_MAX;
 };
 
 enum class Ending : uint8_t {

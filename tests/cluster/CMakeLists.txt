@@ -102,6 +102,14 @@ ram_cluster_test(slow_non_voter FILE slow_receiver CASES NonVoter LABELS long)
 set_tests_properties(cluster_slow_non_voter PROPERTIES RUN_SERIAL ON)  # it measures the writes
 ram_cluster_test(light_info)
 ram_cluster_test(stalled_clients LABELS more)
+ram_cluster_test(crowds LABELS more)
+ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 3300
+                 ENVIRONMENT RAM_CROWDS=4-100)
+# Other tests would starve the clients, which then look stalled.
+set_tests_properties(cluster_crowds cluster_crowds_long PROPERTIES RUN_SERIAL ON)
+ram_cluster_test(whole_pipelines LABELS more)
+ram_cluster_test(whole_pipelines_long FILE whole_pipelines LABELS long
+                 ENVIRONMENT RAM_PIPELINE_GETS=1000000)
 ram_cluster_test(resize LABELS more)
 ram_cluster_test(shard_balance LABELS more)
 ram_cluster_test(endurance LABELS long)

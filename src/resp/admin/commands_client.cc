@@ -296,7 +296,7 @@ void client_kill(ControlCall& call, Reply& reply) {
     uint64_t killed = 0;
     const auto kill = [&](Connection& connection) {
       if (connection.client().id == own_id || !filter.matches(connection)) return;
-      connection.kill();
+      connection.kill({.why = "that CLIENT KILL has named", .severity = Severity::kInfo});
       ++killed;
     };
     if (!filter.id) {

@@ -60,6 +60,16 @@ class KeyWaitState {
         return reply.error(
             Status::unknown_outcome("the command was applied, but its reply is withheld: " + why));
       }
+      // One write can wake any number of readers.
+      if (const size_t bytes = command_->copied_bytes(); bytes > kSmallItemBytes) {
+        const Verdict verdict = connection_.ask_for_memory(bytes);
+        if (verdict == Verdict::kWaits) return connection_.pipeline().postpone_answer();
+        if (verdict == Verdict::kRefused) {
+          is_tracked_ = false;
+          end();
+          return reply.error(kNoClientMemory);
+        }
+      }
     }
     is_over_ = true;
     if (served.ok() && *served) {

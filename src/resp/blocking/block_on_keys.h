@@ -20,6 +20,8 @@ class BlockingCommand : public Consumer {
  public:
   // On the connection's thread, after it was served.
   virtual void write_reply(Reply& reply) = 0;
+  // Likewise. The size of what that reply copies from data that other clients may be sent too.
+  virtual size_t copied_bytes() const { return 0; }
   // Likewise. Whether it has changed data that give_back() does not restore.
   virtual bool has_lasting_effect() const { return false; }
   // On the connection's thread, after it has ended. The keys whose contents a client may cache.

@@ -134,6 +134,12 @@ class WaitingRead final : public BlockingCommand {
 
   bool accept(BatchResult) override { return true; }
 
+  size_t copied_bytes() const override {
+    size_t bytes = 0;
+    for (const Source& source : sources_) bytes += source.copy != nullptr ? source.copy->bytes : 0;
+    return bytes;
+  }
+
   void write_reply(Reply& reply) override {
     if (has_wrong_kind_) return reply.error(kWrongType);
     const auto has_entries = [](const Source& source) { return source.copy != nullptr; };

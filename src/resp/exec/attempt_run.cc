@@ -83,13 +83,14 @@ AttemptRun::End AttemptRun::run_commands(MayRun may_run, RunOther run_other) {
     if (!one.command().is_data_command()) {
       run_other(one, replies_.each[next_]);
     } else if (!run_data_command(one.command())) {
-      return End::kPaused;
+      return may_hold_replies() ? End::kPaused : End::kNoMemory;
     }
     const std::string& reply = replies_.each[next_];
     bytes_ += reply.size();
     if (reply[0] == '-' && is_import(transaction_)) {
       call_.over_limit = reply.substr(1, reply.find('\r') - 1);
     }
+    if (bytes_ <= call_.context.reply_bytes_max && !may_hold_replies()) return End::kNoMemory;
     if (!call_.over_limit.empty()) {
       refusal_ = call_.over_limit;
       return End::kTooLarge;

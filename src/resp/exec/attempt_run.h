@@ -13,6 +13,7 @@
 #include "base/function_ref.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/transaction.h"
+#include "resp/registry/run_memory.h"
 
 namespace ram::resp {
 
@@ -38,6 +39,7 @@ class AttemptRun {
     kStopped,    // by may_run()
     kPaused,     // a long read has finished a slice
     kTooLarge,   // for one transaction; see refusal()
+    kNoMemory,   // UpdateCall::memory has refused its replies
     kNotServed,  // it needs a slot that this shard does not serve; see refusal()
   };
   // Asked before each command and before each further slice of it.
@@ -59,11 +61,16 @@ class AttemptRun {
 
   // The size of the finished replies.
   size_t bytes() const { return bytes_; }
+  // With the one that is being written.
+  size_t held_bytes() const { return bytes_ + progress_.bytes; }
   // After End::kTooLarge or End::kNotServed, the error for the whole transaction.
   const std::string& refusal() const { return refusal_; }
 
  private:
   bool run_data_command(const Command& command);
+  bool may_hold_replies() const {
+    return call_.memory == nullptr || call_.memory->hold_replies(held_bytes());
+  }
   End run_commands(MayRun may_run, RunOther run_other);
   End run_on_shard(MayRun may_run, RunOther run_other);
 

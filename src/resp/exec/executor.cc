@@ -102,6 +102,9 @@ bool Executor::run(Budget budget) {
       case Stage::kWorker:
         goes_on = await_worker();
         break;
+      case Stage::kMemory:
+        goes_on = await_memory();
+        break;
       case Stage::kControl:
         goes_on = run_controls();
         break;
@@ -309,6 +312,8 @@ bool Executor::run_attempt(Budget budget) {
     const bool notes_looks = context_.events.have_misses() || options_.tracks_rows;
     run_.emplace(context_, *attempt_, *transaction_, replies_, notes_looks ? &looked_ : nullptr);
     run_->call().is_on_loop = true;
+    memory_ = port_.run_memory();
+    run_->call().memory = &memory_;
     looked_.clear();
     if (is_shared()) Detail::expect_edits(*attempt_, transaction_->commands.size());
     if (!transaction_->holds(*attempt_)) {
@@ -324,6 +329,9 @@ bool Executor::run_attempt(Budget budget) {
     case AttemptRun::End::kTooLarge:
     case AttemptRun::End::kNotServed:
       refuse_unless_shared(run_->refusal());
+      return true;
+    case AttemptRun::End::kNoMemory:
+      wait_for_memory(memory_.wanted());
       return true;
     case AttemptRun::End::kStopped:
     case AttemptRun::End::kPaused:
@@ -372,6 +380,7 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& n
         return false;
       }
       attempt_->begin_portion();
+      memory_.forbid_overdraft();
     }
     if (budget.keys == 0 || run_->bytes() - bytes_before >= budget.bytes) return false;
     if (now >= slice_end) return false;
@@ -380,7 +389,9 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& n
   };
   const AttemptRun::End end = run_->run(may_run, [](const Deferred&, std::string&) {});
   budget.bytes -= std::min(budget.bytes, run_->bytes() - bytes_before);
-  port_.note_reads(std::exchange(run_->call().lookups, {}), {});
+  if (end != AttemptRun::End::kNoMemory) {
+    port_.note_reads(std::exchange(run_->call().lookups, {}), {});
+  }
   needs_worker = run_->call().needs_worker;
   if (dropped_from == 0) return end;
   drop_requests(dropped_from);
@@ -426,6 +437,13 @@ void Executor::start_worker() {
 bool Executor::await_worker() {
   ScriptJob::Replies* const result = port_.worker_result();
   if (result == nullptr) return false;
+  if (result->bytes_wanted > 0) [[unlikely]] {
+    if (result->each.empty()) {
+      wait_for_memory(result->bytes_wanted);
+      return true;
+    }
+    drop_requests(result->each.size());  // the pipeline starts them again
+  }
   if (result->is_refused && result->refusal.empty()) {
     on_watch_failed();
     return stage_ == Stage::kFinished;
@@ -438,6 +456,39 @@ bool Executor::await_worker() {
   RAM_CHECK(replies_.each.size() == transaction_->commands.size());
   port_.release();
   stage_ = Stage::kControl;
+  return true;
+}
+
+// ---- memory ----
+
+// It holds neither a snapshot nor a worker meanwhile.
+void Executor::wait_for_memory(size_t bytes) {
+  was_on_worker_ = stage_ == Stage::kWorker;
+  // The others may be why it was refused, so it tries alone first.
+  bytes_wanted_ = is_shared() ? 0 : bytes;
+  attempt_.reset();
+  run_.reset();
+  if (is_shared()) drop_requests(sharing_.starts.front());
+  replies_.reset(0);
+  port_.release();
+  stage_ = Stage::kMemory;
+}
+
+bool Executor::await_memory() {
+  const Verdict verdict = port_.ask_memory(bytes_wanted_);
+  if (verdict == Verdict::kWaits) return false;
+  std::string why = verdict == Verdict::kRefused ? std::string(kNoClientMemory)
+                                                 : port_.lost_rights(*transaction_);
+  policy_.restart();
+  if (!why.empty()) {
+    refuse(std::move(why));
+  } else if (was_on_worker_) {
+    start_worker();
+  } else {
+    start_optimistic(std::ranges::any_of(transaction_->commands, [](const Deferred& one) {
+      return one.command().is_data_command() && !one.command().has(kReadonly);
+    }));
+  }
   return true;
 }
 

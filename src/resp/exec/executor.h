@@ -16,6 +16,8 @@
 // The list may hold several pipelined requests, which share the optimistic plan (share()). Requests
 // that do not fit, and all but the first if the plan fails, are removed from it without having run.
 //
+// A run whose replies get no memory applies nothing, waits for it, and starts again.
+//
 // The Control commands run after that. A command that fails does not affect the others. A changed
 // watched key, or a failed commit, fails the whole list, and no Control command runs.
 //
@@ -54,6 +56,13 @@ class ExecutorPort {
   virtual void hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) = 0;
   virtual ScriptJob::Replies* worker_result() = 0;
   virtual void release() = 0;
+
+  // For a run on this thread.
+  virtual RunMemory run_memory() = 0;
+  // Asks for the memory of another run. After Verdict::kWaits, the Executor is run again later.
+  virtual Verdict ask_memory(size_t bytes) = 0;
+  // The error line if the client may no longer run `transaction`; otherwise empty.
+  virtual std::string lost_rights(const Transaction& transaction) = 0;
 
   // Returns false if the reply is not known yet. It is then called again with the same command.
   virtual bool run_control(const Deferred& command, std::string& reply) = 0;
@@ -115,10 +124,19 @@ class Executor {
   const Transaction& transaction() const { return *transaction_; }
   bool has_conflicted() const { return has_conflicted_; }
   // The size of the replies that its reads have gathered.
-  size_t bytes() const { return run_ ? run_->bytes() : captured_bytes_ + progress_.bytes; }
+  size_t bytes() const { return run_ ? run_->held_bytes() : captured_bytes_ + progress_.bytes; }
 
  private:
-  enum class Stage : uint8_t { kLogged, kFence, kAttempt, kCommit, kWorker, kControl, kFinished };
+  enum class Stage : uint8_t {
+    kLogged,
+    kFence,
+    kAttempt,
+    kCommit,
+    kWorker,
+    kMemory,
+    kControl,
+    kFinished
+  };
   // The position of a data command in a logged transaction.
   struct Step {
     size_t command;
@@ -138,6 +156,8 @@ class Executor {
   void finish_attempt(uint64_t revision);
   void start_worker();
   bool await_worker();
+  void wait_for_memory(size_t bytes);
+  bool await_memory();
   bool run_controls();
 
   bool is_shared() const { return !sharing_.starts.empty(); }
@@ -171,6 +191,9 @@ class Executor {
 
   std::unique_ptr<Attempt> attempt_;  // while commands run on it
   std::optional<AttemptRun> run_;
+  RunMemory memory_;  // of that run
+  size_t bytes_wanted_ = 0;
+  bool was_on_worker_ = false;
   RetryPolicy policy_;  // a retry that needs a wait or a second commit moves to a worker
   std::vector<Looked> looked_;
 

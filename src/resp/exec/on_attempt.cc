@@ -12,6 +12,7 @@
 #include "ram/detail.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
+#include "resp/registry/run_memory.h"
 
 namespace ram::resp {
 namespace {
@@ -128,6 +129,10 @@ void reply_on_attempt(const Command& command, UpdateCall& call, Reply& reply) {
   Progress progress;
   Written written;
   while (!run_on_attempt(command, call, progress, written, reply) && !call.needs_worker) {
+    // The run is void then, whatever a script makes of this error.
+    if (call.memory != nullptr && !call.memory->hold_inner_reply(progress.bytes)) {
+      return reply.error(kNoClientMemory);
+    }
   }
   RAM_CHECK(written.answer == nullptr);
   for (const std::string& piece : progress.pieces) reply.raw(piece);

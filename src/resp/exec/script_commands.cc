@@ -89,7 +89,13 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   has_begun_ = false;
   late_ = nullptr;
   portions_ = 0;
+  memory_ = {job.context.grant.get(), job.context.held_bytes, job.context.earlier_reply_bytes};
   End end = run_commands(job);
+  if (memory_.is_refused()) [[unlikely]] {
+    job.replies = {};  // the repeat counts its lookups
+    job.replies.bytes_wanted = memory_.wanted();
+    end = refuse(job, std::string(kNoClientMemory));
+  }
   if (end == End::kRefused) job.refuse(std::exchange(job.replies.refusal, {}));
   if (end_portion() && end == End::kDone) end = End::kYields;
   is_first_job_ = false;
@@ -145,6 +151,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
   call.run_script = &wrapped;
   call.results = &tries_->results;
+  call.memory = &memory_;
   call.shares_worker = has_slice(job);
   call.is_last = tries_->pool == ScriptPool::kSlow && job.transaction->commands.size() == 1;
   just_now_ = began_;
@@ -186,6 +193,7 @@ ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) 
   }
   if (job.is_row) {
     if (end_portion()) return End::kYields;
+    if (portions_ > 0) memory_.forbid_overdraft();
     begin_portion(job);
   }
   const Command& command = next.command();
@@ -287,7 +295,9 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
                       .library = function ? function->source : std::string_view(),
                       .compile_allowance = compile_allowance(*known, job),
                       .is_in_time = command_began_ < slice_end_,
-                      .extend = &extend_slice_},
+                      .extend = &extend_slice_,
+                      .may_grow = &may_grow_,
+                      .kept_bytes_max = job.context.kept_heap_bytes_max},
                      known, words, job, reply);
 }
 
@@ -353,6 +363,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   if (job.writes && !known->writes) known->writes = true;
   if (job.writes && !run.program.allows_oom) job.allows_oom = false;
   job.writes |= wrote_before;
+  if (ending == script::Ending::kStopped) memory_ = {};  // a script that was killed is not repeated
   if (ending == script::Ending::kTime && has_slice(job)) {
     // Blame this script only if it took most of the slice itself.
     if (due - began > tries_->slice / 2) late_ = known;

@@ -147,6 +147,10 @@ class ScriptCommands {
   ScriptHost host_;
   script::Interpreter interpreter_;
   const std::function<Instant()> extend_slice_ = [this] { return extend_slice(); };
+  RunMemory memory_;  // of the current job
+  const script::Budget::MayGrow may_grow_ = [this](size_t bytes) {
+    return memory_.hold_heap(bytes);
+  };
   // Set by begin().
   Attempt* attempt_ = nullptr;
   ScriptTries* tries_ = nullptr;

@@ -159,6 +159,10 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (exceeds_size_limit_) {
     return to.error(script_is_too_large());
   }
+  if (written_bytes_ > kSmallItemBytes && outer_->memory != nullptr &&
+      !outer_->memory->hold_edits(written_bytes_)) [[unlikely]] {
+    return to.error(kNoClientMemory);
+  }
   // The attempt is void by now. This ends a script that would go on with wrong values.
   if (job_->context.is_shard && has_unserved_key(outer_->attempt)) return to.error(kNonLocalKey);
   if (writes) wake_check_.before_write(*job_, *command, table_, words);

@@ -34,6 +34,8 @@ std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs) {
 
 void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count,
                     Version version) {
+  to.bytes_wanted = part.bytes_wanted;
+  if (part.bytes_wanted > 0) count = part.each.size();
   for (size_t i = 0; i < count; ++i) {
     std::string& reply = to.each.emplace_back();
     if (part.is_refused) {
@@ -70,13 +72,17 @@ void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& p
     ScriptJob rest = *whole;
     const size_t total = whole->transaction->commands.size();
     append_replies(whole->replies, std::move(first), count, whole->context.version);
+    if (whole->replies.bytes_wanted > 0) return whole->done(std::move(whole->replies));
     rest.transaction = part(count, total);
     whole->transaction.reset();  // otherwise each further split would keep another copy
     rest.writes = rest.had_conflict = false;
     rest.restart_timeout(clock.now());
     // The earlier replies are held until the last one is there.
     auto& room = rest.context.reply_bytes_max;
-    for (const std::string& reply : whole->replies.each) room -= std::min(room, reply.size());
+    for (const std::string& reply : whole->replies.each) {
+      room -= std::min(room, reply.size());
+      rest.context.earlier_reply_bytes += reply.size();
+    }
     rest.done = [whole, left = total - count](ScriptJob::Replies second) {
       append_replies(whole->replies, std::move(second), left, whole->context.version);
       whole->done(std::move(whole->replies));

@@ -45,6 +45,11 @@ struct JobContext : RequestContext {
   std::shared_ptr<const access::User> user = nullptr;
   std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
   uint64_t client = 0;                       // the id of the sender
+  // As in RunMemory. Shared with the connection, which may close first. Null: nothing is refused.
+  std::shared_ptr<MemoryGrant> grant = nullptr;
+  size_t held_bytes = 0;
+  size_t earlier_reply_bytes = 0;
+  size_t kept_heap_bytes_max = SIZE_MAX;  // as in script::Run
 };
 
 struct ScriptJob {
@@ -54,6 +59,9 @@ struct ScriptJob {
     // or empty if a watched key has changed.
     bool is_refused = false;
     std::string refusal;
+    // Not 0: the commands that have no reply in `each` did not run, and the first of them needs
+    // this much memory. They can be submitted again.
+    size_t bytes_wanted = 0;
     // The first ACL denial, if any.
     std::string_view denied;  // "command", "key", ...; empty: no denial
     std::string denied_object;
@@ -111,7 +119,8 @@ std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs);
 // Gives up a job that cannot finish in its pool.
 using PassOn = std::function<void(ScriptJob job, PoolReason why)>;
 
-// Adds the replies of the next `count` pipelined commands, which ran as a job of their own.
+// Adds the replies of the next `count` pipelined commands, which ran as a job of their own. Those
+// that lacked memory get none, and no later command may run.
 void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count, Version version);
 // Cuts a row down to its first `count` commands. Once those are answered, the rest is passed on.
 void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& pass_on);

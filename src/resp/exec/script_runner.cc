@@ -368,20 +368,23 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   // The replies are held until the last command has finished, so their total size is limited.
   size_t bytes = 0;
   for (const std::string& reply : replies) bytes += reply.size();
-  while (bytes > kClientOutputBytesMax && replies.size() < count) {
+  while (bytes > kClientOutputBytesMax && replies.size() < count &&
+         row->replies.bytes_wanted == 0) {
     Reply(replies.emplace_back(), row->context.version)
         .error("ERR the replies to earlier pipelined scripts exceed " +
                std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
   }
-  if (replies.size() == count) return row->answer();
+  if (replies.size() == count || row->replies.bytes_wanted > 0) return row->answer();
   const Deferred& next = row->transaction->commands[replies.size()];
   auto transaction = std::make_shared<Transaction>();
   transaction->table = next.table();
   RAM_CHECK(transaction->add(next.command(), next.words()));
   // Each command gets the full timeout, counted from now.
   const Instant now = clock_.now();
+  JobContext context = row->context;
+  context.earlier_reply_bytes += bytes;
   run({.transaction = std::move(transaction),
-       .context = row->context,
+       .context = std::move(context),
        .asked = now,
        .deadline = now + (row->deadline - row->asked),
        .done =

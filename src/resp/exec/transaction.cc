@@ -73,6 +73,14 @@ bool Transaction::watch(const Moment& moment, std::string_view of, std::string_v
   return true;
 }
 
+void Transaction::abandon() {
+  has_failed_watch |= !watches.empty();
+  is_refused = is_abandoned = is_open;
+  commands = std::vector<Deferred>();
+  watches.clear();
+  bytes = 0;
+}
+
 bool Transaction::holds(const Moment& moment) const {
   return std::ranges::all_of(watches, [&moment](const auto& watched) {
     const auto& [name, watch] = watched;

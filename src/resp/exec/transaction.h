@@ -54,6 +54,9 @@ struct Transaction {
   bool watch(const Moment& moment, std::string_view table, std::string_view key,
              std::shared_ptr<const uint64_t> written = nullptr);
 
+  // Frees its commands and watches. An EXEC then applies nothing.
+  void abandon();
+
   // Whether all watched keys are unchanged.
   bool holds(const Moment& moment) const;
   // Whether `moment` shows a change that renew() cannot excuse, so that no commit can succeed. A
@@ -70,7 +73,8 @@ struct Transaction {
 
   bool is_open = false;     // MULTI was received
   bool is_refused = false;  // a command was refused while it was queued
-  std::string table;        // the table of the next queued command
+  bool is_abandoned = false;
+  std::string table;  // the table of the next queued command
   std::vector<Deferred> commands;
   std::map<std::pair<std::string, std::string>, Watch> watches;  // by table and key
   // A WATCH was refused, so changes may go unnoticed, and EXEC applies nothing.

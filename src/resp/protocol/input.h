@@ -25,6 +25,7 @@ class Input {
   uint64_t begin() const { return begin_; }
   uint64_t end() const { return begin_ + size_; }
   size_t size() const { return size_; }
+  size_t capacity() const { return capacity_; }
 
   // The kept bytes from `offset` on. Requires: begin() <= offset <= end().
   std::span<char> from(uint64_t offset) {
@@ -65,6 +66,10 @@ class Input {
     if (size_ == 0 && capacity_ > kKeptMax) release();
   }
 
+  // Gives back most of a block that is mostly empty.
+  void shrink() {
+    if (capacity_ > std::max(kFirst, 3 * size_)) move_to(std::max(kFirst, 2 * size_));
+  }
   // Gives the block back. Requires: nothing is kept.
   void release() {
     RAM_CHECK(size_ == 0);

@@ -278,6 +278,18 @@ Parser::Progress Parser::step_bulk(std::string_view input) {
 [[gnu::cold]] Parser::Progress Parser::begin_skip(std::string_view input, State state,
                                                   const std::string& why) {
   error_ = why + "; the command did not run. Send the data in parts";
+  enter_skip(input, state);
+  return skip(input);
+}
+
+[[gnu::cold]] bool Parser::abandon(std::string_view input) {
+  if (state_ != State::kBulk && state_ != State::kBulkSize) return false;
+  error_.clear();
+  enter_skip(input, state_ == State::kBulk ? State::kSkipBulk : State::kSkipSize);
+  return true;
+}
+
+[[gnu::cold]] void Parser::enter_skip(std::string_view input, State state) {
   awaits_name_ = words_.empty();
   skipped_name_.clear();
   if (!awaits_name_ && words_[0].size <= kSkippedNameBytesMax) {
@@ -285,7 +297,6 @@ Parser::Progress Parser::step_bulk(std::string_view input) {
   }
   words_.clear();
   state_ = state;
-  return skip(input);
 }
 
 [[gnu::cold, gnu::noinline]] Parser::Progress Parser::skip(std::string_view input) {

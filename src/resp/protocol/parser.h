@@ -89,6 +89,10 @@ class Parser {
   // After kIncomplete: the request has so many bytes at least.
   size_t size_at_least() const { return state_ == State::kBulk ? at_ + bulk_bytes_ + 2 : at_; }
 
+  // After kIncomplete: skips the rest of the request, as if it were oversized, but with an empty
+  // error(). Returns false, and does nothing, unless it is within the words of a multibulk request.
+  bool abandon(std::string_view input);
+
   // After kIncomplete: whether the request is being skipped.
   bool is_skipping() const { return state_ == State::kSkipSize || state_ == State::kSkipBulk; }
   // Returns how many bytes it has skipped. The next input begins behind them.
@@ -140,6 +144,7 @@ class Parser {
   bool awaits_payload(std::string_view input) const;
   Progress refuse_bulk_size(std::string_view input, int64_t bytes);
   Progress begin_skip(std::string_view input, State state, const std::string& why);
+  void enter_skip(std::string_view input, State state);
   Progress skip(std::string_view input);
   Progress malformed(std::string_view why);
 

@@ -131,7 +131,7 @@ TEST_F(ChannelsTest, OnlyTheSlowSubscriberIsDisconnected) {
 }
 
 TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
-  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 10'000; });
+  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 500'000; });
   std::vector<TestClient*> deaf;
   for (int i = 0; i < 5; ++i) {
     deaf.push_back(&connect());
@@ -141,12 +141,19 @@ TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
   const auto closed = [&deaf] {
     return std::ranges::count_if(deaf, [](const TestClient* each) { return each->wire.closed; });
   };
-  say(two, "PUBLISH a " + std::string(4'000, 'x'));
-  say(two, "PUBLISH a " + std::string(4'000, 'x'));
-  EXPECT_GT(front_->report().unread_bytes, 8'000U);
-  EXPECT_LT(front_->report().unread_bytes, 9'000U);
+  const auto publish = [this] {
+    for (int i = 0; i < 4; ++i) say(two, "PUBLISH a " + std::string(50'000, 'x'));
+    for (int i = 0; i < 5; ++i) {
+      clock_.pass(std::chrono::milliseconds(100));
+      front_->sweep();
+    }
+  };
+  publish();
+  publish();
+  EXPECT_GT(front_->report().unread_bytes, 400'000U);
+  EXPECT_LT(front_->report().unread_bytes, 410'000U);
   EXPECT_EQ(closed(), 0);
-  say(two, "PUBLISH a " + std::string(4'000, 'x'));
+  publish();
   EXPECT_EQ(closed(), 5) << "nothing is given back before the last of them is gone";
   EXPECT_EQ(front_->report().unread_bytes, 0U);
 }

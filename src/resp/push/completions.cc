@@ -1,5 +1,6 @@
 #include "resp/push/completions.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -137,11 +138,14 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
   }
   const size_t bytes = sizeof entry + entry.channel.size() + entry.text.size();
   push_unasked([&](Completed& to) {
-    if (!beyond_limit_.empty() || heard_bytes_ + bytes > kMessagesWaitingBytesMax) {
+    const bool is_full =
+        heard_bytes_ > heard_bytes_max_ || heard_bytes_ + bytes > kMessagesWaitingBytesMax;
+    if (!beyond_limit_.empty() || is_full) {
       size_t& used = beyond_limit_[topic];
       if (used == SIZE_MAX) return;  // nothing is heard behind a gap
       used += bytes;
-      if (used > kAllowanceBytes || heard_bytes_ + bytes > 2 * kMessagesWaitingBytesMax) {
+      const size_t most = heard_bytes_max_ + std::max(heard_bytes_max_, kValueBytesMax);
+      if (used > kAllowanceBytes || heard_bytes_ + bytes > most) {
         used = SIZE_MAX;
         to.heard.push_back(
             {.topic = topic,
@@ -155,6 +159,11 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
     heard_bytes_ += bytes;
     to.heard.push_back(std::move(entry));
   });
+}
+
+void Completions::limit_messages(size_t bytes) {
+  const std::lock_guard lock(mutex_);
+  heard_bytes_max_ = std::min(bytes, kMessagesWaitingBytesMax);
 }
 
 void Completions::take(Completed& out) {

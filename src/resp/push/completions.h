@@ -25,6 +25,7 @@
 
 #include "api/server_port.h"
 #include "base/function_ref.h"
+#include "base/limits.h"
 #include "ram/batch.h"
 #include "ram/detail_pipeline.h"
 #include "ram/message.h"
@@ -100,9 +101,11 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   // These are not announced with expect().
   void push_lost(uint64_t client);
   void push_counted(uint64_t client);
-  // Up to kMessagesWaitingBytesMax of messages may wait. Beyond that each subscription has a small
+  // Messages may wait up to a limit, and one of any size. Beyond that each subscription has a small
   // allowance, and ends when it has used it up. So a flood on one channel does not end the others.
   void push_heard(uint64_t topic, const Result<Message>& heard);
+  // Lowers that limit from kMessagesWaitingBytesMax.
+  void limit_messages(size_t bytes);
 
   // False: take() would find nothing. It becomes true before `wake` is called.
   bool has_any() const { return has_any_.load(std::memory_order_acquire); }
@@ -137,6 +140,7 @@ class Completions final : public AnswerSink, public CommitSink, public SharedAns
   bool closed_ = false;
   bool is_offered_ = false;  // for waiting_, only `offer` was called
   Completed waiting_;
+  size_t heard_bytes_max_ = kMessagesWaitingBytesMax;
   size_t heard_bytes_ = 0;                   // in waiting_
   std::map<uint64_t, size_t> beyond_limit_;  // bytes in waiting_, by topic; SIZE_MAX: it has ended
   size_t expected_ = 0;

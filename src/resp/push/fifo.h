@@ -17,6 +17,7 @@ class Fifo {
  public:
   bool empty() const { return items_.empty(); }
   size_t size() const { return items_.size() - head_; }
+  size_t capacity_bytes() const { return items_.capacity() * sizeof(T); }
 
   T& front() { return items_[head_]; }
   T& back() { return items_.back(); }

@@ -48,6 +48,7 @@ struct Command;
 class Connection;
 class Front;
 class ResultShare;
+class RunMemory;
 class ServerState;
 class SharedOutput;
 
@@ -271,6 +272,7 @@ struct UpdateCall {
   std::vector<Looked>* looked = nullptr;  // if not null, collects the keys of those reads
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
   ResultShare* results = nullptr;         // counts the results that it builds; null: none does
+  RunMemory* memory = nullptr;            // pays for its replies; null: nothing does
   bool is_nested = false;                 // it comes from a script or RAM.ONCE
   bool is_in_multi = false;               // it shares the limits of a transaction with others
   bool is_on_loop = false;                // other clients wait while the handler runs
@@ -291,6 +293,7 @@ struct UpdateCall {
             .words = inner,
             .looked = looked,
             .results = results,
+            .memory = memory,
             .is_nested = true,
             .is_on_loop = is_on_loop};
   }

@@ -18,12 +18,9 @@ constexpr Parser::Limits kUnauthenticatedRequests{.arguments_max = 10,
                                                   .bulk_bytes_max = 16'384,
                                                   .inline_bytes_max = 16'384,
                                                   .is_unauthenticated = true};
-constexpr size_t kUnauthenticatedUnparsedMax = 16'384;
-constexpr size_t kUnauthenticatedUnreadMax = 16'384;
-// Behind a blocked command. The end of the input is seen only when all before it has been read.
-constexpr size_t kBlockedUnparsedMax = size_t{16} << 20;
-// A fast sender could otherwise double the input many times before the parser has seen any of it.
-constexpr size_t kUnparsedInTurnMax = size_t{1} << 20;
+constexpr Duration kFirstBytePatience = std::chrono::seconds(5);
+// A read of fewer bytes is a small request, and says nothing about the socket's buffer.
+constexpr size_t kLargeReadBytesMin = 1024;
 
 }  // namespace
 
@@ -36,22 +33,33 @@ Connection::Connection(Front& front, Wire& wire, Client client)
     : front_(front),
       wire_(wire),
       client_(std::move(client)),
+      socket_(wire, front.memory(), /*has_room=*/front.options().memory_room != 0),
+      account_(
+          std::make_shared<ClientMemory::Account>(front.server().client_memory(), front.wake())),
       login_(front, *this, client_),
       pipeline_(front, *this, client_, input_, output_) {
   client_.reads = front_.options().reads;
   client_.absent_keys = &front_.absent_keys();
-  client_.connected_at = client_.active_at = read_at_ = front_.clock().now();
+  client_.connected_at = client_.active_at = progress_.at = progress_.read_at =
+      front_.clock().now();
   front_.add(*this);
-  set_send_buffer(kSocketBytesMin);
   apply_login_limits();
 }
 
 Connection::~Connection() {
-  if (undelivered_) undelivered_->pop.cancel();
+  if (undelivered_) {
+    undelivered_->pop.cancel();
+    front_.closed_clients().add(
+        {.why = "that did not take the reply to a blocking pop, whose elements were pushed back",
+         .severity = Severity::kInfo},
+        client_.address);
+  }
   front_.calls().submit_writes();  // before its ephemeral keys are removed
   front_.remove(*this);
   front_.calls().forget(caller_);
-  front_.output_budget().count(account_, 0);
+  front_.memory().count_unread(count_, 0);
+  front_.memory().count_buffered(count_, 0);
+  account_->close();
 }
 
 void Connection::reset() {
@@ -78,26 +86,22 @@ void Connection::filled(size_t bytes) {
   client_.active_at = front_.arrival();
   front_.stats().input_bytes += bytes;
   ++front_.stats().socket_reads;
-  if (pipeline_.unparsed_bytes() >= kSocketBytesMin) limit_read_ahead(bytes);
+  if (bytes >= kLargeReadBytesMin || input_.size() >= kWindowBytesMin) limit_read_ahead(bytes);
   front_.mark(*this);
-}
-
-[[gnu::noinline]] void Connection::limit_read_ahead(size_t bytes) {
-  const bool may_go_on = pipeline_.unparsed_bytes() < kUnparsedInTurnMax &&
-                         front_.output_budget().sockets().take(bytes);
-  if (!may_go_on && !std::exchange(paused_, true)) wire_.pause();  // until update_reading()
 }
 
 void Connection::pump() {
   if (gone_) return;
   // Perhaps nobody could say so: this process stood still.
-  if (owner_ && !owner_->holds()) return kill();
+  if (owner_ && !owner_->holds()) return kill(kOwnerLost);
   if ((login_.user() == nullptr) != is_unauthenticated_) apply_login_limits();
+  if (is_in_line_) return update_reading();
   // Also before the run, which would hand a popped element to a client that has gone.
-  if (ended_ && pipeline_.blocked() != nullptr && pipeline_.blocked()->waits_for_keys()) {
-    cancel_blocked();
+  if ((ended_ || paused_) && pipeline_.blocked() != nullptr &&
+      pipeline_.blocked()->waits_for_keys()) {
+    if (ended_ || stopped_) cancel_blocked();
     if (closing_) return;
-    answer_blocked_after_end();
+    answer_blocked_with_care();
     // Another run could answer it, and nothing would then wait for the acknowledgement.
     if (pipeline_.blocked() != nullptr) return update_reading();
   }
@@ -109,7 +113,7 @@ void Connection::pump() {
 [[gnu::flatten]] void Connection::skip_answered(size_t bytes) {
   pipeline_.skip_answered(bytes);
   update_reading();
-  count_unread();
+  count_memory();
 }
 
 // Once its time is over. As in Redis, the commands behind it are not run.
@@ -127,13 +131,16 @@ void Connection::cancel_blocked() {
 }
 
 void Connection::deliver_popped(const Waiting& pop) {
-  if (!ended_) return;
+  note_pop();
+  if (!ended_ && !is_careful_) return;
   undelivered_ = std::make_unique<UndeliveredPop>(UndeliveredPop{pop, output_.tail().size()});
 }
 
 // The commands behind a pop do not run until the client has acknowledged its first byte.
-void Connection::answer_blocked_after_end() {
+void Connection::answer_blocked_with_care() {
+  is_careful_ = true;
   pipeline_.run(/*may_parse=*/false);
+  is_careful_ = false;
   if (!undelivered_) return;
   const size_t first_byte_end = undelivered_->reply_begin + 1;
   if (output_.tail().size() < first_byte_end) return undelivered_.reset();  // CLIENT REPLY OFF
@@ -141,22 +148,24 @@ void Connection::answer_blocked_after_end() {
   output_.truncate(first_byte_end);
   send_output();
   output_.tail() = std::move(rest);
-  wire_.when_acknowledged([this] {
+  const auto deliver = [this] {
     undelivered_.reset();
     front_.mark(*this);
-  });
+  };
+  // A client whose input has not ended may still be writing its pipeline.
+  wire_.when_acknowledged(deliver, ended_ ? kFirstBytePatience : front_.options().unread_max);
 }
 
 void Connection::flush() {
   if (gone_ || holds_output()) return;
   // A reply must not suggest that it still has its keys.
-  if (owner_ && !owner_->holds()) return kill();
+  if (owner_ && !owner_->holds()) return kill(kOwnerLost);
   if (output_.size() > 0 && (closing_ || !pipeline_.output_awaits_exec())) {
     const size_t bytes = output_bytes();
-    const bool stopped_by_it = bytes >= front_.output_budget().connection_bytes_min() ||
-                               (bytes >= OutputBudget::kCrampedConnectionBytes &&
-                                (!pipeline_.empty() || input_.size() > 0));
-    if (bytes > kSocketBytesMin) grow_send_buffer(bytes - shared_bytes());
+    const bool stopped_by_it =
+        bytes >= std::min(front_.options().turn_bytes_max, front_.options().output_bytes_max) ||
+        (bytes >= kWindowBytesMin && (!pipeline_.empty() || input_.size() > 0 || has_grant()));
+    if (bytes > kSendBufferMin && !is_unauthenticated_) socket_.grow_output(bytes - shared_bytes());
     send_output();
     // The wire calls when it has drained, but only if the kernel does not take all at once.
     if (stopped_by_it) front_.again(*this);
@@ -190,96 +199,42 @@ void Connection::stop() {
   front_.mark(*this);
 }
 
+void Connection::stop(const CloseCause& cause) {
+  if (is_open()) front_.closed_clients().add(cause, client_.address);
+  stop();
+}
+
 void Connection::kill() {
   if (gone_) return;
   front_.calls().submit_writes();  // before CLIENT KILL replies
-  if (send_buffer_bytes_ > kSocketBytesMin && wire_.is_kernel_full()) wire_.reset_on_close();
+  // Otherwise the kernel would keep a full buffer for minutes, where no budget counts it.
+  if (socket_.has_large_output() && wire_.is_kernel_full()) wire_.reset_on_close();
   gone_ = true;
   wire_.close();
 }
 
-void Connection::evict() {
-  // Otherwise the kernel would keep a full buffer for minutes, where no budget counts it.
-  if (send_buffer_bytes_ > kSocketBytesMin) wire_.reset_on_close();
+void Connection::kill(const CloseCause& cause) {
+  if (!gone_) front_.closed_clients().add(cause, client_.address);
+  kill();
+}
+
+void Connection::evict(const CloseCause& cause) {
+  ++front_.stats().connections_evicted;
+  front_.closed_clients().add(cause, client_.address);
+  wire_.reset_on_close();
   evicted_ = gone_ = true;
   wire_.close();
-}
-
-void Connection::evict_with_socket() {
-  ++front_.stats().connections_evicted;
-  wire_.reset_on_close();
-  evict();
-  count_unread();
-}
-
-size_t Connection::socket_bytes() const {
-  const bool is_stalled = paused_ || wire_.is_kernel_full();
-  if (evicted_ || (!is_stalled && send_buffer_bytes_ == kSocketBytesMin)) return 0;
-  const size_t output = std::max(send_buffer_bytes_, wire_.kernel_output_bytes());
-  return is_stalled ? output + wire_.kernel_input_bytes() + pipeline_.unparsed_bytes() : output;
-}
-
-// Shared messages are no reason to grow, because the kernel would copy them for each subscriber.
-[[gnu::noinline]] void Connection::grow_send_buffer(size_t bytes) {
-  bytes = std::min(bytes, kSocketBytesMax - send_buffer_bytes_);
-  if (bytes == 0 || is_unauthenticated_) return;
-  SocketBudget& budget = front_.output_budget().sockets();
-  if (is_blocked_writer() ? budget.take_for_blocked_writer(bytes) : budget.take(bytes)) {
-    set_send_buffer(send_buffer_bytes_ + bytes);
-  }
-}
-
-void Connection::shrink_send_buffer() {
-  if (send_buffer_bytes_ == kSocketBytesMin) return;
-  const size_t used = std::max(wire_.kernel_output_bytes(), kSocketBytesMin);
-  if (used < send_buffer_bytes_) set_send_buffer(used);
-}
-
-void Connection::set_send_buffer(size_t bytes) {
-  send_buffer_bytes_ = bytes;
-  wire_.limit_kernel_output(bytes < kSocketBytesMax ? bytes : 0);
-}
-
-size_t Connection::unread_bytes() const {
-  if (evicted_) return 0;
-  return output_bytes() + caller_.result_bytes + pipeline_.partial_reply_bytes();
-}
-
-void Connection::count_unread() {
-  const size_t unread = unread_bytes();
-  const bool may_share = unread > output_.size();  // only the wire has shared bytes
-  front_.output_budget().count(account_, may_share ? unread - shared_bytes() : unread);
-}
-
-bool Connection::is_output_full() const {
-  const size_t most = front_.output_budget().connection_bytes_max();
-  return output_bytes() >= (is_unauthenticated_ ? std::min(most, kUnauthenticatedUnreadMax) : most);
-}
-
-double Connection::burden() const {
-  const auto unread = static_cast<double>(unread_bytes());
-  if (unread == 0) return 0;
-  return unread * unread / (unread + static_cast<double>(wire_.acknowledged_bytes()));
+  account_->close();
 }
 
 void Connection::sweep(Instant now) {
   if (gone_) return;
-  const bool has_unsent = wire_.unsent_bytes() > 0;
-  if (!has_unsent && send_buffer_bytes_ == kSocketBytesMin) {
-    read_at_ = now;
-  } else if (const uint64_t acknowledged = wire_.acknowledged_bytes();
-             acknowledged != acknowledged_) {
-    acknowledged_ = acknowledged;
-    read_at_ = now;
-  } else if (has_unsent && now - read_at_ > front_.options().unread_max) {
-    return kill();
+  look_at_progress(now);
+  if (now - std::max(progress_.read_at, progress_.stretched_at) > front_.options().unread_max) {
+    return kill(stretch_ > 0 ? kPipelineTooLong
+                             : CloseCause{"that read none of their replies for a minute"});
   }
-  // Memory may have become free since the socket was refused some. The kernel takes more once half
-  // of the buffer is free, so below that, something else stops it.
-  if (wire_.is_kernel_full() && 2 * wire_.kernel_output_bytes() >= send_buffer_bytes_) {
-    const size_t own = wire_.unsent_bytes() - shared_bytes();
-    grow_send_buffer(is_blocked_writer() ? std::max(own, 3 * send_buffer_bytes_) : own);
-  }
+  socket_.sweep();
   if (paused_) update_reading();
   // A soft limit also runs out while nothing more is sent. Watches are held to it by backpressure.
   const OutputBufferLimits& limits = front_.options().output_limits;
@@ -295,20 +250,6 @@ void Connection::sweep(Instant now) {
   }
 }
 
-void Connection::update_reading() {
-  if (gone_) return;
-  size_t most =
-      is_unauthenticated_ ? kUnauthenticatedUnparsedMax : front_.options().unparsed_bytes_max;
-  if (pipeline_.is_stalled() && front_.output_budget().sockets().spare_bytes() < most) {
-    most = std::min(most, kSocketBytesMin);
-  }
-  if (pipeline_.blocked() != nullptr) most = std::max(most, kBlockedUnparsedMax);
-  const bool enough = pipeline_.is_stalled() && pipeline_.unparsed_bytes() >= most;
-  if (enough == paused_) return;
-  paused_ = enough;
-  enough ? wire_.pause() : wire_.resume();
-}
-
 // ---- rights ----
 
 void Connection::apply_login_limits() {
@@ -322,7 +263,7 @@ void Connection::recheck_rights() {
     const std::string why = login_.lost_rights(blocked->request());
     if (!why.empty()) blocked->interrupt({.error = why});
   }
-  if ((client_.listens() || owner_) && !gone_ && !login_.may_listen()) stop();
+  if ((client_.listens() || owner_) && !gone_ && !login_.may_listen()) stop(kRightsLost);
 }
 
 // ---- ephemeral keys ----

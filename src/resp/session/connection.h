@@ -5,6 +5,7 @@
 // Loop thread only.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -17,14 +18,16 @@
 #include "resp/protocol/input.h"
 #include "resp/push/subscriber.h"
 #include "resp/session/client.h"
+#include "resp/session/client_memory.h"
+#include "resp/session/closed_client_log.h"
+#include "resp/session/front_memory.h"
 #include "resp/session/login.h"
 #include "resp/session/node_calls.h"
-#include "resp/session/output_budget.h"
 #include "resp/session/output_limit.h"
 #include "resp/session/pipeline.h"
 #include "resp/session/reply_buffer.h"
 #include "resp/session/run_queue.h"
-#include "resp/session/socket_budget.h"
+#include "resp/session/socket_buffers.h"
 #include "resp/session/wire.h"
 
 namespace ram {
@@ -32,6 +35,17 @@ class Waiting;
 }
 
 namespace ram::resp {
+
+// A client that the node has waited for so long makes way if its memory is needed.
+inline constexpr Duration kStalledAfter = std::chrono::seconds(2);
+
+inline constexpr CloseCause kOwnerLost{
+    "whose ephemeral keys may have been removed, because this node stalled or lost its quorum"};
+inline constexpr CloseCause kPipelineTooLong{
+    "that wrote a longer pipeline than fits into memory before they read any reply",
+    "send shorter pipelines, or give the node more memory"};
+inline constexpr CloseCause kRightsLost{
+    .why = "whose user has lost the rights that they were using", .severity = Severity::kInfo};
 
 class Connection final : public Subscriber {
  public:
@@ -58,10 +72,13 @@ class Connection final : public Subscriber {
   void pump();
   void wake_within(Duration time) { wire_.wake_within(time); }
   // Whether pump() would parse requests, with the limits of an authenticated client.
-  bool takes_requests() const { return is_open() && !is_unauthenticated_ && !holds_output(); }
+  bool takes_requests() const {
+    return is_open() && !is_unauthenticated_ && !holds_output() && !is_in_line_;
+  }
   // As in Pipeline. Neither pump() nor flush() would pause, resume or finish the wire.
   bool only_awaits_writes() const {
-    return is_open() && !ended_ && !paused_ && pipeline_.only_awaits_writes();
+    return is_open() && !ended_ && !paused_ && stretch_ == 0 && !is_borrowing_ &&
+           pipeline_.only_awaits_writes();
   }
   // As in Pipeline. It also counts the replies, and pauses or resumes the socket.
   void skip_answered(size_t bytes);
@@ -78,34 +95,55 @@ class Connection final : public Subscriber {
   ReplyBuffer& output() { return output_; }
   size_t output_bytes() const { return output_.size() + wire_.unsent_bytes(); }
   size_t input_bytes() const { return input_.size(); }
-  // Whether the client has so much unread output that no more of its requests are parsed.
-  bool is_output_full() const;
+  // With so much unread output, no more of its requests are parsed.
+  size_t output_bytes_max() const;
+  bool is_output_full() const { return output_bytes() >= output_bytes_max(); }
   // The memory held for replies until the client reads them, including unfinished replies.
   size_t unread_bytes() const;
   // The part of unread_bytes() that may be shared with other clients.
   size_t shared_bytes() const { return evicted_ ? 0 : wire_.unsent_shared_bytes(); }
-  // Updates this connection's part of the OutputBudget.
-  void count_unread();
-  // The unread bytes, multiplied by their share of all bytes ever sent to the client. Of two
-  // clients with the same backlog, the one that has been reading gets the lower score.
-  double burden() const;
-  // Whether the client has unread output, and has read none of it for a while.
-  bool reads_nothing(Instant now) const { return now - read_at_ >= kReadsNothing; }
   size_t queued() const { return pipeline_.size(); }
 
-  // ---- the socket's buffers (socket_budget.h) ----
+  // ---- memory (connection_memory.cc) ----
 
-  // What the socket holds or may take, with the input that has to wait. 0 for a client whose
-  // requests and replies flow, and that has the smallest send buffer.
-  size_t socket_bytes() const;
-  // Whether its requests are not read, because it leaves its replies unread.
-  bool is_blocked_writer() const { return paused_ && wire_.is_kernel_full(); }
-  // The same, because the node is not ready for them.
-  bool is_held_back() const { return paused_ && !wire_.is_kernel_full(); }
-  // Gives back the part of the send buffer that is not in use.
-  void shrink_send_buffer();
-  // As evict(), and frees the socket's buffers.
-  void evict_with_socket();
+  // Updates the front's totals, and returns the part of the grant that is no longer needed.
+  void count_memory();
+  // For its requests, its transaction and its replies.
+  size_t held_bytes() const;
+  // Whether it may hold `more`, from the window or from a grant that needs no wait.
+  bool may_hold(size_t more);
+  // Joins the line, and is run again when it is served. Only for its oldest command, which must ask
+  // again then.
+  Verdict wait_for_memory(size_t more);
+  // The first, or else the second.
+  Verdict ask_for_memory(size_t more);
+  // The same for the repeat of a run, which then finds the memory in grant().
+  Verdict ask_for_run(size_t more);
+  const std::shared_ptr<ClientMemory::Account>& grant() const { return account_; }
+  // In between, a worker may raise that grant, and the job's replies are counted nowhere else.
+  void begin_job() { has_job_ = true; }
+  void end_job();
+  bool has_grant() const { return account_->granted() > 0; }
+  bool is_in_line() const { return is_in_line_; }
+  bool waits_for_memory() const { return is_in_line_ || (is_borrowing_ && paused_); }
+  // Its replies may have values that are nowhere else.
+  void note_pop() { has_unread_pop_ = true; }
+
+  // For the front.
+  struct Holding {
+    size_t lent_bytes = 0;  // of its own, which can be taken back
+    size_t shared_bytes = 0;
+    size_t socket_bytes = 0;
+    bool has_grant = false;
+    bool is_stalled = false;
+    bool has_more_to_lose = false;  // closing it would cost ephemeral keys or popped elements
+    bool is_lent = false;           // it is stalled, has borrowed, or gets messages
+  };
+  Holding review_memory(Instant now);
+  // Discards what the client has left unfinished, or closes it. False: neither would free memory.
+  bool give_back_memory(const Holding& holding);
+  // Returns whether its wait in the line is over.
+  bool run_if_served();
 
   // ---- Subscriber (connection_push.cc) ----
 
@@ -139,16 +177,17 @@ class Connection final : public Subscriber {
   void close_after_reply() { closing_ = true; }
   // The input has ended. Closes when all requests are answered, or when a command stays blocked.
   void end();
-  // Call it just before the reply of `pop` is written. If the input has ended, the client may have
-  // gone. It then gets only the reply's first byte, and the rest once it has acknowledged that. If
-  // the connection ends first, the client cannot have the elements, and they are pushed back.
+  // Call it just before the reply of `pop` is written. If the input has ended, or is not being
+  // read, the client may have gone. It then gets only the reply's first byte, and the rest once it
+  // has acknowledged that. If the connection ends first, the elements are pushed back.
   void deliver_popped(const Waiting& pop);
   // Accepts no more requests, and closes when the accepted ones are answered.
   void stop();
   // Closes at once.
   void kill();
-  // For the front: closes at once, even during a graceful close.
-  void evict();
+  // The same two, and the log says why. Use them unless the client or the whole node is leaving.
+  void stop(const CloseCause& cause);
+  void kill(const CloseCause& cause);
   // Whether it is closing or closed, and so makes no more requests.
   bool closing() const { return closing_ || gone_; }
   bool gone() const { return gone_; }
@@ -159,21 +198,50 @@ class Connection final : public Subscriber {
   void apply_login_limits();
 
  private:
-  // Two periods of sweep().
-  static constexpr Duration kReadsNothing = std::chrono::seconds(2);
-
   struct UndeliveredPop;
+  // What the client has read and sent.
+  struct ClientProgress {
+    Instant looked_at{};
+    Instant at{};       // when it last did either, or the node did not wait for it
+    Instant read_at{};  // when it last read, or had nothing to read
+    Instant stretched_at{};
+    uint64_t received = 0;
+    uint64_t acknowledged = 0;
+    Instant judged_at{};
+    uint64_t moved_when_judged = 0;
+  };
 
   const Owner* acquire_owner();
-  void update_reading();
   void cancel_blocked();
-  void answer_blocked_after_end();
+  void answer_blocked_with_care();
+  void end_subscriptions(std::string_view why);
   void enforce_output_limit(bool is_subscriber);
   bool holds_output() const { return (client_.uncounted > 0 && !stopped_) || undelivered_; }
   void send_output();
-  void grow_send_buffer(size_t bytes);
-  void set_send_buffer(size_t bytes);
+  // Closes at once, even during a graceful close, and frees the socket's buffers.
+  void evict(const CloseCause& cause);
+
+  // connection_memory.cc
+  size_t request_bytes() const;
+  size_t ungranted_bytes_max() const;
+  void count_large_holdings();
+  void look_at_progress(Instant now);
+  void judge_pace(Instant now);
+  void trim_buffers();
+
+  // connection_input.cc
+  void update_reading() {
+    const bool is_usual = !paused_ && stretch_ == 0 && !is_borrowing_ && input_.size() == 0;
+    if (!is_usual && !gone_) pause_or_resume();
+  }
+  void pause_or_resume();
+  size_t unparsed_bytes_max(bool is_stalled) const;
   void limit_read_ahead(size_t bytes);
+  bool stretch();
+  bool borrow(size_t step, bool is_behind_block);
+  void stop_borrowing();
+  void end_stretch_if_over();
+  void review_loan(Instant now);
 
   Front& front_;
   Wire& wire_;
@@ -184,12 +252,26 @@ class Connection final : public Subscriber {
   Input input_;
   ReplyBuffer output_;
   std::unique_ptr<UndeliveredPop> undelivered_;  // see deliver_popped()
+  bool is_careful_ = false;                      // likewise
   OutputMeter output_meter_;
   bool is_unauthenticated_ = false;  // the smaller limits apply
   bool paused_ = false;
-  size_t send_buffer_bytes_ = kSocketBytesMin;
-  uint64_t acknowledged_ = 0;  // the last Wire::acknowledged_bytes()
-  Instant read_at_{};          // when it last read, or had nothing to read
+
+  SocketBuffers socket_;
+  ClientProgress progress_;
+  FrontMemory::Count count_;
+  const std::shared_ptr<ClientMemory::Account> account_;  // shared with its jobs on workers
+  // What it has waited for. That stays granted while the pipeline is at the same position.
+  size_t reserved_ = 0;
+  Pipeline::Position reserved_for_;
+  size_t stretch_ =
+      0;  // the input that is read for a client that cannot read before it has written
+  bool is_in_line_ = false;
+  bool has_job_ = false;
+  bool is_refused_memory_ = false;  // until its command asks again
+  bool is_borrowing_ = false;       // it is among the borrowers
+  bool has_borrowed_ = false;       // and has not read its replies yet
+  bool has_unread_pop_ = false;
 
   bool closing_ = false;  // closes after sending output_
   bool ended_ = false;    // closes after answering the input received
@@ -199,7 +281,6 @@ class Connection final : public Subscriber {
 
   RunQueue::Entry run_entry_{*this};
   NodeCalls::Caller caller_{run_entry_, client_};
-  OutputBudget::Account account_;
 
   // Last, because they give up their calls to the node when they are destroyed.
   Login login_;

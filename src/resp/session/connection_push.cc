@@ -11,10 +11,15 @@
 namespace ram::resp {
 namespace {
 
-// What each watcher may leave unread while all clients together have much unread.
-constexpr size_t kTightWatcherBytes = size_t{64} << 10;
 // The wire does not report every drain, so a full connection is also looked at this often.
 constexpr Duration kRoomRecheck = std::chrono::milliseconds(50);
+
+constexpr CloseCause kOverPubsubLimit{
+    "that did not read what they subscribed to",
+    "to allow more, raise client-output-buffer-limit for the class pubsub", "closed subscribers"};
+constexpr CloseCause kOverNormalLimit{
+    "that did not read their replies",
+    "to allow more, raise client-output-buffer-limit for the class normal"};
 
 SharedBytes push_of(std::initializer_list<std::string_view> parts, Version version) {
   std::string bytes;
@@ -28,7 +33,7 @@ SharedBytes push_of(std::initializer_list<std::string_view> parts, Version versi
 
 void Connection::feed(const SharedBytes& message) {
   if (!is_open()) return;
-  if (!login_.may_listen()) return kill();
+  if (!login_.may_listen()) return kill(kRightsLost);
   // An invalidation must reach the socket in the same write as the reply before it.
   if (holds_output() || (client_.has_cache && output_.size() > 0)) {
     output_.tail() += message.view();
@@ -37,9 +42,7 @@ void Connection::feed(const SharedBytes& message) {
     front_.stats().output_bytes += message.size();
     wire_.share(message);
   }
-  count_unread();
-  // Small messages are copied. The buffer grows in steps, because this runs for each of them.
-  if (2 * account_.bytes > send_buffer_bytes_ + kSocketBytesMin) grow_send_buffer(account_.bytes);
+  count_memory();
 }
 
 void Connection::tell(const SharedBytes& message) {
@@ -49,8 +52,7 @@ void Connection::tell(const SharedBytes& message) {
 
 bool Connection::wants_more() {
   const OutputBufferLimit& limit = front_.options().output_limits.pubsub;
-  size_t window =
-      front_.output_budget().is_tight() ? kTightWatcherBytes : front_.options().output_bytes_max;
+  size_t window = output_bytes_max();
   // Well below the limits, which leaves room for messages that cannot wait.
   for (const size_t bytes : {limit.hard_bytes, limit.soft_bytes}) {
     if (bytes != 0) window = std::min(window, bytes / 2);
@@ -67,6 +69,14 @@ void Connection::release_output() {
 }
 
 void Connection::dismiss(std::string_view why) {
+  if (is_open()) {
+    front_.closed_clients().add({.why = "(" + std::string(why) + ")", .severity = Severity::kInfo},
+                                client_.address);
+  }
+  end_subscriptions(why);
+}
+
+void Connection::end_subscriptions(std::string_view why) {
   if (!client_.watches.empty()) feed(push_of({"ram.end", why}, client_.version));
   stop();
 }
@@ -75,10 +85,9 @@ void Connection::enforce_output_limit(bool is_subscriber) {
   const OutputBufferLimits& limits = front_.options().output_limits;
   const OutputBufferLimit& limit = is_subscriber ? limits.pubsub : limits.normal;
   if (!limit.is_set() || !is_open()) return;
-  const size_t unsent = output_bytes();
-  if (!output_meter_.exceeds(limit, unsent, front_.clock())) return;
+  if (!output_meter_.exceeds(limit, output_bytes(), front_.clock())) return;
   ++front_.stats().subscribers_closed;
-  front_.output_budget().slow_clients().add(is_subscriber, client_.address, unsent);
+  front_.closed_clients().add(is_subscriber ? kOverPubsubLimit : kOverNormalLimit, client_.address);
   // The output is kept only if the reason can follow it. In RESP2, libraries fail on anything but
   // messages. `ram.closed` has the three parts of a message for the same reason.
   if (!is_subscriber || (client_.version == Version::k2 && client_.watches.empty())) return kill();
@@ -86,7 +95,7 @@ void Connection::enforce_output_limit(bool is_subscriber) {
       "the client left too much output unread; read faster, or raise client-output-buffer-limit "
       "for the class pubsub";
   if (client_.watches.empty()) feed(push_of({"ram.closed", "", kWhy}, client_.version));
-  dismiss(kWhy);
+  end_subscriptions(kWhy);
 }
 
 }  // namespace ram::resp

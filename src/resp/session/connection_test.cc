@@ -522,19 +522,13 @@ TEST_F(BriefTurnsTest, WhoWantsNoRepliesGetsNoPartsOfThemEither) {
 
 class CrowdTest : public FrontTest {
  protected:
-  CrowdTest()
-      : FrontTest({.output_bytes_max = 900, .all_unread_bytes_max = 4000, .turn_bytes_max = 250}) {
+  CrowdTest() : FrontTest({.output_bytes_max = 900, .turn_bytes_max = 250}) {
     fake_node().lease = true;
     ask(connect(),
         request({"SET", "a", std::string(100, 'a')}) + request({"SET", "b", std::string(50, 'b')}));
     clients_.clear();
   }
 
-  static std::string gets(const std::string& key, size_t count) {
-    std::string bytes;
-    for (size_t i = 0; i < count; ++i) bytes += request({"GET", key});
-    return bytes;
-  }
   TestClient& deaf(std::string_view bytes) {
     TestClient& client = connect();
     client.wire.reads = false;
@@ -548,88 +542,9 @@ class CrowdTest : public FrontTest {
     front_->mark(client.connection);
     settle();
   }
-  // More that do not read, until someone is closed.
-  void fill() {
-    for (int i = 0; i < 40 && evicted() == 0; ++i) deaf(gets("a", 20));
-  }
-  uint64_t evicted() { return front_->stats().connections_evicted; }
 
   static constexpr size_t kReplyA = 108;
-  static constexpr size_t kReplyB = 57;
 };
-
-TEST_F(CrowdTest, WhoHasSomethingToReadWaitsAndNobodyElse) {
-  TestClient& first = deaf(gets("a", 50));
-  EXPECT_GE(first.wire.unsent, 900U);
-  TestClient& second = deaf(gets("a", 50));
-  EXPECT_LT(second.wire.unsent, 250 + kReplyA);
-  EXPECT_EQ(ask(connect(), gets("a", 50)).size(), 50 * kReplyA) << "it reads";
-  EXPECT_EQ(evicted(), 0U);
-  read_all(second);
-  EXPECT_EQ(second.replies().size(), 50 * kReplyA);
-  read_all(first);
-  EXPECT_EQ(first.replies().size(), 50 * kReplyA);
-  front_->sweep();
-  EXPECT_EQ(front_->report().unread_bytes, 0U);
-}
-
-TEST_F(CrowdTest, BeyondTheBoundThoseThatReadNothingAreClosedTheLargestFirst) {
-  TestClient& reader = deaf(gets("a", 9));
-  std::vector<TestClient*> deaf_ones{&deaf(gets("b", 20)), &deaf(gets("a", 20)),
-                                     &deaf(gets("b", 20))};
-  clock_.pass(std::chrono::seconds(3));
-  reader.wire.unsent -= 10;
-  reader.wire.sent_total += 10;
-  front_->sweep();
-  fill();
-  EXPECT_EQ(evicted(), 1U);
-  EXPECT_FALSE(reader.wire.closed) << "it has the most to read, and reads";
-  EXPECT_TRUE(deaf_ones[1]->wire.closed);
-  EXPECT_LE(front_->report().unread_bytes, 4000U);
-  EXPECT_EQ(ask(connect(), "PING\r\n"), "+PONG\r\n");
-
-  const std::string info = ask(connect(), "INFO\r\n");
-  EXPECT_NE(info.find("\r\nevicted_clients:1\r\n"), std::string::npos) << info;
-  EXPECT_NE(info.find("\r\nram_unread_bytes:" + std::to_string(front_->report().unread_bytes)),
-            std::string::npos)
-      << info;
-  EXPECT_TRUE(log_.lines.empty());
-  front_->sweep();
-  front_->sweep();
-  ASSERT_EQ(log_.lines.size(), 1U);
-  EXPECT_NE(log_.lines[0].find("closed clients=1 "), std::string::npos) << log_.lines[0];
-  EXPECT_NE(
-      log_.lines[0].find("client=" + deaf_ones[1]->connection.client().address + " unread=324"),
-      std::string::npos)
-      << log_.lines[0];
-}
-
-TEST_F(CrowdTest, WhoPausesWithLittleIsNotClosedForThoseWithMuch) {
-  TestClient& paused = deaf(gets("b", 1));
-  clock_.pass(std::chrono::seconds(3));
-  fill();
-  EXPECT_EQ(evicted(), 1U);
-  EXPECT_FALSE(paused.wire.closed);
-}
-
-TEST_F(CrowdTest, IfAllReadTheLargestIsClosed) {
-  TestClient& large = deaf(gets("a", 9));
-  fill();
-  EXPECT_EQ(evicted(), 1U);
-  EXPECT_TRUE(large.wire.closed);
-}
-
-TEST_F(CrowdTest, ManyThatReadGetMoreInATurnThanTheBound) {
-  for (int i = 0; i < 100; ++i) connect().type(gets("a", 2));
-  front_->turn();
-  EXPECT_GT(wakes_, 0U);
-  size_t served = 0;
-  for (const auto& client : clients_) served += client->wire.received.empty() ? 0 : 1;
-  EXPECT_EQ(served, (4000 + 2 * kReplyA) / (2 * kReplyA)) << "the others have the next turn";
-  settle();
-  for (const auto& client : clients_) EXPECT_EQ(client->replies().size(), 2 * kReplyA);
-  EXPECT_EQ(evicted(), 0U);
-}
 
 TEST_F(CrowdTest, RepliesThatAreNotWrittenYetCount) {
   // Old values, of writes that are done.
@@ -658,14 +573,6 @@ TEST_F(CrowdTest, RepliesThatAreNotWrittenYetCount) {
   EXPECT_GE(front_->report().unread_bytes, 5 * 250U);
   settle();
   EXPECT_EQ(clients_.back()->replies().size(), 5 + 30 * kReplyA);
-}
-
-TEST_F(CrowdTest, AClientThatIsBeingFinishedCountsAndIsClosed) {
-  TestClient& leaving = deaf(gets("a", 8) + "QUIT\r\n");
-  EXPECT_TRUE(leaving.wire.finished);
-  EXPECT_FALSE(leaving.wire.closed);
-  fill();
-  EXPECT_TRUE(leaving.wire.closed);
 }
 
 // ---- against a simpler model ----

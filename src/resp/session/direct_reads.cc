@@ -40,9 +40,11 @@ void DirectReads::run(Connection& connection) {
     if (client.reads != others.reads || client.table != others.table) finish();
   }
   const size_t begin = count_;
+  // Its next command takes its place in the line behind those that wait.
+  if (connection.has_grant()) connection.count_memory();
   if (!may_take(connection) || !collect(connection)) {
     connection.pump();
-    return connection.count_unread();
+    return connection.count_memory();
   }
   const FrontOptions& options = front_.options();
   readers_.push_back({.connection = connection,
@@ -59,7 +61,7 @@ void DirectReads::finish() {
   while (count_ > 0) answer_batch();
 }
 
-// Only the Pipeline can wait for a read barrier, drop a reply, or publish a key miss.
+// Only the Pipeline can wait for a read barrier or for memory, drop a reply, or publish a key miss.
 [[gnu::flatten]] bool DirectReads::may_take(Connection& connection) const {
   const Client& client = connection.client();
   return connection.pipeline().is_at_request() && connection.takes_requests() &&
@@ -134,10 +136,10 @@ size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   Client& client = connection.client();
   reader.has_answered_all = false;
   // Other connections have run since its reads were collected.
-  if (!connection.is_open() || front_.output_budget().is_exceeded()) return 0;
+  if (!connection.is_open()) return 0;
   const RequestContext& context = connection.pipeline().context(front_.key_events());
   const ReplyBuffer& output = connection.output();
-  const size_t unread_max = front_.output_budget().connection_bytes_max();
+  const size_t unread_max = connection.output_bytes_max();
   const size_t room = unread_max - std::min(unread_max, connection.output_bytes());
   const size_t output_begin = output.size();
   const size_t output_end = output_begin + std::min(room, reader.bytes_left);
@@ -191,9 +193,11 @@ size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
                 .known_key = keys_[index],
                 .known_view = lookups.counts_uses ? nullptr : &views_[index]};
   const size_t before = output.tail().size();
+  const size_t small_end = output.size() + kSmallItemBytes;
   Reply to(output.tail(), context.version);
   run_read(*read.command, call, to);
-  if (call.is_paused || output.tail()[before] == '-') [[unlikely]] {
+  if (call.is_paused || output.tail()[before] == '-' ||
+      (output.size() > small_end && !connection.may_hold(0))) [[unlikely]] {
     output.truncate(before);
     if (call.is_paused) connection.pipeline().expect_long_read();
     return false;
@@ -214,12 +218,12 @@ void DirectReads::log_if_slow(Reader& reader) {
 void DirectReads::end_turn(const Reader& reader) {
   Connection& connection = reader.connection;
   if (connection.pipeline().unparsed_bytes() == 0) return;
-  if (!reader.has_budget() || front_.output_budget().is_exceeded()) {
+  if (!reader.has_budget()) {
     connection.skip_answered(0);  // its input waits, so the socket may have to pause
     return front_.again(connection);
   }
   connection.pump();
-  connection.count_unread();
+  connection.count_memory();
 }
 
 }  // namespace ram::resp

@@ -14,6 +14,9 @@
 namespace ram::resp {
 namespace {
 
+// Each worker keeps its Lua heap for the next script, which no grant pays for.
+constexpr size_t kPoolPerKeptHeap = 16;
+
 bool reads_a_range(const Transaction& transaction) {
   return std::ranges::any_of(transaction.commands, [](const Deferred& one) {
     return one.command().has(kReadonly) && one.command().needs(one.words()).key_prefix;
@@ -128,6 +131,18 @@ void Execution::release() {
   fence_ = 0;
 }
 
+RunMemory Execution::run_memory() {
+  return {connection_.grant().get(), connection_.held_bytes(), /*earlier=*/0};
+}
+
+Verdict Execution::ask_memory(size_t bytes) {
+  return connection_.ask_for_run(bytes);
+}
+
+std::string Execution::lost_rights(const Transaction& transaction) {
+  return connection_.login().lost_rights(transaction);
+}
+
 bool Execution::run_control(const Deferred& command, std::string& reply) {
   Reply to(reply, connection_.client().version);
   if (!call_) {
@@ -183,7 +198,7 @@ bool Execution::is_sure_to_conflict(const Transaction& transaction) {
   return node.may_read(transaction.table, no_keys, {.reads = reads, .timeout = std::nullopt});
 }
 
-void submit_job(Front& front, const Connection& connection, const RequestContext& context,
+void submit_job(Front& front, Connection& connection, const RequestContext& context,
                 JobRequest request) {
   const Instant now = front.clock().now();
   ScriptJob job{.transaction = std::move(request.transaction),
@@ -201,27 +216,37 @@ void submit_job(Front& front, const Connection& connection, const RequestContext
   job.context.user = connection.login().claimed().user;
   job.context.loop = front.loop_link();
   job.context.client = connection.client().id;
+  job.context.grant = connection.grant();
+  job.context.held_bytes = connection.held_bytes();
+  job.context.kept_heap_bytes_max = front.memory().pool() / kPoolPerKeptHeap;
+  connection.begin_job();
   job.done = [completions = front.calls().completions().get(), &front, call = request.call,
-              id = job.context.client, count = job.transaction->commands.size(),
-              routed = context.is_shard ? job.transaction : nullptr,
+              &connection, transaction = job.transaction, is_shard = context.is_shard,
               is_tracked = request.is_tracked, into = request.replies](ScriptJob::Replies done) {
     // This runs on the front's thread, and only if the caller still waits.
-    auto answer = [&front, id, count, routed, is_tracked, into,
+    auto answer = [&front, &connection, transaction, is_shard, is_tracked, into,
                    replies = std::move(done)](Reply& reply) mutable {
-      note_script_job(replies, front, id, is_tracked);
+      connection.end_job();
+      note_script_job(replies, front, connection.client().id, is_tracked);
       if (into != nullptr) {
         *into = std::move(replies);
         return;
       }
+      size_t count = transaction->commands.size();
+      if (replies.bytes_wanted > 0) [[unlikely]] {
+        count = replies.each.size();
+        connection.pipeline().defer_scripts(transaction, count, replies.bytes_wanted);
+      }
       for (size_t i = 0; i < count; ++i) {
         if (replies.is_refused) {
           reply.error(replies.refusal);
-        } else if (routed != nullptr) {
-          front.shard_router().write_reply(routed->commands[i], replies.each[i], reply);
+        } else if (is_shard) {
+          front.shard_router().write_reply(transaction->commands[i], replies.each[i], reply);
         } else {
           reply.raw(replies.each[i]);
         }
       }
+      replies.each = {};
     };
     completions->push_without_waking(call, std::move(answer));
   };

@@ -52,6 +52,9 @@ class Execution final : private ExecutorPort {
   void hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) override;
   ScriptJob::Replies* worker_result() override;
   void release() override;
+  RunMemory run_memory() override;
+  Verdict ask_memory(size_t bytes) override;
+  std::string lost_rights(const Transaction& transaction) override;
   bool run_control(const Deferred& command, std::string& reply) override;
   void yield() override;
   void note_reads(const Lookups& lookups, std::span<const Looked> looked) override;
@@ -83,7 +86,7 @@ struct JobRequest {
 
 // Hands a job to the worker threads. The call completes with the job, and NodeCalls::answer() then
 // delivers the replies.
-void submit_job(Front& front, const Connection& connection, const RequestContext& context,
+void submit_job(Front& front, Connection& connection, const RequestContext& context,
                 JobRequest request);
 
 }  // namespace ram::resp

@@ -19,6 +19,11 @@ namespace {
 constexpr uint64_t kAdoptOptionsTask = 0;
 constexpr uint64_t kLostMissesTask = UINT64_MAX;
 
+// For what clients cause without a grant: tracked keys, and messages that wait for their delivery.
+size_t bound_of_holder(const FrontOptions& options) {
+  return options.memory_room == 0 ? SIZE_MAX : options.all_unread_bytes_max;
+}
+
 }  // namespace
 
 Front::Front(ServerState& server, std::function<void()> wake)
@@ -47,7 +52,7 @@ Front::Front(ServerState& server, std::function<void()> wake)
       tracked_bytes_(server.totals().tracked_bytes),
       absent_keys_(node_, wake_),
       quorum_(node_),
-      output_budget_(server, options_, channels_, connections_),
+      memory_(server, options_, channels_, connections_),
       command_stats_(clock_),
       last_sample_{.at = clock_.now()},
       command_rate_(server.totals().commands_per_second) {
@@ -67,6 +72,7 @@ void Front::add(Connection& connection) {
   ++stats_.connections_received;
   connections_.emplace(connection.client().id, &connection);
   server_.add_client(connection.client().id, inbox_);
+  memory_.on_added();
 }
 
 void Front::remove(Connection& connection) {
@@ -75,6 +81,7 @@ void Front::remove(Connection& connection) {
   tracking_->end(connection);
   watchers_.forget(connection);
   monitors_.forget(connection);
+  memory_.on_removed(connection);
   run_queue_.remove(connection.run_entry());
   server_.remove_client(connection.client().id);
   connections_.erase(connection.client().id);
@@ -112,6 +119,8 @@ void Front::change_options(FunctionRef<void(FrontOptions&)> change) {
 void Front::adopt_options() {
   options_ = *server_.options();
   for (const auto& [id, connection] : connections_) connection->pipeline().invalidate_context();
+  memory_.on_options_changed();
+  calls_.completions()->limit_messages(bound_of_holder(options_));
   limit_tracking();
 }
 
@@ -163,8 +172,9 @@ void Front::limit_tracking() {
   tracked_bytes_.refresh();
   const size_t keys_max = options_.tracked_keys_max.value_or(CachedKeys::kKeysMax);
   const size_t fronts = server_.front_count();
+  const size_t bytes_max = std::min(CachedKeys::kBytesMax, bound_of_holder(options_));
   tracking_->keys().set_max(keys_max == 0 ? 0 : tracked_keys_.allowance(keys_max, fronts),
-                            tracked_bytes_.allowance(CachedKeys::kBytesMax, fronts));
+                            tracked_bytes_.allowance(bytes_max, fronts));
 }
 
 void Front::count_tracking() {
@@ -179,7 +189,6 @@ inline void Front::begin_turn() {
   arrival_.reset();
   recent_time_uses_ = 0;
   acl_.begin_turn();
-  output_budget_.begin_turn();
   calls_.begin_turn();
 }
 
@@ -187,13 +196,12 @@ inline void Front::end_turn() {
   calls_.hand_over();
   run_queue_.finish_batch([](Connection& connection) {
     connection.flush();
-    connection.count_unread();
+    connection.count_memory();
   });
   command_stats_.settle();
-  output_budget_.end_turn();
 
   if (run_queue_.has_ready() || calls_.has_writes() ||
-      (run_queue_.has_waiting_for_room() && calls_.has_room()) || output_budget_.is_exceeded()) {
+      (run_queue_.has_waiting_for_room() && calls_.has_room())) {
     wake_();
   }
   in_turn_ = false;
@@ -204,8 +212,7 @@ void Front::turn() {
   if (!redirected_.empty()) post_redirected();
   if (tracking_->is_active()) limit_tracking();
   inbox_.run();
-  // Of the last turn's replies the kernel has taken by now what it can.
-  if (output_budget_.is_exceeded()) stats_.connections_evicted += output_budget_.evict();
+  memory_.begin_turn();
   if (calls_.completions()->has_any() || !completed_.heard.empty()) collect();
   if (!options_.shard.empty()) follow_shard();
   if (watchers_.is_active()) watchers_.turn(options_.turn_bytes_max);
@@ -215,9 +222,7 @@ void Front::turn() {
   run_queue_.begin_turn();
   if (run_queue_.has_waiting_for_room() && calls_.has_room()) run_queue_.on_room();
 
-  // Once there is too much to read, the others have the next turn.
-  run_queue_.run_batch([this] { return !output_budget_.is_exceeded(); },
-                       [this](Connection& connection) { direct_reads_->run(connection); });
+  run_queue_.run_batch([this](Connection& connection) { direct_reads_->run(connection); });
   direct_reads_->finish();
   if (std::exchange(is_used_, false)) mark_in_use(node_);
   if (key_events_.has_misses()) publish_misses();
@@ -228,6 +233,7 @@ void Front::turn() {
   }
   server_.scripts().go();
   end_turn();
+  memory_.end_turn();
 }
 
 void Front::send_results() {
@@ -244,7 +250,7 @@ void Front::send_results() {
   deliver(/*has_rest=*/false);
   if (!options_.shard.empty()) follow_shard();
   if (run_queue_.all_ready_are(std::mem_fn(&Connection::only_awaits_writes))) {
-    run_queue_.run_batch([] { return true; }, std::mem_fn(&Connection::pump));
+    run_queue_.run_batch(std::mem_fn(&Connection::pump));
   }
   end_turn();
 }
@@ -267,7 +273,7 @@ void Front::deliver(bool has_rest) {
   if (has_rest || !completed_.heard.empty()) wake_();
   for (const uint64_t client : completed_.lost) {
     // At once: another may own them soon.
-    if (Connection* const connection = find(client)) connection->kill();
+    if (Connection* const connection = find(client)) connection->kill(kOwnerLost);
   }
   for (const uint64_t client : completed_.counted) {
     if (Connection* const connection = find(client)) Channels::on_counted(*connection);
@@ -362,7 +368,7 @@ void Front::sweep() {
     buffers_.input_max = std::max(buffers_.input_max, input);
     buffers_.output_max = std::max(buffers_.output_max, output);
   }
-  output_budget_.sweep();
+  memory_.sweep();
   if (quorum_.is_cut_off()) {
     watchers_.dismiss_all(kWhyCutOff);
     channels_.dismiss_all(kWhyCutOff);
@@ -375,6 +381,7 @@ void Front::sweep() {
   if (channels_.has_cluster_topics() || tracking_->is_active() || monitors_.are_on()) {
     mark_in_use(node_);
   }
+  closed_clients_.sweep(server_.log());
   quorum_.look();
   channels_.sweep();
   tracking_->sweep(options_.request_timeout);
@@ -442,7 +449,8 @@ FrontReport Front::report(FrontReport::Detail detail) const {
   report.tracking_clients = tracking_->clients();
   report.tracked_keys = tracking_->keys().size();
   report.waiting_commands = calls_.waiting_commands();
-  report.unread_bytes = output_budget_.unread_bytes();
+  report.unread_bytes = memory_.unread_bytes();
+  report.clients_waiting_for_memory = memory_.waiting_clients();
   report.blocked_clients = blocked_clients_;
   report.buffered_bytes = buffers_.total;
   report.input_bytes_max = buffers_.input_max;

@@ -26,13 +26,14 @@
 #include "resp/push/quorum_check.h"
 #include "resp/push/watchers.h"
 #include "resp/session/acl_cache.h"
+#include "resp/session/closed_client_log.h"
 #include "resp/session/connection.h"
 #include "resp/session/front_inbox.h"
+#include "resp/session/front_memory.h"
 #include "resp/session/key_event_cache.h"
 #include "resp/session/monitors.h"
 #include "resp/session/node_calls.h"
 #include "resp/session/options.h"
-#include "resp/session/output_budget.h"
 #include "resp/session/run_queue.h"
 #include "resp/session/server_state.h"
 #include "resp/session/shard_router.h"
@@ -115,7 +116,7 @@ class Front {
   CommandStats& command_stats() { return command_stats_; }
   const CommandStats& command_stats() const { return command_stats_; }
   size_t& blocked_clients() { return blocked_clients_; }
-  // Visits no connection. The sizes of their buffers are those of the last sweep().
+  // The sizes of the connections' buffers are those of the last sweep().
   FrontReport report(FrontReport::Detail detail = FrontReport::Detail::kTotals) const;
   void reset_stats();
 
@@ -126,7 +127,9 @@ class Front {
   const Clock& clock() const { return clock_; }
   RunQueue& run_queue() { return run_queue_; }
   NodeCalls& calls() { return calls_; }
-  OutputBudget& output_budget() { return output_budget_; }
+  FrontMemory& memory() { return memory_; }
+  ClosedClientLog& closed_clients() { return closed_clients_; }
+  const std::function<void()>& wake() const { return wake_; }
   ShardRouter& shard_router() { return shard_router_; }
   AclCache& acl() { return acl_; }
   const value::KeyEvents& key_events() const { return key_events_.setting(); }
@@ -204,7 +207,8 @@ class Front {
   AbsentKeys absent_keys_;
   Monitors monitors_{*this, server_.monitor_count()};
   QuorumCheck quorum_;
-  OutputBudget output_budget_;
+  FrontMemory memory_;
+  ClosedClientLog closed_clients_;
 
   size_t blocked_clients_ = 0;
   BufferSizes buffers_;

@@ -17,7 +17,6 @@
 
 #include "base/function_ref.h"
 #include "resp/session/front_inbox.h"
-#include "resp/session/shared_total.h"
 
 namespace ram::resp {
 
@@ -43,12 +42,6 @@ class FrontGroup {
     const std::lock_guard lock(mutex_);
     return fronts_.front() == &front;
   }
-
-  // The unread replies of clients that read nothing. Their fronts close them first when there are
-  // too many unread replies.
-  SharedTotal& stuck_bytes() { return stuck_bytes_; }
-  // What clients hold in their sockets (socket_budget.h).
-  SharedTotal& socket_bytes() { return socket_bytes_; }
 
   // Calls `each` under a lock for every front but `except`, which may be null.
   void for_each(const Front* except, FunctionRef<void(FrontInbox&)> each) {
@@ -82,8 +75,6 @@ class FrontGroup {
   }
 
  private:
-  SharedTotal stuck_bytes_;
-  SharedTotal socket_bytes_;
   std::atomic<size_t> size_ = 0;
   mutable std::mutex mutex_;
   std::vector<FrontInbox*> fronts_;

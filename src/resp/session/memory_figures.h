@@ -27,12 +27,15 @@ class MemoryFigures : public std::enable_shared_from_this<MemoryFigures> {
   uint64_t cluster_limit() const { return cluster_limit_; }
   // The most that the data took at any refresh().
   uint64_t peak() const { return peak_; }
+  // Whether the node may be loading a snapshot or its directory.
+  bool is_loading() const { return is_loading_; }
 
   // About once a second.
   void refresh(Node& node) {
     node.status([self = shared_from_this(), &node](const Result<NodeStatus>& status) {
       if (!status.ok()) return;
       self->peak_ = std::max(self->peak(), status->memory_bytes);
+      self->is_loading_ = status->state == NodeState::kJoining;
       self->cluster_limit_ = status->memory_bytes_max;
       node.members([self, id = status->id](const Result<std::vector<Member>>& members) {
         if (!members.ok()) return;
@@ -52,6 +55,7 @@ class MemoryFigures : public std::enable_shared_from_this<MemoryFigures> {
   std::atomic<uint64_t> own_limit_;
   std::atomic<uint64_t> cluster_limit_;
   std::atomic<uint64_t> peak_ = 0;
+  std::atomic<bool> is_loading_ = false;
 };
 
 }  // namespace ram::resp

@@ -44,7 +44,9 @@ void Monitors::publish() {
     if (inbox.try_post(lines.size(), deliver)) return;
     // A monitor is closed rather than left with a gap.
     inbox.post_once(kLostMonitorLinesTask, [](Front& other) {
-      for (Connection* const monitor : other.monitors().connections_) monitor->stop();
+      for (Connection* const monitor : other.monitors().connections_) {
+        monitor->stop({"whose MONITOR lines came faster than this node could deliver them"});
+      }
     });
   });
 }

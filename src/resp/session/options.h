@@ -24,6 +24,7 @@
 #include "resp/protocol/parser.h"
 #include "resp/protocol/words.h"
 #include "resp/session/program_options.h"
+#include "resp/stats/process_memory.h"
 
 namespace ram::access {
 class Users;
@@ -59,8 +60,8 @@ struct FrontOptions {
   size_t reply_bytes_max = kClientOutputBytesMax;
   // A connection that has replies to read and reads none for so long is closed.
   Duration unread_max = std::chrono::seconds(60);
-  // The unread replies of all connections. Above a quarter of this limit, `turn_bytes_max` replaces
-  // `output_bytes_max`. Above the limit, connections are closed.
+  // What all connections may always hold (front_memory.h). Without a `memory_room`, it is all that
+  // they may hold.
   size_t all_unread_bytes_max = kClientsUnreadBytesMax;
 
   // What one connection of each class may leave unread before it is closed.
@@ -135,6 +136,7 @@ struct FrontOptions {
   size_t memory_bytes_max = 0;
   // That of the process (base/memory_room.h), if the server has it to itself; otherwise 0.
   uint64_t memory_room = 0;
+  uint64_t (*resident_bytes)() = resp::resident_bytes;
   // As in ProcessMemory. `memory_room` follows it within a second.
   const std::atomic<uint64_t>* current_room = nullptr;
   // Sets the limits on unread replies and waiting writes to their shares of that room, for this

@@ -1,5 +1,6 @@
 #include "resp/session/pipeline.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
@@ -10,6 +11,12 @@
 #include "resp/session/tracking_barrier.h"
 
 namespace ram::resp {
+namespace {
+
+// Its entries in the queues of the pipeline and of the node.
+constexpr size_t kQueuedCommandBytes = 256;
+
+}  // namespace
 
 Pipeline::Pipeline(Front& front, Connection& connection, Client& client, Input& input,
                    ReplyBuffer& output)
@@ -33,16 +40,18 @@ void Pipeline::run(bool may_parse) {
   bytes_budget_ = front_.options().turn_bytes_max;
   stalled_ |= !may_parse;
   drain();
-  while (may_parse && parse()) {
-    drain();
+  while (may_parse && !connection_.is_in_line() && parse()) {
+    if (!connection_.is_in_line()) drain();
     if (!stalled_) break;  // the input has no more requests
   }
+  stalled_ |= connection_.is_in_line();
   if (scripts_ != nullptr) hand_over_scripts();
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
 }
 
 void Pipeline::skip_answered(size_t bytes) {
   parser_.restart();
+  admitted_ = 0;
   parsed_ += bytes;
   input_.release_to(parsed_);
   stalled_ = unparsed_bytes() > 0;
@@ -111,7 +120,9 @@ bool Pipeline::only_awaits_writes() const {
 // An empty pipeline may always take one command.
 bool Pipeline::has_room() {
   if (queue_.size() >= front_.options().waiting_commands_per_client_max) return false;
-  if (queue_.empty() || front_.calls().has_room()) return true;
+  if (queue_.empty()) return true;
+  if (charged_ >= front_.memory().window()) return false;
+  if (front_.calls().has_room()) return true;
   front_.run_queue().wait_for_room(connection_.run_entry());
   return false;
 }
@@ -130,6 +141,9 @@ bool Pipeline::must_wait(const Command& command, Words words) {
   Queued& queued = queue_.back();
   queued.asked = client_.active_at;
   queued.slots = slots_;
+  queued.charge = static_cast<uint32_t>(kCopiesOfRequest * std::max(parser_.size(), admitted_) +
+                                        kQueuedCommandBytes);
+  charged_ += queued.charge;
   ++number_;
   front_.calls().on_queued();
   if (queued.kind != Kind::kCall) {
@@ -158,6 +172,7 @@ void Pipeline::release(const Queued& queued) {
 [[gnu::flatten]] void Pipeline::dequeue() {
   const Queued& queued = queue_.front();
   release(queued);
+  charged_ -= queued.charge;
   if (queued.exclusive) {
     solo_ = false;
     blocked_.reset();

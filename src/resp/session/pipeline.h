@@ -15,6 +15,9 @@
 // MULTI blocks are pipelined like writes if they can be (pipeline_blocks.cc). An optimistic command
 // or a blocking pop may share its commit with the requests behind it (request_group.h).
 //
+// A large request or reply needs memory first (pipeline_memory.cc). A read that is refused is
+// undone, and keeps its place in the queue until it can be repeated.
+//
 // The reads of one key each that are parsed together share one check of the read lease. Most
 // reads that find the queue empty never enter it (direct_reads.h).
 //
@@ -41,6 +44,7 @@
 #include "resp/protocol/reply.h"
 #include "resp/push/fifo.h"
 #include "resp/registry/command.h"
+#include "resp/registry/run_memory.h"
 #include "resp/session/blocked_command.h"
 #include "resp/session/client.h"
 #include "resp/session/conflicts.h"
@@ -96,6 +100,29 @@ class Pipeline {
   bool output_awaits_exec() const {
     return execution_ != nullptr && output_.has_only_acknowledgements();
   }
+
+  // ---- memory (pipeline_memory.cc) ----
+
+  // Identifies the oldest command.
+  using Position = std::pair<uint64_t, uint64_t>;
+  Position position() const { return {done_, queue_.empty() ? parsed_ : UINT64_MAX}; }
+  // What the queued commands take until they are answered.
+  size_t charged_bytes() const { return charged_; }
+  // What the request that is being parsed may have, with the expected reply of a write.
+  size_t admitted_bytes() const { return admitted_; }
+  size_t capacity_bytes() const {
+    return queue_.capacity_bytes() + words_.capacity_bytes() + arguments_.capacity_bytes();
+  }
+  // Whether it waits for the client to finish a large request or transaction.
+  bool has_unfinished_request() const;
+  void keep_only_received();
+  // Frees such a request, which gets an error when the client finishes it. False: there is none.
+  bool abandon_request();
+  void drop_estimate_if_blocked();
+  // For the answer of a job, if only the first `answered` of its scripts have run.
+  void defer_scripts(std::shared_ptr<const Transaction> scripts, size_t answered,
+                     size_t bytes_wanted);
+
   // As in Subscriber.
   uint64_t under_way() const;
   bool has_answered(uint64_t number) const { return number <= done_; }
@@ -145,6 +172,7 @@ class Pipeline {
     bool is_unchecked = false;  // kRead: check_reads() has yet to decide on its barrier
     uint32_t words;             // its number of entries in words_; 0: it has one in arguments_
     uint32_t call;              // kWrite, kCall: its index in NodeCalls
+    uint32_t charge = 0;        // its part of charged_
     SlotRange slots{};          // empty without --shard
     uint64_t fence;             // kRead: the barrier to wait for; 0: none
     AnswerWriter answer;        // kWrite
@@ -161,6 +189,14 @@ class Pipeline {
     explicit Taken(const Node& node) : moment(node.moment()) {}
     Moment moment;
     Progress progress;  // of a read that takes several turns
+    Lookups lookups;    // likewise; they count once it has its reply
+  };
+  // Pipelined scripts that have to run again, from `next` on.
+  struct DeferredScripts {
+    std::shared_ptr<const Transaction> scripts;
+    size_t next;
+    size_t bytes_wanted = 0;
+    bool is_running = false;
   };
 
   void update_context();
@@ -190,6 +226,7 @@ class Pipeline {
   // Queues the command for EXEC.
   bool defer(const Command& command, Words words);
   bool refuse(std::string_view error);
+  void close_for(std::string_view why);
   void log_slow(const Queued& queued, Duration took);
 
   // Whether the reply was written; false: it is not known yet.
@@ -202,6 +239,19 @@ class Pipeline {
   // Replies with `error`, or with null if it is empty.
   bool refuse_exec(std::string_view error);
   void append_replies(CommandReplies& replies);
+
+  // pipeline_memory.cc
+  bool is_receiving() const;
+  Verdict ask_for_request(size_t more);
+  // Makes admitted_ at least `bytes`.
+  Verdict admit(size_t bytes);
+  // Whether to go on reading an incomplete request, which has at least `bytes`.
+  bool may_receive(size_t bytes);
+  Verdict admit_request(const Command& command, Words words);
+  void charge_last(size_t request_bytes);
+  bool resume_scripts(Queued& queued);
+  // For a read whose reply of `bytes` was refused and undone.
+  bool repeat_read_later(size_t bytes);
 
   // pipeline_blocks.cc
   static const Command& multi_command();
@@ -293,6 +343,10 @@ class Pipeline {
   bool held_ = false;    // the parser has a request that waits
   bool expects_long_read_ = false;
   bool is_answer_postponed_ = false;
+
+  size_t admitted_ = 0;
+  size_t charged_ = 0;
+  std::unique_ptr<DeferredScripts> deferred_scripts_;  // of the call at the front
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;  // of queued commands that need them, in order; counted from their `begin`

@@ -84,6 +84,8 @@ class WaiterGuard {
 
 bool Pipeline::may_group() const {
   if (!has_more_input() || parsed_ + parser_.size() < ungrouped_until_) return false;
+  // The requests behind it are likely to return as much, and nothing would pay for that.
+  if (admitted_ * RequestGroup::kFollowersMax > front_.memory().window()) return false;
   // The revisions within a commit are not known, and CLIENT CACHING is meant for one request.
   const TrackingState* const tracked = client_.tracked.get();
   if (tracked != nullptr && (tracked->no_loop || tracked->caching)) return false;

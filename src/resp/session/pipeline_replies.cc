@@ -75,7 +75,7 @@ void Pipeline::drain() {
     return front_.again(connection_);
   }
   const size_t unsent = connection_.output_bytes() - output_.size();
-  const size_t unread_max = front_.output_budget().connection_bytes_max();
+  const size_t unread_max = connection_.output_bytes_max();
   const auto may_answer = [&] {
     // A command that holds a read snapshot continues even if the client does not read, so that it
     // releases the snapshot.
@@ -205,26 +205,40 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (reads_elements(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
     prefetch_collections(state.moment);
   }
+  Lookups lookups = state.lookups;
   ReadCall call{.context = context(front_.key_events()),
                 .moment = &state.moment,
                 .table = client_.table,
                 .words = words_of(read),
-                .lookups = front_.stats().lookups,
+                .lookups = lookups,
                 .client = &client_,
                 .output = &output_,
                 .progress = own_moment ? &state.progress : nullptr,
                 .tracks_rows = read.is_tracked};
   const size_t before = output_.tail().size();
+  const size_t size_before = output_.size();
+  size_t refused_bytes = 0;
   const bool answered = reply([&](Reply& to) {
     run_read(*read.command, call, to);
-    return !call.is_paused;
+    const size_t bytes = output_.size() - size_before + state.progress.bytes;
+    if (bytes <= kSmallItemBytes || connection_.may_hold(0)) [[likely]]
+      return !call.is_paused;
+    refused_bytes = call.is_paused ? 2 * bytes : bytes;
+    output_.truncate(before);
+    return false;
   });
+  if (refused_bytes > 0) [[unlikely]] {
+    expects_long_read_ = own_moment;
+    return repeat_read_later(refused_bytes);
+  }
   if (!answered) {
     if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
+    if (own_moment) slow_->lookups = lookups;
     Detail::keep_long(slow_->moment);
     front_.again(connection_);
     return false;
   }
+  front_.stats().lookups += lookups;
   if (context_.events.have_misses()) {
     std::vector<Looked> looked;
     note_looks(*read.command, call, looked);
@@ -281,11 +295,13 @@ void Pipeline::prefetch_collections(const Moment& moment) {
 
 bool Pipeline::answer_call(Queued& queued) {
   if (!front_.calls().is_done(queued.call) || (is_shard_ && holds_reply(queued))) return false;
-  return reply([&](Reply& to) {
+  if (deferred_scripts_ != nullptr && !deferred_scripts_->is_running) return resume_scripts(queued);
+  const bool answered = reply([&](Reply& to) {
     front_.calls().answer(queued.call, to);
     if (std::exchange(is_answer_postponed_, false)) return false;
     return group_ == nullptr || !group_->restarts || restart_alone(queued, to);
   });
+  return deferred_scripts_ == nullptr ? answered : resume_scripts(queued);
 }
 
 }  // namespace ram::resp

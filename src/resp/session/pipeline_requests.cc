@@ -4,7 +4,6 @@
 
 #include "api/server_port.h"
 #include "base/check.h"
-#include "base/large_pages.h"
 #include "base/limits.h"
 #include "ram/detail_pipeline.h"
 #include "resp/registry/bootstrap.h"
@@ -12,6 +11,7 @@
 #include "resp/registry/key_words.h"
 #include "resp/session/client_call.h"
 #include "resp/session/connection.h"
+#include "resp/session/expected_reply.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/ordinary_client.h"
@@ -42,14 +42,6 @@ bool is_http(Words words) {
   return a_method && words.size() == 3 && words[2].starts_with("HTTP/1.");
 }
 
-// Reserves space for a long request, so that it is read in place and never moved.
-void expect(Input& input, uint64_t end) {
-  input.expect(end);
-  if (end - input.end() < kLargePageBytes) return;
-  const std::span<char> space = input.space();
-  prefer_large_pages(space.data(), space.size());
-}
-
 }  // namespace
 
 bool Pipeline::parse() {
@@ -75,12 +67,12 @@ bool Pipeline::parse() {
           if (!queue_.empty()) break;
           parsed_ += parser_.take_skipped();
         }
-        stalled_ = false;
-        expect(input_, parsed_ + parser_.size_at_least());
+        const size_t bytes = std::max(parser_.size_at_least(), unparsed_bytes());
+        stalled_ = bytes > kSmallItemBytes / 4 && !parser_.is_skipping() && !may_receive(bytes);
         break;
       }
       if (progress == Parser::Progress::kMalformed) {
-        if (refuse("ERR " + parser_.error())) connection_.close_after_reply();
+        if (refuse("ERR " + parser_.error())) close_for("that broke the protocol");
         break;
       }
       held_ = true;
@@ -95,6 +87,7 @@ bool Pipeline::parse() {
     parsed_ += parser_.size();
     parser_.accept();
     held_ = false;
+    admitted_ = 0;
   }
   if (words_.size() > first_word) check_reads(first, first_word);
   return taken;
@@ -109,7 +102,10 @@ bool Pipeline::dispatch() {
   const Words words = request();
   if (words.empty()) {
     if (parser_.is_oversized()) {
-      if (!refuse("ERR " + parser_.error())) return false;
+      const bool is_abandoned = parser_.error().empty();
+      if (!refuse(is_abandoned ? std::string(kNoClientMemory) : "ERR " + parser_.error())) {
+        return false;
+      }
       if (const Command* const skipped = find_command(parser_.skipped_name())) {
         front_.command_stats().rejected(*skipped);
         on_failed(*skipped, client_);
@@ -138,7 +134,7 @@ bool Pipeline::dispatch() {
     if (is_http(words)) {
       // The rest of the input is HTTP, and must not run as commands.
       if (!refuse("ERR this port speaks the Redis protocol, not HTTP")) return false;
-      connection_.close_after_reply();
+      close_for("that sent HTTP to the port for Redis clients");
       return true;
     }
     if (command != nullptr && command->is<Exec>()) {
@@ -158,6 +154,16 @@ bool Pipeline::dispatch() {
   if (admission != Login::Admission::kTaken) {
     if (admission == Login::Admission::kRefused) on_rejected();
     return admission == Login::Admission::kRefused;
+  }
+  if (parser_.size() > kSmallItemBytes || client_.transaction != nullptr ||
+      (!front_.memory().is_ample() && accesses_values(*command, words))) {
+    const Verdict verdict = admit_request(*command, words);
+    if (verdict == Verdict::kWaits) return false;
+    if (verdict == Verdict::kRefused) {
+      if (!reject(kNoClientMemory)) return false;
+      if (command->is<Exec>()) client_.transaction.reset();
+      return true;
+    }
   }
   const bool is_ordinary = is_ordinary_client(client_, front_);
   const bool may_have_long_key = parser_.size() > kKeyBytesMax;
@@ -228,6 +234,11 @@ bool Pipeline::dispatch() {
     front_.monitors().note(client_, client_.table, *command, words_at(parsed_, parser_.words()));
   }
   return true;
+}
+
+void Pipeline::close_for(std::string_view why) {
+  front_.closed_clients().add({.why = why, .severity = Severity::kInfo}, client_.address);
+  connection_.close_after_reply();
 }
 
 bool Pipeline::refuse(std::string_view error) {

@@ -45,6 +45,11 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
       (!queue_.empty() || has_more_input()) && denial.empty() && may_pipeline(*client_.transaction);
   if (!queue_.empty() && !is_pipelined) return false;
   const std::shared_ptr<Transaction> transaction = std::move(client_.transaction);
+  if (transaction->is_abandoned) {
+    return refuse_exec(
+        "EXECABORT Transaction discarded because it stayed unfinished while its memory was needed; "
+        "nothing was applied");
+  }
   if (transaction->is_refused) {
     return refuse_exec("EXECABORT Transaction discarded because of previous errors.");
   }
@@ -60,6 +65,7 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
   } else {
     execute(command, words, transaction, /*is_alone=*/false);
   }
+  charge_last(transaction->bytes);
   return true;
 }
 
@@ -163,9 +169,12 @@ void Pipeline::append_replies(CommandReplies& replies) {
 bool Pipeline::dispatch_script(const Command& command, Words words) {
   if (scripts_ != nullptr) {
     // A script that follows SCRIPT FLUSH is cached only after the flush has taken effect.
-    return scripts_->commands.size() < kPipelinedScriptsMax &&
-           std::get<Scripted>(scripts_->commands.back().command().handler) != Scripted::kFlush &&
-           scripts_->add(command, words);
+    const bool joins =
+        scripts_->commands.size() < kPipelinedScriptsMax && charged_ < front_.memory().window() &&
+        std::get<Scripted>(scripts_->commands.back().command().handler) != Scripted::kFlush &&
+        scripts_->add(command, words);
+    if (joins) charge_last(parser_.size());
+    return joins;
   }
   if (!queue_.empty()) return false;
   auto first = std::make_shared<Transaction>();

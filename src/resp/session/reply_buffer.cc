@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "resp/registry/run_memory.h"
+
 namespace ram::resp {
 
 [[gnu::noinline]] void ReplyBuffer::bulk(const SharedBytes& string) {
@@ -13,6 +15,7 @@ namespace ram::resp {
 
 [[gnu::noinline]] void ReplyBuffer::truncate(size_t bytes) {
   tail_.resize(bytes);
+  if (spare_bytes() > bytes + kSmallItemBytes) tail_.shrink_to_fit();
   acknowledgement_bytes_ = std::min(acknowledgement_bytes_, bytes);
   while (!strings_.empty() && strings_.back().piece == pieces_.size() &&
          strings_.back().offset > bytes) {

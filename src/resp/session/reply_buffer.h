@@ -23,6 +23,7 @@ namespace ram::resp {
 class ReplyBuffer final : public SharedOutput {
  public:
   size_t size() const { return pieces_bytes_ + tail_.size(); }
+  size_t spare_bytes() const { return tail_.capacity() - tail_.size(); }
   // New replies are appended here.
   std::string& tail() { return tail_; }
 

@@ -63,7 +63,7 @@ TEST_F(LongStrings, CountTowardsTheLimits) {
   EXPECT_EQ(ask("MGET a b a"), "*3\r\n" + a + b + a);
   clients_.front()->wire.reads = false;
   EXPECT_EQ(ask("GET a\r\nGET a\r\nGET a\r\nGET a"), a + a + a);
-  EXPECT_EQ(front_->output_budget().unread_bytes(), 3 * a.size());
+  EXPECT_EQ(front_->memory().unread_bytes(), 3 * a.size());
 }
 
 }  // namespace

@@ -63,18 +63,13 @@ class RunQueue {
     }
     for_room_.clear();
   }
-  // Calls `run` for each ready connection while `may_run()`. The rest come first in the next turn.
-  template <class MayRun, class Run>
-  void run_batch(MayRun may_run, Run run) {
+  template <class Run>
+  void run_batch(Run run) {
     batch_.swap(ready_);
-    auto next = batch_.begin();
-    for (; next != batch_.end() && may_run(); ++next) {
-      (*next)->is_ready = false;
-      run((*next)->connection);
+    for (Entry* entry : batch_) {
+      entry->is_ready = false;
+      run(entry->connection);
     }
-    if (next == batch_.end()) return;
-    ready_.insert(ready_.begin(), next, batch_.end());
-    batch_.erase(next, batch_.end());
   }
   // Calls `finish` for each connection that run_batch() has run.
   template <class End>

@@ -20,6 +20,7 @@
 #include "ram/node.h"
 #include "resp/push/master_names.h"
 #include "resp/push/topic_counts.h"
+#include "resp/session/client_memory.h"
 #include "resp/session/front_group.h"
 #include "resp/session/memory_figures.h"
 #include "resp/session/options.h"
@@ -40,7 +41,10 @@ class ServerState {
  public:
   // Sums over all fronts. The limits in FrontOptions apply to these.
   struct Totals {
-    SharedTotal unread_bytes;
+    // These three are as in ClientBudget::Reading, but the first leaves out the grants.
+    SharedTotal buffered_bytes;
+    SharedTotal lent_bytes;
+    SharedTotal socket_bytes;
     SharedTotal waiting_commands;
     SharedTotal writing_bytes;
     SharedTotal commands_per_second;
@@ -69,6 +73,7 @@ class ServerState {
   RateHistory& rate_history() { return rate_history_; }
   RefusedWriteLog& refused_write_log() { return refused_write_log_; }
   Totals& totals() { return totals_; }
+  ClientMemory& client_memory() { return client_memory_; }
   TopicCounts& topic_counts() { return topic_counts_; }
   MasterNames& master_names() { return master_names_; }
   std::atomic<size_t>& monitor_count() { return monitor_count_; }
@@ -126,6 +131,7 @@ class ServerState {
   Node& node_;
   const Clock& clock_;
   Log& log_;
+  ClientMemory client_memory_{clock_};
   const std::shared_ptr<access::Users> users_;
   const bool bootstraps_from_dump_;
   const uint64_t resident_at_start_;

@@ -202,9 +202,9 @@ TEST_F(TwoFronts, ShareTheNamesOfTheSentinelMaster) {
 TEST_F(TwoFronts, OrdinaryRepliesAreNotPublishedToTheOther) {
   here_->wire.reads = false;
   here("SET k " + std::string(10'000, 'x') + "\r\nGET k");
-  ASSERT_GT(front_->output_budget().unread_bytes(), 10'000U);
-  EXPECT_EQ(server_->totals().unread_bytes.get(), 0U);
-  const std::string unread = std::to_string(front_->output_budget().unread_bytes());
+  ASSERT_GT(front_->memory().unread_bytes(), 10'000U);
+  EXPECT_EQ(server_->totals().buffered_bytes.get(), 0U);
+  const std::string unread = std::to_string(front_->memory().unread_bytes());
   EXPECT_TRUE(has(there("MEMORY STATS"), "clients.normal\r\n:" + unread + "\r\n"));
 }
 
@@ -227,31 +227,20 @@ TEST_F(TwoFronts, WaitingCommandsHaveOneLimit) {
   EXPECT_EQ(here_->replies(), "+OK\r\n+OK\r\n+OK\r\n");
 }
 
-TEST_F(TwoFronts, UnreadOutputHasOneLimitAndTheFrontOverItsShareEvicts) {
-  here("SET large " + std::string(900, 'x') + "\r\nSET small " + std::string(200, 'x'));
-  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 1'000; });
-  here_->wire.reads = there_->wire.reads = false;
+TEST_F(TwoFronts, ShareOneLineAndAStalledClientMakesWayForAReaderOfTheOther) {
+  const std::string large(900'000, 'x');
+  ask(*here_, request({"SET", "large", large}));
+  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 600'000; });
+  there_->wire.reads = false;
   there("GET large");
-  EXPECT_FALSE(there_->wire.closed);
-  here("GET small");
+  EXPECT_EQ(here("GET large"), "");
+  for (int second = 0; second < 3; ++second) {
+    clock_.pass(std::chrono::seconds(1));
+    second_->sweep();
+  }
+  settle();
   EXPECT_TRUE(there_->wire.closed);
-  EXPECT_FALSE(here_->wire.closed);
-}
-
-TEST_F(TwoFronts, AClientThatReadsNothingIsClosedBeforeAReaderOfTheOther) {
-  here("SET large " + std::string(900, 'x') + "\r\nSET small " + std::string(400, 'x'));
-  front_->change_options([](FrontOptions& options) {
-    options.all_unread_bytes_max = 1'000;
-    options.turn_bytes_max = 100;
-  });
-  here_->wire.reads = there_->wire.reads = false;
-  there("GET small");
-  clock_.pass(std::chrono::seconds(3));
-  front_->sweep();
-  second_->sweep();
-  here("GET large");
-  EXPECT_TRUE(there_->wire.closed);
-  EXPECT_FALSE(here_->wire.closed);
+  EXPECT_TRUE(here_->replies() == "$900000\r\n" + large + "\r\n");
 }
 
 TEST_F(TwoFronts, AFrontThatStopsDoesNotLeaveAQuestionOpen) {

@@ -39,10 +39,8 @@ class SharedTotal::Part {
   size_t others() const { return others_; }
   size_t published() const { return published_; }
   // What this front may hold of `limit`: all that the others leave, and at least an equal share.
-  // `leaving` is the part of others() that they will give up.
-  size_t allowance(size_t limit, size_t fronts, size_t leaving = 0) const {
-    const size_t staying = others_ - std::min(others_, leaving);
-    return std::max({limit - std::min(limit, staying), limit / fronts, size_t{1}});
+  size_t allowance(size_t limit, size_t fronts) const {
+    return std::max({limit - std::min(limit, others_), limit / fronts, size_t{1}});
   }
 
  private:

@@ -31,8 +31,8 @@ class Wire {
   // Asks the kernel.
   virtual uint64_t acknowledged_bytes() const = 0;
   // Calls `then` when the client has acknowledged all that was sent. Closes the connection instead
-  // if the client has gone.
-  virtual void when_acknowledged(std::function<void()> then) = 0;
+  // if the client has gone, or takes nothing for `patience`.
+  virtual void when_acknowledged(std::function<void()> then, Duration patience) = 0;
   virtual void pause() = 0;
   virtual void resume() = 0;
   // Schedules a pump() of the connection within `time`.
@@ -47,6 +47,11 @@ class Wire {
   virtual bool is_kernel_full() const { return unsent_bytes() > 0; }
   virtual size_t kernel_output_bytes() const { return 0; }
   virtual size_t kernel_input_bytes() const { return 0; }
+  virtual size_t retained_bytes() const { return 0; }
+  virtual size_t receive_buffer_bytes() const { return 0; }
+  virtual void set_receive_buffer(size_t /*bytes*/) {}
+  virtual bool can_switch_autotuning() const { return false; }
+  virtual void autotune_receive_buffer(bool /*is_on*/) {}
   virtual void reset_on_close() {}
 };
 

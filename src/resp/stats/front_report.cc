@@ -46,6 +46,7 @@ FrontReport& FrontReport::operator+=(const FrontReport& more) {
   if (commands && more.commands) *commands += *more.commands;
   clients += more.clients;
   blocked_clients += more.blocked_clients;
+  clients_waiting_for_memory += more.clients_waiting_for_memory;
   tracking_clients += more.tracking_clients;
   tracked_keys += more.tracked_keys;
   waiting_commands += more.waiting_commands;

@@ -51,6 +51,7 @@ struct FrontReport {
 
   uint64_t clients = 0;
   uint64_t blocked_clients = 0;
+  uint64_t clients_waiting_for_memory = 0;
   uint64_t tracking_clients = 0;
   uint64_t tracked_keys = 0;
   uint64_t waiting_commands = 0;

@@ -76,7 +76,10 @@ class TestWire final : public Wire {
     return bytes;
   }
   uint64_t acknowledged_bytes() const override { return sent_total; }
-  void when_acknowledged(std::function<void()> then) override { on_acknowledged = std::move(then); }
+  void when_acknowledged(std::function<void()> then, Duration) override {
+    on_acknowledged = std::move(then);
+  }
+  size_t kernel_input_bytes() const override { return waiting_input; }
   void pause() override { paused = true; }
   void resume() override { paused = false; }
   void wake_within(Duration time) override { wakes_within = time; }
@@ -93,6 +96,7 @@ class TestWire final : public Wire {
   size_t unsent = 0;
   std::vector<SharedBytes> shared;  // of that
   uint64_t sent_total = 0;
+  size_t waiting_input = 0;  // in the kernel
   std::function<void()> on_acknowledged;
   Duration wakes_within{};  // as last asked for
   bool reads = true;        // false: the kernel takes nothing

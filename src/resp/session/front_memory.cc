@@ -1,0 +1,253 @@
+#include "resp/session/front_memory.h"
+
+#include <chrono>
+#include <functional>
+#include <tuple>
+
+#include "api/server_port.h"
+#include "resp/session/connection.h"
+#include "resp/session/server_state.h"
+
+namespace ram::resp {
+namespace {
+namespace front_memory {
+
+constexpr Duration kReviewEveryMin = std::chrono::milliseconds(10);
+constexpr Duration kReviewEveryMax = std::chrono::seconds(1);
+// While nobody waits and nothing is lent, a timer only has to notice stalls.
+constexpr Duration kQuietReviewEvery = std::chrono::milliseconds(100);
+// The process cannot grow faster, so the next review comes before the free memory is gone.
+constexpr size_t kGrowthPerMillisecond = size_t{4} << 20U;
+// With thousands of connections, reviews take at most this part of the time.
+constexpr int kReviewPauseFactor = 20;
+// The allocator needs a moment to return what closed clients held.
+constexpr Duration kTakingPause = std::chrono::milliseconds(50);
+// The program's code, stacks and buffers, as in base/memory_shares.h.
+constexpr size_t kProgramBytes = size_t{32} << 20U;
+// So the replies of an ordinary turn cause no write to memory that the threads share.
+constexpr size_t kPublishedStep = size_t{64} << 10U;
+// A client that holds less is never closed for need.
+constexpr size_t kTakenBytesMin = size_t{128} << 10U;
+
+size_t minus(size_t from, size_t bytes) {
+  return from - std::min(from, bytes);
+}
+
+// The rest is for what else the kernel counts: peers' sockets, unsynced pages and page tables.
+size_t usable_room(const FrontOptions& options) {
+  return options.memory_room / 16 * 15;
+}
+
+size_t share_of(const FrontOptions& options) {
+  if (options.memory_room == 0) return options.all_unread_bytes_max;
+  return options.all_unread_bytes_max +
+         std::min(kCopiesOfRequest * options.writing_bytes_max, options.all_unread_bytes_max);
+}
+
+// What the data can never claim.
+size_t own_memory(const FrontOptions& options) {
+  const uint64_t limit = options.memory_shared_for == 0 ? UINT64_MAX : options.memory_shared_for;
+  const size_t data = std::min(limit, largest_limit(options.memory_room)) / 4 * 5;
+  return minus(usable_room(options), data + kProgramBytes);
+}
+
+ClientBudget divide(size_t share, size_t bytes) {
+  bytes = std::max(bytes, share);
+  return {.share = share,
+          .for_speed = std::min(bytes / 3, kClientsUnreadBytesMax),
+          .pool = bytes / 3 * 2};
+}
+
+}  // namespace front_memory
+}  // namespace
+
+// ---- the budget ----
+
+ClientBudget ClientBudget::at_rest(const FrontOptions& options) {
+  namespace here = front_memory;
+  return here::divide(here::share_of(options), here::own_memory(options));
+}
+
+// Clients may hold as much as is still free. The data's memory is only lent, because a node that is
+// being filled does not ask.
+ClientBudget ClientBudget::of(const FrontOptions& options, const Reading& reading) {
+  namespace here = front_memory;
+  using here::minus;
+  const size_t share = here::share_of(options);
+  const bool is_measured = options.memory_room != 0 && reading.resident != 0;
+  const size_t usable = is_measured ? here::usable_room(options) : share;
+  const size_t used = is_measured ? reading.resident + reading.sockets : reading.held;
+  const size_t margin = is_measured ? share / 2 : 0;
+  const size_t free = minus(usable, used);
+  const size_t own = here::own_memory(options) + (reading.may_lend ? reading.lent : 0);
+  ClientBudget budget = here::divide(share, std::min(own, free));
+  budget.free = free;
+  budget.lendable =
+      std::max(reading.may_lend ? minus(free, 2 * margin) : 0, minus(share, reading.lent));
+  budget.short_by = std::min(minus(used + margin, usable), minus(reading.lent, share));
+  budget.is_overdrawn = used > usable;
+  if (budget.is_overdrawn) budget.short_by = std::max(budget.short_by, used - usable);
+  return budget;
+}
+
+FrontMemory::FrontMemory(ServerState& server, const FrontOptions& options, const Channels& channels,
+                         const std::map<uint64_t, Connection*>& connections)
+    : server_(server),
+      grants_(server.client_memory()),
+      options_(options),
+      channels_(channels),
+      connections_(connections),
+      all_(server.totals().buffered_bytes),
+      lent_(server.totals().lent_bytes),
+      sockets_(server.totals().socket_bytes) {}
+
+void FrontMemory::adopt(const ClientBudget& budget) {
+  budget_ = budget;
+  grants_.set_bounds({.pool = budget.pool, .lendable = budget.lendable});
+  update_window();
+  on_added();
+}
+
+void FrontMemory::update_window() {
+  window_ = std::max(front_memory::minus(budget_.for_speed, buffered()) / 4, kWindowBytesMin);
+}
+
+void FrontMemory::on_options_changed() {
+  next_review_ = {};
+  if (!is_active_) adopt(ClientBudget::at_rest(options_));
+}
+
+// ---- connections ----
+
+void FrontMemory::count_buffered(Count& count, size_t bytes) {
+  buffered_ = buffered_ - count.buffered + bytes;
+  count.buffered = bytes;
+  update_window();
+}
+
+void FrontMemory::on_added() {
+  const size_t clients = connections_.size() * server_.front_count();
+  is_ample_ = clients * kCopiesOfRequest * options_.reply_bytes_max <= budget_.pool;
+}
+
+void FrontMemory::on_removed(Connection& connection) {
+  std::erase(waiters_, &connection);
+}
+
+size_t FrontMemory::waiting_clients() const {
+  if (!is_active_) return 0;
+  return static_cast<size_t>(std::ranges::count_if(
+      connections_, [](const auto& each) { return each.second->waits_for_memory(); }));
+}
+
+// ---- in each turn, while clients hold something ----
+
+void FrontMemory::look() {
+  is_active_ = true;
+  if (const Instant now = server_.clock().now(); now >= next_review_) review(now);
+  update_window();
+  std::erase_if(waiters_, std::mem_fn(&Connection::run_if_served));
+}
+
+void FrontMemory::publish() {
+  all_.publish((buffered_ + channels_.unread_bytes()) & ~(front_memory::kPublishedStep - 1));
+  const bool is_urgent = grants_.has_line() || lent_.published() + lent_.others() > budget_.share;
+  const bool needs_timer = is_urgent || grants_.granted() > 0;
+  is_active_ |= needs_timer || all_.published() > 0;
+  if (!needs_timer || connections_.empty()) return;
+  // No event tells that a client has stopped, or that the data has grown.
+  const Duration least =
+      is_urgent ? front_memory::kReviewEveryMin : front_memory::kQuietReviewEvery;
+  const Instant now = server_.clock().now();
+  connections_.begin()->second->wake_within(std::max(next_review_, now + least) - now);
+}
+
+void FrontMemory::sweep() {
+  all_.refresh();
+  review(server_.clock().now());
+  publish();
+}
+
+void FrontMemory::review(Instant now) {
+  namespace here = front_memory;
+  size_t sockets = 0;
+  size_t lent = channels_.unread_bytes();
+  for (const auto& [id, connection] : connections_) {
+    const Connection::Holding holding = connection->review_memory(now);
+    sockets += holding.socket_bytes;
+    lent += holding.lent_bytes;
+  }
+  sockets_.publish(sockets);
+  sockets_.refresh();
+  lent_.publish(lent);
+  lent_.refresh();
+  const size_t held = buffered() + grants_.granted();
+  if (held < here::kPublishedStep && sockets + sockets_.others() == 0 && waiters_.empty()) {
+    is_active_ = false;
+    return adopt(ClientBudget::at_rest(options_));
+  }
+  is_active_ = true;
+  adopt(ClientBudget::of(
+      options_,
+      {.resident = options_.memory_room != 0 ? options_.resident_bytes() : 0,
+       .sockets = sockets + sockets_.others(),
+       .held = held,
+       .lent = lent + lent_.others(),
+       .may_lend = has_data(server_.node().moment()) && !server_.memory()->is_loading()}));
+  const ClientMemory::Need need = grants_.review(2 * kStalledAfter + options_.patience());
+  if (now >= next_taking_) take_back(now, need);
+  const Duration until_full = std::chrono::milliseconds(budget_.free / here::kGrowthPerMillisecond);
+  const Duration pause =
+      std::max<Duration>(grants_.has_line() ? Duration() : until_full,
+                         here::kReviewPauseFactor * (server_.clock().now() - now));
+  next_review_ = now + std::clamp(pause, here::kReviewEveryMin, here::kReviewEveryMax);
+}
+
+// Stalled clients make way for those that wait. Subscribers and borrowers follow if the room is
+// short, because they cannot be made to wait.
+void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
+  namespace here = front_memory;
+  size_t short_by = budget_.short_by;
+  if (short_by + need.from_pool + need.to_borrow == 0) return;
+  struct Holder {
+    Connection::Holding holding;
+    size_t bytes;
+    Connection* connection;
+  };
+  std::vector<Holder> holders;
+  size_t shared = 0;
+  for (const auto& [id, connection] : connections_) {
+    const Connection::Holding holding = connection->review_memory(now);
+    shared += holding.shared_bytes;
+    const size_t bytes = holding.lent_bytes + holding.shared_bytes +
+                         (budget_.is_overdrawn ? holding.socket_bytes : 0);
+    if (holding.is_lent && bytes >= here::kTakenBytesMin) {
+      holders.push_back({holding, bytes, connection});
+    }
+  }
+  std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
+    return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled, holder.bytes);
+  });
+  const size_t all_lent = lent_.published() + lent_.others();
+  // Otherwise another front has larger holders.
+  const bool has_most = lent_.published() >= all_lent / server_.front_count();
+  for (const auto& [holding, bytes, connection] : holders) {
+    if (holding.has_more_to_lose && all_lent <= budget_.share) break;
+    const bool is_awaited = (need.from_pool > 0 && holding.has_grant) ||
+                            (need.to_borrow > 0 && !connection->waits_for_memory());
+    const bool is_needed = holding.is_stalled
+                               ? short_by > 0 || is_awaited
+                               : short_by > 0 && has_most && all_lent > budget_.share;
+    if (!is_needed || !connection->give_back_memory(holding)) continue;
+    // A message is freed with the last of its subscribers, so each stands for a part.
+    const size_t sharers =
+        std::max<size_t>(shared / std::max<size_t>(channels_.unread_bytes(), 1), 1);
+    const size_t freed = bytes - holding.shared_bytes + holding.shared_bytes / sharers;
+    short_by = here::minus(short_by, freed);
+    need.to_borrow = here::minus(need.to_borrow, freed);
+    if (holding.has_grant) need.from_pool = here::minus(need.from_pool, freed);
+    next_taking_ = now + here::kTakingPause;
+  }
+}
+
+}  // namespace ram::resp
