@@ -4,6 +4,7 @@ import os
 import signal
 import time
 
+import crowds
 import units
 from cgroup import MIB, Watch, numbers, uncache_program
 from client import Client, agree, encode, key, sets
@@ -11,6 +12,7 @@ from shell import expect, sh, wait_until
 
 SIZE = 20_000
 STALLED_CLIENTS = 200
+CROWD_SECONDS_MAX = 600
 PROGRAM_SHARE = 32 * MIB  # docs/internals/memory.md
 DOES_NOT_FIT = "or the kernel may kill it"
 CAUGHT_UP = "caught up with a snapshot"
@@ -71,27 +73,28 @@ def stall_readers(group, count, keys):
     return readers
 
 
-def stalled_subscribers():
-    node, client = start_cache(128, advised_room(128))
+def serve_crowd(crowd):
+    """128 MiB of data in the advised room. The guest is too slow to time the other client."""
+    use_package()
+    node = units.Node(1, max_memory="128MiB", when_full="volatile-lru")
+    (client,) = start([node], advised_room(128))
+    connect = crowds.connector(node.port, CROWD_SECONDS_MAX)
+    print(crowd.description)
     with Watch(node) as [group]:
-        keys = fill_cache(client)
+        crowds.prepare(connect)
+        for first in range(0, 128 * MIB // SIZE, 10):
+            expect(client.refusals(crowds.sets(first, SIZE, 10), 10), [])
+        assert client.info("used_memory") > 120 * MIB, "the node is not full"
         group.require_resident_code()
-        subscribers = [Client(node.port) for _ in range(STALLED_CLIENTS)]
-        for subscriber in subscribers:
-            subscriber.ask("SUBSCRIBE", "news")
-        receivers = [client.ask("PUBLISH", "news", b"m" * 16_000) for _ in range(300)]
-        expect(receivers[0], STALLED_CLIENTS)
-        expect_service(node, keys)
+        print(f"the slowest small command took {crowds.run(crowd, connect, CROWD_SECONDS_MAX):.1f} s")
 
 
-def stalled_readers():
-    node, client = start_cache(128, advised_room(128))
-    with Watch(node) as [group]:
-        keys = fill_cache(client)
-        group.require_resident_code()
-        readers = stall_readers(group, STALLED_CLIENTS, keys[-300:])
-        expect_service(node, keys)
-        del readers
+def writers():
+    serve_crowd(crowds.pipelining_writers(100))
+
+
+def generated_crowd(seed):
+    serve_crowd(crowds.generate(seed))
 
 
 def at_rest():
