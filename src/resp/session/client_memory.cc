@@ -33,6 +33,8 @@ ClientMemory::Need ClientMemory::review(Duration patience) {
   Need need;
   for (const Account* const account : line_) {
     if (now - account->waits_since_ < kGrantOverdueAfter) break;
+    const size_t beyond = account->wanted_ - std::min(account->wanted_, bounds_.overdraft_max);
+    need.to_overdraw = std::max(need.to_overdraw, beyond);
     need.from_pool += account->wanted_ - std::min(account->wanted_, account->granted());
   }
   if (now - lent_at_ >= kGrantOverdueAfter) need.to_borrow = unlent_;
@@ -53,6 +55,7 @@ bool ClientMemory::try_grant(Account& account, size_t bytes, bool may_overdraw) 
   const bool is_first = first_ == &account;
   if (pooled() - (is_first ? 0 : account.granted()) + bytes > bounds_.pool) {
     if (!may_overdraw || (first_ != nullptr && !is_first)) return false;
+    if (bytes > bounds_.overdraft_max) return false;
     first_ = &account;
   }
   set_granted(account, bytes);

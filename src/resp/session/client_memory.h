@@ -2,8 +2,8 @@
 // spent. docs/internals/memory.md explains the budget, and front_memory.h measures it.
 //
 // Grants come from a pool. One connection at a time, the *first*, does not count against the pool,
-// and never waits. So a request of any allowed size gets through, and half-finished ones cannot
-// deadlock. The others wait in a line.
+// and waits for no other grant. So a request of any allowed size gets through, and half-finished
+// ones cannot deadlock. The others wait in a line.
 //
 // A client that writes its whole pipeline before it reads needs memory that nobody can announce.
 // Such clients *borrow* what is measured to be free, one at a time.
@@ -31,11 +31,14 @@ class ClientMemory {
   struct Bounds {
     size_t pool = 0;
     size_t lendable = 0;  // measured to be free, beyond a margin
+    // For more, the first waits until memory that was lent has come back.
+    size_t overdraft_max = SIZE_MAX;
   };
   // The bytes for which somebody has waited so long that stalled clients must make way.
   struct Need {
     size_t from_pool = 0;
     size_t to_borrow = 0;
+    size_t to_overdraw = 0;
   };
 
   // `clock` outlives this, and this outlives its accounts.
@@ -67,7 +70,7 @@ class ClientMemory {
 
   alignas(128) std::mutex mutex_;
   Bounds bounds_;
-  Account* first_ = nullptr;  // not null while there is a line
+  Account* first_ = nullptr;
   std::list<Account*> line_;
   Instant moved_at_{};             // when the line last got shorter at its head
   std::list<Account*> borrowers_;  // only the one at the front is served

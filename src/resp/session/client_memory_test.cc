@@ -87,6 +87,16 @@ TEST_F(ClientMemoryTest, ASlowFirstLosesItsPlaceOnlyIfTheMemoryIsFree) {
   EXPECT_FALSE(waits(next));
 }
 
+TEST_F(ClientMemoryTest, TheFirstWaitsForMemoryThatWasLent) {
+  memory_.set_bounds({.pool = 100, .overdraft_max = 200});
+  const ClientMemory::Account& first = ask(500);
+  clock_.pass(seconds(1));
+  EXPECT_EQ(memory_.review(seconds(3)).to_overdraw, 300U);
+  EXPECT_TRUE(waits(first));
+  memory_.set_bounds({.pool = 100});
+  EXPECT_FALSE(waits(first));
+}
+
 TEST_F(ClientMemoryTest, ALineIsRefusedOnlyIfItStandsStill) {
   ClientMemory::Account& first = ask(500);
   const ClientMemory::Account& next = ask(300);

@@ -77,14 +77,16 @@ ClientBudget ClientBudget::of(const FrontOptions& options, const Reading& readin
   const bool is_measured = options.memory_room != 0 && reading.resident != 0;
   const size_t usable = is_measured ? here::usable_room(options) : share;
   const size_t used = is_measured ? reading.resident + reading.sockets : reading.held;
-  const size_t margin = is_measured ? share / 2 : 0;
+  // Loans leave the other clients their share.
+  const size_t margin = is_measured ? share : 0;
   const size_t free = minus(usable, used);
   const size_t own = here::own_memory(options) + (reading.may_lend ? reading.lent : 0);
   ClientBudget budget = here::divide(share, std::min(own, free));
   budget.free = free;
   budget.lendable =
-      std::max(reading.may_lend ? minus(free, 2 * margin) : 0, minus(share, reading.lent));
+      std::max(reading.may_lend ? minus(free, margin + margin / 2) : 0, minus(share, reading.lent));
   budget.short_by = std::min(minus(used + margin, usable), minus(reading.lent, share));
+  if (is_measured && reading.lent > share) budget.overdraft_max = free;
   budget.is_overdrawn = used > usable;
   if (budget.is_overdrawn) budget.short_by = std::max(budget.short_by, used - usable);
   return budget;
@@ -103,7 +105,8 @@ FrontMemory::FrontMemory(ServerState& server, const FrontOptions& options, const
 
 void FrontMemory::adopt(const ClientBudget& budget) {
   budget_ = budget;
-  grants_.set_bounds({.pool = budget.pool, .lendable = budget.lendable});
+  grants_.set_bounds(
+      {.pool = budget.pool, .lendable = budget.lendable, .overdraft_max = budget.overdraft_max});
   update_window();
   on_added();
 }
@@ -175,7 +178,9 @@ void FrontMemory::review(Instant now) {
   for (const auto& [id, connection] : connections_) {
     const Connection::Holding holding = connection->review_memory(now);
     sockets += holding.socket_bytes;
-    lent += holding.lent_bytes;
+    if (holding.lent_bytes + holding.shared_bytes >= here::kTakenBytesMin) {
+      lent += holding.lent_bytes;
+    }
   }
   sockets_.publish(sockets);
   sockets_.refresh();
@@ -207,7 +212,9 @@ void FrontMemory::review(Instant now) {
 // short, because they cannot be made to wait.
 void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
   namespace here = front_memory;
-  size_t short_by = budget_.short_by;
+  const size_t all_lent = lent_.published() + lent_.others();
+  size_t short_by =
+      std::max(budget_.short_by, std::min(need.to_overdraw, here::minus(all_lent, budget_.share)));
   if (short_by + need.from_pool + need.to_borrow == 0) return;
   struct Holder {
     Connection::Holding holding;
@@ -228,7 +235,6 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
   std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
     return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled, holder.bytes);
   });
-  const size_t all_lent = lent_.published() + lent_.others();
   // Otherwise another front has larger holders.
   const bool has_most = lent_.published() >= all_lent / server_.front_count();
   for (const auto& [holding, bytes, connection] : holders) {

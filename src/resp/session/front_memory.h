@@ -44,6 +44,7 @@ struct ClientBudget {
   size_t for_speed = 0;
   size_t pool = 0;
   size_t lendable = 0;
+  size_t overdraft_max = SIZE_MAX;
   size_t free = 0;
   size_t short_by = 0;        // so much of what was lent must come back
   bool is_overdrawn = false;  // the room is used up
