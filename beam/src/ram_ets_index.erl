@@ -120,12 +120,11 @@ run(Table, Positions) ->
             ram_nif:revision()) -> no_return().
 start(undefined, _, Epoch, _) ->
     exit(case ram_nif:epoch() of Epoch -> deleted; _ -> normal end);
-start(#options{ordered = Ordered} = Options, Positions, Epoch, Revision) ->
+start(Options, Positions, Epoch, Revision) ->
     Index = #index{options = Options, positions = Positions, process = self(), epoch = Epoch,
                    revision = Revision, rows = ets:new(?MODULE, []),
                    entries = ram_ets_entries:new()},
-    All = case Ordered of true -> ram_range:all(forward); false -> ram_range:hashed() end,
-    Built = build(All, Index),
+    Built = build(ram_range:hashed(), Index),  % a read in key order would count as uses for LRU
     ok = ram_ets_indexes:publish(Options#options.table, Built),
     follow(Built).
 

@@ -191,19 +191,27 @@ scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(el
 scan(Other, _) ->
     ram_error:badarg("not a cursor", Other).
 
-%% Another type encodes the keys differently, so the scan could miss one that both tables have.
+%% Another type encodes the keys differently, so the scan could miss one that both tables have. A
+%% table that was only deleted has none.
 scan(Cursor, Expected, #options{table = Table} = Options) ->
-    Read = fun(Described) ->
-        Shape = {ram_catalog:type(ram_catalog:refuse_bag(Described)), Described#options.keypos},
-        Expected =:= any orelse Expected =:= Shape orelse
-            ram_error:badarg("the table got another type or keypos during the scan; start again",
-                             Table),
-        {Rows, Next} = ram_data:scan(Cursor, Described),
-        {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
-          || {Key, Value} <- Rows],
-         case Next of done -> done; {Position, Skipped} -> {Position, Skipped, Shape} end}
+    Read = fun(#options{definition = Definition, keypos = At} = Described) ->
+        case {ram_catalog:type(ram_catalog:refuse_bag(Described)), At} of
+            Shape when Expected =:= any; Expected =:= Shape ->
+                scan_step(Cursor, Shape, Described);
+            _ ->
+                Definition =:= <<>> andalso ram_data:scan(start, Described) =:= {[], done} orelse
+                    ram_error:badarg("the table got another type or keypos during the scan; start "
+                                     "again", Table),
+                {[], done}
+        end
     end,
     ram_catalog:read((ram_catalog:describe(read, Options))#options{reads = lease}, Read).
+
+scan_step(Cursor, Shape, Described) ->
+    {Rows, Next} = ram_data:scan(Cursor, Described),
+    {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
+      || {Key, Value} <- Rows],
+     case Next of done -> done; {Position, Skipped} -> {Position, Skipped, Shape} end}.
 
 -spec size(ram_options:t()) -> non_neg_integer().
 size(Options) ->

@@ -10,7 +10,8 @@
 %% and takes it only when it is about to read something that may lack an acknowledged write.
 %%
 %% An expired key is stored until the log removes it. A commit that depends on one does that first,
-%% and so conflicts. A run that has read one therefore commits that condition, even without writes.
+%% and so conflicts. A run that commits nothing reads such keys again, as a plain call would, and is
+%% repeated if that removes one.
 -module(ram_transaction).
 
 -export([run/2, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
@@ -62,8 +63,12 @@ is_running() ->
 -spec run(fun(() -> Result), ram_deadline:t()) -> Result.
 run(Fun, Deadline) ->
     case get(?TRANSACTION) of
-        undefined -> outermost(Fun, ram_nif:epoch(), Deadline);
-        Outer -> nested(Fun, Outer)
+        undefined ->
+            Timeout = ram_deadline:left(Deadline),
+            First = new_run(true, ram_nif:epoch(), none, Deadline),
+            outermost(Fun, First#run{began = ram_nif:cluster_time()}, Timeout, Deadline);
+        Outer ->
+            nested(Fun, Outer)
     end.
 
 %% @doc Calls `Fun' when the caller's transaction has succeeded, or at once if there is none.
@@ -88,9 +93,8 @@ nested(Fun, #run{edits = Edits, written = Written, walks = Walks}) ->
             erlang:raise(Class, Reason, Stack)
     end.
 
-outermost(Fun, Epoch, Deadline) ->
-    First = new_run(true, Epoch, none, Deadline),
-    Began = ram_nif:cluster_time(),
+%% A wait for expired keys has the whole timeout, because a fun that only reads may outlast that.
+outermost(Fun, #run{epoch = Epoch, began = Began} = First, Timeout, Deadline) ->
     Plan = fun(IsFirst) ->
         Run = fun(Reservation) ->
             New = if IsFirst -> First; true -> new_run(false, Epoch, Reservation, Deadline) end,
@@ -98,8 +102,26 @@ outermost(Fun, Epoch, Deadline) ->
         end,
         {false, Deadline, fun() -> Run end}
     end,
-    {Ending, _} = ram_reservation:retry(back_off, Plan, true),
-    ram_reservation:unwrap(Ending).
+    {Attempts, _} = ram_reservation:retry(back_off, Plan, true),
+    {Ending, #run{expired = Expired, after_commit = Funs}} = ram_reservation:unwrap(Attempts),
+    case map_size(Expired) > 0 andalso remove(maps:to_list(Expired), ram_deadline:in(Timeout)) of
+        true ->
+            Again = new_run(true, ram_nif:epoch(), none, ram_deadline:in(Timeout)),
+            outermost(Fun, Again#run{began = Began}, Timeout, Deadline);
+        false ->
+            Result = ram_reservation:unwrap(Ending),
+            lists:foreach(fun(Each) -> ok = Each() end, Funs),
+            Result
+    end.
+
+%% Starts the removal of all these keys, and waits until one has changed. Returns `false' if all
+%% stay, as they do during an import.
+remove(Expired, Deadline) ->
+    lists:foreach(fun({Key, _}) -> ram_nif:may_read(Key) end, Expired),
+    HasChanged = fun({{Table, Key}, Version}) ->
+        version_of(ram_node:read(Table, Key, Deadline)) =/= Version
+    end,
+    lists:any(HasChanged, Expired).
 
 attempt(Fun, New, Reservation, Deadline) ->
     put(?TRANSACTION, New),
@@ -113,9 +135,8 @@ attempt(Fun, New, Reservation, Deadline) ->
     #run{deferred = Deferred, waited_ms = WaitedMs} = Run = erase(?TRANSACTION),
     RunMs = erlang:monotonic_time(millisecond) - Began - WaitedMs,
     case finish(Ending, Run, Reservation, Deadline) of
-        {done, Result} ->
-            lists:foreach(fun(Each) -> ok = Each() end, Run#run.after_commit),
-            {done, Result};
+        {done, Last} ->
+            {done, {Ending, Last}};
         {conflict, How} ->
             %% The next run may be in a reservation.
             _ = Deferred =:= none orelse ram_deadline:passed(Deadline) orelse
@@ -146,26 +167,16 @@ finish(_, #run{ended = outdated}, _, _) ->
     {conflict, aborted};
 finish(_, #run{ended = {failed, Reason, Stack}}, _, _) ->
     erlang:raise(error, Reason, Stack);
-finish(Ending, #run{epoch = Epoch, expired = Expired, edits = Edits} = Run, Reservation, Deadline)
-  when map_size(Expired) > 0, (Edits =:= [] orelse element(1, Ending) =:= raised) ->
-    Conditions = [condition(Key, Change) || {Key, Change} <- maps:to_list(Expired)],
-    case ram_reservation:commit(Reservation, [{if_epoch, Epoch} | Conditions], Deadline) of
-        conflict -> {conflict, finished};
-        _ -> finish(Ending, Run#run{expired = #{}}, Reservation, Deadline)
-    end;
-finish({raised, Class, Reason, Stack}, _, _, _) ->
-    erlang:raise(Class, Reason, Stack);
-finish({returned, Result}, #run{edits = []}, _, _) ->
-    {done, Result};
-finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits} = Run, Reservation,
-       Deadline) ->
+finish(Ending, #run{edits = Edits} = Run, _, _) when element(1, Ending) =:= raised; Edits =:= [] ->
+    {done, Run};
+finish(_, #run{epoch = Epoch, guards = Guards, edits = Edits} = Run, Reservation, Deadline) ->
     ram_deadline:passed(Deadline) andalso
         ram_error:raise({not_applied, unavailable}, "the transaction ran past its timeout"),
     Add = fun(Read, Change, Operations) -> [condition(Read, Change) | Operations] end,
     Writes = ram_fill_mark:cancel_fills(lists:reverse(Edits)),
     Commit = [{if_epoch, Epoch} | maps:values(Run#run.relied_on)] ++ maps:fold(Add, Writes, Guards),
     case ram_reservation:commit(Reservation, Commit, Deadline) of
-        {ok, _, _} -> {done, Result};
+        {ok, _, _} -> {done, Run#run{expired = #{}}};
         conflict -> {conflict, finished}
     end.
 

@@ -16,6 +16,7 @@
 -define(ROUND_TRIP_MS, 6).
 -define(STEPS, 12).
 -define(STEADY, [a, b, c]).
+-define(IS_OUTAGE(Kind), (Kind =:= timeout orelse Kind =:= not_applied)).
 
 all() ->
     [indexed_reads_are_current_through_kills_and_pauses, the_index_follows_a_snapshot].
@@ -104,7 +105,7 @@ read(How) ->
     try case How of plain -> Match(); transaction -> ram:transaction(Both) end of
         Answer -> [{read, Answer, Start, time_now()}]
     catch
-        error:{_, _} -> []
+        error:{Kind, _} when ?IS_OUTAGE(Kind) -> []
     end.
 
 claim(Value) ->
@@ -112,7 +113,11 @@ claim(Value) ->
         ram_ets:match(unique, {'_', Value}) =:= [] andalso
             ram_ets:insert(unique, {make_ref(), Value})
     end,
-    try [{won, Value} || ram:transaction(Claim)] catch error:{_, _} -> [] end.
+    try
+        [{won, Value} || ram:transaction(Claim)]
+    catch
+        error:{Kind, _} when ?IS_OUTAGE(Kind) -> []
+    end.
 
 %% The kernel's monotonic clock, which all VMs of this machine share.
 time_now() ->

@@ -162,7 +162,10 @@ a_scan_raises_only_for_another_type(_) ->
              true -> expect(Keys, scanned_keys({First, Cursor}), {Old, New});
              false -> ?assertError(badarg, scanned_keys({First, Cursor}), {Old, New})
          end
-     end || Old <- Tables, New <- Tables].
+     end || Old <- Tables, New <- Tables],
+    {_, Unfinished} = ram:scan(start, #{table => model}),
+    true = ram_ets:delete(model),
+    expect({[], done}, ram:scan(Unfinished, #{table => model}), deleted).
 
 scanned_keys({Rows, done}) ->
     lists:sort([Key || {Key, _} <- Rows]);
@@ -219,9 +222,9 @@ no_lookup_finds_an_expired_row(_) ->
          true = ram_ets:delete(model)
      end || Type <- [set, ordered_set, bag, duplicate_bag]].
 
-%% The first read of a run starts the removal of its own key, so the run reads two.
+%% The first read of a run starts the removal of its own key, so the run reads two. Many other keys
+%% expire just before, which delays the leader's own removal.
 no_transaction_finds_an_expired_key(_) ->
-    Ttl = 10,
     In = #{table => ram_ets:new(model, [named_table])},
     Reads = [{none, fun(Key) -> ram:get(Key, none, In) end},
              {error, fun(Key) -> ram:ttl(Key, In) end},
@@ -230,12 +233,32 @@ no_transaction_finds_an_expired_key(_) ->
              {[], fun(Key) -> ram_ets:lookup(model, Key) end},
              {[], fun(Key) -> ram_ets:match(model, {Key, '$1'}) end},
              {false, fun(Key) -> ram_ets:member(model, Key) end}],
-    [begin
-         ram:transaction(fun() -> [ram:put(Key, 1, In#{ttl => Ttl}) || Key <- [a, b]] end),
-         timer:sleep(Ttl + 1),  % cluster time is in whole milliseconds
-         expect([Absent, Absent], transact(How, fun() -> lists:map(Read, [a, b]) end), {How, Read})
-     end || {Absent, Read} <- Reads, How <- [returning, raising, in_a_reservation], _ <- [1, 2]].
+    Cases = lists:enumerate(Reads),
+    Backlog = [{put, <<"backlog">>, <<N:32>>, <<>>, 100} || N <- lists:seq(1, 30000)],
+    Puts = [{put, <<"model">>, ram_key:encode({Key, N}), <<"1">>, 102}
+            || {N, _} <- Cases, Key <- [a, b]],
+    %% Returns whether a key was still stored.
+    Check = fun(How, {N, {Absent, Read}}) ->
+        IsStored = ram:fetch({b, N}, In#{reads => stale}) =/= error,
+        Run = fun() -> lists:map(Read, [{a, N}, {b, N}]) end,
+        expect([Absent, Absent], transact(How, Run), {How, Read}),
+        IsStored
+    end,
+    Round = fun Round(How, Some, Tries) ->
+        {ok, _, _} = ram_node:commit(Backlog ++ Puts, ram_deadline:in(30000)),
+        ram_test:eventually(fun() ->
+            ram_nif:expires_before(<<"model">>, ram_key:encode({b, 1}), ram_nif:cluster_time())
+                orelse ram:fetch({b, 1}, In#{reads => stale}) =:= error
+        end),
+        lists:member(true, [Check(How, Case) || Case <- Some]) orelse
+            Tries > 1 andalso Round(How, Some, Tries - 1)
+    end,
+    [?assert(Round(How, Cases, 20), How) || How <- [returning, raising, in_a_reservation]],
+    ?assert(Round(past_its_timeout, [hd(Cases)], 20)).
 
+transact(past_its_timeout, Fun) ->
+    Slow = fun() -> Result = Fun(), [timer:sleep(2000) || lists:member(1, Result)], Result end,
+    ram:transaction(Slow, #{timeout => 2000});  % tidy: timing: a fun that only reads may outlast it
 transact(returning, Fun) ->
     ram:transaction(Fun);
 transact(raising, Fun) ->
